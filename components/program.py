@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pulumi
 
-from components import existing_cluster, haproxy_config, pages, platform, topology
+from components import existing_cluster, haproxy_config, pages, platform, sdk_tuning, topology
 from components.container import ServiceArgs
 from components.docker_hosts import DockerHosts
 from components.event_stream import StreamCatalogue, make_streams
@@ -39,8 +39,7 @@ def deploy(project: Path) -> None:
 def _declare(project: Path) -> None:
     # Python's own handler would show a traceback when the engine ends the program of a failed deployment.
     signal.signal(signal.SIGINT, signal.SIG_DFL)
-    # The SDK waits for an answer to each of its messages for `--debug`, several a resource: a second in all.
-    pulumi.log.debug = lambda *_, **__: None
+    sdk_tuning.tune()
     settings = configuration.load(project)
     security = settings.security
     wanted = catalogue.load(project / "schemas")

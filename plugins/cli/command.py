@@ -56,6 +56,8 @@ def set_defaults(arguments: Sequence[str], environment: MutableMapping[str, str]
     if not backend:
         backend = environment["PULUMI_BACKEND_URL"] = project.as_uri()
     environment.setdefault("PULUMI_SKIP_UPDATE_CHECK", "true")
+    # The CLI serializes the whole state for each step, and Go would collect garbage after nearly every one.
+    environment.setdefault("GOGC", "400")
 
     words = [word for word in others if not word.startswith("-")]
     named = words[2] if words[:1] == ["stack"] and words[2:] and words[1] in _NAMING else None
