@@ -6,7 +6,7 @@ import io
 import os
 import tarfile
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, suppress
 from typing import TYPE_CHECKING
 
 from host import context
@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 ANSWER_SECONDS = 90
 """Longer than a broker's grace: the engine answers a stop only when the container has stopped."""
 _CHUNK = 1024 * 1024
+_CHECK_SECONDS = 5
 WITHOUT_REGISTRY = (
     "load it there with `docker load`, or, for a stack without data, build all images with "
     "`MESSAGING_IMAGE_SOURCE=local messaging ready`"
@@ -118,6 +119,27 @@ def pull_if_missing(client: docker.APIClient, image: str) -> None:
             f"the image {image} is not on the Docker host and cannot be pulled: {reason.strip()}. Check that "
             f"the host reaches the image's registry; else {WITHOUT_REGISTRY}"
         )
+
+
+def health(client: docker.APIClient, container: str) -> str:
+    """A container's health status, such as ``healthy``; empty if it has no health check.
+
+    Docker runs a check only every few seconds. So while a container is starting, this runs the check, too.
+    """
+    import docker
+
+    details = client.inspect_container(container)
+    status = str(details["State"].get("Health", {}).get("Status", ""))
+    if status != "starting":
+        return status
+    form, *words = details["Config"]["Healthcheck"]["Test"]
+    check = ["/bin/sh", "-c", *words] if form == "CMD-SHELL" else words
+    with suppress(docker.errors.APIError):  # the container has ended, or is paused
+        run = client.exec_create(container, ["timeout", str(_CHECK_SECONDS), *check])
+        client.exec_start(run["Id"])
+        if client.exec_inspect(run["Id"])["ExitCode"] == 0:
+            return "healthy"
+    return status
 
 
 def copy_images(

@@ -8,7 +8,7 @@ fail.
 from typing import Any
 
 from components.dynamic.provider import DynamicResource, EmptyProvider, Refusal, Wait
-from messaging.docker_engine import EngineError, connected
+from messaging.docker_engine import EngineError, connected, health
 
 READY_SECONDS = 180.0
 PAUSE_SECONDS = 0.5
@@ -38,6 +38,6 @@ class ContainerHealthy(DynamicResource, provider=ContainerHealthyProvider):
 def _health(name: str, docker_host: str) -> str:
     try:
         with connected(docker_host) as client:
-            return str(client.inspect_container(name)["State"].get("Health", {}).get("Status", "unwatched"))
+            return health(client, name) or "unwatched"
     except EngineError as error:
         return f"not to be seen: {error}"

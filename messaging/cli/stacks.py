@@ -19,6 +19,7 @@ from messaging.cli.output import note, options
 from messaging.cli.projects import owner_of, runs_elsewhere
 from messaging.cli.state_files import ProjectError
 from messaging.cli.states import Item, State
+from messaging.docker_engine import health
 from messaging.kafka import cluster, look
 from messaging.kafka.cluster import View
 from messaging.kafka.protocol import Address, NodeError, first
@@ -304,7 +305,7 @@ class StackOnHost:
         state = self._state(name)
         if not state["Running"]:
             return f"ended with exit code {state['ExitCode']}"
-        return str(state.get("Health", {}).get("Status", "healthy"))
+        return health(self.engine(name).client, name) or "healthy"
 
 
 def batches(running: Sequence[str], *, voters: int) -> list[Sequence[str]]:

@@ -214,7 +214,7 @@ def test_the_loss_of_either_registry_is_not_noticed(production: Workspace, lost:
         production.command("messaging", "repair", "--stack", "prod")
 
     assert asking.failures == []
-    assert says_healthy(production, lost)
+    harness.wait_for(lambda: says_healthy(production, lost), "Docker's next health check", 15)
 
 
 def test_the_load_balancer_takes_up_another_configuration_without_a_new_container(
