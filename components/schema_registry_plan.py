@@ -11,6 +11,7 @@ from messaging.config.hosts import Host
 from messaging.config.keys import LOCAL, REGISTRY
 from messaging.config.security import SWITCHED
 from messaging.config.settings import Settings
+from messaging.kafka.release import kafka_release, older
 from messaging.naming import SCHEMA_REGISTRY, numbered
 from messaging.security import own_users
 from messaging.streams import rights
@@ -55,6 +56,20 @@ def _names(settings: Settings) -> list[str]:
     return [settings.owner.name(name) for name in numbered("schema-registry", level.registries, level.suffix)]
 
 
+def _skips_rebalance_delays(settings: Settings) -> bool:
+    """Whether the registry's consumers use the group protocol of Kafka 4 (KIP-848).
+
+    Apicurio's registry joins three new consumer groups before it answers. With the classic protocol, each
+    of them waits for ``group.initial.rebalance.delay.ms``.
+    """
+    return (
+        settings.images.source == LOCAL
+        and settings.level.rebalance_delay_ms > 0
+        and older("3.9", kafka_release(settings.images.kafka))
+        and "group.coordinator.rebalance.protocols" not in settings.cluster.kafka_settings
+    )
+
+
 def _registry(name: str, host: Host, cluster: Topology, settings: Settings) -> Blueprint:
     heap = settings.schema_registry.heap_mib
     secure = settings.security.step in SWITCHED
@@ -77,6 +92,8 @@ def _registry(name: str, host: Host, cluster: Topology, settings: Settings) -> B
             "SCHEMA_REGISTRY_KAFKAGROUP_HEARTBEAT_INTERVAL_MS": str(session // 3),
             "SCHEMA_REGISTRY_KAFKAGROUP_SESSION_TIMEOUT_MS": str(session),
         }
+    if _skips_rebalance_delays(settings):
+        variables["SCHEMA_REGISTRY_OPTS"] = "-Dapicurio.kafkasql.consumer.group.protocol=consumer"
     if secure:
         variables |= {f"SCHEMA_REGISTRY_KAFKASTORE_{name}": value for name, value in JAVA_TLS.items()}
     return Blueprint(

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from components import pages, platform
+from components import pages, platform, schema_registry_plan, topology
 from components.container_spec import Blueprint
 from components.service import Service
 from messaging.cli.endpoints import ADDRESSES
@@ -89,3 +89,25 @@ def test_another_service_is_one_entry(monkeypatch, engine, configure):
     assert engine.outputs["messaging-dev"]["connectUrl"] == "http://localhost:8083"
     uploads = engine.named("monitoring-prometheus-dev").inputs["uploads"]
     assert any("connect:9404" in upload["content"] for upload in uploads)
+
+
+@pytest.mark.parametrize(
+    ("source", "kafka", "broker_settings", "uses_it"),
+    [
+        ("local", "i/kafka:4.1.2-abc", {}, True),
+        ("local", "i/kafka:3.9.1", {}, False),
+        ("local", "i/kafka:latest", {}, False),
+        ("local", "i/kafka:4.1.2-abc", {"group.coordinator.rebalance.protocols": "classic"}, False),
+        ("registry", "i/kafka:4.1.2", {}, False),
+    ],
+)
+def test_registries_use_the_new_group_protocol_only_where_brokers_have_it(
+    prod, source, kafka, broker_settings, uses_it
+):
+    images = replace(prod.images, source=source, kafka=kafka)
+    settings = replace(prod, images=images, cluster=replace(prod.cluster, kafka_settings=broker_settings))
+
+    registries = schema_registry_plan.service(settings, topology.plan(settings)).containers
+
+    options = [registry.environment.get("SCHEMA_REGISTRY_OPTS", "") for registry in registries]
+    assert ["group.protocol=consumer" in text for text in options] == [uses_it, uses_it]
