@@ -1,5 +1,7 @@
 """The entry point of ``messaging``: it completes topic names in a shell without loading much else."""
 
+import atexit
+import gc
 import os
 import sys
 from itertools import pairwise
@@ -17,6 +19,7 @@ def main() -> None:
     if os.environ.get("_MESSAGING_COMPLETE") == "complete_bash" and (names := _topics(words)):
         sys.stdout.write("\n".join(names))
         return
+    atexit.register(gc.freeze)  # spares the last garbage collection: a tenth of a short command's time
     from messaging.cli.main import main as run
 
     run()
