@@ -15,6 +15,8 @@ DOCKER_DATA_ROOT ?=
 # What `make reclaim` does with volumes: `yes` removes them with the data in them.
 VOLUMES ?=
 
+# How many tests run at the same time. Most wait for a process, so three keep two processors busy.
+WORKERS ?= 3
 # Which tests of the production cluster run, as pytest's -k has it; empty for all.
 ONLY ?=
 
@@ -42,9 +44,9 @@ reclaim: $(VENV)/.installed ## remove this stack's Docker objects that no state 
 	@$(BIN)/messaging reclaim --yes --stack $(STACK) $(if $(filter yes,$(VOLUMES)),--volumes)
 
 test: tools test-host ## what every change must pass: units, one development platform told as a story
-	@$(PYTEST) tests/unit -n 2
+	@$(PYTEST) tests/unit -n $(WORKERS)
 	@$(MAKE) test-node
-	@$(PYTEST) tests/platform -n 2 --dist loadfile --no-loadscope-reorder
+	@$(PYTEST) tests/platform -n $(WORKERS) --dist loadfile --no-loadscope-reorder
 
 test-production: tools test-host ## one production cluster, rolled under load, broken and mended
 	@$(PYTEST) tests/production -k '$(ONLY)'
@@ -88,10 +90,11 @@ ready: tools ## all that `pulumi up` needs: images, the Pulumi CLI, the stack (S
 		echo "  $(BIN)/pulumi config set messaging:portOffset 1000 --stack $$stack"; \
 	else echo "Images and the Pulumi CLI are ready, but the stack $(STACK) could not be created" >&2; fi
 
-# The CLI's build takes longest, where one is needed: it begins first, and has the processors before all others.
+# Where both are built, the images go first: they are one long chain on one processor. The CLI's build can use any number
+# of processors, and takes what is left.
 tools: host
-	@$(PYTHON) -m plugins.cli begin & cli=$$!; trap 'kill $$cli 2>/dev/null || true' EXIT; \
-		nice $(MAKE) bytecode images && $(BIN)/python -m plugins.cli
+	@nice $(PYTHON) -m plugins.cli begin & cli=$$!; trap 'kill $$cli 2>/dev/null || true' EXIT; \
+		$(MAKE) bytecode images && $(BIN)/python -m plugins.cli
 
 host:
 	@$(PYTHON) -m host packages
