@@ -5,6 +5,7 @@ Who has ACLs may do what they say. A topic that has none is open to everybody, a
 
 from __future__ import annotations
 
+import ipaddress
 import uuid
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -105,7 +106,9 @@ def with_password(admin: AdminClient, name: str) -> bool:
 
 def bridge() -> str:
     """This machine's address on Docker's own network, which all containers reach."""
-    return str(harness.client().networks.get("bridge").attrs["IPAM"]["Config"][0]["Gateway"])
+    addresses = harness.client().networks.get("bridge").attrs["IPAM"]["Config"][0]
+    # An engine names no gateway after its very first start; it has taken the first address then.
+    return str(addresses.get("Gateway") or ipaddress.ip_network(addresses["Subnet"])[1])
 
 
 def _host(login: str, host: str) -> str:

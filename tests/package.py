@@ -26,7 +26,7 @@ OWN = ("iot_platform_messaging", "__editable__")
 
 def source(folder: Path) -> Path:
     """A copy of the checkout, without what it holds for other purposes."""
-    ignored = shutil.ignore_patterns(*harness.LEFT_OUT)
+    ignored = shutil.ignore_patterns(*harness.LEFT_OUT, "__pycache__")
 
     def left_out(place: str, names: list[str]) -> set[str]:
         if place == str(harness.ROOT / "clients"):

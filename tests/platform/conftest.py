@@ -10,6 +10,8 @@ from tests import harness
 FOLDER = Path(__file__).parent
 STORY = "test_story.py"
 CONTAINERS = ("kafka-dev", "schema-registry-dev", "kafka-ui-dev")
+LONGEST = ("test_clients.py", "test_security.py", "test_cli.py", "test_quickstart.py")
+"""Files that begin first, so that no worker is left alone with one of them at the end."""
 FAILED = pytest.StashKey[str]()
 """The last test that has failed."""
 
@@ -30,7 +32,8 @@ def pytest_collection_modifyitems(items):
 
 
 def _position(item):
-    return item.path.name == STORY, item.path.parent == FOLDER, item.path.name, item.reportinfo()[1] or 0
+    name = item.path.name
+    return name == STORY, name not in LONGEST, item.path.parent == FOLDER, name, item.reportinfo()[1] or 0
 
 
 @pytest.hookimpl(wrapper=True)

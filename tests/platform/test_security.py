@@ -52,6 +52,23 @@ def written(client, topic=STREAM):
     return results[0], " ".join(one.str() for one in heard)
 
 
+def assert_turned_away(client, reason):
+    """A client hears the reason, and its record is not delivered."""
+    heard, results = [], []
+    producer = Producer(client | {"error_cb": lambda error: heard.append(error.str())})
+    producer.produce(STREAM, b"21.5", on_delivery=lambda error, _: results.append(error))
+
+    def has_heard():
+        producer.poll(0)
+        assert reason in " ".join(heard), heard
+        return True
+
+    harness.wait_for(has_heard, f"the error {reason!r}", 30)
+    producer.purge()
+    producer.flush(15)
+    assert [error.code() for error in results] == [KafkaError._PURGE_QUEUE]
+
+
 def read(client, group, topic=STREAM):
     """The first record of a topic."""
     reader = {name: value for name, value in client.items() if name.startswith(("bootstrap", "s", "log"))}
@@ -103,9 +120,9 @@ def test_nobody_else_gets_in_and_hears_why(secured):
     ask = "openssl req -x509 -newkey rsa:2048 -nodes -keyout /dev/null -subj /CN=other"
     foreign = subprocess.run(ask.split(), check=True, capture_output=True, text=True).stdout
 
-    assert "Authentication failed" in written(gateway | {"sasl.password": "guessed-by-somebody"})[1]
-    assert "Authentication failed" in written(gateway | {"sasl.username": "stranger"})[1]
-    assert "certificate verify failed" in written(gateway | {"ssl.ca.pem": foreign})[1]
+    assert_turned_away(gateway | {"sasl.password": "guessed-by-somebody"}, "Authentication failed")
+    assert_turned_away(gateway | {"sasl.username": "stranger"}, "Authentication failed")
+    assert_turned_away(gateway | {"ssl.ca.pem": foreign}, "certificate verify failed")
     assert written({"bootstrap.servers": gateway["bootstrap.servers"], "log_level": 0})[0] is not None
 
 
@@ -185,7 +202,7 @@ def test_an_authority_is_replaced_while_the_broker_runs(secured):
         secured.up("--skip-preview")
         assert written(settings(secured, "sensor-gateway")) == (None, ""), step
 
-    assert "certificate verify failed" in written(old)[1]
+    assert_turned_away(old, "certificate verify failed")
     assert secured.container("kafka-dev").attrs["State"]["StartedAt"] == before
 
 
@@ -214,12 +231,11 @@ def test_users_may_show_certificates_instead(secured, tmp_path):
     assert complaints(secured) == []
     assert written(gateway, "metrics")[0].code() == KafkaError.TOPIC_AUTHORIZATION_FAILED
     anonymous = {name: value for name, value in gateway.items() if name not in ("ssl.key.pem", OWN)}
-    assert "certificate required" in written(anonymous)[1]
+    assert_turned_away(anonymous, "certificate required")
     ended, foreign = (_signer(secured, gateway), 0, "unknown"), (STRANGER, 9, "required")
     for signer, days, reason in (ended, foreign):
         own = certificates.issue(signer, "sensor-gateway", (), days)
-        heard = written(gateway | {OWN: own.certificate, "ssl.key.pem": own.key})[1]
-        assert f"certificate {reason}" in heard
+        assert_turned_away(gateway | {OWN: own.certificate, "ssl.key.pem": own.key}, f"certificate {reason}")
     image = secured.container("kafka-dev").attrs["Config"]["Image"]
     for client in ("java", "nodejs", "kcat"):
         printed = secured.command("messaging", "client-config", "--user", "sensor-gateway", "--for", client)

@@ -210,7 +210,9 @@ def test_without_any_queue_a_consumer_says_so_or_ends_with_the_error(broker, sch
         raise InvalidMessage("colder than possible")
 
     def run(**options):
-        Consumer(name, name, refuse, kafka=broker.kafka, registry={"url": schemas.url}, **options).run()
+        # This broker lets a member join a group only after the session of the last one, even if that left.
+        kafka = broker.kafka | {"session.timeout.ms": 3000, "heartbeat.interval.ms": 300}
+        Consumer(name, name, refuse, kafka=kafka, registry={"url": schemas.url}, **options).run()
 
     with Producer(broker.kafka) as producer:
         producer.send_bytes(name, READING).result(10)
