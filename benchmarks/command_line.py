@@ -1,7 +1,7 @@
 """The operator's command line against the plainest scripts with the same client, measured in one run.
 
-Prints one row a figure: minimum, median and maximum of the rounds. It makes a copy of the project with names
-and ports of its own and removes it again. Needs the images and Docker.
+Prints seconds. It makes a copy of the project with names and ports of its own and removes it again. Needs
+the images and Docker.
 """
 
 from __future__ import annotations
@@ -36,7 +36,8 @@ COMPLETION = {
     "COMP_CWORD": "3",
 }
 TOPIC = "metrics"
-STARTS = 10
+STARTS = 20
+SCRIPT, OURS = "the plainest script", "messaging"
 
 
 def main() -> int:
@@ -56,25 +57,27 @@ def main() -> int:
                 _copies(workspace, figures, Path(folder), options.records)
         finally:
             workspace.remove()
-    Console().print(figures.table())
+    Console(width=140).print(figures.table())
     return 0
 
 
 def _starts(workspace: Workspace, figures: Figures) -> None:
     brokers = f"localhost:{workspace.port(9092)}"
+    script = partial(workspace.command, "python", "-c", LIST, brokers)
+    listing = partial(workspace.command, "messaging", "topic", "list")
+    complete = partial(workspace.command, "messaging", environment=COMPLETION)
     for _ in range(STARTS):
-        figures.time(
-            "the plainest script: list topics", partial(workspace.command, "python", "-c", LIST, brokers)
-        )
-        figures.time("messaging topic list", partial(workspace.command, "messaging", "topic", "list"))
-        complete = partial(workspace.command, "messaging", environment=COMPLETION)
-        figures.time("completion of a topic's name", complete)
+        for measure, unit in ((figures.time, ""), (figures.processor_time, ", processor time")):
+            measure(f"list topics' names{unit}", script, SCRIPT)
+            measure(f"list topics' names{unit}", partial(listing, "--output", "name"), OURS)
+        figures.time("list topics as a table, with dead letters counted", listing, OURS)
+        figures.time("complete a topic's name", complete, OURS)
 
 
 def _copies(workspace: Workspace, figures: Figures, folder: Path, count: int) -> None:
     file = folder / "metrics.backup"
     file.unlink(missing_ok=True)
-    figures.time("the plainest consumer: all records", partial(_consume, workspace, TOPIC, count))
+    figures.time("back all records up, or read them", partial(_consume, workspace, TOPIC, count), SCRIPT)
     backup = partial(
         workspace.command,
         "messaging",
@@ -86,12 +89,12 @@ def _copies(workspace: Workspace, figures: Figures, folder: Path, count: int) ->
         TOPIC,
         timeout=600,
     )
-    figures.time("messaging backup create --records", backup)
+    figures.time("back all records up, or read them", backup, OURS)
     workspace.command("messaging", "topic", "delete", TOPIC, "--yes")
     restore = partial(workspace.command, "messaging", "restore", str(file), "--execute", timeout=600)
-    figures.time("messaging restore", restore)
+    figures.time("restore them, or write them", restore, OURS)
     workspace.command("messaging", "topic", "create", "plain", "--if-not-exists")
-    figures.time("the plainest producer: all records", partial(_produce, workspace, "plain", count))
+    figures.time("restore them, or write them", partial(_produce, workspace, "plain", count), SCRIPT)
     workspace.command("messaging", "topic", "delete", "plain", "--yes")
 
 

@@ -1,6 +1,5 @@
 """The development platform against a compose file with the same images, measured in one run.
 
-Prints one row a figure: minimum, median and maximum of the rounds, in seconds unless the row says otherwise.
 Needs the images and Docker; as root on Debian it installs docker-compose. It makes copies of the project with
 their own names and ports and removes them again.
 """
@@ -8,13 +7,12 @@ their own names and ports and removes them again.
 from __future__ import annotations
 
 import argparse
-import re
 import subprocess
 import sys
 import tempfile
 import time
 from contextlib import closing
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -36,6 +34,8 @@ if TYPE_CHECKING:
 SCHEMAS = harness.ROOT / "schemas"
 BROKER = "kafka-dev"
 CONTAINERS = (BROKER, "schema-registry-dev", "kafka-ui-dev")
+FROM_NOTHING = "from nothing to all topics and subjects, s"
+MEMORY = "resident memory of the three containers, MB"
 
 
 def main() -> int:
@@ -48,18 +48,8 @@ def main() -> int:
     for number in range(options.rounds):
         sys.stderr.write(f"round {number + 1} of {options.rounds}\n")
         peer = _platform_round(figures)
-        _compose_round(figures, "compose and a loop of kafka-topics: from nothing", peer, _topics_by_loop)
-        _compose_round(figures, "compose and one AdminClient script: from nothing", peer, _topics_by_script)
-        _compose_round(
-            figures,
-            "compose and one AdminClient script, the platform's options of the JVM: from nothing",
-            peer.tuned(),
-            _topics_by_script,
-        )
-        _compose_round(
-            figures, "compose and scripts for topics and subjects: from nothing", peer, _topics_and_subjects
-        )
-    Console().print(figures.table())
+        _compose_round(figures, peer)
+    Console(width=140).print(figures.table())
     return 0
 
 
@@ -70,53 +60,25 @@ class Peer:
     services: dict[str, Any]
     offset: int
     instance: str
-    jvm: list[str]
-    """The platform's choice of the broker's JVM's compiler and collector, which no compose file has."""
-
-    def tuned(self) -> Peer:
-        """The same with that choice."""
-        broker = self.services[BROKER]
-        command = [*broker["command"], *self.jvm]
-        return replace(self, services={**self.services, BROKER: {**broker, "command": command}})
 
 
 def _platform_round(figures: Figures) -> Peer:
     with tempfile.TemporaryDirectory() as folder:
         workspace = harness.new_workspace(Path(folder), f"b{int(time.time()) % 100000}")
         try:
-            figures.time("pulumi up: from nothing", partial(_up, workspace, figures))
+            figures.time(FROM_NOTHING, workspace.up, "pulumi up")
             _wait_until_ready(workspace.port)
-            figures.time("pulumi preview: nothing to change", lambda: workspace.pulumi("preview"))
-            figures.time("pulumi up: nothing to change", workspace.up)
-            figures.note("resident memory of the three containers, MB", _resident(workspace.name))
+            figures.note(MEMORY, _resident(workspace.name), "pulumi up")
             peer = _peer(workspace)
-            figures.time("pulumi destroy", lambda: workspace.pulumi("destroy", "--yes"))
-            # What compose does: without a plan that policies have judged before anything is touched.
-            figures.time(
-                "pulumi up --skip-preview: from nothing",
-                lambda: workspace.pulumi("up", "--yes", "--skip-preview"),
-            )
             workspace.pulumi("destroy", "--yes")
+            # What compose does: without a plan that policies have judged before anything is touched.
+            figures.time(FROM_NOTHING, partial(workspace.up, "--skip-preview"), "pulumi up --skip-preview")
             return peer
         finally:
             workspace.remove()
 
 
-def _up(workspace: harness.Workspace, figures: Figures) -> None:
-    """`pulumi up`, and how long it took from the first topic's beginning to the last one's end."""
-    running = workspace.start("pulumi", "up", "--yes", "--stack", workspace.stack)
-    moments = [
-        time.perf_counter()
-        for line in running.stdout or ()
-        if re.search(r"kafka\S*:Topic \S+ (creating|created)", line)
-    ]
-    _, errors = running.communicate()
-    if running.returncode:
-        raise SystemExit(errors)
-    figures.note("of it: the topics", moments[-1] - moments[0])
-
-
-def _compose_round(figures: Figures, name: str, peer: Peer, fill: Callable[[Peer], None]) -> None:
+def _compose_round(figures: Figures, peer: Peer) -> None:
     with tempfile.TemporaryDirectory() as folder:
         file = Path(folder) / "docker-compose.yml"
         file.write_text(_compose_file(peer.services))
@@ -125,10 +87,11 @@ def _compose_round(figures: Figures, name: str, peer: Peer, fill: Callable[[Peer
         def everything() -> None:
             _run(*compose, "up", "--detach")
             _wait_until_ready(lambda port: port + peer.offset)
-            fill(peer)
+            _topics_and_subjects(peer)
 
         try:
-            figures.time(name, everything)
+            figures.time(FROM_NOTHING, everything, "compose and scripts")
+            figures.note(MEMORY, _resident(lambda name: f"{peer.instance}-{name}"), "compose and scripts")
         finally:
             subprocess.run(
                 [*compose, "down", "--volumes", "--timeout", "20"], check=False, capture_output=True
@@ -141,22 +104,6 @@ def _topics() -> list[model.Topic]:
         for stream in catalogue.load(SCHEMAS).streams
         for topic in model.topics(stream, "dev", min_insync_replicas=1, replication_factor=1)
     ]
-
-
-def _topics_by_loop(peer: Peer) -> None:
-    """What most compose stacks do: one JVM start a topic."""
-    for topic in _topics():
-        command = [
-            "docker",
-            "exec",
-            f"{peer.instance}-kafka-dev",
-            "kafka-topics",
-            "--bootstrap-server",
-            "localhost:29092",
-            "--create",
-        ]
-        settings = [part for key, value in topic.config.items() for part in ("--config", f"{key}={value}")]
-        _run(*command, "--topic", topic.name, "--partitions", str(topic.partitions), *settings)
 
 
 def _run(*command: str) -> None:
@@ -220,9 +167,9 @@ def _resident(name: Callable[[str], str]) -> float:
 def _peer(workspace: harness.Workspace) -> Peer:
     services = _services(workspace.name)
     broker = services[BROKER]
-    jvm = [argument for argument in broker["command"] if argument.startswith("KAFKA_JVM_PERFORMANCE_OPTS=")]
-    broker["command"] = [argument for argument in broker["command"] if argument not in jvm]
-    return Peer(services, workspace.offset, workspace.instance, jvm)
+    # A compose file would not have the platform's choice of the JVM's compiler and collector.
+    broker["command"] = [word for word in broker["command"] if not word.startswith("KAFKA_JVM_PERFORMANCE")]
+    return Peer(services, workspace.offset, workspace.instance)
 
 
 def _services(name: Callable[[str], str]) -> dict[str, Any]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import resource
 import statistics
 import time
 from dataclasses import dataclass, field
@@ -15,24 +16,46 @@ if TYPE_CHECKING:
 
 @dataclass
 class Figures:
-    """What was measured, by name, a list of rounds each."""
+    """What was measured: by the figure's name and by the side that it belongs to, a value for each round."""
 
-    rounds: dict[str, list[float]] = field(default_factory=dict)
+    rounds: dict[str, dict[str, list[float]]] = field(default_factory=dict)
 
-    def time(self, name: str, work: Callable[[], object]) -> None:
+    def time(self, name: str, work: Callable[[], object], side: str = "") -> None:
         """Runs the work and notes how long it took."""
         begin = time.perf_counter()
         work()
-        self.note(name, time.perf_counter() - begin)
+        self.note(name, time.perf_counter() - begin, side)
 
-    def note(self, name: str, value: float) -> None:
+    def processor_time(self, name: str, work: Callable[[], object], side: str = "") -> None:
+        """Runs the work and notes the processor time of the processes that it started and waited for."""
+        begin = _of_children()
+        work()
+        self.note(name, _of_children() - begin, side)
+
+    def note(self, name: str, value: float, side: str = "") -> None:
         """Notes one round of a figure."""
-        self.rounds.setdefault(name, []).append(value)
+        self.rounds.setdefault(name, {}).setdefault(side, []).append(value)
 
     def table(self) -> Table:
-        """The figures as they are printed."""
-        table = Table("figure", "min", "median", "max", "rounds")
-        for name, values in self.rounds.items():
-            low, middle, high = min(values), statistics.median(values), max(values)
-            table.add_row(name, f"{low:.2f}", f"{middle:.2f}", f"{high:.2f}", str(len(values)))
+        """A row for each figure and a column for each side; other sides also as a multiple of the first."""
+        sides = list(dict.fromkeys(side for measured in self.rounds.values() for side in measured))
+        table = Table("figure", *sides, caption="median (minimum to maximum) of the rounds")
+        for name, measured in self.rounds.items():
+            first = measured.get(sides[0], [])
+            others = (_cell(measured.get(side, []), against=first) for side in sides[1:])
+            table.add_row(name, _cell(first, against=[]), *others)
         return table
+
+
+def _cell(values: list[float], *, against: list[float]) -> str:
+    if not values:
+        return ""
+    median = statistics.median(values)
+    spread = f" ({min(values):.2f} to {max(values):.2f})" if len(values) > 1 else ""
+    ratio = f", {median / base:.2f} times" if against and (base := statistics.median(against)) else ""
+    return f"{median:.2f}{spread}{ratio}"
+
+
+def _of_children() -> float:
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime

@@ -1,9 +1,8 @@
-"""The production platform, measured in one run: its start, an unchanged run, what producers get of it.
+"""What producers get of the production platform, measured in one run.
 
-Prints one row a figure: minimum, median and maximum of the rounds. Throughput and latency are those of
-Kafka's own kafka-producer-perf-test, which runs on the host's network with the producer settings of
-docs/production.md. Needs the images, Docker and about 12 GiB of memory. It makes a copy of the project with
-its own names and ports and removes it again.
+Throughput and latency are those of Kafka's own kafka-producer-perf-test, which runs on the host's network
+with the producer settings of docs/production.md. Needs the images, Docker and about 12 GiB of memory. It
+makes a copy of the project with its own names and ports and removes it again.
 """
 
 from __future__ import annotations
@@ -16,7 +15,6 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-import requests
 from confluent_kafka.admin import AdminClient, NewTopic
 from rich.console import Console
 
@@ -37,9 +35,6 @@ DIRECT = (9092, 9093, 9094)
 PROXIED = (9201, 9202, 9203)
 # As Kafka itself has it. Changing it restarts nothing, so brokers stay as warm as they are.
 LEFT_TO_THE_KERNEL = ('cluster.settings["log.flush.interval.messages"]', str(2**63 - 1))
-CONTAINERS = (
-    "kafka-1", "kafka-2", "kafka-3", "schema-registry-1", "schema-registry-2", "kafka-lb", "kafka-ui",
-)  # fmt: skip
 _RESULT = re.compile(r"(?P<rate>[\d.]+) records/sec .*?, (?P<p99>\d+) ms 99th", re.DOTALL)
 
 
@@ -59,28 +54,12 @@ def main() -> int:
         )
         try:
             workspace.configure("docker.freeDisk", "2g")
-            _start(figures, workspace)
+            workspace.up(timeout=600)
             _throughput(figures, workspace, rounds=options.rounds, records=options.records)
         finally:
             workspace.remove()
     Console().print(figures.table())
     return 0
-
-
-def _start(figures: Figures, workspace: Workspace) -> None:
-    def from_nothing() -> None:
-        workspace.up(timeout=600)
-        harness.wait_for(lambda: all(_healthy(workspace, name) for name in CONTAINERS), "all healthy", 300)
-        address = f"http://localhost:{workspace.port(8081)}/subjects"
-        harness.wait_for(lambda: "sensor-data-value" in requests.get(address, timeout=5).json(), address)
-
-    figures.time("from nothing to everything ready, s", from_nothing)
-    for _ in range(3):
-        figures.time("pulumi up: nothing to change, s", workspace.up)
-
-
-def _healthy(workspace: Workspace, name: str) -> bool:
-    return bool(workspace.container(name).attrs["State"]["Health"]["Status"] == "healthy")
 
 
 def _throughput(figures: Figures, workspace: Workspace, *, rounds: int, records: int) -> None:

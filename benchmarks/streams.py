@@ -1,132 +1,70 @@
-"""A thousand streams: what planning and applying them costs, beside the fastest way by hand.
+"""How the time of commands and web pages grows with the number of streams.
 
-Starts a development platform of its own with a larger broker, grows its catalogue step by step, and prints
-one row a size: seconds of each command and milliseconds a stream. The other way is one AdminClient that makes
-the same number of topics on the same broker, without subjects, state or a plan.
+Brings up a development platform with a larger broker for each size, and removes it again. Prints seconds,
+with a column for each size. A stream has five topics and two subjects.
 """
 
 from __future__ import annotations
 
 import argparse
-import json
-import shutil
 import sys
 import tempfile
-import time
+import uuid
+from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
 
-import yaml
-from confluent_kafka.admin import AdminClient, NewTopic
+import requests
 from rich.console import Console
-from rich.table import Table
 
-from messaging.streams import catalogue
+from benchmarks.figures import Figures
 from tests import harness
+from tests.many_streams import grow_catalogue
 
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from tests.harness import Workspace
-
-BATCH = 250
-"""Topics in one request of the AdminClient script."""
 PATIENCE = 3600
+PAGES = {"overview": "", "topics": "topics", "dead letters": "dead-letters", "schemas": "subjects"}
 
 
 def main() -> int:
     """Measures each size and prints the table."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--sizes", type=int, nargs="+", default=[100, 300, 1000], help="numbers of streams")
+    parser.add_argument("--sizes", type=int, nargs="+", default=[7, 70, 210], help="numbers of streams")
+    parser.add_argument("--rounds", type=int, default=3, help="how often what changes nothing is measured")
     options = parser.parse_args()
-    table = Table(
-        "streams", "topics", "plan", "apply", "ms a stream", "plan, no change", "AdminClient", "state"
-    )
-    with tempfile.TemporaryDirectory() as folder:
-        workspace = harness.new_workspace(Path(folder), f"b{int(time.time()) % 100000}")
-        try:
-            for row in _rows(workspace, options.sizes):
-                table.add_row(*row)
-        finally:
-            workspace.remove()
-    Console(width=140).print(table)
+    figures = Figures()
+    for size in options.sizes:
+        sys.stderr.write(f"{size} streams\n")
+        with tempfile.TemporaryDirectory() as folder:
+            workspace = harness.new_workspace(Path(folder), f"b{uuid.uuid4().hex[:6]}")
+            try:
+                _measure(figures, workspace, size, options.rounds)
+            finally:
+                workspace.remove()
+    Console(width=160).print(figures.table())
     return 0
 
 
-def _rows(workspace: Workspace, sizes: list[int]) -> list[tuple[str, ...]]:
-    def pulumi(*words: str) -> float:
-        return _timed(lambda: workspace.pulumi(*words, timeout=PATIENCE))
-
+def _measure(figures: Figures, workspace: harness.Workspace, size: int, rounds: int) -> None:
+    side = f"{size} streams"
+    up = partial(workspace.up, timeout=PATIENCE)
     workspace.configure("cluster.heap", "2g")
     workspace.configure("cluster.memory", "4g")
-    pulumi("up", "--yes")
-    there = 0
-    rows: list[tuple[str, ...]] = []
-    for size in sorted(sizes):
-        write_catalogue(workspace.root / "schemas", size)
-        plan = pulumi("preview")
-        apply = pulumi("up", "--yes", "--skip-preview")
-        again = pulumi("preview", "--expect-no-changes")
-        by_hand = _by_script(workspace, size - there)
-        state = workspace.root / ".pulumi" / "stacks" / "messaging" / f"{workspace.stack}.json"
-        row = (
-            f"{there} to {size}",
-            str(size * 5),
-            f"{plan:.1f}",
-            f"{apply:.1f}",
-            f"{apply * 1000 / (size - there):.0f}",
-            f"{again:.1f}",
-            f"{by_hand:.1f}",
-            f"{state.stat().st_size / 1e6:.1f} MB",
-        )
-        sys.stderr.write(f"{' | '.join(row)}\n")
-        rows.append(row)
-        there = size
-    return rows
+    grow_catalogue(workspace.root / "schemas", size)
+    figures.time("pulumi up from nothing", up, side)
+    preview = partial(workspace.pulumi, "preview", "--expect-no-changes", timeout=PATIENCE)
+    for _ in range(rounds):
+        figures.time("pulumi preview without a change", preview, side)
+        figures.time("messaging health", partial(workspace.command, "messaging", "health"), side)
+        for name, path in PAGES.items():
+            figures.time(f"web page: {name}", partial(_load, workspace, path), side)
+    grow_catalogue(workspace.root / "schemas", size + 1)
+    figures.time("pulumi up that adds a stream", up, side)
+    state = workspace.root / ".pulumi" / "stacks" / "messaging" / f"{workspace.stack}.json"
+    figures.note("state, MB", state.stat().st_size / 1e6, side)
 
 
-def _timed(work: Callable[[], object]) -> float:
-    begin = time.perf_counter()
-    work()
-    return time.perf_counter() - begin
-
-
-def write_catalogue(folder: Path, size: int) -> None:
-    """The project's own streams, and beside them as many as asked for."""
-    shutil.rmtree(folder)
-    shutil.copytree(harness.ROOT / "schemas", folder)
-    document = yaml.safe_load((folder / catalogue.FILE).read_text())
-    model: dict[str, Any] = document["streams"]["sensor-data"]
-    schema = json.loads((folder / "sensor-data.avsc").read_text())
-    for number in range(size):
-        name = f"load-{number:04}"
-        (folder / f"{name}.avsc").write_text(json.dumps(schema | {"name": f"Load{number}"}))
-        document["streams"][name] = {**model, "key": "string", "value": f"{name}.avsc"}
-    (folder / catalogue.FILE).write_text(yaml.safe_dump(document, sort_keys=False))
-
-
-def _by_script(workspace: Workspace, count: int) -> float:
-    """Creates topics like those of so many streams and waits until they are there, then removes them."""
-    admin = AdminClient({"bootstrap.servers": f"localhost:{workspace.port(9092)}"})
-    model = catalogue.load(harness.ROOT / "schemas").streams[0]
-    one = model.topics(model, "dev", min_insync_replicas=1, replication_factor=1)
-    wanted = [
-        NewTopic(f"hand-{number:04}{topic.name}", 1, 1, config=dict(topic.config))
-        for number in range(count)
-        for topic in one
-    ]
-
-    def create() -> None:
-        for begin in range(0, len(wanted), BATCH):
-            for future in admin.create_topics(wanted[begin : begin + BATCH], request_timeout=60).values():
-                future.result(120)
-
-    seconds = _timed(create)
-    names = [topic.topic for topic in wanted]
-    for begin in range(0, len(names), BATCH):
-        for future in admin.delete_topics(names[begin : begin + BATCH], request_timeout=60).values():
-            future.result(120)
-    return seconds
+def _load(workspace: harness.Workspace, path: str) -> None:
+    cluster = f"http://localhost:{workspace.port(8080)}/clusters/{workspace.name('iot-platform-dev')}"
+    requests.get(f"{cluster}/{path}", timeout=60).raise_for_status()
 
 
 if __name__ == "__main__":

@@ -99,7 +99,7 @@ def change(workspace: Workspace, key: str, values: dict[str, object]) -> None:
 def set_kafka(workspace: Workspace, name: str, value: object) -> None:
     """Gives the brokers one of Kafka's settings."""
     file = workspace.root / "Pulumi.prod.yaml"
-    there = yaml.safe_load(file.read_text())["config"]["messaging:cluster"].get("settings", {})
+    there = yaml.safe_load(file.read_text())["config"].get("messaging:cluster", {}).get("settings", {})
     change(workspace, "cluster", {"settings": there | {name: value}})
 
 

@@ -72,10 +72,10 @@ PUBLISHED = (
 HIGHEST_OFFSET = 50_000
 """What `messaging:portOffset` allows; the kernel also chooses ports above."""
 LEFT_OUT = (
-    ".git", ".github", ".home", ".pulumi", ".venv", ".*cache", ".hypothesis", "__pycache__", "*.egg-info",
-    "benchmarks", "build", "docs", "node_modules", "tests",
+    ".git", ".github", ".home", ".pulumi", ".venv", ".*cache", ".hypothesis", "*.egg-info", "benchmarks",
+    "build", "docs", "node_modules", "tests",
 )  # fmt: skip
-"""What a copy of the project does without."""
+"""What a copy of the project does without. It keeps the bytecode: Python may be told to write none."""
 
 
 def needs(*commands: str, root: bool = False) -> pytest.MarkDecorator:
@@ -114,6 +114,7 @@ class Workspace:
     offset: int
     stack: str = "dev"
     environment: dict[str, str] = field(default_factory=dict)
+    programs: Path = BIN
 
     def port(self, published: int) -> int:
         """The host port of this copy for a port of the design."""
@@ -151,7 +152,7 @@ class Workspace:
     ) -> subprocess.Popen[str]:
         """Starts a command in a process group of its own and leaves it running; the caller waits for it."""
         return subprocess.Popen(
-            [str(BIN / arguments[0]), *arguments[1:]],
+            [str(self.programs / arguments[0]), *arguments[1:]],
             cwd=self.root,
             env=self.variables() | (environment or {}),
             stdin=subprocess.PIPE if piped else subprocess.DEVNULL,
@@ -283,15 +284,19 @@ def new_workspace(
     root = folder / "project"
     shutil.copytree(ROOT, root, ignore=shutil.ignore_patterns(*LEFT_OUT), symlinks=True)
     (root / ".venv").symlink_to(BIN.parent)
-    # Which stack is selected is the copy's own; the plugins that Pulumi has downloaded are everybody's.
-    (root / ".home").mkdir()
-    (root / ".home" / "plugins").symlink_to(Path.home() / ".pulumi" / "plugins")
+    make_home(root)
     workspace = Workspace(
         root=root, instance=instance, offset=free_offset(), stack=stack, environment=environment or {}
     )
     workspace.claim()
     workspace.pulumi("stack", "select", "--create")
     return workspace
+
+
+def make_home(root: Path) -> None:
+    """Pulumi's home for a copy: it selects its own stack, and shares the plugins that Pulumi downloaded."""
+    (root / ".home").mkdir()
+    (root / ".home" / "plugins").symlink_to(Path.home() / ".pulumi" / "plugins")
 
 
 def free_offset() -> int:

@@ -109,6 +109,7 @@ class Traffic:
     workspace: Workspace
     bootstrap: str
     containers: list[str]
+    rate: int = RATE
     _acknowledged: list[tuple[int, float]] = field(default_factory=list)
     _failed: int = 0
     _consumed: set[int] = field(default_factory=set)
@@ -124,7 +125,7 @@ class Traffic:
             thread = threading.Thread(target=work, daemon=True)
             thread.start()
             self._threads.append(thread)
-        harness.wait_for(lambda: len(self._consumed) > RATE, "a first second of traffic")
+        harness.wait_for(lambda: len(self._consumed) > self.rate, "a first second of traffic")
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -227,7 +228,7 @@ class Traffic:
 
         began, number = time.monotonic(), 0
         while not self._stop.is_set():
-            due = int((time.monotonic() - began) * RATE)
+            due = int((time.monotonic() - began) * self.rate)
             for one in range(number, due):
                 while True:
                     try:
