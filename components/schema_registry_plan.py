@@ -11,7 +11,6 @@ from messaging.config.hosts import Host
 from messaging.config.keys import LOCAL, REGISTRY
 from messaging.config.security import SWITCHED
 from messaging.config.settings import Settings
-from messaging.kafka.release import kafka_release, older
 from messaging.naming import SCHEMA_REGISTRY, numbered
 from messaging.security import own_users
 from messaging.streams import rights
@@ -60,12 +59,13 @@ def _skips_rebalance_delays(settings: Settings) -> bool:
     """Whether the registry's consumers use the group protocol of Kafka 4 (KIP-848).
 
     Apicurio's registry joins three new consumer groups before it answers. With the classic protocol, each
-    of them waits for ``group.initial.rebalance.delay.ms``.
+    of them waits for ``group.initial.rebalance.delay.ms``. Brokers with another image may not offer the new
+    one whatever their tag says: after an upgrade from Kafka 3, it is off until the upgrade is finished.
     """
     return (
         settings.images.source == LOCAL
         and settings.level.rebalance_delay_ms > 0
-        and older("3.9", kafka_release(settings.images.kafka))
+        and not settings.images.kafka_is_chosen
         and "group.coordinator.rebalance.protocols" not in settings.cluster.kafka_settings
     )
 

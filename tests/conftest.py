@@ -206,6 +206,7 @@ def dev() -> Settings:
         images=Images(
             source="local",
             kafka="i/kafka:1",
+            kafka_is_chosen=False,
             schema_registry="i/registry:1",
             ui="i/console:1",
             load_balancer="",

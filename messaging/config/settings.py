@@ -84,6 +84,8 @@ class Images:
 
     source: str
     kafka: str
+    kafka_is_chosen: bool
+    """Whether the stack names it, instead of taking the source's."""
     schema_registry: str
     ui: str
     load_balancer: str
@@ -323,6 +325,7 @@ class _Reading:
         return Images(
             source=source,
             kafka=chosen["kafka"],
+            kafka_is_chosen=bool(said["kafka"]),
             schema_registry=chosen["schemaRegistry"],
             ui=chosen[page] if page else "",
             load_balancer=chosen["loadBalancer"] if balanced else "",

@@ -92,19 +92,18 @@ def test_another_service_is_one_entry(monkeypatch, engine, configure):
 
 
 @pytest.mark.parametrize(
-    ("source", "kafka", "broker_settings", "uses_it"),
+    ("source", "is_chosen", "broker_settings", "uses_it"),
     [
-        ("local", "i/kafka:4.1.2-abc", {}, True),
-        ("local", "i/kafka:3.9.1", {}, False),
-        ("local", "i/kafka:latest", {}, False),
-        ("local", "i/kafka:4.1.2-abc", {"group.coordinator.rebalance.protocols": "classic"}, False),
-        ("registry", "i/kafka:4.1.2", {}, False),
+        ("local", False, {}, True),
+        ("local", True, {}, False),
+        ("local", False, {"group.coordinator.rebalance.protocols": "classic"}, False),
+        ("registry", False, {}, False),
     ],
 )
 def test_registries_use_the_new_group_protocol_only_where_brokers_have_it(
-    prod, source, kafka, broker_settings, uses_it
+    prod, source, is_chosen, broker_settings, uses_it
 ):
-    images = replace(prod.images, source=source, kafka=kafka)
+    images = replace(prod.images, source=source, kafka_is_chosen=is_chosen)
     settings = replace(prod, images=images, cluster=replace(prod.cluster, kafka_settings=broker_settings))
 
     registries = schema_registry_plan.service(settings, topology.plan(settings)).containers

@@ -63,6 +63,7 @@ def test_the_sites_file_decides_where_the_stack_says_nothing(load: Load) -> None
 
     assert settings.images.source == "local"
     assert settings.images.kafka == "site/kafka:4.1.2-abc"
+    assert not settings.images.kafka_is_chosen
     assert settings.images.ui == "site/console:0.1.0-abc"
     assert settings.ui_product == "console"
     assert settings.ui_memory_mib == 128
@@ -73,6 +74,7 @@ def test_the_stack_wins_over_the_sites_file(load: Load) -> None:
 
     assert settings.images.source == "registry"
     assert settings.images.kafka == "example/other:1"
+    assert settings.images.kafka_is_chosen
     assert settings.images.schema_registry == "example/registry:8.1.2"
 
 
