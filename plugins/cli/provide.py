@@ -174,7 +174,7 @@ def _compile(work: Path, environment: Mapping[str, str]) -> None:
         "CGO_ENABLED": "0",
         "GOGC": "off",
     }
-    packages, minutes = [COMMAND, f"./{find.HOST.name}"], 10
+    packages, minutes = [COMMAND, f"./{find.HOST.name}"], 6
     if same := next(work.parent.glob(f"pulumi-{find.VERSION}-*/pulumi"), None):
         # Only the language host is from another release, not the CLI.
         (work / "out").mkdir(exist_ok=True)

@@ -1,4 +1,4 @@
-"""Where the CLI comes from, with a compiler that only does as if: the real build takes ten minutes."""
+"""Where the CLI comes from, with a compiler that only does as if: the real build takes minutes."""
 
 import os
 import subprocess
