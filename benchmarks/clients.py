@@ -1,8 +1,8 @@
 """The client libraries beside bare loops over the same Kafka clients, in one run.
 
-Prints one row a figure, minimum, median and maximum of the rounds: records a second and what a record takes
-of a processor, with and without error handling, and what it takes when ten times as many arrive. Needs the
-images, Docker, node and npm. It makes a copy of the project with its own names and ports and removes it.
+Prints records a second and what a record takes of a processor, without and with error handling, and what it
+takes when ten times as many arrive. Needs the images, Docker, node and npm. It makes a copy of the project
+with its own names and ports and removes it.
 """
 
 from __future__ import annotations
@@ -57,7 +57,7 @@ def main() -> int:
                         _at_a_rate(figures, stream, rate)
         finally:
             workspace.remove()
-    Console().print(figures.table())
+    Console(width=140).print(figures.table())
     return 0
 
 
@@ -66,13 +66,10 @@ def _side_by_side(figures: Figures, stream: Stream, rounds: int, records: int) -
     _write(stream, skip + records)
     for _ in range(rounds):
         for language in READERS:
-            bare, ours = (
-                _told(_reader(language, kind, stream, skip, records)) for kind in ("bare", "messaging")
-            )
-            for name, found in (("bare", bare), ("with error handling", ours)):
-                figures.note(f"{language}, {name}: records/s", found["rate"])
-                figures.note(f"{language}, {name}: µs of a processor a record", found["busy"])
-            figures.note(f"{language}: records/s with error handling, of bare", ours["rate"] / bare["rate"])
+            for side in ("bare", "messaging"):
+                found = _told(_reader(language, side, stream, skip, records))
+                figures.note(f"{language}: records/s", found["rate"], side)
+                figures.note(f"{language}: µs of a processor a record", found["busy"], side)
 
 
 def _at_a_rate(figures: Figures, stream: Stream, rate: int) -> None:
@@ -81,7 +78,8 @@ def _at_a_rate(figures: Figures, stream: Stream, rate: int) -> None:
     running = {language: _reader(language, "messaging", stream, half, half) for language in READERS}
     _write(stream, 2 * half, rate)
     for language, reader in running.items():
-        figures.note(f"{language}, {rate} records/s: µs of a processor a record", _told(reader)["busy"])
+        name = f"{language}, {rate} records/s: µs of a processor a record"
+        figures.note(name, _told(reader)["busy"], "messaging")
 
 
 def _reader(language: str, kind: str, stream: Stream, skip: int, records: int) -> subprocess.Popen[str]:

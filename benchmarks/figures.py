@@ -13,6 +13,8 @@ from rich.table import Table
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+_WHOLE_FROM = 1000
+
 
 @dataclass
 class Figures:
@@ -51,9 +53,13 @@ def _cell(values: list[float], *, against: list[float]) -> str:
     if not values:
         return ""
     median = statistics.median(values)
-    spread = f" ({min(values):.2f} to {max(values):.2f})" if len(values) > 1 else ""
+    spread = f" ({_number(min(values))} to {_number(max(values))})" if len(values) > 1 else ""
     ratio = f", {median / base:.2f} times" if against and (base := statistics.median(against)) else ""
-    return f"{median:.2f}{spread}{ratio}"
+    return f"{_number(median)}{spread}{ratio}"
+
+
+def _number(value: float) -> str:
+    return f"{value:,.0f}" if value >= _WHOLE_FROM else f"{value:.2f}"
 
 
 def _of_children() -> float:

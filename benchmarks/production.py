@@ -33,6 +33,7 @@ RECOMMENDED = ("acks=all", "enable.idempotence=true", "linger.ms=10", "batch.siz
 SNAPPY, UNCOMPRESSED = "compression.type=snappy", "compression.type=none"
 DIRECT = (9092, 9093, 9094)
 PROXIED = (9201, 9202, 9203)
+ON_DISK = "on disk"
 # As Kafka itself has it. Changing it restarts nothing, so brokers stay as warm as they are.
 LEFT_TO_THE_KERNEL = ('cluster.settings["log.flush.interval.messages"]', str(2**63 - 1))
 _RESULT = re.compile(r"(?P<rate>[\d.]+) records/sec .*?, (?P<p99>\d+) ms 99th", re.DOTALL)
@@ -58,7 +59,7 @@ def main() -> int:
             _throughput(figures, workspace, rounds=options.rounds, records=options.records)
         finally:
             workspace.remove()
-    Console().print(figures.table())
+    Console(width=140).print(figures.table())
     return 0
 
 
@@ -67,20 +68,21 @@ def _throughput(figures: Figures, workspace: Workspace, *, rounds: int, records:
     _warm_up(workspace, DIRECT, records)
     # Brokers get faster for dozens of rounds: what is compared comes in turns, or after as many rounds each.
     for _ in range(rounds):
-        _direct(figures, workspace, "on disk", records)
+        _direct(figures, workspace, ON_DISK, records)
         workspace.configure(*LEFT_TO_THE_KERNEL)
         workspace.up()
         _direct(figures, workspace, "left to the kernel", records)
         workspace.pulumi("config", "rm", "messaging:cluster")
         workspace.up()
     workspace.configure("loadBalancer.mode", "proxy")
-    figures.time("the roll to proxy mode, s", lambda: workspace.up(timeout=600))
+    figures.time("the roll to proxy mode, s", lambda: workspace.up(timeout=600), ON_DISK)
     _warm_up(workspace, PROXIED, records)
     for _ in range(rounds):
-        _note(figures, "proxied, snappy", _produce(workspace, PROXIED, (*RECOMMENDED, SNAPPY), records))
+        measured = _produce(workspace, PROXIED, (*RECOMMENDED, SNAPPY), records)
+        _note(figures, "proxied, snappy", measured, ON_DISK)
 
 
-def _direct(figures: Figures, workspace: Workspace, acknowledged: str, records: int) -> None:
+def _direct(figures: Figures, workspace: Workspace, side: str, records: int) -> None:
     """A round of each producer that talks to the brokers themselves."""
     for name, properties, number in (
         ("snappy from the producer", (*RECOMMENDED, SNAPPY), records),
@@ -89,7 +91,7 @@ def _direct(figures: Figures, workspace: Workspace, acknowledged: str, records: 
         ("the client's own settings", ("acks=all",), records // 4),
     ):
         measured = _produce(workspace, DIRECT, properties, number)
-        _note(figures, f"direct, {name}, {acknowledged}", measured)
+        _note(figures, f"direct, {name}", measured, side)
 
 
 def _make_topic(workspace: Workspace) -> None:
@@ -105,10 +107,10 @@ def _warm_up(workspace: Workspace, ports: Sequence[int], records: int) -> None:
         _produce(workspace, ports, (*RECOMMENDED, SNAPPY), records)
 
 
-def _note(figures: Figures, name: str, measured: tuple[float, float]) -> None:
+def _note(figures: Figures, name: str, measured: tuple[float, float], side: str) -> None:
     rate, p99 = measured
-    figures.note(f"{name}: records/s", rate)
-    figures.note(f"{name}: p99, ms", p99)
+    figures.note(f"{name}: records/s", rate, side)
+    figures.note(f"{name}: p99, ms", p99, side)
 
 
 def _produce(

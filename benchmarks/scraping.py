@@ -1,7 +1,7 @@
 """What it costs brokers that Prometheus looks at them: the same load with and without it, in turns.
 
-Prints records a second, minimum, median and maximum of the rounds. Needs the images and Docker; it makes a
-copy of the project with its own names and ports and removes it again.
+Prints records a second. Needs the images and Docker; it makes a copy of the project with its own names and
+ports and removes it again.
 """
 
 from __future__ import annotations
@@ -39,10 +39,9 @@ def main() -> int:
             prometheus.pause()
             alone = write({"bootstrap.servers": servers}, TOPIC, options.seconds)
             prometheus.unpause()
-            figures.note("records/s, looked at every 15 s", watched)
-            figures.note("records/s, not looked at", alone)
-            figures.note("of what there is without", watched / alone)
-    Console().print(figures.table())
+            figures.note("records/s", alone, "not scraped")
+            figures.note("records/s", watched, "scraped every 15 s")
+    Console(width=140).print(figures.table())
     return 0
 
 

@@ -1,7 +1,7 @@
 """What TLS and a password cost writers: the same load at both listeners of one cluster, in turns.
 
-Prints records a second, minimum, median and maximum of the rounds. Needs the images and Docker; it makes a
-copy of the project with its own names and ports and removes it again.
+Prints records a second. Needs the images and Docker; it makes a copy of the project with its own names and
+ports and removes it again.
 """
 
 from __future__ import annotations
@@ -39,13 +39,11 @@ def main() -> int:
             open_ = {"bootstrap.servers": cluster.bootstrap(workspace)}
             write(open_, TOPIC, options.seconds)
             for _ in range(options.rounds):
-                plain, encrypted = (write(one, TOPIC, options.seconds) for one in (open_, secured))
-                figures.note("records/s, open", plain)
-                figures.note("records/s, TLS and a password", encrypted)
-                figures.note("of what an open listener takes", encrypted / plain)
+                for side, client in (("open", open_), ("TLS and a password", secured)):
+                    figures.note("records/s", write(client, TOPIC, options.seconds), side)
         finally:
             workspace.remove()
-    Console().print(figures.table())
+    Console(width=140).print(figures.table())
     return 0
 
 
