@@ -1,8 +1,11 @@
 """The Kafka cluster of a command; only the cluster of the command's stack may be changed."""
 
+from __future__ import annotations
+
 import socket
 from collections.abc import Mapping
 from dataclasses import replace
+from typing import TYPE_CHECKING
 
 from confluent_kafka import TopicPartition
 from confluent_kafka.admin import AdminClient
@@ -13,13 +16,14 @@ from messaging.cli.output import options
 from messaging.cli.projects import Platform, unknown
 from messaging.cli.state_files import ProjectError
 from messaging.kafka.protocol import AccessError, Address, NodeError, enter_first
-from messaging.reading import groups
 from messaging.reading.cluster import KafkaReader
-from messaging.reading.groups import GroupLag
-from messaging.reading.model import Metadata, Place, Topic, Watermarks
 from messaging.reading.parts import Deadline, ReadError
-from messaging.reading.positions import Position
-from messaging.security.credentials import Credentials
+
+if TYPE_CHECKING:
+    from messaging.reading.groups import GroupLag
+    from messaging.reading.model import Metadata, Place, Topic, Watermarks
+    from messaging.reading.positions import Position
+    from messaging.security.credentials import Credentials
 
 CALL_SECONDS = 10.0
 LOOK_SECONDS = 1.0
@@ -124,10 +128,12 @@ def topic(cluster: KafkaReader, name: str) -> Topic:
 
 def group(cluster: KafkaReader, name: str, *, new: bool = False) -> GroupLag:
     """A consumer group with its lag; an error if it does not exist and may not be `new`."""
+    from messaging.reading.groups import standing_of  # most commands read no groups
+
     names = [group.id for group in cluster.groups(deadline())[0]]
     if name not in names and not new:
         raise unknown("group", name, names)
-    return groups.standing_of(cluster, name, deadline())
+    return standing_of(cluster, name, deadline())
 
 
 def of_topic(group: GroupLag, topic: str) -> GroupLag:

@@ -19,6 +19,7 @@ from typing import Annotated, Any, ClassVar
 import typer
 from typer.core import TyperGroup, TyperOption
 
+from messaging.cli.postponing import postponed
 from messaging.errors import MessagingError
 from messaging.reading import formats
 
@@ -76,6 +77,8 @@ Execute = Annotated[
 
 _ALSO = {"ls": "list", "rm": "delete", "info": "describe", "seek": "reset-offsets"}
 """Verbs of other tools."""
+_RARELY_USED = ("asyncio", "hashlib", "ssl", "tempfile")
+"""Modules that come with Kafka's client and with logins, and would take a sixth of a short command's time."""
 
 
 class Commands(TyperGroup):
@@ -93,7 +96,9 @@ class Commands(TyperGroup):
         """The command, also by the verb of another tool."""
         command: Any
         if cmd_name in self.modules:
-            command = typer.main.get_command(import_module(f"messaging.cli.{self.modules[cmd_name]}").app)
+            with postponed(*_RARELY_USED):
+                module = import_module(f"messaging.cli.{self.modules[cmd_name]}")
+            command = typer.main.get_command(module.app)
             if command.name != cmd_name and isinstance(command, TyperGroup):
                 command = command.commands[cmd_name]
             command.name = cmd_name

@@ -21,11 +21,10 @@ from messaging.cli import kafka, output, projects
 from messaging.cli.output import DryRun, Form, Internal, TopicName, TopicNames, Yes, options
 from messaging.cli.projects import Platform
 from messaging.cli.state_files import ProjectError
-from messaging.reading import dead_letters, groups
+from messaging.reading import dead_letters
 from messaging.reading.cluster import KafkaReader
 from messaging.reading.model import Partition, Place, Topic, Watermarks
 from messaging.reading.parts import attempt
-from messaging.reading.positions import position
 from messaging.reading.topics import fits, messages_in
 
 app = output.verbs("topic", "Topics and their messages.", consume="messages", produce="messages")
@@ -74,6 +73,8 @@ def describe(
     ] = None,
 ) -> None:
     """Show messages, size on disk, replicas in sync and the lag of those who read."""
+    from messaging.reading import groups  # `list` does not wait for it
+
     _, cluster = kafka.connect()
     there = cluster.metadata(kafka.deadline()).topics.values()
     named = [kafka.topic(cluster, name) for name in names or ()]
@@ -214,6 +215,8 @@ def trim(
     yes: Yes = False,
 ) -> None:
     """Delete a topic's oldest messages."""
+    from messaging.reading.positions import position  # `list` does not wait for it
+
     platform, cluster = kafka.connect()
     topic = kafka.topic(cluster, name)
     marks = cluster.watermarks(topic.places, kafka.deadline())

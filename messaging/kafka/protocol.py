@@ -5,6 +5,8 @@ a rolling restart must ask a certain node. The requests are made of kafka-python
 in :mod:`messaging.kafka.cluster`.
 """
 
+from __future__ import annotations
+
 import importlib
 import socket
 import ssl

@@ -5,6 +5,8 @@ engine for it could do anything with the node anyway. Nothing of it is written t
 system has files in memory.
 """
 
+from __future__ import annotations
+
 import functools
 import ssl
 import tempfile
@@ -107,7 +109,7 @@ class Credentials:
     trusts_system: bool = False
     """Whether it also trusts those that this system trusts, where it names others."""
 
-    def credentials(self) -> "Credentials":
+    def credentials(self) -> Credentials:
         """As :class:`Files` and :class:`Login` have them."""
         return self
 
@@ -166,7 +168,7 @@ class Login:
     container: str
 
     @staticmethod
-    def of(found: Mapping[str, Any] | None) -> "Login | None":
+    def of(found: Mapping[str, Any] | None) -> Login | None:
         """One that a resource has among its properties; None if it has none."""
         return Login(found["dockerHost"], found["container"]) if found else None
 
