@@ -1,6 +1,6 @@
 """Platforms on other machines than this: production begins on one, moves to three, and loses each in turn.
 
-It takes root, 6 GB of memory and 40 minutes on two processors. The tests are a story in their order.
+It takes root, 6 GB of memory and up to an hour on two processors. The tests are a story in their order.
 """
 
 from __future__ import annotations
@@ -25,14 +25,14 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     cluster.put_in_order(items, Path(__file__).parent, seconds=1500)
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def hosts(tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[machines.Machine]]:
-    """Three machines with a Docker engine and SSH each."""
+    """Three machines with a Docker engine and SSH each. They go before another file makes its own network."""
     with machines.reached_by_ssh(tmp_path_factory.mktemp("machines"), 3) as made:
         yield made
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def platform(hosts: list[machines.Machine], tmp_path_factory: pytest.TempPathFactory) -> harness.Workspace:
     """Production on the first of them, with encryption and logins."""
     workspace = harness.new_workspace(
