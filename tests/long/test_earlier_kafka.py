@@ -64,7 +64,8 @@ def test_groups_and_backups_work_while_a_consumer_reads(cluster: ForeignCluster,
     (group,) = outside.command(*brokers, "-o", "json", "group", "describe", "billing").json()
     assert (group["state"], group["lag"], group["members"][0]["partitions"]) == ("stable", 0, ["orders-0"])
     reset = (*brokers, "group", "reset-offsets", "billing", "--to", "start", "--execute")
-    assert "is reading" in outside.command(*reset, check=False).err
+    refused = outside.command(*reset, check=False)
+    assert (refused.code, group["members"][0]["client"] in refused.err) == (1, True), refused.text
     consumer.close()
     outside.command(*reset)
 

@@ -1,6 +1,6 @@
-"""A development platform that an earlier release has made opens whole with this one.
+"""A development platform that an earlier release has made keeps its messages with this one.
 
-Takes Docker, a clone with its history, and three minutes.
+Takes Docker, a clone with its history, the packages of each release, and five minutes.
 """
 
 from __future__ import annotations
@@ -8,63 +8,68 @@ from __future__ import annotations
 import shutil
 import subprocess
 import uuid
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 import pytest
+import yaml
 
-from tests import harness
+from tests import harness, package
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from tests.harness import Run, Workspace
+    from tests.harness import Workspace
 
-RELEASE = "392a704"
-"""The last one that brought a Pulumi engine of its own."""
+OWN_ENGINE, PULUMI_CLI = "392a704", "6fd6768"
+"""The last release that brought a Pulumi engine of its own, and the first one without."""
+TOPIC = "sensor-data.dlq"
 
 
-def extract(release: str, folder: Path) -> None:
-    """Its files, as a clone of it has them."""
+def install(release: str, folder: Path, today: Workspace) -> Workspace:
+    """A release with its own packages, and with the state, settings and images of a workspace of today."""
     found = subprocess.run(["git", "archive", release], cwd=harness.ROOT, capture_output=True, check=False)
     if found.returncode:
         pytest.skip(f"this clone does not have {release}")
     folder.mkdir()
     subprocess.run(["tar", "-x"], cwd=folder, input=found.stdout, check=True)
+    environment = package.environment(folder / ".venv", lent=())
+    package.pip(environment, "install", "--no-deps", "--require-hashes", "-r", folder / "requirements.lock")
+    harness.make_home(folder)
+    shutil.copy(today.root / "Pulumi.dev.yaml", folder)
+    site = yaml.safe_load((today.root / ".site.yaml").read_text())
+    site.get("images", {}).pop("monitoring", None)  # development has none, and the first release refuses it
+    (folder / ".site.yaml").write_text(yaml.safe_dump(site))
+    variables = {"PULUMI_BACKEND_URL": today.root.as_uri()}
+    return replace(today, root=folder, environment=variables)
 
 
-def in_release(folder: Path, workspace: Workspace, *arguments: str) -> Run:
-    """A command of the release, on the state and with the settings of a workspace of today."""
-    shutil.copy(workspace.root / "Pulumi.dev.yaml", folder)
-    old = harness.Workspace(folder, workspace.instance, workspace.offset)
-    return old.command(
-        "python", "-c", "from launcher.main import main; main()", *arguments, "--stack", "dev",
-        environment={
-            "MESSAGING_ENGINE": "embedded",
-            "PULUMI_BACKEND_URL": workspace.root.as_uri(),
-            "PYTHONPATH": str(folder),
-        },
-    )  # fmt: skip
+def deploy(release: str, earlier: Workspace) -> None:
+    """Creates the stack and its platform with that release's program."""
+    for arguments in (("stack", "select", "--create"), ("up", "--yes")):
+        if release == PULUMI_CLI:
+            earlier.pulumi(*arguments)
+            continue
+        launcher = (str(earlier.root / ".venv/bin/python"), "-c", "from launcher.main import main; main()")
+        variables = {"MESSAGING_ENGINE": "embedded", "PYTHONPATH": str(earlier.root)}
+        earlier.command(*launcher, *arguments, "--stack", "dev", environment=variables)
 
 
-def test_a_stack_of_an_earlier_release_opens_whole(tmp_path: Path) -> None:
-    released = tmp_path / "released"
-    extract(RELEASE, released)
+@pytest.mark.parametrize("release", [OWN_ENGINE, PULUMI_CLI])
+def test_a_stack_of_an_earlier_release_opens_whole(release: str, tmp_path: Path) -> None:
     today = harness.new_workspace(tmp_path, f"u{uuid.uuid4().hex[:6]}")
-    shutil.rmtree(today.root / ".pulumi")
-    for name in (".site.yaml", ".venv"):
-        if (today.root / name).exists():
-            (released / name).symlink_to(today.root / name)
     try:
-        in_release(released, today, "stack", "select", "--create")
-        in_release(released, today, "up", "--yes")
-        broker = today.container("kafka-dev").id
+        shutil.rmtree(today.root / ".pulumi")
+        deploy(release, install(release, tmp_path / "released", today))
+        today.command("messaging", "topic", "produce", TOPIC, "--raw", text="written before\n")
 
-        today.pulumi("preview", "--expect-no-changes")
-
-        today.configure("cluster.heap", "384m")
+        # The steps of the changelog.
+        today.pulumi("refresh", "--yes")
         today.up()
-        assert today.container("kafka-dev").id != broker
+
         today.pulumi("preview", "--expect-no-changes")
+        assert "written before" in today.command("messaging", "topic", "consume", TOPIC).out
+        today.command("messaging", "health")
         today.pulumi("destroy", "--yes")
         assert today.remains() == []
     finally:
