@@ -23,6 +23,7 @@ from messaging.security.credentials import FOLDER as SECRETS
 from messaging.security.credentials import OWN_FILE, OWN_TRUST_FILE
 
 if TYPE_CHECKING:
+    from components.container_spec import Blueprint
     from components.pages import Page
     from components.platform import Platform
     from components.topology import Node, Topology
@@ -75,7 +76,7 @@ def render(planned: Platform, host: Host | None = None) -> Config:
         parts += _brokers(planned.topology, settings, secure=secure)
     parts.append(_registry(planned, host))
     if planned.topology.is_spread:
-        parts.append(_between_hosts(planned, host))
+        parts += (_between_hosts(planned, host), *_other_registry(planned, host))
     if settings.security.is_on:
         parts += (_door(page, settings.security) for page in planned.pages if page.is_on(host))
     body = "\n".join(parts)
@@ -181,10 +182,7 @@ def _registry(planned: Platform, host: Host) -> str:
     watch = "check observe layer4 error-limit 1 on-error mark-down"
     servers = ""
     for number, registry in enumerate(planned.containers_of(SCHEMA_REGISTRY)):
-        address, tls = f"{registry.name}:{ports.SCHEMA_REGISTRY}", ""
-        if registry.host.name != host.name:
-            address = f"{registry.host.address}:{ports.BETWEEN_HOSTS + planned.settings.port_offset}"
-            tls = _OWN_TLS if planned.settings.security.is_on else ""
+        address, tls = _route(registry, host, planned.settings)
         servers += f"  server {registry.name} {address} {watch}{tls}{' backup' if number else ''}\n"
     return f"""\
 frontend registry
@@ -196,6 +194,30 @@ frontend registry
 
 backend registries
 {_REGISTRIES}{servers}"""
+
+
+def _other_registry(planned: Platform, host: Host) -> Iterator[str]:
+    """Yields the route by which this host's registry forwards writes to the one on another host, if any."""
+    registries = planned.containers_of(SCHEMA_REGISTRY)
+    others = [registry for registry in registries if registry.host.name != host.name]
+    if len(others) == 1 < len(registries):
+        address, tls = _route(others[0], host, planned.settings)
+        yield f"""\
+listen other-registry
+  mode http
+  bind :{ports.OTHER_REGISTRY}
+  timeout client 60s
+  timeout server 60s
+  server {others[0].name} {address}{tls}
+"""
+
+
+def _route(registry: Blueprint, host: Host, settings: Settings) -> tuple[str, str]:
+    """Returns the address at which a host's load balancer reaches a registry, and the options for TLS."""
+    if registry.host.name == host.name:
+        return f"{registry.name}:{ports.SCHEMA_REGISTRY}", ""
+    address = f"{registry.host.address}:{ports.BETWEEN_HOSTS + settings.port_offset}"
+    return address, _OWN_TLS if settings.security.is_on else ""
 
 
 _OWN_TLS = f" ssl crt {SECRETS}/{OWN_FILE} ca-file {SECRETS}/{OWN_TRUST_FILE} verify required"

@@ -1,5 +1,7 @@
 """The Schema Registry: one container or several that share a topic. Pure."""
 
+from collections.abc import Mapping, Sequence
+
 from components import health, load_balancer_plan, pages
 from components.container_spec import Blueprint
 from components.pages import Page
@@ -34,11 +36,11 @@ _RULES = (
 def service(settings: Settings, cluster: Topology) -> Service:
     """The registries that the settings ask for."""
     names = _names(settings)
-    hosts = settings.hosts if cluster.is_spread else (pages.host(settings),)
+    hosts = in_turn(settings.hosts if cluster.is_spread else (pages.host(settings),), len(names))
     return Service(
         containers=tuple(
-            _registry(name, host, cluster, settings)
-            for name, host in zip(names, in_turn(hosts, len(names)), strict=True)
+            _registry(name, host, _advertised(name, host, hosts, cluster, settings), cluster, settings)
+            for name, host in zip(names, hosts, strict=True)
         ),
         pages=(Page(port=ports.SCHEMA_REGISTRY, container=names[0], output="schemaRegistryUrl"),),
         rules=_RULES,
@@ -70,12 +72,32 @@ def _skips_rebalance_delays(settings: Settings) -> bool:
     )
 
 
-def _registry(name: str, host: Host, cluster: Topology, settings: Settings) -> Blueprint:
+def _advertised(
+    name: str, host: Host, hosts: Sequence[Host], cluster: Topology, settings: Settings
+) -> dict[str, str]:
+    """Returns the variables that tell the other registry where to reach this one.
+
+    Confluent's registries elect a leader, and the follower forwards writes to that address. Across hosts it
+    is a port of the follower's own load balancer, which has the route and the certificate for the other host.
+    """
+    others = [other for other in hosts if other.name != host.name]
+    if not others or settings.images.source != REGISTRY:
+        return {"SCHEMA_REGISTRY_HOST_NAME": host.address if cluster.is_spread else name}
+    (other,) = others
+    return {
+        "SCHEMA_REGISTRY_HOST_NAME": load_balancer_plan.name(settings, other),
+        "SCHEMA_REGISTRY_HOST_PORT": str(ports.OTHER_REGISTRY),
+    }
+
+
+def _registry(
+    name: str, host: Host, advertised: Mapping[str, str], cluster: Topology, settings: Settings
+) -> Blueprint:
     heap = settings.schema_registry.heap_mib
     secure = settings.security.step in SWITCHED
     variables = {
         "SCHEMA_REGISTRY_HEAP_OPTS": f"-Xms{heap}m -Xmx{heap}m",
-        "SCHEMA_REGISTRY_HOST_NAME": host.address if cluster.is_spread else name,
+        **advertised,
         "SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS": ",".join(
             f"{'SSL' if secure else 'PLAINTEXT'}://{address}" for address in cluster.service_bootstrap
         ),

@@ -17,6 +17,8 @@ HIGHEST_OFFSET_OF_SEVERAL_HOSTS = 36_000
 """Above it, the encrypted ports of the quorum would have no number."""
 BETWEEN_HOSTS = 8_481
 """On several hosts, load balancers and Prometheus reach services of other hosts here."""
+OTHER_REGISTRY = 8_482
+"""On several hosts, a registry reaches the other one at this port of its load balancer. Not published."""
 SCHEMA_REGISTRY = 8081
 UI = 8080
 PROMETHEUS = 9090

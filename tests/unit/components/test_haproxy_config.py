@@ -2,6 +2,7 @@
 
 import re
 from dataclasses import replace
+from itertools import permutations
 
 import pytest
 
@@ -70,3 +71,30 @@ def test_connections_fit_into_the_limit_of_open_files(prod):
     connections = re.search(r"maxconn (\d+)", text)
     assert connections
     assert int(connections[1]) * 2 < 4_096
+
+
+@pytest.mark.parametrize("addresses", [(1, 2, 3), (9, 10, 11), (3, 2, 1)], ids=str)
+@pytest.mark.parametrize("security", [{}, {"profile": "tls+scram"}], ids=["plain", "tls"])
+def test_on_several_hosts_each_registry_reaches_the_other_at_the_address_that_it_advertises(
+    load, addresses, security
+):
+    """Whichever of Confluent's registries is elected, the other forwards writes to it."""
+    hosts = {f"h{place}": {"docker": f"ssh://ops@10.0.0.{last}"} for place, last in enumerate(addresses)}
+    overrides = {"plain between hosts": {"reason": "a VPN", "approvedBy": "Operations"}}
+    settings = load(environment="prod", hosts=hosts, security=security, overrides=overrides)
+    planned = platform.plan(settings, Catalogue(streams=()))
+    balancers = {balancer.host.name: balancer for balancer in planned.containers_of("load-balancer")}
+
+    for follower, leader in permutations(planned.containers_of("schema-registry")):
+        near, far = balancers[follower.host.name], balancers[leader.host.name]
+        route = section(haproxy_config.render(planned, near.host).text, "other-registry")
+        there = haproxy_config.render(planned, far.host).text
+        assert leader.environment["SCHEMA_REGISTRY_HOST_NAME"] == near.name
+        assert f"bind :{leader.environment['SCHEMA_REGISTRY_HOST_PORT']}\n" in route
+        assert int(leader.environment["SCHEMA_REGISTRY_HOST_PORT"]) not in near.ports
+        ((address, port),) = re.findall(r"(?m)^  server \S+ (\S+):(\d+)", route)
+        (inside,) = (inside for inside, published in far.ports.items() if published == int(port))
+        assert address == far.host.address
+        assert f"bind :{inside}" in section(there, "between-hosts")
+        assert (" ssl " in route) == (" ssl " in section(there, "between-hosts")) == bool(security)
+        assert re.findall(r"(?m)^  server (\S+)", section(there, "registries-here")) == [leader.name]
