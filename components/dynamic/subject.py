@@ -30,7 +30,9 @@ READY_SECONDS = 180.0
 """A registry reads all its schemas from Kafka before it answers."""
 PAUSE_SECONDS = 0.5
 FIRST_WORD_SECONDS = 20.0
-_COMPARED = ("compatibility", "references", "registryUrl", "registryUser")
+_ACCESS = ("registryUrl", "registryUser", "registryPassword", "registryLogin", "registryTrust")
+"""A refresh and a deletion log in with what the state has of these, so the state must follow them."""
+_COMPARED = ("compatibility", "references", *_ACCESS)
 
 
 def wanted_inputs(subject: model.Subject) -> dict[str, Any]:
@@ -61,7 +63,7 @@ class SubjectProvider(EmptyProvider):
     called = "{subject}"
 
     def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
-        """Layout is no change, nor is a new password; another name is another subject."""
+        """Ignores the layout of a schema; another name is another subject."""
         renamed = _olds.get("subject") != _news["subject"]
         changed = (
             renamed

@@ -132,6 +132,26 @@ def test_a_registry_behind_a_path_and_a_password_is_used(registry):
     assert registry.versions == {NAME: [schema("unit")]}
 
 
+@pytest.mark.parametrize("name", ["registryPassword", "registryTrust", "registryLogin"])
+def test_the_state_follows_what_a_refresh_logs_in_with(registry, name):
+    assert (
+        SubjectProvider().diff(NAME, inputs(registry) | {name: "a"}, inputs(registry) | {name: "b"}).changes
+    )
+
+
+def test_after_a_new_password_the_subject_can_be_read_and_removed(registry):
+    provider, registry.password = SubjectProvider(), "first"
+    state = provider.create(inputs(registry, registryUser="ops", registryPassword="first")).outs
+    registry.password = "second"
+
+    state = provider.update(NAME, state, inputs(registry, registryUser="ops", registryPassword="second")).outs
+
+    assert provider.read(NAME, state).id == NAME
+    assert state["ownVersions"] == [1]
+    provider.delete(NAME, state)
+    assert registry.versions == {}
+
+
 def test_a_wrong_password_is_refused_without_repeating_it(registry):
     registry.password = "secret word"
 
