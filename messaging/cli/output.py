@@ -198,8 +198,10 @@ def show_result(text: str, **facts: object) -> None:
         typer.echo(text)
 
 
-def each(done: str, names: Iterable[str], act: Callable[[str], object], verb: str = "") -> None:
-    """Acts on all names, then reports all failures. `done` is the JSON member with the other names."""
+def each(
+    done: str, names: Iterable[str], act: Callable[[str], object], verb: str = "", **members: object
+) -> None:
+    """Acts on all names, then reports all failures. JSON has the other names under `done`, and `members`."""
     well, failures = [], []
     for name in names:
         try:
@@ -211,7 +213,7 @@ def each(done: str, names: Iterable[str], act: Callable[[str], object], verb: st
         if options.output is not Form.JSON:
             typer.echo(f"{verb or done} {name}")
     if options.output is Form.JSON:
-        show_json({done: well})
+        show_json({done: well, **members})
     if failures:
         raise MessagingError("\n".join(failures))
 

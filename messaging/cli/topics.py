@@ -142,8 +142,8 @@ def create(
         for name in names
         if not (if_not_exists and name in metadata.topics)
     }
-    told = "would create" if dry_run else "created"
-    output.each("created", new, lambda name: _create(admin, new[name], dry_run=dry_run), told)
+    verb = "would create" if dry_run else "created"
+    output.each("created", new, lambda name: _create(admin, new[name], dry_run=dry_run), verb, dryRun=dry_run)
 
 
 @app.command()

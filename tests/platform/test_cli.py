@@ -113,7 +113,8 @@ def test_what_is_consumed_can_be_produced_again_without_loss(platform, messaging
     producer.flush()
     messaging("topic", "produce", "sensor-data", "-v", json.dumps(READING))
     again = f"{topic}-again"
-    messaging("topic", "create", again)
+    assert messaging("topic", "create", again, "--dry-run", "-o", "json")["dryRun"]
+    assert messaging("topic", "create", again, "-o", "json") == {"created": [again], "dryRun": False}
 
     for source in (topic, "sensor-data"):
         lines = platform.command("messaging", "topic", "consume", source, "-o", "json").out
