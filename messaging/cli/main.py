@@ -51,6 +51,14 @@ class _All(Commands):
 app = typer.Typer(name="messaging", cls=_All, no_args_is_help=True, pretty_exceptions_enable=False)
 
 
+def _print_version(is_asked: bool) -> None:
+    if is_asked:
+        from importlib.metadata import version  # loaded late: no command needs it
+
+        typer.echo(f"messaging {version('iot-platform-messaging')}")
+        raise typer.Exit
+
+
 @app.callback()
 def messaging(
     stack: Annotated[str, typer.Option(*STACK, help="The stack.", envvar="PULUMI_STACK")] = "dev",
@@ -83,6 +91,9 @@ def messaging(
     ] = None,
     quiet: Annotated[
         bool, typer.Option("--quiet", "-q", help="Print only results and errors.", envvar="MESSAGING_QUIET")
+    ] = False,
+    _version: Annotated[
+        bool, typer.Option("--version", callback=_print_version, is_eager=True, help="Print the version.")
     ] = False,
 ) -> None:
     """Operate a messaging platform.

@@ -23,6 +23,8 @@ if TYPE_CHECKING:
 
 OWN_ENGINE, PULUMI_CLI = "392a704", "6fd6768"
 """The last release that brought a Pulumi engine of its own, and the first one without."""
+PREVIOUS = "f21dfea"
+"""The last commit of 0.1.0."""
 TOPIC = "sensor-data.dlq"
 
 
@@ -47,7 +49,7 @@ def install(release: str, folder: Path, today: Workspace) -> Workspace:
 def deploy(release: str, earlier: Workspace) -> None:
     """Creates the stack and its platform with that release's program."""
     for arguments in (("stack", "select", "--create"), ("up", "--yes")):
-        if release == PULUMI_CLI:
+        if release != OWN_ENGINE:
             earlier.pulumi(*arguments)
             continue
         launcher = (str(earlier.root / ".venv/bin/python"), "-c", "from launcher.main import main; main()")
@@ -55,7 +57,7 @@ def deploy(release: str, earlier: Workspace) -> None:
         earlier.command(*launcher, *arguments, "--stack", "dev", environment=variables)
 
 
-@pytest.mark.parametrize("release", [OWN_ENGINE, PULUMI_CLI])
+@pytest.mark.parametrize("release", [OWN_ENGINE, PULUMI_CLI, PREVIOUS])
 def test_a_stack_of_an_earlier_release_opens_whole(release: str, tmp_path: Path) -> None:
     today = harness.new_workspace(tmp_path, f"u{uuid.uuid4().hex[:6]}")
     try:
@@ -63,7 +65,7 @@ def test_a_stack_of_an_earlier_release_opens_whole(release: str, tmp_path: Path)
         deploy(release, install(release, tmp_path / "released", today))
         today.command("messaging", "topic", "produce", TOPIC, "--raw", text="written before\n")
 
-        # The steps of the changelog.
+        # The steps of docs/upgrading.md.
         today.pulumi("refresh", "--yes")
         today.up()
 

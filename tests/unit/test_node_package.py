@@ -1,7 +1,6 @@
 """What the manifests of the client for Node.js say, and what its installation asks of a machine."""
 
 import json
-import tomllib
 
 import pytest
 
@@ -25,12 +24,6 @@ def test_the_repository_is_the_same_package_as_its_folder():
     assert [repository[key] for key in ("main", "types")] == [
         f"clients/node/{folder[key]}" for key in ("main", "types")
     ]
-
-
-def test_it_has_the_version_of_the_platform():
-    platform = tomllib.loads((harness.ROOT / "pyproject.toml").read_text())
-
-    assert manifest(FOLDER)["version"] == platform["project"]["version"]
 
 
 @pytest.mark.parametrize("folder", [FOLDER, FOLDER / "librdkafka"], ids=["client", "librdkafka"])

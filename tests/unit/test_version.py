@@ -1,0 +1,42 @@
+"""One version names a release: in all packages, on the command line, in the changelog and in the manual."""
+
+import json
+import re
+import subprocess
+import tomllib
+
+from tests.harness import BIN, ROOT
+
+
+def python_version(folder):
+    return tomllib.loads((folder / "pyproject.toml").read_text())["project"]["version"]
+
+
+VERSION = python_version(ROOT)
+
+
+def test_all_packages_have_the_same_version():
+    manifests = ("package.json", "clients/node/package.json", "clients/node/package-lock.json")
+
+    assert {json.loads((ROOT / name).read_text())["version"] for name in manifests} == {VERSION}
+    assert python_version(ROOT / "clients" / "python") == VERSION
+
+
+def test_the_command_line_prints_it_outside_a_project(tmp_path):
+    printed = subprocess.check_output([BIN / "messaging", "--version"], cwd=tmp_path, text=True)
+
+    assert printed.split() == ["messaging", VERSION]
+
+
+def test_the_changelog_begins_with_it_and_goes_back_in_time():
+    headings = re.findall(r"(?m)^## (\S+)", (ROOT / "CHANGELOG.md").read_text())
+    numbers = [tuple(map(int, heading.split("."))) for heading in headings]
+
+    assert headings[0] == VERSION
+    assert numbers == sorted(set(numbers), reverse=True)
+
+
+def test_the_manual_installs_it():
+    manual = "".join(page.read_text() for page in (ROOT / "docs").glob("*.md"))
+
+    assert set(re.findall(r"iot.platform.messaging(?:_client)?-(\d+\.\d+\.\d+)", manual)) == {VERSION}
