@@ -9,10 +9,11 @@ import typer
 from messaging.cli import client_formats, output, projects, pulumi, states
 from messaging.cli.client_formats import Connection, Registry, Setting
 from messaging.cli.output import options
-from messaging.cli.projects import Platform, document, mapping
-from messaging.cli.state_files import ProjectError, find_project
+from messaging.cli.projects import Platform, mapping
+from messaging.cli.state_files import ProjectError
 from messaging.naming import BROKER
 from messaging.security.credentials import Credentials, TokenAccount
+from messaging.stack_files import short_name
 
 _PRODUCER: Mapping[str, Mapping[str, Setting]] = {
     "dev": {"acks": "1", "retries": 3, "enable.idempotence": False},
@@ -69,8 +70,7 @@ def _connection(platform: Platform, user: str) -> Connection:
     if platform.is_foreign:
         settings = _producer(platform, "prod") | (login.librdkafka() if login else {})
         return Connection(settings=settings, registry=_named_registry(platform, settings))
-    config = document(find_project() / f"Pulumi.{options.stack}.yaml").get("config")
-    kind = mapping(config).get("messaging:environment", options.stack)
+    kind = str(projects.configured(options.stack, "environment")[1] or short_name(options.stack))
     if kind not in _PRODUCER:
         known = ", ".join(_PRODUCER)
         raise ProjectError(f"the stack {options.stack} has no messaging:environment. There are: {known}")

@@ -81,7 +81,7 @@ def reclaim(
             note(problem)
         # In this order: what a run makes that begins meanwhile is not among the items.
         items = host.items()
-        state = states.settled(host.owner)
+        state = states.settled(host.stack)
         unknown = [item for item in items if not state.knows(*item.key)]
         removed = [item for item in unknown if volumes or item.kind != "volume"]
         kept = [item for item in unknown if item not in removed]
@@ -91,6 +91,10 @@ def reclaim(
             typer.echo("\n".join(_found(state, removed, kept)))
         if removed and (yes or not is_json):
             output.ask_for(options.stack, f"This removes {len(removed)} Docker objects", yes=yes)
+            if not yes and states.settled(host.stack).objects != state.objects:
+                raise ProjectError(
+                    "nothing was removed: the state has changed meanwhile. Run the command again"
+                )
             host.remove(removed)
     left_over, stays = ([_plain(item) for item in items] for items in (removed, kept))
     output.show_result(

@@ -67,7 +67,7 @@ def _secret(stack: str, name: str, user: str = "") -> str:
     if user and variables.get("sasl.username") == user and "sasl.password" in variables:
         return variables["sasl.password"]
     try:
-        return pulumi.configuration(stack)[f"messaging:{name}"]
+        return pulumi.configuration(stack)[name]
     except KeyError:
         way = f"pulumi config set --secret messaging:{name} --stack {stack}"
         raise ProjectError(f"messaging:{name} is missing. Set it: {way}") from None

@@ -76,7 +76,7 @@ def health(watch: Watch = None) -> None:
 
 def report(host: StackOnHost) -> Report:
     """How a stack is; a line is told where what is gone would not be missed, for nobody knows of it."""
-    stack = host.owner.stack
+    stack = host.stack
     # While a run is under way this is what was last written: enough to notice that a node is missing.
     try:
         state, why = states.read(stack), f"Pulumi knows no stack {stack}"
@@ -202,7 +202,7 @@ def _beside(host: StackOnHost, nodes: KafkaNodes, state: State) -> Iterator[tupl
         problem = f"the load balancer has marked {', '.join(down)} as down" if down else ""
         silence = "" if down is not None else f"the load balancer does not answer at {address}"
         yield "loadBalancer", {"down": down or [], "answers": not silence}, silence or problem
-    if state.there and (left := _days_left(host.owner.stack)):
+    if state.there and (left := _days_left(host.stack)):
         days, holder = left
         problem = f"the certificate of {holder} expires in {days} days: `pulumi up` renews it"
         yield "certificates", {"holder": holder, "days": days}, problem if days <= _SOON_DAYS else ""

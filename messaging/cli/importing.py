@@ -17,6 +17,7 @@ from messaging.config.environments import LEVELS
 from messaging.errors import MessagingError
 from messaging.reading import subjects
 from messaging.reading.topics import fits
+from messaging.stack_files import file_name, short_name
 from messaging.streams import catalogue, catalogue_text, schema_history
 from messaging.streams.catalogue_keys import OWNER_RULE
 from messaging.streams.model import Catalogue
@@ -106,7 +107,7 @@ def _environment() -> str:
     try:
         environment = projects.configured(options.stack, "environment")[1]
     except ProjectError:
-        environment = options.stack
+        environment = short_name(options.stack)
     return str(environment) if environment in LEVELS else "dev"
 
 
@@ -139,7 +140,7 @@ def _write(folder: Path, plan: Import, owner: str) -> None:
 
 def _adopt(names: list[str], *, is_ours: bool) -> None:
     """Lets the stack adopt the topics, if its configuration names this cluster."""
-    listed = f"let the stack take them over, in Pulumi.{options.stack}.yaml: {_ADOPT}: [{', '.join(names)}]"
+    listed = f"let the stack take them over, in {file_name(options.stack)}: {_ADOPT}: [{', '.join(names)}]"
     if not is_ours:
         note(listed)
         return

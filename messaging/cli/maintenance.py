@@ -42,7 +42,7 @@ def start_host(stack: StackOnHost, host: str) -> list[str]:
     if names and running.isdisjoint(stack.nodes().ids):
         raise ProjectError(
             "all Kafka nodes are stopped, and one host alone cannot start. Start all: "
-            f"`messaging start --stack {stack.owner.stack}`"
+            f"`messaging start --stack {stack.stack}`"
         )
     started = stack.start(host)
     refusal = f"host {host} runs, but is not in sync"
@@ -61,7 +61,7 @@ def _kafka_on(stack: StackOnHost, host: str) -> set[str]:
 
 def _wait(stack: StackOnHost, names: set[str], decide: _Decision, waiting: str, refusal: str) -> None:
     """Until the decision about these nodes passes several times in a row; an error if nothing gets better."""
-    state = states.read(stack.owner.stack)
+    state = states.read(stack.stack)
     patience = Patience(seconds=PATIENCE_SECONDS, hopeless_seconds=HOPELESS_SECONDS)
     began = last_note = time.monotonic()
     passed = 0 if names else TIMES_IN_A_ROW
@@ -81,7 +81,7 @@ def _wait(stack: StackOnHost, names: set[str], decide: _Decision, waiting: str, 
 
 def _bring_leaders_home(stack: StackOnHost) -> None:
     """Moves leaders back to their preferred brokers; else the next host to stop could lead half of them."""
-    state = states.read(stack.owner.stack)
+    state = states.read(stack.stack)
     nodes, facts = _look(stack, state)
     homecoming = Homecoming({node.name: node.id for node in nodes})
     while homecoming.go_on(facts):

@@ -11,7 +11,8 @@ import typer
 
 import messaging
 from messaging.cli import pulumi
-from messaging.cli.state_files import PROJECT_FILE, ProjectError, find_project
+from messaging.cli.state_files import ProjectError, find_project
+from messaging.stack_files import PROJECT_FILE
 from messaging.streams import catalogue, schema_history, stream_docs
 
 FILES = Path(messaging.__file__).with_name("project")

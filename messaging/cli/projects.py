@@ -13,16 +13,17 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from messaging.cli.output import options
-from messaging.cli.state_files import PROJECT_FILE, ProjectError, find_project, outputs_in, read_file
+from messaging.cli.state_files import ProjectError, find_project, outputs_in, read_file
 from messaging.naming import Owner
 from messaging.security import client_settings
 from messaging.security.credentials import Credentials, Login
+from messaging.stack_files import PROJECT_FILE, configuration, file_name, short_name
 from messaging.texts import text_of
 
 if TYPE_CHECKING:
     from messaging.streams.schema_registry import RegistryClient
 
-_REGISTRY_PASSWORD = "messaging:schemaRegistryPassword"  # noqa: S105 - the name of the key
+_REGISTRY_PASSWORD = "schemaRegistryPassword"  # noqa: S105 - the name of the key
 
 
 def owner_of(stack: str) -> Owner:
@@ -30,7 +31,7 @@ def owner_of(stack: str) -> Owner:
     project, instance = configured(stack, "instance")
     if not isinstance(instance, str | None):
         raise ProjectError(f"{project}:instance is {instance!r}: a text is needed, such as team-a")
-    return Owner(project=project, stack=stack, instance=instance or "")
+    return Owner(project=project, stack=short_name(stack), instance=instance or "")
 
 
 def engine_of(stack: str) -> str:
@@ -47,17 +48,18 @@ def engine_of(stack: str) -> str:
 def configured(stack: str, key: str) -> tuple[str, object]:
     """The project's name and a configuration value of the stack, or of the project."""
     folder = find_project()
-    file = folder / f"Pulumi.{stack}.yaml"
+    file = folder / file_name(stack)
     if not file.exists():
         stacks = sorted(path.name.split(".")[1] for path in folder.glob("Pulumi.*.yaml"))
         raise ProjectError(f"there is no stack {stack}: {file} is missing. Known: {', '.join(stacks)}")
-    project = document(folder / PROJECT_FILE)
-    name = str(project.get("name"))
-    declared = mapping(project.get("config"))
-    default = declared.get(f"{name}:{key}", declared.get(key))
-    if isinstance(default, dict) and default.keys() & {"value", "default"}:
-        default = default.get("value", default.get("default"))
-    return name, mapping(document(file).get("config")).get(f"{name}:{key}", default)
+    return str(document(folder / PROJECT_FILE).get("name")), configuration_of(stack).get(key)
+
+
+def configuration_of(stack: str) -> Mapping[str, Any]:
+    """A stack's configuration by keys without prefix; only the project's if the stack has no file."""
+    folder = find_project()
+    file = folder / file_name(stack)
+    return configuration(document(folder / PROJECT_FILE), document(file) if file.exists() else {})
 
 
 def document(file: Path) -> Mapping[str, Any]:
@@ -150,12 +152,7 @@ def existing_cluster(stack: str) -> Platform | None:
 
 def runs_elsewhere(stack: str) -> bool:
     """Whether a stack uses an existing cluster."""
-    folder = find_project()
-    # most stacks have their own brokers, and need no YAML
-    files = [file for file in (folder / f"Pulumi.{stack}.yaml", folder / PROJECT_FILE) if file.is_file()]
-    if not any(":kafka" in text_in(file) for file in files):
-        return False
-    return bool(mapping(configured(stack, "kafka")[1]).get("brokers"))
+    return bool(mapping(configuration_of(stack).get("kafka")).get("brokers"))
 
 
 def _client_settings() -> Mapping[str, str]:
@@ -211,8 +208,7 @@ def _registry_login(platform: Platform) -> Credentials | Login | None:
     """The login for a registry without its own: the brokers', unless the registry is external."""
     if platform.is_foreign:
         return platform.login
-    file = find_project() / f"Pulumi.{options.stack}.yaml"
-    if file.is_file() and "authority:" in text_in(file):  # most stacks do not need this
+    if mapping(configuration_of(options.stack).get("schemaRegistry")).get("authority"):
         from messaging.cli.existing import registry_trust
 
         if trust := registry_trust(options.stack):
@@ -222,14 +218,13 @@ def _registry_login(platform: Platform) -> Credentials | Login | None:
 
 def _registry_user(stack: str) -> tuple[str, str] | None:
     """User and password for a stack's external registry."""
-    file = find_project() / f"Pulumi.{stack}.yaml"
-    # Most stacks have their own registry without a login, and need neither YAML nor Pulumi.
-    if not file.is_file() or _REGISTRY_PASSWORD not in text_in(file):
+    config = configuration_of(stack)
+    if _REGISTRY_PASSWORD not in config:
         return None
     from messaging.cli import pulumi
 
-    access = mapping(mapping(document(file).get("config")).get("messaging:schemaRegistry"))
-    return str(access.get("user", "")), pulumi.configuration(stack).get(_REGISTRY_PASSWORD, "")
+    user = mapping(config.get("schemaRegistry")).get("user", "")
+    return str(user), pulumi.configuration(stack).get(_REGISTRY_PASSWORD, "")
 
 
 def page(name: str, outputs: Mapping[str, Any]) -> str:

@@ -10,9 +10,13 @@ from contextlib import suppress
 from pathlib import Path
 from subprocess import CompletedProcess
 
+from messaging.cli.projects import owner_of
 from messaging.cli.state_files import ProjectError
 from messaging.report import preview as events
 from messaging.report.redact import Redactor
+
+NO_SUCH_STACK = 6
+"""The Pulumi CLI's exit code for a stack that does not exist."""
 
 
 class PulumiError(ProjectError):
@@ -37,9 +41,9 @@ def run(*arguments: str, shown: bool = False, **variables: str) -> CompletedProc
     )
 
 
-def ask(*arguments: str, shown: bool = False) -> str:
+def ask(*arguments: str, shown: bool = False, **variables: str) -> str:
     """Pulumi's output, unless it is `shown`; raises an error if it fails."""
-    done = run(*arguments, shown=shown)
+    done = run(*arguments, shown=shown, **variables)
     if done.returncode:
         # An update reports errors at the end of its progress, other commands on standard error.
         in_run = "" if shown else done.stdout.partition("\nDiagnostics:\n")[2].partition("\nResources:\n")[0]
@@ -49,9 +53,12 @@ def ask(*arguments: str, shown: bool = False) -> str:
 
 @functools.cache
 def configuration(stack: str) -> Mapping[str, str]:
-    """A stack's configuration with decrypted secrets. Pulumi takes a second to start, so this is cached."""
+    """A stack's values by keys without prefix, secrets decrypted. Cached, since Pulumi is slow to start."""
     values = json.loads(ask("config", "--show-secrets", "--json", "--stack", stack))
-    return {key: str(value["value"]) for key, value in values.items() if "value" in value}
+    prefix = f"{owner_of(stack).project}:"
+    return {
+        key.removeprefix(prefix): str(value["value"]) for key, value in values.items() if "value" in value
+    }
 
 
 def preview(stack: str, *options: str) -> events.Preview:

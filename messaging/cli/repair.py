@@ -66,11 +66,11 @@ def repair(
 
 def settle(host: StackOnHost, *, dry_run: bool) -> list[str]:
     """Clears what a killed run left in the way of the next `pulumi up`; what it did, or would do."""
-    stack = host.owner.stack
-    deployment = states.deployment(stack) or {}
-    if not interrupted.unfinished(deployment):
+    stack = host.stack
+    if not interrupted.unfinished(states.deployment(stack) or {}):
         return []
-    states.settled(host.owner)  # an error while a run goes on
+    states.settled(stack)  # an error while a run goes on
+    deployment = states.deployment(stack) or {}  # a run may have ended since the first look
     topics: set[str] = set()
     with suppress(NodeError):
         topics = {partition.topic for partition in host.nodes(broker=False).look()[1].partitions}
@@ -95,8 +95,8 @@ def mend(host: StackOnHost, *, dry_run: bool, accept_loss: bool) -> list[str]:
 
     Where a stack has several hosts, one may be another machine now, with nothing on it: it gets all again.
     """
-    stack = host.owner.stack
-    state = states.settled(host.owner)
+    stack = host.stack
+    state = states.settled(stack)
     if not state.there:
         raise ProjectError(
             f"nothing was repaired: Pulumi knows no stack {stack}, so it is unknown what is missing. "

@@ -102,7 +102,7 @@ def on_host(*, partly: bool = False) -> Iterator["StackOnHost"]:
     with connected_to(engines_of(options.stack)) as (engines, silent):
         if silent and not partly:
             raise ProjectError("; ".join(unanswered(silent)))
-        yield StackOnHost(engines, owner, silent)
+        yield StackOnHost(engines, owner, silent, options.stack)
 
 
 def unanswered(silent: Mapping[str, str]) -> list[str]:
@@ -114,11 +114,17 @@ class StackOnHost:
     """The objects of one stack on its Docker hosts."""
 
     def __init__(
-        self, engines: Sequence[Engine], owner: naming.Owner, silent: Mapping[str, str] | None = None
+        self,
+        engines: Sequence[Engine],
+        owner: naming.Owner,
+        silent: Mapping[str, str] | None = None,
+        stack: str = "",
     ) -> None:
         self.engines = {engine.host: engine for engine in engines}
         """Those that answer, by host."""
         self.owner = owner
+        self.stack = stack or owner.stack
+        """The name by which Pulumi finds the stack: it may include organization and project."""
         self.silent = silent or {}
         """Hosts whose engines do not answer, and why. What is there is unknown."""
         self._is_known = False
@@ -171,7 +177,7 @@ class StackOnHost:
         }
         nodes = KafkaNodes(ids=ids, containers=look.in_common(containers))
         if broker and not nodes.addresses:
-            stack = self.owner.stack
+            stack = self.stack
             raise ProjectError(f"the stack {stack} has no broker here. Make it: `pulumi up --stack {stack}`")
         return nodes
 
@@ -187,7 +193,7 @@ class StackOnHost:
 
     def confirm(self, state: states.State | None = None) -> None:
         """Makes sure, once, that this checkout made what is there: its state must know of it."""
-        stack = self.owner.stack
+        stack = self.stack
         items = [] if self._is_known else self.items()
         names = [item.name for item in items if item.kind == "container"]
         if names and not (state or states.read(stack)).made({item.id for item in items if item.id}):

@@ -10,8 +10,8 @@ from typing import Any
 from urllib.parse import unquote
 
 from messaging.errors import MessagingError
+from messaging.stack_files import PROJECT_FILE, short_name
 
-PROJECT_FILE = "Pulumi.yaml"
 STACK = "pulumi:pulumi:Stack"
 FOLDER = "file://"
 
@@ -54,7 +54,7 @@ def _file(folder: Path, stack: str) -> Path | None:
     address = os.environ.get("PULUMI_BACKEND_URL") or login or folder.as_uri()
     if "\nbackend:" in text or not address.startswith(FOLDER) or not name:
         return None
-    return folder_of(address) / "stacks" / name[1] / f"{stack}.json"
+    return folder_of(address) / "stacks" / name[1] / f"{short_name(stack)}.json"
 
 
 def folder_of(address: str) -> Path:

@@ -9,16 +9,16 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from messaging.cli import pulumi
+from messaging.cli import locks, pulumi
+from messaging.cli.projects import owner_of
 from messaging.cli.stack_state import NOTHING, Declared
 from messaging.cli.stack_state import read as read_declared
-from messaging.cli.state_files import FOLDER, STACK, ProjectError, folder_of
+from messaging.cli.state_files import FOLDER, STACK, folder_of
 from messaging.cli.state_hosts import KnownHost, by_provider, files_on_volumes, host_of, hosts_in
-from messaging.naming import ROLE_LABEL, Owner
+from messaging.naming import ROLE_LABEL
+from messaging.stack_files import short_name
 
 _KINDS = {f"docker:index/{kind}:{kind.title()}": kind for kind in ("container", "network", "volume")}
-_NO_SUCH_STACK = 6
-"""What the Pulumi CLI ends with where there is none."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True, order=True)
@@ -103,27 +103,22 @@ def deployment(stack: str) -> Mapping[str, Any] | None:
     try:
         exported = pulumi.ask("stack", "export", "--stack", stack)
     except pulumi.PulumiError as error:
-        if error.code == _NO_SUCH_STACK:
+        if error.code == pulumi.NO_SUCH_STACK:
             return None
         raise
     return json.loads(exported).get("deployment") or {}
 
 
-def settled(owner: Owner) -> State:
+def settled(stack: str) -> State:
     """The state, for those who remove or make something by it; an error while a run may be changing it."""
-    stack = owner.stack
-    address = str(json.loads(pulumi.ask("whoami", "--json"))["url"])
-    wait = f"a run of the stack {stack} is under way, or was killed. Wait for it to end; if it was killed, "
-    if not address.startswith(FOLDER):
-        # Nobody sees locks there, but what was begun and has not ended.
-        state = read(stack)
-        if state.is_pending:
-            raise ProjectError(f"{wait}`pulumi refresh --clear-pending-creates --stack {stack}` tidies up")
-        return replace(state, place=pulumi.public(address))
-    kept = folder_of(address)
-    for lock in (kept / "locks" / "organization" / owner.project / stack).glob("*.json"):
-        raise ProjectError(f"{wait}`pulumi cancel --stack {stack}` frees the stack, which {lock} holds")
-    return replace(read(stack), place=str(kept / "stacks" / owner.project / f"{stack}.json"))
+    project = owner_of(stack).project
+    backend = str(json.loads(pulumi.ask("whoami", "--json", PULUMI_STACK=stack))["url"])
+    locks.refuse_locked(stack, project, backend)
+    if not backend.startswith(FOLDER):
+        return replace(read(stack), place=pulumi.public(backend))
+    return replace(
+        read(stack), place=str(folder_of(backend) / "stacks" / project / f"{short_name(stack)}.json")
+    )
 
 
 def _object(resource: Mapping[str, Any], providers: Mapping[str, str]) -> Item:

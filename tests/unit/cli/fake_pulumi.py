@@ -16,6 +16,8 @@ case "$1 $2" in
     if [ -e refusal ]; then cat refusal >&2; exit 1; fi
     if [ -e state ]; then exec cat state; fi
     echo "error: no stack named 'dev' found" >&2; exit 6 ;;
+  "stack rename") cat lock >&2; exit 1 ;;
+  "stack ls") exec cat stacks ;;
 esac
 echo "$@" >> notes
 if [ "$1" = preview ]; then cat events; cat said >&2; exit "$(cat code)"; fi
@@ -52,6 +54,10 @@ class Pulumi:
         script.chmod(0o755)
         self.keeps_states_in(backend)
         self.will_say()
+        self.answers_a_rename("error: a stack named dev already exists")
+
+    def answers_a_rename(self, error):
+        (self.folder / "lock").write_text(error)
 
     def keeps_states_in(self, backend):
         (self.folder / "backend").write_text(json.dumps({"user": "root", "url": backend}))

@@ -17,7 +17,7 @@ SECTION = {"brokers": "b-1.example.org:9096", "login": "scram-sha-512", "user": 
 def stack(project, monkeypatch):
     """Writes the stack's file, of which nothing was made yet; Pulumi has one password."""
     monkeypatch.setenv("PULUMI_BACKEND_URL", project.folder.as_uri())
-    passwords = {f"messaging:{name}Password": "of pulumi" for name in ("kafka", "schemaRegistry")}
+    passwords = {f"{name}Password": "of pulumi" for name in ("kafka", "schemaRegistry")}
     monkeypatch.setattr(pulumi, "configuration", lambda _: passwords)
     state = project.folder / ".pulumi" / "stacks" / "messaging" / "dev.json"
     state.parent.mkdir(parents=True)

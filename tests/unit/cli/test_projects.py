@@ -5,7 +5,7 @@ from contextlib import nullcontext
 import pytest
 
 from messaging.cli import hosts, stacks
-from messaging.cli.projects import owner_of
+from messaging.cli.projects import engine_of, owner_of, runs_elsewhere
 from messaging.cli.state_files import ProjectError, find_project
 
 
@@ -45,3 +45,27 @@ def test_commands_ask_the_docker_engine_that_the_stack_is_on(project, monkeypatc
             pass
 
     assert asked == ["tcp://10.0.0.7:2375", ""]
+
+
+@pytest.mark.parametrize("prefix", ["", "messaging:"])
+@pytest.mark.parametrize("file", ["Pulumi.yaml", "Pulumi.dev.yaml"])
+def test_keys_count_with_and_without_the_prefix_in_both_files(project, prefix, file):
+    values = {"instance": "team-a", "docker": "{host: 'ssh://box'}", "kafka": "{brokers: 'old:9092'}"}
+    form = "{{value: {}}}" if file == "Pulumi.yaml" else "{}"
+    with (project.folder / file).open("a") as config:
+        config.write("config:\n" if file == "Pulumi.yaml" else "")
+        config.writelines(f"  {prefix}{key}: {form.format(value)}\n" for key, value in values.items())
+
+    assert (owner_of("dev").instance, engine_of("dev"), runs_elsewhere("dev")) == (
+        "team-a",
+        "ssh://box",
+        True,
+    )
+
+
+def test_labels_and_files_have_the_last_part_of_a_full_name_and_pulumi_gets_all_of_it(project, monkeypatch):
+    monkeypatch.setattr(hosts, "connected", lambda _: nullcontext())
+    monkeypatch.setattr(stacks.options, "stack", "team/messaging/dev")
+
+    with stacks.on_host() as host:
+        assert (host.owner.stack, host.stack) == ("dev", "team/messaging/dev")

@@ -66,7 +66,7 @@ def test_a_stack_logs_in_to_the_registry_that_it_uses(listed, registry, project,
         f"config:\n  messaging:schemaRegistry: {{ url: '{registry.url}', user: ops }}\n"
         "  messaging:schemaRegistryPassword: { secure: v1:abc }\n"
     )
-    passwords = {"messaging:schemaRegistryPassword": "s3:cret"}
+    passwords = {"schemaRegistryPassword": "s3:cret"}
     monkeypatch.setattr(pulumi_command, "configuration", lambda _: passwords)
 
     assert listed().output == "orders-value\n"

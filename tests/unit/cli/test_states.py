@@ -1,10 +1,11 @@
 """What is read of a state, and when nobody may decide by it."""
 
+import json
+
 import pytest
 
 from messaging.cli import states
 from messaging.cli.state_files import ProjectError
-from tests.unit.cli.fake_engine import OWNER
 from tests.unit.cli.fake_pulumi import CONTAINER, TOPIC, VOLUME, docker, resource
 
 
@@ -29,7 +30,7 @@ def test_docker_objects_are_known_those_of_a_run_that_died_included(pulumi):
 
 
 def test_a_stack_that_is_not_there_knows_nothing_and_its_place_is_named(pulumi, project):
-    found = states.settled(OWNER)
+    found = states.settled("dev")
 
     assert (found.there, found.objects) == (False, ())
     assert found.place == str(project.folder / ".pulumi" / "stacks" / "messaging" / "dev.json")
@@ -39,7 +40,7 @@ def test_whatever_else_goes_wrong_is_no_empty_state_and_told_without_secrets(pul
     pulumi.refuses("error: s3://key:word@bucket does not answer")
 
     with pytest.raises(ProjectError) as refused:
-        states.settled(OWNER)
+        states.settled("dev")
 
     assert str(refused.value) == (
         "`pulumi stack export` ended with code 1:\nerror: s3://***@bucket does not answer"
@@ -50,19 +51,47 @@ def test_a_stack_that_a_run_holds_is_refused(pulumi, project):
     pulumi.knows()
     locks = project.folder / ".pulumi" / "locks" / "organization" / "messaging"
     for stack in ("prod", "dev"):
-        states.settled(OWNER)
+        states.settled("dev")
         (locks / stack).mkdir(parents=True)
         (locks / stack / "5e0e.json").touch()
 
     with pytest.raises(ProjectError, match=r"`pulumi cancel --stack dev` frees .*/dev/5e0e\.json"):
-        states.settled(OWNER)
+        states.settled("dev")
 
 
-def test_where_locks_cannot_be_seen_what_was_begun_tells_of_a_run(pulumi, project):
+def test_what_a_killed_run_began_is_no_lock(pulumi, project):
     pulumi.keeps_states_in("s3://states?region=here")
-    pulumi.knows()
-    assert states.settled(OWNER).place == "s3://states?***"
     pulumi.knows(pending=(resource(VOLUME, "data"),))
 
-    with pytest.raises(ProjectError, match="a run of the stack dev is under way, or was killed"):
-        states.settled(OWNER)
+    assert states.settled("dev").place == "s3://states?***"
+
+
+@pytest.mark.parametrize(
+    ("answer", "expected"),
+    [
+        (
+            "error: the stack is currently locked\n  s3://b/1.json: created by ci@runner (pid 7)",
+            r"pulumi cancel --stack dev.*ci@runner \(pid 7\)",
+        ),
+        ("error: postgres://user:word@db denies writing", r"cannot tell whether .*postgres://\*\*\*@db"),
+    ],
+)
+def test_a_lock_in_a_database_or_bucket_is_refused_and_so_is_no_answer(pulumi, project, answer, expected):
+    pulumi.keeps_states_in("s3://states")
+    pulumi.knows()
+    pulumi.answers_a_rename(answer)
+
+    with pytest.raises(ProjectError, match=expected):
+        states.settled("dev")
+
+
+def test_pulumi_cloud_is_asked_for_an_update_of_this_very_stack(pulumi, project):
+    pulumi.keeps_states_in("https://pulumi.example.org/team")
+    pulumi.knows()
+    stacks = [{"current": True, "updateInProgress": False}, {"current": False, "updateInProgress": True}]
+    (pulumi.folder / "stacks").write_text(json.dumps(stacks))
+    assert states.settled("team/messaging/dev").there
+
+    (pulumi.folder / "stacks").write_text(json.dumps([{"current": True, "updateInProgress": True}]))
+    with pytest.raises(ProjectError, match="pulumi cancel --stack team/messaging/dev"):
+        states.settled("team/messaging/dev")
