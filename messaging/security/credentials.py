@@ -8,6 +8,7 @@ system has files in memory.
 from __future__ import annotations
 
 import functools
+import os
 import ssl
 import tempfile
 from collections.abc import Callable, Mapping, Sequence
@@ -116,6 +117,7 @@ class Credentials:
     def context(self) -> ssl.SSLContext:
         """For Python's own sockets."""
         context = ssl.create_default_context(cadata=self.trust or None)
+        verify_alike(context)
         if self.trust and self.trusts_system:
             context.load_default_certs()
         if self.pair:
@@ -193,9 +195,18 @@ def of_registry(props: Mapping[str, Any]) -> Credentials | Login | None:
     return Login.of(props.get("registryLogin"))
 
 
+def verify_alike(context: ssl.SSLContext) -> None:
+    """Makes all versions of Python accept the same certificates, as Kafka's own clients do.
+
+    From 3.13 on, the default refuses an authority without a key usage, as `openssl req -x509` creates it.
+    Before 3.13, it refuses a trusted intermediate authority without its root.
+    """
+    context.verify_flags = context.verify_flags & ~ssl.VERIFY_X509_STRICT | ssl.VERIFY_X509_PARTIAL_CHAIN
+
+
 def load(context: ssl.SSLContext, pair: str) -> None:
     """Has Python show a certificate. It reads only files: one is there for a moment, in memory if it can."""
-    with tempfile.TemporaryDirectory(dir=_MEMORY if _MEMORY.is_dir() else None) as folder:
+    with tempfile.TemporaryDirectory(dir=_MEMORY if os.access(_MEMORY, os.W_OK) else None) as folder:
         file = Path(folder) / "pem"
         file.write_text(pair, encoding="ascii")
         context.load_cert_chain(file)

@@ -1,11 +1,12 @@
 """Sessions of the platform's own programs with its pages, which know each other by certificates."""
 
+import ssl
 from typing import Any
 
 import requests
 from requests.adapters import HTTPAdapter
 
-from messaging.security.credentials import Credentials, Files, Login
+from messaging.security.credentials import Credentials, Files, Login, verify_alike
 
 
 class CertifiedAdapter(HTTPAdapter):
@@ -29,4 +30,10 @@ def session(login: Credentials | Files | Login | None = None) -> requests.Sessio
     made.trust_env = False
     if login:
         made.mount("https://", CertifiedAdapter(login.credentials()))
+    else:
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)  # requests adds the authorities when it connects
+        verify_alike(context)
+        adapter = HTTPAdapter()
+        adapter.poolmanager.connection_pool_kw["ssl_context"] = context
+        made.mount("https://", adapter)
     return made

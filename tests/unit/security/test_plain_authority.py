@@ -1,0 +1,84 @@
+"""An authority as `openssl req -x509` creates it, without a key usage, is trusted on every Python."""
+
+import json
+import socket
+import ssl
+import subprocess
+import threading
+from http.server import BaseHTTPRequestHandler, HTTPServer
+
+import pytest
+import requests
+
+from messaging.docker_engine import EngineError, connected
+from messaging.security.credentials import Credentials
+from messaging.security.http import session
+from tests.harness import needs
+
+pytestmark = needs("openssl")
+
+
+class Page(BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.send_response(200)
+        self.end_headers()
+        self.wfile.write(json.dumps({"ApiVersion": "1.41"}).encode())
+
+    def log_message(self, *_):
+        pass
+
+
+@pytest.fixture(scope="module")
+def folder(tmp_path_factory):
+    """The authority, and a certificate for localhost, under the names that Docker expects."""
+    folder = tmp_path_factory.mktemp("authority")
+    (folder / "extensions").write_text("subjectAltName=DNS:localhost\n")
+    for line in (
+        "req -new -x509 -nodes -newkey rsa:2048 -keyout ca.key -out ca.pem -subj /CN=ca",
+        "req -new -nodes -newkey rsa:2048 -keyout key.pem -out request -subj /CN=localhost",
+        "x509 -req -CA ca.pem -CAkey ca.key -CAcreateserial -in request -out cert.pem -extfile extensions",
+    ):
+        subprocess.run(["openssl", *line.split()], cwd=folder, check=True, capture_output=True)
+    return folder
+
+
+@pytest.fixture(scope="module")
+def port(folder):
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(folder / "cert.pem", folder / "key.pem")
+    with HTTPServer(("127.0.0.1", 0), Page) as server:
+        server.socket = context.wrap_socket(server.socket, server_side=True)
+        server.handle_error = lambda *_: None
+        threading.Thread(target=server.serve_forever, args=[0.01], daemon=True).start()
+        yield server.server_port
+        server.shutdown()
+
+
+def test_a_broker_is_trusted(folder, port):
+    context = Credentials(trust=(folder / "ca.pem").read_text()).context()
+
+    assert not context.verify_flags & ssl.VERIFY_X509_STRICT
+    with context.wrap_socket(
+        socket.create_connection(("127.0.0.1", port)), server_hostname="localhost"
+    ) as tls:
+        assert tls.getpeercert()
+
+
+def test_a_registry_is_trusted_only_by_its_authority_and_under_its_name(folder, port):
+    authority = str(folder / "ca.pem")
+    with session() as client:
+        assert client.get(f"https://localhost:{port}", verify=authority).ok
+        with pytest.raises(requests.exceptions.SSLError):
+            client.get(f"https://127.0.0.1:{port}", verify=authority)
+    with session() as client, pytest.raises(requests.exceptions.SSLError):
+        client.get(f"https://localhost:{port}")
+
+
+def test_a_docker_engine_is_trusted_only_under_its_name(folder, port, monkeypatch):
+    monkeypatch.setenv("DOCKER_CERT_PATH", str(folder))
+    monkeypatch.setenv("DOCKER_TLS_VERIFY", "1")
+
+    with connected(f"tcp://localhost:{port}") as client:
+        assert client.api_version == "1.41"
+    with pytest.raises(EngineError, match="mismatch"), connected(f"tcp://127.0.0.1:{port}"):
+        pass
