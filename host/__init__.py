@@ -3,3 +3,12 @@
 It runs before the virtual environment exists, so it uses only Python's standard library. The Makefile creates
 the virtual environment, the ``images`` package the container images.
 """
+
+import sys
+
+# This file runs first, so it must stay readable for old Pythons.
+if sys.version_info < (3, 11):  # noqa: UP036
+    sys.exit(
+        f"{sys.executable} is Python {sys.version.split()[0]}, but the platform needs 3.11 to 3.14: "
+        "install one and name it, as in `make up PYTHON=python3.13`"
+    )

@@ -12,7 +12,7 @@ from pathlib import Path
 from host import context
 from host.daemon import Daemon
 from host.errors import HostError
-from host.packages import DOCKER, IMAGES, PLATFORM, TESTS, install
+from host.packages import DOCKER, IMAGES, PLATFORM, TESTS, install, why_not_installing
 
 
 def main(arguments: list[str]) -> int:
@@ -30,9 +30,8 @@ def main(arguments: list[str]) -> int:
         if options.command == "packages":
             if unknown := set(options.groups) - {"images", "tests"}:
                 parser.error(f"no such group: {', '.join(sorted(unknown))}; there are images and tests")
-            # an existing engine, here or elsewhere, is enough
-            engine = bool(os.environ.get("DOCKER_HOST")) or Daemon().answers()
-            needs = [need for need in PLATFORM if not (engine and need in DOCKER)]
+            # Where Docker cannot be installed, `docker start` says how to get an engine.
+            needs = [*PLATFORM, *(() if why_not_installing() or Daemon().answers() else DOCKER)]
             needs += IMAGES if "images" in options.groups else ()
             needs += TESTS if "tests" in options.groups else ()
             install(needs)

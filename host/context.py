@@ -21,13 +21,25 @@ SOCKET = "unix:///var/run/docker.sock"
 SSH = "ssh://"
 GONE = "context-not-found://"
 """Precedes the name of a missing context: an invalid address, so that no other engine is used instead."""
+NEWEST_API = "1.51"
+"""The newest version of Docker's API to ask for: later ones drop fields that the platform reads."""
 _DEFAULT = "default"
+_USER_SOCKETS = (
+    ("XDG_RUNTIME_DIR", "docker.sock"),  # rootless Docker
+    ("HOME", ".docker/run/docker.sock"),  # Docker Desktop on macOS
+    ("HOME", ".docker/desktop/docker.sock"),  # Docker Desktop on Linux
+    ("HOME", ".colima/default/docker.sock"),
+    ("XDG_RUNTIME_DIR", "podman/podman.sock"),
+    ("TMPDIR", "podman/podman-machine-default-api.sock"),
+)
+"""Where a user's own engines listen: a variable that names a folder, and the path below it."""
 
 
 def follow(environment: MutableMapping[str, str]) -> None:
     """Sets ``DOCKER_HOST`` and the variables for certificates from the selected context.
 
-    As with the ``docker`` command, ``DOCKER_HOST`` has priority over contexts.
+    As with the ``docker`` command, ``DOCKER_HOST`` has priority over contexts. With neither, and without
+    access to the system's socket, an engine of the user's own is used if one answers.
     """
     client = folder(environment)
     if environment.get("DOCKER_TLS_VERIFY"):
@@ -37,7 +49,11 @@ def follow(environment: MutableMapping[str, str]) -> None:
     if environment.get("DOCKER_HOST"):
         return
     name = environment.get("DOCKER_CONTEXT") or _read(client / "config.json").get("currentContext")
-    if not isinstance(name, str) or name in {"", _DEFAULT}:
+    if name == _DEFAULT:
+        return
+    if not isinstance(name, str) or not name:
+        if own := _user_engine(environment):
+            environment["DOCKER_HOST"] = f"unix://{own}"
         return
     import hashlib  # loaded late, as few users have contexts
 
@@ -53,6 +69,16 @@ def follow(environment: MutableMapping[str, str]) -> None:
         environment["DOCKER_CERT_PATH"] = str(certificates)
         if not engine.get("SkipTLSVerify"):
             environment["DOCKER_TLS_VERIFY"] = "1"
+
+
+def _user_engine(environment: Mapping[str, str]) -> Path | None:
+    """The socket of the user's own engine; None if there is none, or if the system's can be used."""
+    if os.access(SOCKET.removeprefix("unix://"), os.W_OK):
+        return None
+    from host.daemon import Daemon  # needed by few
+
+    sockets = (Path(environment[name], path) for name, path in _USER_SOCKETS if environment.get(name))
+    return next((socket for socket in sockets if Daemon(socket=socket).answers()), None)
 
 
 @contextmanager
@@ -92,6 +118,7 @@ def connect(configured: str = "", *, seconds: int) -> APIClient:
         HostError: the SSH connection failed.
     """
     from docker import APIClient  # loaded late: following a context does not need them
+    from docker.errors import DockerException
     from docker.utils import kwargs_from_env
 
     place = address(configured)
@@ -118,7 +145,41 @@ def connect(configured: str = "", *, seconds: int) -> APIClient:
 
     # Certificates are only for engines on other machines, whatever the environment says.
     known = {} if place.startswith("unix://") else os.environ
-    return Client(version="auto", timeout=seconds, **kwargs_from_env({**known, "DOCKER_HOST": place}))
+    client = Client(version=NEWEST_API, timeout=seconds, **kwargs_from_env({**known, "DOCKER_HOST": place}))
+    if client.base_url.startswith("https://") and client.verify:
+        _accept_plain_authorities(client)
+    try:
+        client._version = _api_version(client.version(api_version=False))  # type: ignore[attr-defined]  # noqa: SLF001
+    except (OSError, ValueError, KeyError, TypeError) as error:  # the errors of requests are OSErrors
+        client.close()
+        raise DockerException(f"the engine does not tell its API version: {error}") from error
+    return client
+
+
+def _api_version(engine: Mapping[str, Any]) -> str:
+    """The engine's newest API version up to :data:`NEWEST_API`, or its oldest if that is newer."""
+
+    def numbers(version: str) -> list[int]:
+        return [int(number) for number in version.split(".")]
+
+    wanted = min(str(engine["ApiVersion"]), NEWEST_API, key=numbers)
+    return max(wanted, str(engine.get("MinAPIVersion") or wanted), key=numbers)
+
+
+def _accept_plain_authorities(client: APIClient) -> None:
+    """Verifies the engine's certificate as ``docker`` does.
+
+    From 3.13 on, Python would refuse an authority without a key usage, which Docker's manual creates.
+    """
+    import ssl
+
+    from requests.adapters import HTTPAdapter
+
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    tls.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
+    adapter = HTTPAdapter()
+    adapter.poolmanager.connection_pool_kw["ssl_context"] = tls
+    client.mount("https://", adapter)
 
 
 def _read(path: Path) -> dict[str, Any]:

@@ -55,10 +55,18 @@ class Daemon:
         """Makes sure that an engine answers. Returns whether this call started it."""
         if self.answers():
             return False
-        if os.geteuid() != 0:
-            raise HostError("No Docker engine answers here, and starting one takes root. Or set DOCKER_HOST.")
-        if shutil.which(self.command) is None:
-            raise HostError(f"No Docker engine answers and `{self.command}` is not installed.")
+        if os.path.exists(self.socket) and not os.access(self.socket, os.W_OK):  # noqa: PTH110 - never raises
+            raise HostError(
+                f"You may not use the Docker engine at {self.socket}. Join its group (`sudo usermod -aG "
+                'docker "$USER"`, then log in again), or set DOCKER_HOST to an engine of your own.'
+            )
+        if os.geteuid() != 0 or shutil.which(self.command) is None:
+            reason = "starting one takes root" if os.geteuid() else f"`{self.command}` is not installed"
+            raise HostError(
+                f"No Docker engine answers at {self.socket}, and {reason}. Install or start one: Docker "
+                "Desktop, `colima start`, `sudo systemctl start docker` or `systemctl --user start "
+                "podman.socket`. If yours runs elsewhere, set DOCKER_HOST."
+            )
         starts = not self._running()  # an existing daemon is still starting: a second one would fail
         self._process = self._start() if starts else None
         deadline = time.monotonic() + START_TIMEOUT

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import ast
 import os
+import platform
 import re
 import subprocess
 import sys
@@ -38,8 +39,21 @@ def main() -> None:
     """Runs the command line."""
     lock = Path(sys.argv[1])
     _ensure_pip()
-    if not _by_uv(lock):
-        sys.exit(_pip("--no-compile", "--require-hashes", "-r", str(lock)) or _pip(*_PROJECT))
+    if not _by_uv(lock) and (_pip("--no-compile", "--require-hashes", "-r", str(lock)) or _pip(*_PROJECT)):
+        hint = advice(platform.system(), platform.machine(), sys.version_info[:2])
+        sys.exit(f"The packages of {lock} were not installed. {hint}")
+
+
+def advice(system: str, machine: str, python: tuple[int, int]) -> str:
+    """What most likely helps on a machine where the installation failed."""
+    if python > (3, 14):
+        return "They are locked for Python 3.11 to 3.14: name one, as in `make up PYTHON=python3.14`."
+    if (system, machine) == ("Darwin", "x86_64"):
+        return (
+            "cryptography has no wheel for Intel Macs and must be compiled: run "
+            "`brew install rust openssl@3`, then the command again. On Apple silicon, use a Python for arm64."
+        )
+    return "Check that pip reaches its package index (`pip config list`), then run the command again."
 
 
 def _by_uv(lock: Path) -> bool:

@@ -32,24 +32,31 @@ class Need:
 
 _CLIENT = Need(package="docker-cli | docker.io", command="docker", why="builds the images")
 """Older releases have Docker's command in the engine's package, newer ones in a separate package."""
+_AUTHORITIES = Need(package="ca-certificates", command="update-ca-certificates", why="TLS for downloads")
 DOCKER: tuple[Need, ...] = (
     Need(package="docker.io", command="dockerd", why="runs the containers"),
     _CLIENT,
     Need(package="iptables", command="iptables", why="Docker's networks"),
+    _AUTHORITIES,
 )
 """Packages to run a Docker engine on this machine."""
 
 PLATFORM: tuple[Need, ...] = (
-    *DOCKER,
     # Debian separates ensurepip from python3, and `import venv` works without it.
-    Need(package="python3-venv", file=f"{get_path('stdlib')}/ensurepip", why="the virtual environment"),
-    Need(package="ca-certificates", command="update-ca-certificates", why="TLS to package mirrors"),
+    Need(
+        package=f"python3.{sys.version_info.minor}-venv",
+        file=f"{get_path('stdlib')}/ensurepip",
+        why="the virtual environment",
+    ),
 )
-"""Packages for ``make up`` on a bare machine."""
+"""Packages for ``make up`` besides a Docker engine."""
 
 IMAGES: tuple[Need, ...] = (
     _CLIENT,
+    _AUTHORITIES,
+    Need(package="apt", command="apt-get", why="downloads the images' Debian packages"),
     Need(package="mmdebstrap", command="mmdebstrap", why="the images' base system"),
+    *([Need(package="uidmap", command="newuidmap", why="mmdebstrap without root")] if os.geteuid() else []),
     Need(
         package="debian-archive-keyring",
         file="/usr/share/keyrings/debian-archive-keyring.gpg",
@@ -91,18 +98,29 @@ BENCHMARKS: tuple[Need, ...] = (
 """Additional packages for the benchmarks."""
 
 
-def install(needs: Sequence[Need]) -> None:
-    """Installs missing packages: prints a line for each, and apt's output only on failure."""
-    missing = [need for need in needs if not _met(need)]
-    if not missing:
-        return
-    if reason := _cannot_install():
+def check(needs: Sequence[Need]) -> list[Need]:
+    """Returns the missing packages; raises a HostError if they cannot be installed here."""
+    missing = list(dict.fromkeys(need for need in needs if not _met(need)))
+    if missing and (reason := why_not_installing()):
         names = ", ".join(need.package for need in missing)
         listed = "\n".join(f"  {need.package}: {need.why}" for need in missing)
+        how = (
+            f" with `sudo apt-get satisfy '{names}'`"
+            if shutil.which("apt-get")
+            else " (these are Debian's names)"
+        )
         raise HostError(
             f"These packages are missing:\n{listed}\nThey were not installed because {reason}.\n"
-            f"Install them (on Debian: apt-get satisfy '{names}') and run the command again."
+            f"Install them{how} and run the command again."
         )
+    return missing
+
+
+def install(needs: Sequence[Need]) -> None:
+    """Installs missing packages: prints a line for each, and apt's output only on failure."""
+    missing = check(needs)
+    if not missing:
+        return
     _apt_get("update")
     for need in missing:
         sys.stderr.write(f"installing {need.package}: {need.why}\n")
@@ -124,7 +142,8 @@ def _met(need: Need) -> bool:
     return shutil.which(need.command, path=f"{os.environ.get('PATH', '')}:/usr/sbin:/sbin") is not None
 
 
-def _cannot_install() -> str:
+def why_not_installing() -> str:
+    """Why packages cannot be installed here; empty if they can."""
     if shutil.which("apt-get") is None:
         return "this is not Debian or Ubuntu (there is no apt-get)"
     if os.geteuid() != 0:

@@ -5,9 +5,9 @@ from __future__ import annotations
 import io
 import os
 import tarfile
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager, suppress
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from host import context
 from host.errors import HostError, UnreachableError
@@ -109,9 +109,7 @@ def pull_if_missing(client: docker.APIClient, image: str) -> None:
     if has_image(client, image):
         return
     try:
-        # A pull that fails halfway, such as on a full disk, ends with an error among its progress.
-        progress = client.pull(image, stream=True, decode=True)
-        reason = next((str(step["error"]) for step in progress if "error" in step), "")
+        reason = first_error(client.pull(image, stream=True, decode=True))
     except docker.errors.APIError as error:
         reason = str(error.explanation or error)
     if reason:
@@ -119,6 +117,16 @@ def pull_if_missing(client: docker.APIClient, image: str) -> None:
             f"the image {image} is not on the Docker host and cannot be pulled: {reason.strip()}. Check that "
             f"the host reaches the image's registry; else {WITHOUT_REGISTRY}"
         )
+
+
+def first_error(progress: Iterable[Mapping[str, Any]]) -> str:
+    """The first error in the progress of a pull or a load, such as a full disk; empty without one."""
+    for step in progress:
+        # `error` is the older form of `errorDetail`; a refusal of the whole request is a `message`.
+        if step.keys() & {"errorDetail", "error", "message"}:
+            detail = step.get("errorDetail") or {}
+            return str(detail.get("message") or step.get("error") or step.get("message") or step)
+    return ""
 
 
 def health(client: docker.APIClient, container: str) -> str:
@@ -156,13 +164,12 @@ def copy_images(
         steps = target.load_image(  # type: ignore[no-untyped-call]
             _counted(archive.iter_content(_CHUNK), progress)
         )
-        # A refusal is a message, a copy that fails halfway an error among its progress.
-        reason = next((step[key] for step in steps for key in ("error", "message") if key in step), "")
+        reason = first_error(steps)
     lacking = [image for image in images if not has_image(target, image)]
     if reason or lacking:
         raise EngineError(
             f"the Docker engine does not take the images {', '.join(lacking or images)}: "
-            f"{str(reason).strip() or 'it gives no reason'}. Check the free disk space on its host, then run "
+            f"{reason.strip() or 'it gives no reason'}. Check the free disk space on its host, then run "
             "`pulumi up` again"
         )
 

@@ -52,11 +52,15 @@ def _holds_data(facts: Mapping[str, Any], engine: str) -> bool:
     volumes = {volume for places in facts["data"].values() for volume in places.values()}
     try:
         with connected(engine) as client:
-            found = client.df()["Volumes"] or ()
+            usage = client.df()
     except EngineError:
         return True
+    if "Volumes" not in usage:  # newer versions of Docker's API do not list them
+        return True
     # Docker does not tell the size of those that another driver keeps.
-    filled = {one["Name"] for one in found if (one.get("UsageData") or {}).get("Size", -1)}
+    filled = {
+        volume["Name"] for volume in usage["Volumes"] or () if (volume.get("UsageData") or {}).get("Size", -1)
+    }
     return not volumes.isdisjoint(filled)
 
 

@@ -43,6 +43,7 @@ def test_what_is_no_address_is_told_with_the_way_out(monkeypatch, address, words
 
 REFUSED = docker.errors.APIError("500 Server Error", explanation="registry.example: connection refused")
 FULL = [{"status": "Downloading"}, {"error": "no space left on device"}]
+DETAILED = [{"status": "Downloading"}, {"errorDetail": {"message": "no space left on device"}}]
 
 
 class Registry:
@@ -63,7 +64,7 @@ class Registry:
 
 
 @pytest.mark.parametrize(
-    ("answer", "reason"), [(REFUSED, "connection refused"), (FULL, "no space left on device")]
+    ("answer", "reason"), [(REFUSED, "connection refused"), (FULL, "no space"), (DETAILED, "no space")]
 )
 def test_an_image_that_cannot_be_pulled_is_named_with_the_reason_and_the_way_out(answer, reason):
     with pytest.raises(EngineError) as refused:
@@ -117,7 +118,7 @@ def test_images_are_copied_all_in_one():
     assert (target.got, progress) == (b"onetwo", [3, 6])
 
 
-@pytest.mark.parametrize("answer", [FULL, [{"message": "no space left on device"}]])
+@pytest.mark.parametrize("answer", [FULL, DETAILED, [{"message": "no space left on device"}]])
 def test_an_engine_that_takes_no_images_is_told_with_the_reason(answer):
     with pytest.raises(EngineError, match=r"i/kafka:1: no space left on device\. Check the free disk"):
         copy_images(Source(), Target(answer), ["i/kafka:1"])
@@ -210,3 +211,15 @@ def test_an_engine_of_another_authority_is_not_trusted(engine, tmp_path, monkeyp
 
     with pytest.raises(EngineError, match="certificate verify failed"), connected(engine):
         pass
+
+
+@pytest.mark.parametrize(
+    ("oldest", "newest", "spoken"),
+    [("1.12", "1.41", "1.41"), ("1.44", "1.53", "1.51"), ("1.44", "1.100", "1.51"), ("1.55", "1.60", "1.55")],
+)
+def test_no_newer_api_is_asked_for_than_is_known_or_necessary(monkeypatch, oldest, newest, spoken):
+    versions = {"MinAPIVersion": oldest, "ApiVersion": newest}
+    monkeypatch.setattr(docker.APIClient, "version", lambda *_, **__: versions)
+
+    with connected("unix:///nowhere/docker.sock") as client:
+        assert client.api_version == spoken

@@ -120,6 +120,29 @@ def test_a_context_that_is_gone_or_has_no_engine_is_refused_and_never_the_local_
         assert not isinstance(refused.value, NoAnswerError), "a preview would go on without the engine"
 
 
+@pytest.mark.parametrize(
+    ("variable", "path"),
+    [
+        ("XDG_RUNTIME_DIR", "docker.sock"),
+        ("XDG_RUNTIME_DIR", "podman/podman.sock"),
+        ("HOME", ".docker/run/docker.sock"),
+        ("HOME", ".colima/default/docker.sock"),
+    ],
+)
+def test_the_users_own_engine_is_found_only_where_no_other_is_chosen_or_usable(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, variable: str, path: str
+) -> None:
+    monkeypatch.setattr(context, "SOCKET", f"unix://{tmp_path}/system.sock")
+    monkeypatch.setattr(Daemon, "answers", lambda daemon: daemon.socket == tmp_path / path)
+    environment = {"DOCKER_CONFIG": str(tmp_path), variable: str(tmp_path)}
+
+    assert followed(**environment) == {"DOCKER_HOST": f"unix://{tmp_path / path}"}
+    assert followed(**environment, DOCKER_CONTEXT="default") == {}
+
+    (tmp_path / "system.sock").touch()
+    assert followed(**environment) == {}
+
+
 def test_certificates_are_where_docker_looks_for_them(tmp_path: Path) -> None:
     found = followed(DOCKER_CONFIG=str(tmp_path), DOCKER_HOST="tcp://127.0.0.1:1", DOCKER_TLS_VERIFY="1")
     assert found == {"DOCKER_CERT_PATH": str(tmp_path)}

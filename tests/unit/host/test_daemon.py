@@ -28,11 +28,11 @@ class Ping(http.server.BaseHTTPRequestHandler):
         return "unix"
 
 arguments = dict(zip(sys.argv[1::2], sys.argv[2::2]))
-open("/proc/self/comm", "w").write("dockerd")
 open(arguments["--pidfile"], "w").write(str(os.getpid()))
 print("listening", flush=True)
 socketserver.UnixStreamServer(arguments["--host"].removeprefix("unix://"), Ping).serve_forever()
 """
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="dockerd runs on Linux only")
 FAILING = "import sys\nprint('failed to mount overlay', flush=True)\nsys.exit(3)\n"
 
 
@@ -91,6 +91,17 @@ def test_nothing_is_started_without_root(tmp_path: Path, monkeypatch: pytest.Mon
         engine.ensure()
 
     assert not (tmp_path / "docker.log").exists()
+
+
+def test_a_user_outside_the_group_docker_is_told_to_join_it(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    engine = daemon(tmp_path, ANSWERING, monkeypatch)
+    engine.socket.touch()
+    monkeypatch.setattr(os, "access", lambda *_: False)
+
+    with pytest.raises(HostError, match="usermod -aG docker"):
+        engine.ensure()
 
 
 def test_a_daemon_is_stopped_by_another_process_than_the_one_that_started_it(

@@ -1,6 +1,6 @@
 """pip's settings of a site, as uv takes them."""
 
-from host.locked import settings
+from host.locked import advice, settings
 
 CONFIGURED = """\
 :env:.find-links='/opt/wheels\\n/srv/wheels'
@@ -21,3 +21,9 @@ def test_uv_finds_packages_where_pip_does():
 
 def test_without_settings_it_gets_none():
     assert settings("") == {}
+
+
+def test_a_failed_installation_names_what_the_machine_lacks() -> None:
+    assert "rust" in advice("Darwin", "x86_64", (3, 13))
+    assert "PYTHON=" in advice("Linux", "x86_64", (3, 15))
+    assert "package index" in advice("Darwin", "arm64", (3, 14))

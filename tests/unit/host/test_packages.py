@@ -3,12 +3,16 @@
 from __future__ import annotations
 
 import os
+import shutil
 import subprocess
+import sys
 from typing import TYPE_CHECKING
 
 import pytest
 
 from host import packages
+from host.__main__ import main
+from host.daemon import Daemon
 from host.errors import HostError
 
 if TYPE_CHECKING:
@@ -68,7 +72,41 @@ def test_who_is_not_root_or_has_an_engine_elsewhere_gets_the_command_to_run(
 
 def test_the_module_runs_without_the_virtual_environment() -> None:
     """It prepares the machine on which the virtual environment is then made."""
-    bare = ["/usr/bin/env", "-i", "PATH=/usr/bin:/bin", "python3", "-S", "-c", "import host.__main__"]
+    bare = ["/usr/bin/env", "-i", sys.executable, "-S", "-c", "import host.__main__"]
     root = packages.__file__.rsplit("/host/", 1)[0]
 
     subprocess.run(bare, cwd=root, check=True)
+
+
+@pytest.fixture
+def no_debian(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    """A machine without any of Debian's commands, and without a Docker context."""
+    monkeypatch.setattr(shutil, "which", lambda *_, **__: None)
+    monkeypatch.setenv("DOCKER_CONFIG", str(tmp_path))
+    monkeypatch.setenv("DOCKER_CONTEXT", "default")
+    monkeypatch.setenv("DOCKER_HOST", "")
+
+
+@pytest.mark.parametrize("address", ["", "unix:///never-asked.sock"])
+def test_another_system_needs_no_package(no_debian, monkeypatch: pytest.MonkeyPatch, address: str) -> None:
+    monkeypatch.setenv("DOCKER_HOST", address)
+
+    assert main(["packages"]) == 0
+
+
+def test_another_system_without_an_engine_is_told_to_start_one(no_debian, monkeypatch, capsys, tmp_path):
+    monkeypatch.setattr("host.__main__.Daemon", lambda **_: Daemon(socket=tmp_path / "none"))
+
+    assert main(["docker", "start"]) == 1
+    assert "colima start" in capsys.readouterr().err
+
+
+def test_an_old_python_is_refused_in_one_line() -> None:
+    old = "import runpy, sys; sys.version_info = (3, 9, 6); runpy.run_module('host')"
+    root = packages.__file__.rsplit("/host/", 1)[0]
+
+    done = subprocess.run([sys.executable, "-c", old], cwd=root, capture_output=True, text=True, check=False)
+
+    assert done.returncode == 1
+    (line,) = done.stderr.splitlines()
+    assert "PYTHON=" in line

@@ -26,6 +26,7 @@ from messaging.docker_engine import connected
 with connected() as client:
     sys.stdout.write(client.version()["ApiVersion"])
 """
+pytestmark = harness.needs("ssh", "/usr/sbin/sshd")
 
 
 class Engine(BaseHTTPRequestHandler):

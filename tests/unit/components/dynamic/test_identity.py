@@ -160,3 +160,13 @@ def test_a_change_that_passes_is_never_a_replacement():
 
     assert result.changes is True
     assert result.replaces == []
+
+
+@pytest.mark.parametrize(("usage", "refused"), [({"Volumes": None}, False), ({"VolumeUsage": {}}, True)])
+def test_an_engine_that_lists_no_volumes_is_not_taken_for_an_empty_one(monkeypatch, usage, refused):
+    monkeypatch.setattr(Engine, "df", lambda _: usage)
+    monkeypatch.setattr(identity, "connected", lambda _: nullcontext(Engine({})))
+
+    checked = ClusterIdentityProvider().check(FACTS, FACTS | {"imageSource": "registry"})
+
+    assert len(checked.failures or ()) == refused
