@@ -4,6 +4,7 @@ apt says which sources are Debian's; their entries are copied with the other rel
 certificates and passwords are used only on the host, and do not get into an image.
 """
 
+import os
 import platform
 import re
 import subprocess
@@ -44,6 +45,7 @@ def _default(suite: str) -> dict[str, str]:
         written = Path(folder, "apt")
         hooks = [f"--setup-hook=mkdir {written}", f'--setup-hook=cp -r "$1/etc/apt/." {written}']
         custom = ["mmdebstrap", "--variant=custom", "--skip=update", "--format=null", *hooks]
+        custom += ["--mode=chrootless"] if os.geteuid() else []  # so that the hooks may write to the folder
         subprocess.run([*custom, suite, "/dev/null"], check=True, capture_output=True)
         files = [written / "sources.list", *sorted(written.glob("sources.list.d/*"))]
         return {

@@ -7,10 +7,10 @@ from typing import Annotated
 
 import typer
 
-from host import context
+from host import context, packages
 from host.errors import HostError
 from images import daemon, downloads, source
-from images.build import LOGS, alone, say
+from images.build import LOGS, alone, missing, say
 from images.build import build as build_images
 from images.catalogue import CHECKOUT, IMAGES, LABEL, PROJECT, ROOT
 from images.steps import Log
@@ -55,7 +55,16 @@ def build(
         if unknown := set(roles or ()) - IMAGES.keys():
             raise HostError(f"No such image: {', '.join(sorted(unknown))}. There are: {', '.join(IMAGES)}")
         wanted = [IMAGES[role] for role in roles or IMAGES]
-        build_images(wanted)
+        if missing(wanted, source.present_images()):
+            try:
+                source.check_tools()
+            except HostError as error:
+                public = (
+                    f"A stack without data can use public images: set {source.VARIABLE}={source.REGISTRY}."
+                )
+                raise HostError(f"Images must be built. {error}\n{public}") from None
+            packages.install(packages.IMAGES)
+            build_images(wanted)
         images = {key: image.reference for image in wanted if (key := image.site_key)}
     source.note(where, images)
 

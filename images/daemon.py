@@ -23,7 +23,14 @@ def present(label: str = "") -> dict[str, str]:
     """Sizes of the engine's labelled images, such as ``312MB``, by repository and tag."""
     chosen = [f"--filter=label={label}"] if label else []
     rows = ask("image", "ls", "--format={{.Repository}}:{{.Tag}} {{.Size}}", *chosen).splitlines()
-    return dict(row.split(" ", 1) for row in rows if "<none>" not in row)
+    return {
+        short(name): size for name, _, size in (row.partition(" ") for row in rows if "<none>" not in row)
+    }
+
+
+def short(name: str) -> str:
+    """An image's name as Docker writes it; Podman adds its default registry."""
+    return re.sub(r"^(docker\.io/(library/)?|localhost/)", "", name)
 
 
 def load_root(tarball: Path, reference: str, label: str, log: Log) -> None:

@@ -4,17 +4,29 @@ A decision is kept in the git-ignored ``.site.yaml``, because a stack with data 
 of its images. Other keys of that file are not touched.
 """
 
+from __future__ import annotations
+
 import os
-from collections.abc import Mapping
-from pathlib import Path
-from typing import Any
+import re
+import shutil
+import time
+from collections.abc import Iterator, Mapping
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, contextmanager
+from http import HTTPStatus
+from typing import TYPE_CHECKING, Any
 
 import yaml
 
-from host import context
+from host import context, packages
 from host.errors import HostError
 from images import daemon
-from images.catalogue import PROJECT, ROOT
+from images.catalogue import IMAGES, PROJECT, ROOT
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from docker import APIClient
 
 VARIABLE = "MESSAGING_IMAGE_SOURCE"
 """The environment variable for this choice."""
@@ -25,13 +37,18 @@ PINS = ROOT / "images" / "registry.yaml"
 
 SITE = PROJECT / ".site.yaml"
 _HEADER = "# Written by `make`: what this machine decided. Not for git.\n"
-_SECONDS = 3
+_SECONDS = 20
+"""Longer than Docker itself waits for a registry, so that its own reason is shown."""
+_PAUSES = (0.0, 1.0, 2.0)
+"""Seconds before each attempt."""
+_NO_OBSTACLE = re.compile(r"too ?many ?requests|rate limit|^(page )?not found$", re.IGNORECASE)
+"""A rate limit, which only a reachable registry has; or an engine that cannot ask, such as Podman."""
 
 
 def decide(choice: str | None, site: Mapping[str, Any]) -> tuple[str, str]:
     """The source and the reason for it.
 
-    The ``choice`` may be ``auto`` to decide again.
+    The ``choice`` may be ``auto`` to decide again. If neither source works, nothing is decided.
     """
     words = {"--source": choice if choice != AUTO else None, VARIABLE: os.environ.get(VARIABLE)}
     if choice != AUTO:
@@ -41,33 +58,76 @@ def decide(choice: str | None, site: Mapping[str, Any]) -> tuple[str, str]:
             return word, f"{name} says so"
         if word:
             raise HostError(f"{name} is '{word}': it must be {LOCAL} or {REGISTRY}, or {AUTO} for --source")
-    if reason := next(filter(None, map(_why_silent, _lacking())), ""):
-        return LOCAL, f"not every container registry answers: {reason}"
-    return REGISTRY, "the container registries answer"
+    present = present_images()
+    pins = [pin for pin in yaml.safe_load(PINS.read_text()).values() if pin not in present]
+    with ThreadPoolExecutor(max(len(pins), 1)) as pool:
+        reason = next(filter(None, pool.map(_why_unreachable, pins)), "")
+    if not reason:
+        return REGISTRY, "the container registries answer"
+    try:
+        if any(image.reference not in present for image in IMAGES.values()):
+            check_tools()
+    except HostError as error:
+        raise HostError(
+            f"The Docker engine cannot get the public image {reason}\nCheck its network and proxy settings, "
+            f"and run the command again. To use public images anyway, set {VARIABLE}={REGISTRY}.\n"
+            f"Images cannot be built here instead. {error}"
+        ) from None
+    return LOCAL, f"the Docker engine cannot get the public image {reason}"
 
 
-def _lacking() -> list[str]:
-    """The public images that the engine does not have yet."""
-    present = daemon.present()
-    return [pin for pin in yaml.safe_load(PINS.read_text()).values() if pin not in present]
+def check_tools() -> None:
+    """Raises a HostError unless this machine has the tools that build images, or can install them."""
+    if shutil.which("apt-get") is None:
+        raise HostError("Building images takes Debian or Ubuntu.")
+    packages.check(packages.IMAGES)
 
 
-def _why_silent(reference: str) -> str:
-    """Why the engine cannot reach an image's registry; empty if it can.
+@contextmanager
+def _engine() -> Iterator[APIClient]:
+    """A client of the Docker engine. Its failure is a HostError, and says nothing about registries."""
+    # Loaded late: only the first decision needs it, and it would double the start of every command.
+    from docker.errors import DockerException
+    from requests import RequestException
+
+    try:
+        with closing(context.connect(seconds=_SECONDS)) as client:
+            yield client
+    except (DockerException, RequestException) as error:
+        raise HostError(
+            f"The Docker engine at {context.address()} cannot be asked for images: {error}\n"
+            "Start it, or set DOCKER_HOST to where it is."
+        ) from None
+
+
+def present_images() -> set[str]:
+    """The names of the engine's images; this works without the ``docker`` command."""
+    with _engine() as client:
+        return {daemon.short(name) for image in client.images() for name in image.get("RepoTags") or ()}
+
+
+def _why_unreachable(reference: str) -> str:
+    """Why the engine cannot reach an image's registry in several attempts; empty if it can.
 
     The engine is asked, because it has its own proxy and mirrors.
     """
-    # Loaded late: only the first decision needs it, and it would double the start of every command.
-    from docker.errors import APIError, DockerException
-    from requests.exceptions import RequestException
+    from docker.errors import APIError
+    from requests import Timeout
 
-    try:
-        context.connect(seconds=_SECONDS).inspect_distribution(reference)  # type: ignore[no-untyped-call]
-    except APIError as error:
-        return f"{reference}: {error.explanation or error}"
-    except (DockerException, RequestException):
-        return f"{reference}: no answer within {_SECONDS} s"
-    return ""
+    with _engine() as client:
+        for pause in _PAUSES:
+            time.sleep(pause)
+            try:
+                client.inspect_distribution(reference)  # type: ignore[no-untyped-call]
+            except Timeout:
+                reason = f"no answer within {_SECONDS} s"
+            except APIError as error:
+                reason = str(error.explanation or error).strip()
+                if error.status_code == HTTPStatus.TOO_MANY_REQUESTS or _NO_OBSTACLE.search(reason):
+                    return ""
+            else:
+                return ""
+    return f"{reference}: {reason}"
 
 
 def noted(path: Path = SITE) -> dict[str, Any]:

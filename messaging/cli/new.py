@@ -30,7 +30,8 @@ def new(folder: Annotated[Path, typer.Argument(metavar="DIR", help="Where it is 
     if existing := sorted(file.name for file in FILES.iterdir() if (folder / file.name).exists()):
         raise ProjectError(f"{folder} has {', '.join(existing)} already. Name another folder")
     freeze = [sys.executable, "-m", "pip", "freeze"]
-    installed = subprocess.run(freeze, check=True, capture_output=True, text=True).stdout.splitlines()
+    # A virtual environment that uv made has no pip.
+    installed = subprocess.run(freeze, check=False, capture_output=True, text=True).stdout.splitlines()
     shutil.copytree(FILES, folder, ignore=shutil.ignore_patterns("__pycache__"), dirs_exist_ok=True)
     _complete(folder / "schemas")
     version = next((line for line in installed if re.match(rf"{PACKAGE}(?![\w-])", line)), PACKAGE)
@@ -67,8 +68,6 @@ def ready() -> None:
     # begins first: a CLI that must be built takes longest
     with subprocess.Popen([sys.executable, "-m", "messaging.plugins.cli", "begin"]) as cli:
         try:
-            if run("messaging.images", "source").startswith("local"):
-                run("messaging.host", "packages", "images")
             typer.echo(run("messaging.images", "build"), nl=False)
             run("messaging.plugins.cli")
         finally:

@@ -93,6 +93,7 @@ def test_third_parties_are_left_out_and_a_sites_own_copies_are_not(host: Host) -
     ]
 
 
+@pytest.mark.skipif(not shutil.which("mmdebstrap"), reason="takes mmdebstrap")
 def test_a_host_that_is_not_debian_uses_debians_own_servers(
     host: Host, monkeypatch: pytest.MonkeyPatch
 ) -> None:

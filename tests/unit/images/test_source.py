@@ -2,36 +2,140 @@
 
 from __future__ import annotations
 
+import gc
+import json
+import os
+import shutil
+import threading
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import TYPE_CHECKING
 
 import pytest
 import yaml
 
+from host import packages
 from host.errors import HostError
-from images import source
+from images import cli, source
 from images.catalogue import IMAGES
 
 if TYPE_CHECKING:
     from pathlib import Path
 
+PINS = yaml.safe_load(source.PINS.read_text())
+FOUND, SLOW, NO_HOST = (200, ""), (0, ""), (500, "dial tcp: lookup: no such host")
+
+
+class Engine(BaseHTTPRequestHandler):
+    """Answers for Grafana's image with the server's `answers` in turn, of which the last one stays."""
+
+    def do_GET(self):
+        status, content = 200, {"ApiVersion": "1.44"}
+        if "/images/json" in self.path:
+            content = [{"RepoTags": self.server.images}, {"RepoTags": None}]
+        elif "grafana" in self.path:
+            answers = self.server.answers
+            status, message = answers.pop(0) if answers[1:] else answers[0]
+            content = {"message": message}
+        if not status:
+            self.rfile.read(1)  # until the client gives up
+            return
+        self.send_response(status)
+        self.end_headers()
+        self.wfile.write(json.dumps(content).encode())
+
+    def log_message(self, *_):
+        pass
+
+
+class Server(ThreadingHTTPServer):
+    request_queue_size = 32
+
 
 @pytest.fixture(autouse=True)
-def silent(monkeypatch: pytest.MonkeyPatch) -> dict[str, str]:
-    """The images whose registries do not answer."""
-    images = {"kafka:1": "no such host"}
-    monkeypatch.setattr(source, "_lacking", lambda: ["kafka:1", "console:1"])
-    monkeypatch.setattr(source, "_why_silent", lambda image: images.get(image, ""))
-    monkeypatch.delenv(source.VARIABLE, raising=False)
-    return images
+def engine(monkeypatch, tmp_path):
+    """An engine that cannot reach one registry, on a machine that can build images."""
+    with Server(("127.0.0.1", 0), Engine) as server:
+        server.answers, server.images = [NO_HOST], []
+        threading.Thread(target=server.serve_forever, args=[0.01], daemon=True).start()
+        monkeypatch.setenv("DOCKER_HOST", f"tcp://127.0.0.1:{server.server_port}")
+        monkeypatch.setenv("DOCKER_CONFIG", str(tmp_path))
+        for name in (source.VARIABLE, "DOCKER_TLS_VERIFY", "DOCKER_CERT_PATH"):
+            monkeypatch.delenv(name, raising=False)
+        monkeypatch.setattr(source, "_PAUSES", (0, 0, 0))
+        monkeypatch.setattr(shutil, "which", lambda name, **_: name)
+        monkeypatch.setattr(packages, "IMAGES", ())
+        yield server
+        server.shutdown()
 
 
-def test_images_are_public_where_all_registries_answer_and_else_built_here(silent: dict[str, str]) -> None:
-    where, reason = source.decide(None, {})
-    assert where == "local"
-    assert "no such host" in reason
+@pytest.mark.parametrize(
+    "answers",
+    [
+        [FOUND],
+        [SLOW, FOUND],
+        [NO_HOST, (503, "Service Unavailable"), FOUND],
+        [(429, "slow down")],
+        [(500, "toomanyrequests: You have reached your pull rate limit")],
+        [(404, "Not Found")],
+    ],
+    ids=["at once", "slow", "flaky", "rate limit", "rate limit in words", "podman"],
+)
+def test_images_are_public_unless_a_registry_stays_out_of_reach(engine, monkeypatch, answers):
+    monkeypatch.setattr(source, "_SECONDS", 1)
+    engine.answers = answers
 
-    silent.clear()
     assert source.decide(None, {})[0] == "registry"
+
+
+@pytest.mark.parametrize("answer", [NO_HOST, (404, "manifest unknown"), (403, "blocked by the proxy")])
+def test_images_are_built_where_one_cannot_be_pulled(engine, answer):
+    engine.answers = [answer]
+
+    where, reason = source.decide(None, {})
+
+    assert where == "local"
+    assert f"{PINS['grafana']}: {answer[1]}" in reason
+
+
+@pytest.mark.parametrize("prefix", ["", "docker.io/"], ids=["docker", "podman"])
+def test_no_registry_is_needed_for_an_image_that_the_engine_has(engine, prefix):
+    engine.images = [prefix + PINS["grafana"]]
+
+    assert source.decide(None, {})[0] == "registry"
+
+
+@pytest.fixture(params=["apt-get", "mvn"], ids=["no Debian", "not root"])
+def without_tools(request, engine, monkeypatch):
+    monkeypatch.setattr(packages, "IMAGES", [packages.Need(package="maven", command="mvn", why="a test")])
+    monkeypatch.setattr(shutil, "which", lambda name, **_: None if name == request.param else name)
+    monkeypatch.setattr(os, "geteuid", lambda: 1000)
+
+
+def test_nothing_is_chosen_where_images_can_be_neither_pulled_nor_built(without_tools):
+    with pytest.raises(HostError, match=r"(?s)no such host.*MESSAGING_IMAGE_SOURCE=registry.*(Debian|maven)"):
+        source.decide(None, {})
+
+
+def test_images_that_are_built_already_need_no_tools(engine, without_tools, monkeypatch):
+    noted = []
+    monkeypatch.setattr(source, "noted", dict)
+    monkeypatch.setattr(source, "note", lambda where, _: noted.append(where))
+    with pytest.raises(HostError, match="must be built"):
+        cli.build(chosen="local")
+
+    engine.images = [image.reference for image in IMAGES.values()]
+    cli.build()
+
+    assert noted == ["local"]
+
+
+@pytest.mark.filterwarnings("ignore::ResourceWarning")  # Docker's library leaves the socket open
+def test_an_engine_that_does_not_answer_decides_nothing(monkeypatch, tmp_path):
+    monkeypatch.setenv("DOCKER_HOST", f"unix://{tmp_path}/none")
+
+    with pytest.raises(HostError, match="Start it"):
+        source.decide(None, {})
+    gc.collect()
 
 
 @pytest.mark.parametrize(
