@@ -1,11 +1,14 @@
 # Everything a person types. Each target says in `make help` what it does.
-SHELL := /bin/bash
-.SHELLFLAGS := -euo pipefail -c
+# It must work with macOS's make 3.81, which has no .SHELLFLAGS, and with any POSIX shell: join commands with &&.
 .DELETE_ON_ERROR:
 MAKEFLAGS += --no-builtin-rules --no-print-directory
 
 STACK ?= dev
-PYTHON ?= python3
+# The first Python that fits: on macOS and RHEL, python3 is often too old, and a newer one is installed beside it.
+ifndef PYTHON
+PYTHON := $(firstword $(shell for python in python3 python3.14 python3.13 python3.12 python3.11; do \
+	if $$python -V 2>&1 | grep -q '^Python 3\.1[1-4]\.'; then echo $$python; break; fi; done 2>/dev/null) python3)
+endif
 VENV := .venv
 BIN := $(VENV)/bin
 CODE := __main__.py components host messaging plugins policies
@@ -20,7 +23,8 @@ WORKERS ?= 3
 # Which tests of the production cluster run, as pytest's -k has it; empty for all.
 ONLY ?=
 
-SELECT = $(BIN)/pulumi stack select --create $(STACK)
+# Selects or creates the stack, and runs the Pulumi command that follows on it.
+ON_STACK = $(BIN)/python -m plugins.cli.stack $(STACK)
 
 .DEFAULT_GOAL := help
 .PHONY: help up destroy preview test test-production test-hosts test-long parity public check format docs images ready tools host lock reclaim clean
@@ -29,13 +33,11 @@ help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 up: tools ## from a fresh machine to a running platform (STACK=dev)
-	@$(SELECT) >/dev/null
-	@$(BIN)/pulumi up --yes --suppress-outputs --stack $(STACK)
+	@$(ON_STACK) up --yes --suppress-outputs
 	@$(BIN)/messaging endpoints --stack $(STACK)
 
 preview: tools ## what `make up` would change
-	@$(SELECT) >/dev/null
-	@$(BIN)/pulumi preview --stack $(STACK)
+	@$(ON_STACK) preview
 
 destroy: $(VENV)/.installed ## remove the platform with its data
 	@$(BIN)/pulumi destroy --yes --stack $(STACK)
@@ -76,14 +78,13 @@ format: $(VENV)/.installed ## put the code into the project's format
 	@$(BIN)/ruff check --fix-only .
 
 images: host $(VENV)/.installed ## build what has changed of the images, or choose the public ones
-	@case "$$($(BIN)/python -m images source)" in local*) $(PYTHON) -m host packages images;; esac
 	@$(BIN)/python -m images build
 
 # A stack that is selected already stays so, unless STACK names another one. A machine that has only the passphrase of
 # other stacks cannot make `dev`, and is ready for those.
 ready: tools ## all that `pulumi up` needs: images, the Pulumi CLI, the stack (STACK=dev)
-	@if $(if $(filter file,$(origin STACK)),$(BIN)/pulumi stack --show-name >/dev/null 2>&1 ||) $(SELECT) >/dev/null; then \
-		stack=$$($(BIN)/pulumi stack --show-name); \
+	@if $(if $(filter file,$(origin STACK)),$(BIN)/pulumi stack --show-name >/dev/null 2>&1 ||) $(ON_STACK); then \
+		stack=$$($(BIN)/pulumi stack --show-name) || exit; \
 		echo "Everything is ready. Next, start the platform:"; \
 		echo "  make up STACK=$$stack"; \
 		echo "If you want other settings than the defaults, choose them before, such as:"; \
@@ -118,15 +119,19 @@ PIP_COMPILE = CUSTOM_COMPILE_COMMAND="make lock" PIP_FIND_LINKS= $(BIN)/pip-comp
 ELSEWHERE := $(shell if cd ./$(VENV) >/dev/null 2>&1 && test -e .installed; then here="$$(pwd -P)/bin/python"; \
 	if test -s .installed; then test "$$(cat .installed)" = "$$here"; else grep -qsF "$$here" bin/pulumi; fi \
 	|| echo yes; fi)
-ifneq ($(ELSEWHERE),)
+# So is one whose Python is gone, as after an upgrade by Homebrew, or is not the one that `make PYTHON=...` names.
+OTHER_PYTHON := $(shell if test -e $(VENV)/.installed; then test -x $(BIN)/python \
+	$(if $(filter command,$(origin PYTHON)),&& test "$$($(BIN)/python -V)" = "$$($(PYTHON) -V 2>&1)") || echo yes; fi)
+ANEW := $(if $(ELSEWHERE),this checkout was moved or copied,$(if $(OTHER_PYTHON),Python has changed))
+ifneq ($(ANEW),)
 .PHONY: $(VENV)/.installed
 endif
 
 # The lock files name every package with its hashes.
 $(VENV)/.installed: requirements.lock requirements-dev.lock pyproject.toml
 	@$(PYTHON) -m host packages
-	@$(if $(ELSEWHERE),echo "this checkout was moved or copied: making $(VENV) anew" && rm -f $@)
-	@$(if $(ELSEWHERE),,$(BIN)/python -m pip --version >/dev/null 2>&1 ||) $(PYTHON) -m venv --clear --without-pip $(VENV)
+	@$(if $(ANEW),echo "$(ANEW): making $(VENV) anew" && rm -f $@)
+	@$(if $(ANEW),,$(BIN)/python -m pip --version >/dev/null 2>&1 ||) $(PYTHON) -m venv --clear --without-pip $(VENV)
 	@echo "installing the locked Python packages into $(VENV)"
 	@$(BIN)/python -m host.locked requirements-dev.lock
 	@# On all processors. Large packages that few commands load are left to these commands.

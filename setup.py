@@ -31,7 +31,7 @@ ENTRIES = (
     *("components.program", "components.standalone", "guardrails.pack", "host.locked", "images"),
     *("messaging.client", "messaging.config.reference", "messaging.console"),
     *("messaging.report.presumed", "messaging.report.redact"),
-    *("plugins.cli", "plugins.cli.command", "plugins.docker", "plugins.kafka"),
+    *("plugins.cli", "plugins.cli.command", "plugins.cli.stack", "plugins.docker", "plugins.kafka"),
 )
 """Modules that are started or loaded by their names."""
 SOURCES = ("MANIFEST.in", "README.md", "clients/python/modules.py", "pyproject.toml", "setup.py")

@@ -20,7 +20,6 @@ import sysconfig
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
-from urllib.request import urlopen
 
 from plugins.cli import find
 
@@ -49,7 +48,9 @@ OLDEST_GO = "1.26.6"
 PLACES_OF_GO = ("/usr/local/go/bin/go",)
 """Where Go's own installer puts it, besides PATH."""
 INSTALLER = "https://get.pulumi.com/install.sh"
-_ANSWER_SECONDS = 5
+_CURL = ("curl", "--fail", "--silent", "--show-error", "--location", "--max-time", "15", "--retry", "2")
+"""The installer needs curl anyway, which has the system's authorities; not every Python on macOS does."""
+_MEMORY = Path("/proc/meminfo")
 
 
 def provide(environment: Mapping[str, str]) -> Path:
@@ -67,7 +68,14 @@ def provide(environment: Mapping[str, str]) -> Path:
 
 def ready(environment: Mapping[str, str]) -> Path:
     """Finds or makes the CLI."""
-    return _of_path(environment) or find.brought(environment) or _download() or _build(environment)
+    if cli := _of_path(environment):
+        return cli
+    folder = find.built(environment).parent
+    folder.parent.mkdir(parents=True, exist_ok=True)
+    # `make` runs this twice at the same time: the second run must not see half a download.
+    with folder.with_name(f"{folder.name}.lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        return find.brought(environment) or _download() or _build(environment)
 
 
 def _of_path(environment: Mapping[str, str]) -> Path | None:
@@ -91,15 +99,20 @@ def _numbers(version: str) -> tuple[int, ...]:
 
 
 def _download() -> Path | None:
-    """Runs Pulumi's own installer; None if its server does not answer within seconds."""
+    """Runs Pulumi's own installer; None if that fails."""
     cli = find.downloaded()
     options = ["--no-edit-path", "--install-root", str(cli.parents[1]), "--version", find.VERSION]
     try:
-        with urlopen(INSTALLER, timeout=_ANSWER_SECONDS) as script:
-            subprocess.run(["sh", "-s", "--", *options], input=script.read(), capture_output=True, check=True)
-    except (OSError, subprocess.CalledProcessError):
-        return None
-    return cli
+        script = subprocess.run([*_CURL, INSTALLER], capture_output=True, text=True, check=True).stdout
+        subprocess.run(["sh", "-s", "--", *options], input=script, capture_output=True, text=True, check=True)
+    except OSError as error:
+        reason = str(error)
+    except subprocess.CalledProcessError as error:
+        reason = (error.stderr.strip() or error.stdout.strip() or str(error)).splitlines()[-1]
+    else:
+        return cli
+    _say(f"the Pulumi CLI cannot be downloaded: {reason}")
+    return None
 
 
 def _provide_plugins(cli: Path, *, official: bool) -> None:
@@ -135,23 +148,21 @@ def write_start(file: Path, name: str) -> None:
 def _build(environment: Mapping[str, str]) -> Path:
     cli = find.built(environment)
     target = cli.parent
-    target.parent.mkdir(parents=True, exist_ok=True)
-    with target.with_name(f"{target.name}.lock").open("w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if not target.exists():
-            _check_room(target.parent)
-            work = target.with_name(f"{target.name}.build")
-            work.mkdir(exist_ok=True)
-            _compile(work, environment)
-            (work / "out").rename(target)
-            shutil.rmtree(work)
-            _say(f"built the Pulumi CLI: {target}")
+    _check_room(target.parent)
+    work = target.with_name(f"{target.name}.build")
+    work.mkdir(exist_ok=True)
+    _compile(work, environment)
+    shutil.rmtree(target, ignore_errors=True)  # the rest of a build whose CLI was deleted
+    (work / "out").rename(target)
+    shutil.rmtree(work)
+    _say(f"built the Pulumi CLI: {target}")
     return cli
 
 
 def _check_room(folder: Path) -> None:
     free = {"disk": shutil.disk_usage(folder).free / 1024**3}
-    if available := re.search(r"MemAvailable:\s+(\d+)", Path("/proc/meminfo").read_text()):
+    # Only Linux tells this; elsewhere the build just tries.
+    if _MEMORY.exists() and (available := re.search(r"MemAvailable:\s+(\d+)", _MEMORY.read_text())):
         free["memory"] = int(available[1]) / 1024**2
     for resource, size in free.items():
         if size < ROOM[resource]:

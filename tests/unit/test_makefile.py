@@ -15,6 +15,8 @@ if TYPE_CHECKING:
 ROOT = Path(__file__).resolve().parents[2]
 PYTHON = """#!/bin/sh
 unset CDPATH
+if [ "$1" = -V ]; then echo "Python 3.11.0"; exit; fi
+if [ "$2" = plugins.cli.stack ]; then exec "$(dirname "$0")/pulumi" stack select --create "$3"; fi
 echo "$@" >> "{notes}"
 if [ "$2" = venv ]; then
   for last; do :; done
@@ -136,6 +138,53 @@ def test_one_that_came_with_its_checkout_from_elsewhere_is_made_anew_once(
 
     checkout.make()
     assert checkout.noted == []
+
+
+def test_one_whose_python_is_gone_is_made_anew(checkout: Checkout) -> None:
+    checkout.make()
+    (checkout.folder / ".venv" / "bin" / "python").unlink()
+
+    checkout.make()
+
+    assert checkout.made
+
+
+def test_one_of_another_python_than_the_named_one_is_made_anew_once(checkout: Checkout) -> None:
+    checkout.make()
+    python = checkout.folder.parent / "python"
+    python.write_text(python.read_text().replace("3.11.0", "3.14.0"))
+
+    checkout.make()
+    assert checkout.made
+
+    checkout.make()
+    assert checkout.noted == []
+
+
+@pytest.mark.parametrize(
+    ("versions", "chosen"),
+    [
+        ({"python3": "3.12.1", "python3.14": "3.14.0"}, "python3"),
+        ({"python3": "3.9.6", "python3.12": "3.12.1"}, "python3.12"),
+        ({"python3": "3.9.6"}, "python3"),
+    ],
+)
+def test_a_newer_python_is_found_beside_an_old_python3(
+    checkout: Checkout, versions: dict[str, str], chosen: str
+) -> None:
+    programs = checkout.folder / "bin"
+    programs.mkdir()
+    for tool in ("make", "grep"):
+        (programs / tool).symlink_to(shutil.which(tool) or "")
+    for name, version in versions.items():
+        (programs / name).write_text(f"#!/bin/sh\necho Python {version}\n")
+        (programs / name).chmod(0o755)
+
+    planned = subprocess.check_output(
+        ["make", "--dry-run", "host"], cwd=checkout.folder, env={"PATH": str(programs)}, text=True
+    )
+
+    assert planned.split()[0] == chosen
 
 
 def test_one_that_an_earlier_makefile_made_is_kept(checkout: Checkout) -> None:

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from plugins.cli import find, provide
+from tests.harness import needs
 
 GO = """#!/bin/sh
 echo "$*" >> "$NOTES"
@@ -109,6 +110,7 @@ def test_a_build_begins_before_the_virtual_environment_has_any_package(machine):
     assert find.chosen(os.environ) is None, "which one runs is decided later"
 
 
+@needs("curl")
 def test_pulumis_own_installer_comes_before_a_build(machine, monkeypatch):
     monkeypatch.setattr(provide, "INSTALLER", script(machine / "install.sh", INSTALLER).as_uri())
 
@@ -127,7 +129,7 @@ def test_a_module_that_is_refused_is_named_and_the_next_run_goes_on(machine, mon
 
 
 def test_of_two_builds_at_once_one_waits_for_the_other(machine):
-    runs = [threading.Thread(target=provide._build, args=(os.environ,)) for _ in "ab"]
+    runs = [threading.Thread(target=provide.ready, args=(os.environ,)) for _ in "ab"]
     for run in runs:
         run.start()
     for run in runs:
@@ -157,10 +159,36 @@ def test_the_command_of_a_virtual_environment_is_no_cli(machine):
 
 
 def test_nothing_is_begun_without_the_room_for_it(machine, monkeypatch):
-    monkeypatch.setitem(provide.ROOM, "memory", 10**6)
+    monkeypatch.setattr(provide, "_MEMORY", script(machine / "meminfo", "MemAvailable: 1048576 kB\n"))
 
-    with pytest.raises(find.NoCliError, match="1000000 GiB of memory"):
+    with pytest.raises(find.NoCliError, match=r"3 GiB of memory, and only 1\.0"):
         provide.provide(os.environ)
+
+
+def test_it_is_built_on_a_system_that_does_not_tell_its_free_memory(machine, monkeypatch):
+    monkeypatch.setattr(provide, "_MEMORY", machine / "no-proc" / "meminfo")
+
+    assert provide.provide(os.environ).exists()
+
+
+@needs("curl")
+def test_one_failed_answer_of_the_download_server_starts_no_build(machine, monkeypatch):
+    statuses = [503, 200]
+
+    class Downloads(BaseHTTPRequestHandler):
+        def do_GET(self):
+            self.send_response(statuses.pop(0))
+            self.end_headers()
+            self.wfile.write(INSTALLER.encode())
+
+    with HTTPServer(("127.0.0.1", 0), Downloads) as server:
+        threading.Thread(target=server.serve_forever, args=[0.01], daemon=True).start()
+        monkeypatch.setattr(provide, "INSTALLER", f"http://127.0.0.1:{server.server_port}/install.sh")
+        monkeypatch.setenv("no_proxy", "127.0.0.1")
+        cli = provide.provide(os.environ)
+        server.shutdown()
+
+    assert cli == find.downloaded()
 
 
 def test_without_any_go_and_index_it_says_so(machine, monkeypatch):
@@ -181,4 +209,5 @@ def test_an_interrupted_build_ends_its_compiler(machine):
     run.terminate()
 
     assert "interrupted" in run.communicate(timeout=20)[1]
-    assert not Path(f"/proc/{(machine / 'notes.pid').read_text().strip()}").exists()
+    with pytest.raises(ProcessLookupError):
+        os.kill(int((machine / "notes.pid").read_text()), 0)
