@@ -25,6 +25,8 @@ from typing import TYPE_CHECKING, Any
 import docker
 import pytest
 
+from host import context
+
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
@@ -234,11 +236,11 @@ class Workspace:
 
     def remove(self) -> None:
         """Takes away whatever is left of this copy: its processes, and what has its names in Docker."""
-        for process in Path("/proc").glob("[0-9]*"):
+        for process, command in _processes().items():
             # A run that was killed leaves Pulumi's server of dynamic providers behind.
-            with contextlib.suppress(OSError):
-                if f"{self.root}/" in (process / "cmdline").read_text(errors="replace"):
-                    os.kill(int(process.name), signal.SIGKILL)
+            if f"{self.root}/" in command:
+                with contextlib.suppress(OSError):
+                    os.kill(process, signal.SIGKILL)
         engine = client()
         for container in engine.containers.list(all=True, filters={"name": f"^/{self.instance}-"}):
             container.remove(force=True, v=True)
@@ -246,6 +248,18 @@ class Workspace:
             network.remove()
         for volume in engine.volumes.list(filters={"name": f"^{self.instance}-"}):
             volume.remove(force=True)
+
+
+def _processes() -> dict[int, str]:
+    """The command line of each process, by its id. A bare Linux has no `ps`, and macOS has no /proc."""
+    if not Path("/proc/self").exists():
+        listed = subprocess.check_output(["ps", "-Aww", "-o", "pid=,command="], text=True, errors="replace")
+        return {int(line.split()[0]): line for line in listed.splitlines()}
+    commands = {}
+    for folder in Path("/proc").glob("[0-9]*"):
+        with contextlib.suppress(OSError):
+            commands[int(folder.name)] = (folder / "cmdline").read_text(errors="replace")
+    return commands
 
 
 def kill(started: subprocess.Popen[str]) -> tuple[str, str]:
@@ -262,7 +276,9 @@ def _changes(steps: Iterable[dict[str, Any]]) -> list[tuple[str, str]]:
 @functools.cache
 def client() -> docker.DockerClient:
     """The Docker engine that the tests use."""
-    return docker.from_env(timeout=120)
+    environment = dict(os.environ)
+    context.follow(environment)
+    return docker.from_env(timeout=120, environment=environment)
 
 
 def run_once(image: str, command: list[str], **options: Any) -> str:
@@ -319,7 +335,8 @@ def free_offset() -> int:
 
 
 def _first_outgoing_port() -> int:
-    return int(Path("/proc/sys/net/ipv4/ip_local_port_range").read_text().split()[0])
+    ports = Path("/proc/sys/net/ipv4/ip_local_port_range")
+    return int(ports.read_text().split()[0]) if ports.exists() else 32768  # as in Docker's virtual machine
 
 
 def is_free(port: int) -> bool:

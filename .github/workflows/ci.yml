@@ -13,11 +13,25 @@ jobs:
   gate:
     runs-on: ubuntu-latest
     timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        python: ["3.11", "3.14"] # the oldest and the newest that the platform supports
     steps:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0
           persist-credentials: false
-      - run: sudo -E bash .ci/run
+      - uses: actions/setup-python@v5
+        id: python
+        with:
+          python-version: ${{ matrix.python }}
+      - name: install actionlint, which a test runs on the workflows
+        run: |
+          GOBIN="$RUNNER_TEMP/bin" go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
+          echo "$RUNNER_TEMP/bin" >> "$GITHUB_PATH"
+      # sudo replaces PATH even with -E, and would find the system's Python.
+      - run: sudo -E env "PATH=$PATH" bash .ci/run
         env:
+          PYTHON: ${{ steps.python.outputs.python-path }}
           BASE: ${{ github.event.pull_request.base.sha || github.event.before }}

@@ -17,7 +17,7 @@ from messaging.config import existing_cluster, keys
 from messaging.config.fields import Fields
 from messaging.errors import MessagingError
 from messaging.streams import catalogue
-from tests.conftest import PROJECT
+from tests.conftest import IMAGES, PRODUCTION_IMAGES, PROJECT
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -141,7 +141,7 @@ def uploads(engine: Engine, name: str) -> dict[str, str]:
 
 @pytest.fixture
 def beside(run: Callable[..., Engine]) -> Engine:
-    return run("prod", clusterId="id", more=BESIDE)
+    return run("prod", clusterId="id", more=BESIDE | {"images": json.dumps(IMAGES | PRODUCTION_IMAGES)})
 
 
 def test_a_page_and_prometheus_run_beside_it_if_asked(beside: Engine) -> None:
