@@ -35,6 +35,7 @@ class _Checkout:
 
 DATA = Path(__file__).parent
 """The folder with data files of the platform's code, such as images/registry.yaml."""
-if (DATA.parent / "components").is_dir():
+# Installed, the package has its own `components`; one beside it then belongs to another package.
+if not (DATA / "components").is_dir() and (DATA.parent / "components").is_dir():
     DATA = DATA.parent
     sys.meta_path.insert(0, _Checkout)

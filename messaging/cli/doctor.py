@@ -37,7 +37,11 @@ def doctor() -> None:
         health = "correct messaging:kafka and messaging:schemaRegistry in the stack's file"
     troubles: list[Trouble] = []
     for about, look, do in (
-        ("Docker", lambda: () if is_elsewhere else _on_hosts(owner), "start it: make host"),
+        (
+            "Docker",
+            lambda: () if is_elsewhere else _on_hosts(owner),
+            "start your Docker engine, or run: messaging ready",
+        ),
         ("pulumi preview", _preview, "`pulumi up` is refused until then"),
         ("Kafka", _on_the_way, health),
         ("Schema Registry", _registry, health),

@@ -58,6 +58,13 @@ def test_every_module_is_found_without_the_checkout(unpacked):
     run(unpacked, IMPORT, unpacked)
 
 
+def test_another_package_named_components_is_not_taken_for_a_checkout(unpacked, tmp_path):
+    shutil.copytree(unpacked, tmp_path, dirs_exist_ok=True)
+    (tmp_path / "components").mkdir()
+
+    run(tmp_path, "import messaging.components.listeners; assert messaging.DATA.name == 'messaging'")
+
+
 def test_what_a_state_of_the_checkout_names_is_found_in_a_new_project(unpacked):
     state = (harness.ROOT / "tests" / "data" / "released" / "dev.json").read_text()
     providers = set(re.findall(r'"__provider": "([^"]+)"', state))
