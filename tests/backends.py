@@ -96,6 +96,7 @@ def s3() -> Iterator[dict[str, str]]:
                 "AWS_ACCESS_KEY_ID": key,
                 "AWS_SECRET_ACCESS_KEY": secret,
                 "AWS_REGION": "us-east-1",
+                "AWS_RESPONSE_CHECKSUM_VALIDATION": "when_required",
                 "AWS_EC2_METADATA_DISABLED": "true",
             }
 

@@ -3,11 +3,11 @@
 import json
 import re
 
+from messaging.backends import CLOUD, FOLDER, folder_of
 from messaging.cli import pulumi
-from messaging.cli.state_files import FOLDER, ProjectError, folder_of
+from messaging.cli.state_files import ProjectError
 from messaging.stack_files import short_name
 
-_CLOUD = ("https://", "http://")
 _HOLDER = re.compile(r"created by (.+)")
 
 
@@ -17,7 +17,7 @@ def refuse_locked(stack: str, project: str, backend: str) -> None:
         folder = folder_of(backend) / "locks" / "organization" / project / short_name(stack)
         holders = [str(lock) for lock in folder.glob("*.json")]
     else:
-        holders = _in_cloud(stack) if backend.startswith(_CLOUD) else _in_storage(stack)
+        holders = _in_cloud(stack) if backend.startswith(CLOUD) else _in_storage(stack)
     if holders:
         raise ProjectError(
             f"a run of the stack {stack} is under way, or was killed. Wait for it to end; if it was killed, "

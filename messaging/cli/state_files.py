@@ -7,13 +7,13 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
-from urllib.parse import unquote
 
+from messaging import backends
 from messaging.errors import MessagingError
-from messaging.stack_files import PROJECT_FILE, short_name
+from messaging.stack_files import PROJECT_FILE
+from messaging.texts import text_of
 
 STACK = "pulumi:pulumi:Stack"
-FOLDER = "file://"
 
 
 class ProjectError(MessagingError):
@@ -44,20 +44,17 @@ def outputs_in(resources: Sequence[Mapping[str, Any]]) -> Mapping[str, Any]:
 
 def _file(folder: Path, stack: str) -> Path | None:
     """The path of a stack's state file; None if only Pulumi can read the state."""
-    home = Path(os.environ.get("PULUMI_HOME") or Path.home() / ".pulumi")
-    login = ""
-    with suppress(OSError, ValueError):
-        file = Path(os.environ.get("PULUMI_CREDENTIALS_PATH") or home) / "credentials.json"
-        login = json.loads(file.read_bytes()).get("current") or ""
-    text = (folder / PROJECT_FILE).read_text(encoding="utf-8-sig", errors="replace")
-    name = re.search(r"""(?m)^name: *["']?([^"'\s]+)""", text)
-    address = os.environ.get("PULUMI_BACKEND_URL") or login or folder.as_uri()
-    if "\nbackend:" in text or not address.startswith(FOLDER) or not name:
-        return None
-    return folder_of(address) / "stacks" / name[1] / f"{short_name(stack)}.json"
+    places = backends.find(folder, _settings(folder), os.environ)
+    backend = places.of(stack) or ""
+    return places.state_file(backend, stack) if backend.startswith(backends.FOLDER) else None
 
 
-def folder_of(address: str) -> Path:
-    """The folder of a file backend."""
-    path = unquote(address.removeprefix(FOLDER).partition("?")[0])
-    return Path(path).expanduser().absolute() / ".pulumi"
+def _settings(folder: Path) -> Mapping[str, Any]:
+    """The project's name and backend. Most files name no backend, and need no YAML parser."""
+    text = text_of((folder / PROJECT_FILE).read_bytes())
+    if "backend" not in text and (name := re.search(r"""(?m)^name: *["']?([^"'\s]+)""", text)):
+        return {"name": name[1]}
+    from messaging.config.documents import read_yaml_file
+
+    settings = read_yaml_file(folder / PROJECT_FILE)
+    return settings if isinstance(settings, dict) else {}

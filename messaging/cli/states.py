@@ -9,11 +9,12 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from messaging.backends import FOLDER, folder_of
 from messaging.cli import locks, pulumi
 from messaging.cli.projects import owner_of
 from messaging.cli.stack_state import NOTHING, Declared
 from messaging.cli.stack_state import read as read_declared
-from messaging.cli.state_files import FOLDER, STACK, folder_of
+from messaging.cli.state_files import STACK
 from messaging.cli.state_hosts import KnownHost, by_provider, files_on_volumes, host_of, hosts_in
 from messaging.naming import ROLE_LABEL
 from messaging.stack_files import short_name

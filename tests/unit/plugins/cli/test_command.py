@@ -1,8 +1,12 @@
 """What the `pulumi` command sets before it gives way to the CLI."""
 
+import base64
+import hashlib
 import json
+from pathlib import Path
 
 import pytest
+from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 from plugins.cli import command, find
 
@@ -26,7 +30,7 @@ def project(tmp_path, monkeypatch):
 
 def defaults(tmp_path, *arguments, **given):
     environment = {"PULUMI_HOME": str(tmp_path / "home"), **given}
-    command.set_defaults(arguments, environment)
+    command.set_defaults(tmp_path / "cli", arguments, environment)
     return environment
 
 
@@ -50,8 +54,6 @@ def test_development_needs_no_passphrase_and_gets_its_levels(project, tmp_path, 
 
 
 def test_the_selected_stack_counts_where_none_is_named(project, tmp_path):
-    import hashlib
-
     digest = hashlib.sha1(str(project / "Pulumi.yaml").encode()).hexdigest()  # noqa: S324 - the CLI's own
     noted = tmp_path / "home" / "workspaces" / f"messaging-{digest}-workspace.json"
     noted.parent.mkdir(parents=True)
@@ -120,3 +122,59 @@ def test_outside_a_project_nothing_is_set(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
     assert defaults(tmp_path, "version") == {"PULUMI_HOME": str(tmp_path / "home")}
+
+
+def salt_of(passphrase):
+    """An `encryptionsalt` as Pulumi writes it."""
+    seed, nonce = b"8 bytes.", b"twelve bytes"
+    key = hashlib.pbkdf2_hmac("sha256", passphrase.encode(), seed, 1_000_000)
+    parts = (seed, nonce, AESGCM(key).encrypt(nonce, b"pulumi", None))
+    return "v1:{}:v1:{}:{}".format(*(base64.b64encode(part).decode() for part in parts))
+
+
+@pytest.mark.parametrize("given", [{EMPTY: "of prod"}, {"PULUMI_CONFIG_PASSPHRASE_FILE": "Pulumi.yaml"}])
+def test_dev_does_not_get_the_passphrase_of_production(project, tmp_path, given):
+    (project / "Pulumi.dev.yaml").write_text(
+        (Path(command.__file__).parents[2] / "Pulumi.dev.yaml").read_text()
+    )
+
+    assert defaults(tmp_path, "up", "--stack", "dev", **given)[EMPTY] == ""
+
+
+def test_a_dev_with_its_own_passphrase_keeps_it(project, tmp_path):
+    with (project / "Pulumi.dev.yaml").open("a") as file:
+        file.write(f"encryptionsalt: {salt_of('mine')}\n")
+
+    assert defaults(tmp_path, "up", "--stack", "dev", **{EMPTY: "mine"})[EMPTY] == "mine"
+
+
+@pytest.mark.parametrize(
+    ("line", "arguments", "backend"),
+    [
+        ("secretsprovider: hashivault://key", ("up", "--stack", "prod"), ""),
+        ("", ("stack", "init", "--secrets-provider", "hashivault://key", "prod"), ""),
+        ("", ("up", "--stack", "team/prod"), "https://pulumi.example.org"),
+    ],
+)
+def test_an_empty_passphrase_is_dropped_where_none_is_used(project, tmp_path, line, arguments, backend):
+    with (project / "Pulumi.prod.yaml").open("a") as file:
+        file.write(line)
+
+    assert EMPTY not in defaults(tmp_path, *arguments, PULUMI_BACKEND_URL=backend, **{EMPTY: ""})
+
+
+@pytest.mark.parametrize(
+    ("of_project", "of_stack"),
+    [
+        ("{}", "{environment: prod}"),
+        ("{environment: prod}", "{}"),
+        ("{messaging:environment: {default: prod}}", "{}"),
+    ],
+)
+def test_production_is_recognized_however_its_key_is_written(project, tmp_path, of_project, of_stack):
+    (project / "Pulumi.yaml").write_text(f"name: messaging\nconfig: {of_project}\n")
+    (project / "Pulumi.prod.yaml").write_text(f"config: {of_stack}\n")
+
+    assert defaults(tmp_path, "up", "--stack", "prod")[LEVELS] == str(project / "policies" / "prod.json")
+    with pytest.raises(find.NoCliError, match="empty"):
+        defaults(tmp_path, "up", "--stack", "prod", **{EMPTY: ""})

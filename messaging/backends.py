@@ -1,0 +1,105 @@
+"""Decides which backend keeps a stack's state, for the commands ``pulumi`` and ``messaging`` alike.
+
+The order is Pulumi's: PULUMI_BACKEND_URL, `backend.url` in Pulumi.yaml, the login; without any, the checkout.
+A state in the checkout stays there in two cases: a login, which may be for another project, moves no stack,
+and a shared backend does not take over `dev`. This module imports little: shell completion waits for it.
+"""
+
+import json
+from collections.abc import Mapping
+from contextlib import suppress
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+from urllib.parse import unquote
+
+from messaging.stack_files import short_name
+
+FOLDER = "file://"
+CLOUD = ("https://", "http://")
+PERSONAL = "dev"
+"""The stack that each person has for themselves."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Backends:
+    """The places where a project's states may be."""
+
+    project: str
+    checkout: str
+    """The address of the project's folder as a backend."""
+    chosen: str
+    """The address that the user has chosen; the checkout's if there is none."""
+    is_default: bool
+    """Whether the user has chosen nothing."""
+    is_login: bool
+    """Whether only `pulumi login` has chosen it."""
+
+    def of(self, stack: str) -> str | None:
+        """The backend of a stack; None if the checkout has a state that may be an old copy.
+
+        It is one if the chosen backend has the stack, too. If it does not, call :meth:`keep`.
+        """
+        if self.chosen == self.checkout or not self._may_stay(stack) or not self.in_checkout(stack):
+            return self.chosen
+        return self.checkout if self._mark(stack).exists() else None
+
+    def is_personal(self, stack: str) -> bool:
+        """Whether a new stack of this name belongs in the checkout although a shared backend is chosen."""
+        return stack == PERSONAL and not self.chosen.startswith(FOLDER)
+
+    def in_checkout(self, stack: str) -> bool:
+        """Whether the checkout has a state of this stack."""
+        file = self.state_file(self.checkout, stack)
+        return any(Path(f"{file}{compressed}").is_file() for compressed in ("", ".gz", ".zst"))
+
+    def keep(self, stack: str) -> None:
+        """Records that the checkout's state of a stack is the real one."""
+        if self.in_checkout(stack):
+            with suppress(OSError):  # then the question is asked again
+                self._mark(stack).parent.mkdir(exist_ok=True)
+                self._mark(stack).touch()
+
+    def state_file(self, backend: str, stack: str) -> Path:
+        """Where a folder backend has a stack's uncompressed state."""
+        return folder_of(backend) / "stacks" / self.project / f"{short_name(stack)}.json"
+
+    def _may_stay(self, stack: str) -> bool:
+        is_folder_name = "/" not in stack or stack.startswith("organization/")
+        return self.is_personal(stack) or (self.is_login and is_folder_name)
+
+    def _mark(self, stack: str) -> Path:
+        return folder_of(self.checkout) / "kept" / short_name(stack)
+
+
+def find(folder: Path, settings: Mapping[str, Any], environment: Mapping[str, str]) -> Backends:
+    """The backends of the project in a folder; `settings` is the content of its Pulumi.yaml."""
+    section = settings.get("backend")
+    named = environment.get("PULUMI_BACKEND_URL") or (section.get("url") if isinstance(section, dict) else "")
+    login = "" if named else _login(environment)
+    return Backends(
+        project=str(settings.get("name")),
+        checkout=folder.as_uri(),
+        chosen=str(named or login or folder.as_uri()),
+        is_default=not named and not login,
+        is_login=bool(login),
+    )
+
+
+def home(environment: Mapping[str, str]) -> Path:
+    """Pulumi's folder for the user's settings."""
+    return Path(environment.get("PULUMI_HOME") or Path.home() / ".pulumi")
+
+
+def folder_of(address: str) -> Path:
+    """The folder of a file backend."""
+    path = unquote(address.removeprefix(FOLDER).partition("?")[0])
+    return Path(path).expanduser().absolute() / ".pulumi"
+
+
+def _login(environment: Mapping[str, str]) -> str:
+    file = Path(environment.get("PULUMI_CREDENTIALS_PATH") or home(environment)) / "credentials.json"
+    try:
+        return str(json.loads(file.read_bytes()).get("current") or "")
+    except (OSError, ValueError, AttributeError):
+        return ""

@@ -1,0 +1,68 @@
+"""What a ``pulumi`` command is asked to do, as far as its defaults depend on that."""
+
+import argparse
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import yaml
+
+from messaging.texts import text_of
+
+_CREATING = ("init", "new", "create")
+_NAMING = (*_CREATING, "select", "rm", "remove", "delete")
+"""Subcommands of `pulumi stack` that take a stack's name."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Request:
+    """A command line of the Pulumi CLI."""
+
+    folder: Path
+    stack: str
+    """The stack that arguments or environment name; empty for the selected one."""
+    secrets_provider: str
+    """The one that it asks for; empty if it names none."""
+    must_create: bool
+    may_create: bool
+    selects: bool
+    lists: bool
+    logs_in: bool
+    is_about_backends: bool
+    """Whether it means the chosen backend, wherever the selected stack is."""
+
+
+def read(arguments: Sequence[str], environment: Mapping[str, str]) -> Request:
+    """Reads a command line; the CLI reports its mistakes."""
+    flags = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
+    flags.add_argument("-s", "--stack", nargs="?")
+    flags.add_argument("-C", "--cwd", nargs="?", default=environment.get("PULUMI_OPTION_CWD"))
+    for flag in ("--secrets-provider", "--copy-config-from", "--teams", "--color", "--target"):
+        flags.add_argument(flag, nargs="?")  # their values are no names of stacks
+    options, others = flags.parse_known_args(arguments)
+    command, verb, first, second, *_ = [word for word in others if not word.startswith("-")] + [""] * 4
+    verb = verb if command == "stack" else ""
+    named = first if verb in _NAMING else second if verb == "migrate" else ""
+    default = environment.get("PULUMI_OPTION_STACK") or environment.get("PULUMI_STACK") or ""
+    return Request(
+        folder=Path(options.cwd or ".").resolve(),
+        stack=named or options.stack or default,
+        secrets_provider=options.secrets_provider or "",
+        must_create=verb in _CREATING,
+        may_create=verb in _CREATING or (verb == "select" and not {"--create", "-c"}.isdisjoint(others)),
+        selects=verb in {*_CREATING, "select"} and "--no-select" not in others,
+        lists=verb in {"ls", "list"},
+        logs_in=command == "login",
+        is_about_backends=command in {"login", "logout"} or verb == "migrate",
+    )
+
+
+def mapping_in(file: Path) -> dict[str, Any]:
+    """The mapping in a YAML or JSON file; empty if it cannot be read, which the CLI reports."""
+    try:
+        # All values stay strings, so that none, such as an invalid date, fails to parse.
+        content = yaml.load(text_of(file.read_bytes()), Loader=yaml.BaseLoader)  # noqa: S506 - texts
+    except (OSError, ValueError, yaml.YAMLError):
+        return {}
+    return content if isinstance(content, dict) else {}
