@@ -77,8 +77,9 @@ def engine(monkeypatch, tmp_path):
         [(429, "slow down")],
         [(500, "toomanyrequests: You have reached your pull rate limit")],
         [(404, "Not Found")],
+        [(404, "Path /v1.44/distribution/grafana/grafana:12.1.1/json is not supported")],
     ],
-    ids=["at once", "slow", "flaky", "rate limit", "rate limit in words", "podman"],
+    ids=["at once", "slow", "flaky", "rate limit", "rate limit in words", "older podman", "podman 5"],
 )
 def test_images_are_public_unless_a_registry_stays_out_of_reach(engine, monkeypatch, answers):
     monkeypatch.setattr(source, "_SECONDS", 1)
