@@ -6,7 +6,6 @@ import os
 import signal
 import uuid
 from contextlib import contextmanager, suppress
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
@@ -19,6 +18,7 @@ from tests import harness
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
+    from pathlib import Path
     from subprocess import Popen
 
     from tests.harness import Workspace
@@ -167,25 +167,18 @@ def write_and_read(bootstrap: str, topic: str) -> None:
 @contextmanager
 def killed(run: Popen[str], when: Callable[[], object], what: str) -> Iterator[None]:
     """Kills a command alone once something is true. What it had started may go on, and goes at the end."""
-    started: list[int] = []
     try:
         harness.wait_for(when, what, 300)
-        started += [os.pidfd_open(process) for process in _descendants(run.pid)]
         run.kill()
         assert run.wait() == -signal.SIGKILL, "it had ended before"
         yield
     finally:
-        for process in started:
-            with suppress(ProcessLookupError):
-                signal.pidfd_send_signal(process, signal.SIGKILL)
-            os.close(process)
+        # Pulumi gives each plugin a process group of its own, but all stay in the command's session.
+        for process in harness.processes():
+            with suppress(ProcessLookupError, PermissionError):
+                if os.getsid(process) == run.pid:
+                    os.kill(process, signal.SIGKILL)
         harness.kill(run)
-
-
-def _descendants(process: int) -> list[int]:
-    tasks = Path(f"/proc/{process}/task").glob("*/children")
-    children = [int(child) for task in tasks for child in task.read_text().split()]
-    return [one for child in children for one in (child, *_descendants(child))]
 
 
 def assert_nothing_lost(stretch: Stretch, *, outage: bool = False) -> None:

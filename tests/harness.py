@@ -236,7 +236,7 @@ class Workspace:
 
     def remove(self) -> None:
         """Takes away whatever is left of this copy: its processes, and what has its names in Docker."""
-        for process, command in _processes().items():
+        for process, command in processes().items():
             # A run that was killed leaves Pulumi's server of dynamic providers behind.
             if f"{self.root}/" in command:
                 with contextlib.suppress(OSError):
@@ -250,7 +250,7 @@ class Workspace:
             volume.remove(force=True)
 
 
-def _processes() -> dict[int, str]:
+def processes() -> dict[int, str]:
     """The command line of each process, by its id. A bare Linux has no `ps`, and macOS has no /proc."""
     if not Path("/proc/self").exists():
         listed = subprocess.check_output(["ps", "-Aww", "-o", "pid=,command="], text=True, errors="replace")

@@ -14,6 +14,7 @@ from host.errors import HostError
 from images import downloads
 from images.catalogue import PROJECT
 from images.steps import Log
+from tests.harness import needs
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -63,6 +64,7 @@ def test_what_differs_from_the_list_is_refused_by_name(
         maven.run(**listed)
 
 
+@needs("sha256sum")
 def test_a_list_is_what_sha256sum_reads(maven: Downloads) -> None:
     maven.run(a="good")
     (maven.folder / downloads.LIST).unlink()
