@@ -2,26 +2,30 @@
 
 from __future__ import annotations
 
+import os
+from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 import pulumi
 import pulumi_docker as docker
 
-from components import host_names
+from components import host_names, sdk_tuning
 from components.container import volume
 from components.container_spec import label_list
+from components.dynamic.engine_guard import EngineGuard
 from components.dynamic.host_images import HostImages
 from components.dynamic.host_names import HostNames
 from components.dynamic.preflight import CHECKED_WITH, Preflight
-from components.dynamic.provider import PREVIEWING
-from components.host_check import claim, images, is_elsewhere
+from components.dynamic.provider import FROM_SITE, PREVIEWING
+from components.host_check import claim, images
 from messaging.config.keys import LOCAL
 from messaging.config.security import PLAIN
 from messaging.docker_engine import ssh_options
 from messaging.naming import NAMES, NETWORK
+from messaging.stack_engine import is_elsewhere
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterator, Sequence
     from typing import Any
 
     from components.platform import Platform
@@ -37,6 +41,7 @@ class DockerHost(pulumi.ComponentResource):
     ready: list[pulumi.Resource]
     """What every container of this host waits for."""
     preflight: Preflight
+    network: docker.Network
     names: NodeNames | None = None
     """None for a platform on a single host."""
 
@@ -47,13 +52,14 @@ class DockerHost(pulumi.ComponentResource):
         settings = planned.settings
         waiting = pulumi.ResourceOptions(parent=self, depends_on=depends_on)
         self.preflight = preflight = Preflight(f"{name}-preflight", _preflight(planned, host), waiting)
-        self.provider = docker.Provider(
-            f"{name}-provider",
-            host=host.engine or None,
-            ssh_opts=ssh_options(host.engine),
-            opts=pulumi.ResourceOptions(parent=self, depends_on=[preflight]),
-        )
-        network = docker.Network(
+        with _without_docker_host():
+            self.provider = docker.Provider(
+                f"{name}-provider",
+                host=host.engine or None,
+                ssh_opts=ssh_options(host.engine) if host.engine else None,
+                opts=pulumi.ResourceOptions(parent=self, depends_on=[preflight]),
+            )
+        self.network = network = docker.Network(
             f"{name}-network",
             name=planned.topology.network,
             driver="bridge",
@@ -98,6 +104,22 @@ class NodeNames(pulumi.ComponentResource):
         HostNames(f"{self._name}-settled", self._inputs | {"files": host_names.files(cluster)}, options)
 
 
+@contextmanager
+def _without_docker_host() -> Iterator[None]:
+    """Hides DOCKER_HOST, which the SDK would store in the state. The plugin reads it itself, in each run."""
+    address = os.environ.pop("DOCKER_HOST", None)
+    try:
+        yield
+    finally:
+        if address is not None:
+            os.environ["DOCKER_HOST"] = address
+
+
+async def _all_but_guards() -> list[pulumi.Resource]:
+    """The stack's resources. A coroutine begins only when the program has declared all of them."""
+    return [resource for resource in sdk_tuning.declared if not isinstance(resource, EngineGuard)]
+
+
 def _preflight(planned: Platform, host: Host) -> dict[str, Any]:
     """What the check of a host is given: of the first one, that of the others, too."""
     settings = planned.settings
@@ -107,7 +129,8 @@ def _preflight(planned: Platform, host: Host) -> dict[str, Any]:
     first, *others = (
         claim(planned, one) | {"images": images(planned, one), "probe": probe} for one in settings.hosts
     )
-    return first | ({"others": others} if others else {}) | {PREVIEWING: pulumi.runtime.is_dry_run()}
+    unkept = {PREVIEWING: pulumi.runtime.is_dry_run(), FROM_SITE: dict(settings.from_site)}
+    return first | ({"others": others} if others else {}) | unkept
 
 
 class DockerHosts:
@@ -134,6 +157,18 @@ class DockerHosts:
         for host in settings.hosts:
             self._hosts[host.name] = made = DockerHost(f"{name}{host.suffix}", planned, host, before)
             before = [made.preflight]
+        owner = settings.owner
+        hosts = [
+            {"host": host.name, "dockerHost": host.engine, "network": self._hosts[host.name].network.id}
+            for host in settings.hosts
+        ]
+        EngineGuard(
+            f"{name}-guard",
+            {"project": owner.project, "stack": owner.stack, "instance": owner.instance, "hosts": hosts},
+            pulumi.ResourceOptions(
+                parent=self._hosts[settings.host.name], depends_on=pulumi.Output.from_input(_all_but_guards())
+            ),
+        )
 
     def settle(self, cluster: Topology, ready: pulumi.Resource) -> None:
         """Has nodes look for each other only where they are, once the cluster is ready."""

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from messaging import ports as numbers
 from messaging.config.keys import LOCAL
 from messaging.naming import LOAD_BALANCER, Owner, data_volume
+from messaging.stack_engine import Finding, StackEngine, is_elsewhere, is_given_up
 
 if TYPE_CHECKING:
     from components.platform import Platform
@@ -114,11 +115,6 @@ def _between_hosts(planned: Platform, host: Host) -> dict[str, Any]:
     return {"address": host.address, "nodes": [node.name for node in nodes], "reached": sorted(reached)}
 
 
-def is_elsewhere(docker_host: str) -> bool:
-    """Whether a stack names an engine on another machine, which gets images from the operator's engine."""
-    return bool(docker_host) and not docker_host.startswith("unix://")
-
-
 def held_claim(wanted: Claim, olds: Claim) -> Claim | None:
     """The claim of the same host in the inputs that the state has of the first one.
 
@@ -176,7 +172,10 @@ def faults(wanted: Claim, held: Claim | None, facts: HostFacts) -> list[str]:
 
 def was_replaced(wanted: Claim, held: Claim | None, facts: HostFacts) -> bool:
     """Whether one of several hosts is another machine than before, with nothing of the stack."""
-    return bool(held and held.get("host") and wanted.get("host")) and not is_at_home(held or {}, facts)
+    if not (held and held.get("host") and wanted.get("host")):
+        return False
+    # A socket of the operator's own machine leads to another engine for each operator.
+    return is_elsewhere(wanted["dockerHost"]) and not is_at_home(held, facts)
 
 
 def clocks_apart(clocks: Mapping[str, tuple[float, float]]) -> tuple[list[str], list[str]]:
@@ -231,13 +230,9 @@ def _named(wanted: Claim, facts: HostFacts) -> Iterator[tuple[str, str, Mapping[
 
 def _names(wanted: Claim, held: Claim | None, facts: HostFacts) -> Iterator[str]:
     stack = wanted["stack"]
-    if held and not is_at_home(held, facts) and not was_replaced(wanted, held, facts):
-        yield (
-            f"this stack was created on another Docker engine than the one at {facts.address}. Set "
-            "DOCKER_HOST or messaging:docker.host to the first one. Only if its data is lost, start "
-            f"again here: `pulumi stack rm {stack} --force --preserve-config`, then `pulumi stack "
-            f"init {stack}`"
-        )
+    if held and not (is_at_home(held, facts) or was_replaced(wanted, held, facts) or is_given_up(stack)):
+        # The caller names the host.
+        yield StackEngine(owner=_owner(wanted), address=wanted["dockerHost"]).refusal(Finding.EMPTY)
     ours = []
     for kind, name, labels in _named(wanted, facts):
         if _owner(wanted).owns(labels):
@@ -298,11 +293,14 @@ def _room(wanted: Claim, held: Claim | None, facts: HostFacts) -> Iterator[str]:
         build = "`MESSAGING_IMAGE_SOURCE=local messaging ready`"
         yield f"the image {image} is not on the Docker host, nor in a registry. Build it: {build}"
     memory = {name: int(limit) for name, limit in wanted["memoryMib"].items()}
-    if sum(memory.values()) > facts.memory_mib:
+    if (total := sum(memory.values())) > facts.memory_mib:
+        size = "{} MiB".format if _gib(total) == _gib(facts.memory_mib) else _gib
         each = ", ".join(f"{name} {_gib(limit)}" for name, limit in memory.items())
         yield (
-            f"the containers' memory limits add up to {_gib(sum(memory.values()))} ({each}), but the "
-            f"Docker host has {_gib(facts.memory_mib)}. Lower messaging:cluster.memory, for example"
+            f"the containers' memory limits add up to {size(total)} ({each}), but the Docker host has "
+            f"{size(facts.memory_mib)}. If Docker runs in a virtual machine, give that more memory (Docker "
+            "Desktop: Settings > Resources; `colima start --memory GIB`; `podman machine set --memory MIB`). "
+            "Or lower messaging:cluster.memory"
         )
     # Only for new volumes: a platform whose disk filled up must still be able to shrink what fills it.
     is_new = set(wanted["volumes"]) - set(held["volumes"] if held else ())

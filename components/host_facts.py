@@ -12,8 +12,9 @@ from typing import TYPE_CHECKING, Any
 
 from components import host_probe
 from components.dynamic.provider import tell
-from components.host_check import HostFacts, Port, is_elsewhere, ports
+from components.host_check import HostFacts, Port, ports
 from messaging.docker_engine import EngineError, address_of, connected, has_image, pull_if_missing
+from messaging.stack_engine import is_elsewhere
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -52,6 +53,7 @@ def observe(
         elif pulls and probe in missing.difference(claim["localImages"]):
             tell(f"pulling {probe} at {address}, to look which ports are free there")
             pull_if_missing(client, probe)
+            missing.remove(probe)
         can_probe = bool(probe) and has_image(client, probe)
         seen = host_probe.look(client, probe) if can_probe and not is_local else host_probe.UNSEEN
     if is_elsewhere(claim["dockerHost"]):
@@ -108,6 +110,12 @@ def engine(docker_host: str) -> str:
     with suppress(EngineError), connected(docker_host) as client:
         return str(client.info().get("ID", ""))
     return ""
+
+
+def pull(docker_host: str, image: str) -> None:
+    """Pulls an image with the operator's `docker login`; an EngineError says why that failed."""
+    with connected(docker_host) as client:
+        pull_if_missing(client, image)
 
 
 def here(images: Iterable[str]) -> frozenset[str]:

@@ -19,7 +19,7 @@ from components.dynamic.broker_guard import BrokerGuard
 from components.dynamic.cluster_settings import ClusterSettings
 from components.dynamic.gate import ClusterReady
 from components.dynamic.identity import ClusterIdentity
-from components.dynamic.provider import PREVIEWING
+from components.dynamic.provider import FROM_SITE, PREVIEWING
 from components.listeners import OPERATOR
 from messaging.config.keys import COMBINED, DEDICATED, LOCAL
 from messaging.config.security import SCRAM, SWITCHED
@@ -93,6 +93,7 @@ class KafkaCluster(pulumi.ComponentResource):
                 "timeoutSeconds": settings.cluster.ready_timeout_seconds,
                 PREVIEWING: pulumi.runtime.is_dry_run(),
                 CHOSEN: bool(settings.cluster.kafka_settings),
+                FROM_SITE: {**settings.from_site, "stack": settings.owner.stack},
             }
             guard = self.asked | {"broker": node.id, "node": node.name} if node.is_broker else None
             # Components pass on nothing of their own ``depends_on``.
@@ -142,6 +143,9 @@ class KafkaCluster(pulumi.ComponentResource):
             f"{name}-provider",
             bootstrap_servers=[f"{node['host']}:{node['port']}" for node in brokers],
             tls_enabled=is_secure,
+            # The defaults. If they were left out, the SDK would store those of the operator's environment.
+            sasl_mechanism="plain",
+            skip_tls_verify=False,
             ca_cert=certificates and certificates.own.certificate,
             client_cert=certificates and certificates.operator.certificate,
             client_key=certificates and certificates.operator.key,

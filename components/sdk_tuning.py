@@ -5,37 +5,29 @@ tests of this module fail when a newer one behaves differently.
 """
 
 import asyncio
-import sys
-from pathlib import Path
 
 import pulumi
 from pulumi.runtime import resource, settings
 from pulumi.runtime.proto import source_pb2
 
-_SDK = f"{Path(pulumi.__file__).parent}"
-"""Also the beginning of the folders of its packages, such as ``pulumi_kafka``."""
+declared: list[pulumi.CustomResource] = []
+"""The resources that were declared since :func:`tune`, without components."""
 
 
 def tune() -> None:
     """Call it before the first resource is declared."""
     # The SDK waits for an answer to each of its messages for `--debug`, several for each resource.
     pulumi.log.debug = lambda *_, **__: None
-    resource._get_stack_trace = _declaring_line  # noqa: SLF001
+    # Call stacks would be two fifths of a state, and their paths differ between operators.
+    resource._get_stack_trace = source_pb2.StackTrace  # noqa: SLF001
+    declared.clear()
+    pulumi.runtime.register_stack_transformation(_note)
     # After the program, the SDK waits for pending calls, and then for outputs. No registration has begun by
     # then, so it finds no call, and looks at all outputs again whenever one of them resolves: the time is
     # quadratic. With one pending call it lets the registrations begin, and waits for those.
     settings._get_rpc_manager().rpcs.append(asyncio.ensure_future(asyncio.sleep(0)))  # noqa: SLF001
 
 
-def _declaring_line() -> source_pb2.StackTrace:
-    """The line that declares a resource, instead of the whole call stack.
-
-    Call stacks would be two fifths of a state, which Pulumi writes twice for each resource that it changes.
-    """
-    frame = sys._getframe(1)  # noqa: SLF001
-    while frame.f_back and frame.f_code.co_filename.startswith(_SDK):
-        frame = frame.f_back
-    position = source_pb2.SourcePosition(
-        uri=Path(frame.f_code.co_filename).absolute().as_uri(), line=frame.f_lineno
-    )
-    return source_pb2.StackTrace(frames=[source_pb2.StackFrame(pc=position)])
+def _note(args: pulumi.ResourceTransformationArgs) -> None:
+    if isinstance(args.resource, pulumi.CustomResource):
+        declared.append(args.resource)

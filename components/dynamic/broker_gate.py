@@ -17,6 +17,7 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 from components.dynamic.provider import (
+    FROM_SITE,
     PREVIEWING,
     DynamicResource,
     EmptyProvider,
@@ -26,6 +27,7 @@ from components.dynamic.provider import (
     tell,
     told_plainly,
 )
+from messaging.config import site
 from messaging.docker_engine import EngineError, NoAnswerError
 from messaging.kafka import cluster, look, roll
 from messaging.kafka.cluster import View
@@ -57,6 +59,9 @@ class BrokerGateProvider(EmptyProvider):
     def faults(self, olds: dict[str, Any], news: dict[str, Any]) -> Iterator[str]:
         """Whether Kafka would start with it, and be found; says what can only change with the container."""
         previewing, chosen = news.pop(PREVIEWING, False), news.pop(CHOSEN, False)
+        if refusal := _readvertised(olds, news, news.pop(FROM_SITE, {})):
+            yield refusal
+            return
         before = olds.get("settings", {})
         if olds and (changed := changes(before, news["settings"])):
             tell(f"restarting {news['node']}: {some(changed)}")
@@ -158,6 +163,17 @@ def _is_first(props: Mapping[str, Any]) -> bool:
     return not props["previous"] or own is next(
         node for node in props["nodes"] if node["broker"] == own["broker"]
     )
+
+
+def _readvertised(olds: Mapping[str, Any], news: Mapping[str, Any], from_site: Mapping[str, str]) -> str:
+    """Why this machine must not give a node its own advertised host; empty if it would not."""
+    old, new = (
+        next((node["host"] for node in props.get("nodes", ()) if node["name"] == news["node"]), "")
+        for props in (olds, news)
+    )
+    if old in {"", new} or new != from_site.get(site.ADVERTISED_HOST):
+        return ""
+    return site.refusal(from_site, {site.ADVERTISED_HOST: old}, from_site["stack"])
 
 
 def _unknown_hosts(olds: Mapping[str, Any], news: Mapping[str, Any]) -> Iterator[str]:

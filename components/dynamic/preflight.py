@@ -4,7 +4,8 @@ A preview may run where no Docker engine is, to look at a change: then it says t
 An update needs the engine.
 
 A resource, because only a resource's check is given the old inputs: they tell this stack's own containers and
-ports from a stranger's, and a state that was lost from one that never was. It makes nothing itself.
+ports from a stranger's, and a state that was lost from one that never was. It makes nothing itself, but
+an update pulls the missing images here: Pulumi's own docker plugin would pull without `docker login`.
 
 Each host has one. The first host's checks all of them and has their claims among its inputs: Pulumi ends with
 the first resource that is refused, and everything that is wrong is to be said at once.
@@ -18,16 +19,31 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from typing import Any
 
+from pulumi.dynamic import ReadResult
+
 from components import host_check, host_facts, host_probe
-from components.dynamic.provider import PREVIEWING, DynamicResource, EmptyProvider, tell
+from components.dynamic.provider import (
+    FROM_SITE,
+    PREVIEWING,
+    DynamicResource,
+    EmptyProvider,
+    Refusal,
+    tell,
+    told_plainly,
+)
 from components.host_check import HostFacts
+from messaging import stack_engine
+from messaging.config import site
 from messaging.docker_engine import WITHOUT_REGISTRY, EngineError, NoAnswerError
 from messaging.kafka import protocol
+from messaging.stack_engine import Finding, StackEngine
 
 CHECKED_WITH = "checkedWith"
 """An input of the other hosts': the host whose preflight checks theirs."""
 _LOOKED_AT = ("dockerHost", "published", "volumes", "reached", "address")
 """What of a claim takes a container to check, on another machine."""
+_PULLS = 8
+"""How many images are pulled at the same time."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,13 +82,15 @@ class _Host:
 
 
 class PreflightProvider(EmptyProvider):
-    """Looks at the hosts in its check; the other operations only remember the claim."""
+    """Looks at the hosts in its check and in a refresh; the other operations only remember the claim."""
 
     called = "{project}-{stack}"
 
     def faults(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
         """What the hosts cannot give."""
         previewing = bool(news.pop(PREVIEWING, False))
+        if refusal := _retagged(olds, news.pop(FROM_SITE, {})):
+            return [refusal]
         hosts = [_Host.of(claim, olds) for claim in (news, *news.get("others", ()))]
         if CHECKED_WITH in news:
             news["engine"] = news["engine"] or host_facts.engine(news["dockerHost"])
@@ -101,11 +119,45 @@ class PreflightProvider(EmptyProvider):
                 found.append(host.told(str(facts)))
         if len(hosts) > 1:
             found += _between(seen)
-        return found
+        return found if found or previewing else _pull(seen)
+
+    @told_plainly
+    def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
+        """Fails a refresh on another engine in its preview, before the state has lost anything."""
+        if CHECKED_WITH not in props:
+            engines = [StackEngine.of(claim) for claim in (props, *props.get("others", ()))]
+            if refusals := stack_engine.check(engines, must_answer=True):
+                raise Refusal("; ".join(refusals))
+        return ReadResult(id_, props)
 
 
 class Preflight(DynamicResource, provider=PreflightProvider):
     """The claim of one stack on one Docker host, with all ``images`` that containers are made from."""
+
+
+def _retagged(olds: Mapping[str, Any], from_site: Mapping[str, str]) -> str:
+    """Why this machine's builds must not replace the deployed ones; empty if they would not."""
+    images = {image for claim in (olds, *olds.get("others", ())) for image in claim.get("localImages", ())}
+    deployed = site.deployed_images(from_site, images)
+    return site.refusal(from_site, deployed, olds["stack"]) if deployed else ""
+
+
+def _pull(seen: list[tuple[_Host, HostFacts]]) -> list[str]:
+    """Pulls what the hosts lack, and returns what could not be pulled."""
+
+    def pull(host: _Host, image: str) -> str:
+        tell(host.told(f"pulling {image}"))
+        try:
+            host_facts.pull(host.claim["dockerHost"], image)
+        except EngineError as error:
+            return host.told(str(error))
+        return ""
+
+    with ThreadPoolExecutor(_PULLS) as pool:
+        pulls = [
+            pool.submit(pull, host, image) for host, facts in seen for image in sorted(facts.missing_images)
+        ]
+    return [fault for done in pulls if (fault := done.result())]
 
 
 def _observe(host: _Host, *, probes: bool, pulls: bool) -> HostFacts | EngineError:
@@ -136,7 +188,8 @@ def _faults(host: _Host, facts: HostFacts, *, previewing: bool) -> list[str]:
     """What one host cannot give; notes its engine in the claim."""
     claim = host.claim
     found = host_check.faults(claim, host.held, facts)
-    claim["engine"] = claim["engine"] or facts.engine
+    is_new = stack_engine.is_given_up(claim["stack"]) or not claim["engine"]
+    claim["engine"] = facts.engine if is_new else claim["engine"]
     if facts.unseen:
         tell(host.told(f"cannot check its ports and its free disk space: {facts.unseen}"))
     if host_check.was_replaced(claim, host.held, facts):
@@ -157,6 +210,8 @@ def _faults(host: _Host, facts: HostFacts, *, previewing: bool) -> list[str]:
 
 def _between(seen: list[tuple[_Host, HostFacts]]) -> Iterator[str]:
     """What is wrong between the hosts that answer."""
+    if all(host_check.was_replaced(host.claim, host.held, facts) for host, facts in seen):
+        yield from stack_engine.refusals({StackEngine.of(host.claim): Finding.EMPTY for host, _ in seen})
     clocks = {host.name: facts.clock for host, facts in seen if facts.clock}
     refused, warned = host_check.clocks_apart(clocks)
     for warning in warned:

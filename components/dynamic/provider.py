@@ -7,6 +7,7 @@ breaks the refresh and the removal of what it made.
 import atexit
 import functools
 import gc
+import pickle
 import sys
 import time
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
@@ -25,6 +26,10 @@ atexit.register(gc.freeze)
 
 PREVIEWING = "previewing"
 """An input that tells a check whether it is for a preview. It is not kept."""
+FROM_SITE = "fromSite"
+"""An input that tells a check what a production stack leaves to this machine. It is not kept."""
+_PICKLE_PROTOCOL = 4
+"""The default up to Python 3.13, which the states have."""
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -123,7 +128,12 @@ class DynamicResource(dynamic.Resource):
         if self.made:
             kept = pulumi.ResourceOptions(additional_secret_outputs=[self.made[-1]])
             opts = pulumi.ResourceOptions.merge(opts, kept)
-        super().__init__(self.provider(), name, {**inputs, **dict.fromkeys(self.made)}, opts)
+        # The SDK stores the provider in Python's default protocol, which would differ between operators.
+        default, pickle.DEFAULT_PROTOCOL = pickle.DEFAULT_PROTOCOL, _PICKLE_PROTOCOL  # type: ignore[misc]
+        try:
+            super().__init__(self.provider(), name, {**inputs, **dict.fromkeys(self.made)}, opts)
+        finally:
+            pickle.DEFAULT_PROTOCOL = default  # type: ignore[misc]
 
 
 class Wait:

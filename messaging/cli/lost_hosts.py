@@ -4,34 +4,44 @@ import time
 from collections.abc import Collection, Iterable
 from contextlib import suppress
 
+from messaging import stack_engine
 from messaging.cli.stacks import HEALTHY_SECONDS, PAUSE_SECONDS, StackOnHost
 from messaging.cli.state_files import ProjectError
 from messaging.cli.state_hosts import KnownHost
 from messaging.cli.states import Item, State
-from messaging.docker_engine import address_of
 from messaging.kafka import cluster
 from messaging.kafka.availability import NO_LEADER
 from messaging.kafka.protocol import NodeError
 from messaging.naming import data_volume
+from messaging.stack_engine import Finding, StackEngine
+
+
+def refuse_another_engine(host: StackOnHost, state: State) -> None:
+    """Raises an error if the state has the stack on other Docker engines than those that answer."""
+    replaced_in(host, state, host.items())
 
 
 def replaced_in(host: StackOnHost, state: State, items: Collection[Item]) -> list[KnownHost]:
-    """Hosts that are other machines than before, with nothing of the stack; an error for its only one."""
-    places = {item.host for item in items}
-    replaced = [
-        known
-        for name, known in state.hosts.items()
-        if name in host.engines
-        and name not in places
-        and known.engine not in ("", host.engines[name].client.info().get("ID"))
-    ]
-    if any(not known.name for known in replaced):
-        stack, address = host.owner.stack, address_of(host.engines[""].address)
-        raise ProjectError(
-            f"nothing was repaired: the stack {stack} is on another Docker engine than the one at {address}. "
-            "Set messaging:docker.host or DOCKER_HOST to that one"
+    """Hosts that are other machines than before; an error unless they can be taken for replaced ones."""
+    findings = {}
+    for name in sorted(state.hosts.keys() & host.engines.keys()):
+        stored = (item.id for item in state.objects if item.host == name and item.kind == "network")
+        engine = StackEngine(
+            owner=host.owner,
+            host=name,
+            address=host.engines[name].address,
+            id=state.hosts[name].engine,
+            network_id=next(stored, ""),
         )
-    return replaced
+        there = [item for item in items if item.host == name]
+        findings[engine] = engine.judge(
+            str(host.engines[name].client.info().get("ID", "")),
+            [item.id for item in there if item.kind == "network"],
+            has_objects=bool(there),
+        )
+    if refusals := stack_engine.refusals(findings):
+        raise ProjectError(f"nothing was changed: {'; '.join(refusals)}")
+    return [state.hosts[engine.host] for engine, finding in findings.items() if finding is Finding.EMPTY]
 
 
 def done_again(

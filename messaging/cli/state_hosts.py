@@ -6,6 +6,7 @@ from typing import Any
 
 _DYNAMIC = "pulumi-python:dynamic/messaging:"
 _CLAIM = f"{_DYNAMIC}Preflight"
+_GUARD = f"{_DYNAMIC}EngineGuard"
 _PROVIDER = "pulumi:providers:docker"
 
 
@@ -60,7 +61,7 @@ def _by_component(resources: Iterable[Mapping[str, Any]]) -> dict[str, KnownHost
     own = [
         resource
         for resource in resources
-        if resource["type"].startswith(_DYNAMIC) and not resource.get("delete")
+        if resource["type"].startswith(_DYNAMIC) and resource["type"] != _GUARD and not resource.get("delete")
     ]
     hosts = {}
     for resource in own:

@@ -6,7 +6,7 @@ mean for containers and topics is decided by the pure modules under ``components
 
 from collections.abc import Mapping
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
@@ -26,6 +26,7 @@ from messaging.config.keys import CONSOLE, KAFKA_UI, LOCAL, REGISTRY
 from messaging.config.monitoring_settings import SECRETS, Monitoring
 from messaging.config.rules import Key, choice
 from messaging.config.security import DONE, OPEN, PLAIN, Security, read_security
+from messaging.config.site import ADVERTISED_HOST, IMAGE_SOURCE, LOCALHOST, warning
 from messaging.naming import Owner
 from messaging.security.credentials import Login
 
@@ -41,10 +42,11 @@ _PAGES = {CONSOLE: "console", KAFKA_UI: "kafkaUi", "": ""}
 _SITE = rules.nested(
     [
         Key("imageSource", choice(LOCAL, REGISTRY), "", REGISTRY),
-        Key("advertisedHost", keys.HOST, "", "localhost"),
+        Key("advertisedHost", keys.HOST, "", LOCALHOST),
         *(Key(f"images.{role}", keys.IMAGE, "") for role in (*keys.ROLES, "monitoring")),
     ]
 )
+_BUILT_KAFKA = "iot-platform/kafka:4."
 _PASSWORD = "schemaRegistryPassword"  # noqa: S105 - the name of the key
 
 
@@ -85,7 +87,7 @@ class Images:
     source: str
     kafka: str
     kafka_is_chosen: bool
-    """Whether the stack names it, instead of taking the source's."""
+    """Whether the stack names another one than a build of this project."""
     schema_registry: str
     ui: str
     load_balancer: str
@@ -133,6 +135,8 @@ class Settings:
     """How far the nodes have listeners for each other on several hosts, in the steps of security."""
     page_host: Host | None = None
     """Where pages and monitoring run; None for the first host."""
+    from_site: Mapping[str, str] = field(default_factory=dict)
+    """What a production stack's file leaves to this machine, by key."""
 
     @property
     def hosts(self) -> tuple[Host, ...]:
@@ -159,6 +163,8 @@ def load(root: Path) -> Settings:
     settings = reading.settings()
     if told := cluster_settings.accepted(settings.level, settings.overrides):
         pulumi.info(told)
+    if told := warning(settings.from_site, settings.owner.stack):
+        pulumi.warn(told)
     return settings
 
 
@@ -290,6 +296,8 @@ class _Reading:
             free_disk_mib=said["docker"]["freeDisk"],
             existing=existing,
         )
+        if settings.level.durable:
+            settings = replace(settings, from_site=_from_site(said, settings))
         if existing:
             existing_cluster.check_containers(settings, existing, config)
         if wrong := {file: faults for file, faults in self._faults.items() if faults}:
@@ -325,7 +333,7 @@ class _Reading:
         return Images(
             source=source,
             kafka=chosen["kafka"],
-            kafka_is_chosen=bool(said["kafka"]),
+            kafka_is_chosen=bool(said["kafka"]) and not said["kafka"].startswith(_BUILT_KAFKA),
             schema_registry=chosen["schemaRegistry"],
             ui=chosen[page] if page else "",
             load_balancer=chosen["loadBalancer"] if balanced else "",
@@ -357,6 +365,20 @@ class _Reading:
             text = yaml.safe_dump({"config": example} if prefix else example, sort_keys=False)
             lines += [f"For instance, in {file}:", *(f"  {line}" for line in text.splitlines())]
         return "\n".join(lines)
+
+
+def _from_site(said: Mapping[str, Any], settings: Settings) -> dict[str, str]:
+    images = settings.images
+    values = {}
+    if not (said["listeners"]["advertisedHost"] or said["hosts"]):
+        values[ADVERTISED_HOST] = settings.host.address
+    own = {} if settings.existing else {"kafka": images.kafka, "schemaRegistry": images.schema_registry}
+    used = own | {_PAGES[settings.ui_product]: images.ui, "loadBalancer": images.load_balancer}
+    used = {role: image for role, image in (used | dict(images.monitoring)).items() if image}
+    if images.source == LOCAL and used:
+        values |= {} if said["images"]["source"] else {IMAGE_SOURCE: LOCAL}
+        values |= {f"images.{role}": image for role, image in used.items() if not said["images"][role]}
+    return values
 
 
 def _registry_access(

@@ -45,13 +45,15 @@ def test_a_free_host_gives_everything(wanted):
     assert faults(wanted, None, ROOMY) == []
 
 
-def test_another_engine_that_has_nothing_of_the_stack_is_refused_with_the_ways_out(wanted):
-    elsewhere = replace(ROOMY, engine="theirs", address="tcp://other:2375")
+def test_another_engine_that_has_nothing_of_the_stack_is_refused_with_the_ways_out(wanted, monkeypatch):
+    monkeypatch.setenv("DOCKER_HOST", "tcp://other:2375")
+    elsewhere = replace(ROOMY, engine="theirs")
 
     told = only(faults(wanted, wanted | {"engine": "ours"}, elsewhere))
 
-    for words in ("tcp://other:2375", "messaging:docker.host", "`pulumi stack rm dev --force"):
+    for words in ("tcp://other:2375", "messaging:docker.host", "docs/production.md"):
         assert words in told
+    assert "stack rm" not in told, "the state may be a colleague's, too"
 
 
 @pytest.mark.parametrize(

@@ -1,8 +1,6 @@
 """What the program takes out of Pulumi's SDK; these fail when a newer SDK works differently."""
 
 import asyncio
-from pathlib import Path
-from urllib.parse import unquote, urlsplit
 
 import pulumi
 import pytest
@@ -16,11 +14,10 @@ def run(program):
     asyncio.get_event_loop().run_until_complete(stack.run_pulumi_func(program))
 
 
-def test_a_resource_has_the_line_that_declares_it_and_no_call_stack(program):
-    (frame,) = program.named("sensor-data-topic").options["stackTrace"]["frames"]
-
-    lines = Path(unquote(urlsplit(frame["pc"]["uri"]).path)).read_text().splitlines()
-    assert "kafka.Topic(" in lines[frame["pc"]["line"] - 1]
+def test_no_resource_has_a_path_of_the_checkout_or_of_python(program):
+    for resource in program.registered:
+        if resource.parent:  # the SDK declares the stack before the program begins
+            assert "file:" not in str(resource.options), resource.name
 
 
 def test_the_sdk_does_not_look_at_all_outputs_again_for_each_resource(engine, monkeypatch):

@@ -8,7 +8,7 @@ import pytest
 from components import host_facts, host_probe, platform
 from components.dynamic.preflight import CHECKED_WITH, PreflightProvider
 from components.host_check import HostFacts, Port, claim
-from messaging.docker_engine import NoAnswerError
+from messaging.docker_engine import EngineError, NoAnswerError
 from messaging.streams.model import Catalogue
 from tests.unit.configured import SITE
 
@@ -67,11 +67,38 @@ def test_an_engine_with_another_id_that_has_the_stack_is_no_change(monkeypatch, 
 def test_an_engine_that_has_nothing_of_the_stack_is_refused(monkeypatch, inputs):
     found(monkeypatch, ROOMY)
     made = PreflightProvider().check({}, dict(inputs)).inputs
-    found(monkeypatch, replace(ROOMY, engine="two", address="tcp://other:2375"))
+    found(monkeypatch, replace(ROOMY, engine="two"))
+    monkeypatch.setenv("DOCKER_HOST", "tcp://other:2375")
 
     (failure,) = PreflightProvider().check(made, dict(inputs)).failures or []
 
     assert "tcp://other:2375" in failure.reason
+
+
+@pytest.mark.parametrize(("lost", "refusals"), [("dev", 0), ("prod", 1)])
+def test_a_stack_whose_engine_is_given_up_takes_the_new_one(monkeypatch, inputs, lost, refusals):
+    found(monkeypatch, ROOMY)
+    made = PreflightProvider().check({}, dict(inputs)).inputs
+    found(monkeypatch, replace(ROOMY, engine="two"))
+    monkeypatch.setenv("MESSAGING_LOST_ENGINE", lost)
+
+    seen = PreflightProvider().check(made, dict(inputs))
+
+    assert (len(seen.failures), seen.inputs["engine"]) == (refusals, "one" if refusals else "two")
+
+
+def test_an_update_says_all_images_that_cannot_be_pulled_and_pulls_none_for_a_refusal(monkeypatch, inputs):
+    def pull(_engine, image):
+        raise EngineError(f"no {image}")
+
+    monkeypatch.setattr(host_facts, "pull", pull)
+    lacking = replace(ROOMY, missing_images=frozenset({"a:1", "b:1"}))
+    found(monkeypatch, lacking)
+    assert [failure.reason for failure in checked(inputs).failures] == ["no a:1", "no b:1"]
+
+    found(monkeypatch, replace(lacking, memory_mib=1))
+    (failure,) = checked(inputs).failures
+    assert "colima start --memory" in failure.reason
 
 
 @pytest.mark.parametrize("previewing", [True, False])
@@ -79,12 +106,15 @@ def test_a_preview_says_which_images_are_missing_that_a_registry_may_have(
     monkeypatch, inputs, capsys, previewing
 ):
     found(monkeypatch, replace(ROOMY, missing_images=frozenset({"haproxy:3"})))
+    pulled = []
+    monkeypatch.setattr(host_facts, "pull", lambda _, image: pulled.append(image))
 
     checked = PreflightProvider().check({}, inputs | {"previewing": previewing, "images": ["haproxy:3"]})
 
     assert (checked.failures, "images" in checked.inputs) == ([], False)
     told = capsys.readouterr().out
     assert ("haproxy:3" in told and "messaging ready" in told) is previewing
+    assert pulled == ([] if previewing else ["haproxy:3"])
 
 
 @pytest.fixture
@@ -176,6 +206,17 @@ def test_ports_that_hosts_do_not_reach_are_refused(monkeypatch, several):
     (failure,) = checked(several).failures
 
     assert "host a gets no answer from host b at 10.0.0.2, TCP ports 9093" in failure.reason
+
+
+def test_one_empty_host_was_replaced_but_all_of_them_are_another_network(monkeypatch, several):
+    on_hosts(monkeypatch)
+    made = checked(several).inputs
+    other = replace(ROOMY, engine="two")
+
+    on_hosts(monkeypatch, b=other)
+    assert checked(several, made).failures == []
+    on_hosts(monkeypatch, a=other, b=other, c=other)
+    assert len(checked(several, made).failures) == 3
 
 
 def test_a_lost_host_is_named_and_stops_only_what_changes_it(monkeypatch, several, capsys):

@@ -1,0 +1,53 @@
+"""What a production stack leaves to ``.site.yaml``, and how to move it to the stack's file. Pure.
+
+That file is not in git, so its values differ between operators. A production stack may use them as long as
+they are the deployed ones; otherwise one operator's update would restart what another has deployed.
+"""
+
+from collections.abc import Collection, Mapping
+
+ADVERTISED_HOST = "listeners.advertisedHost"
+IMAGE_SOURCE = "images.source"
+LOCALHOST = "localhost"
+
+
+def warning(values: Mapping[str, str], stack: str) -> str:
+    """Asks to move the site's values, by key, to the stack's file; empty if all of them are defaults."""
+    own = {key: value for key, value in values.items() if (key, value) != (ADVERTISED_HOST, LOCALHOST)}
+    if not own:
+        return ""
+    return (
+        f"the stack {stack} takes settings from .site.yaml, which other operators and CI do not have. Move "
+        f"them to Pulumi.{stack}.yaml and commit that file; this restarts nothing:\n{_commands(own, stack)}"
+    )
+
+
+def deployed_images(values: Mapping[str, str], images: Collection[str]) -> dict[str, str]:
+    """The deployed ``images`` that the site's values would replace with another tag, by key."""
+    return {
+        key: image
+        for key, value in values.items()
+        for image in images
+        if value not in images and _repository(image) == _repository(value) != ""
+    }
+
+
+def refusal(values: Mapping[str, str], deployed: Mapping[str, str], stack: str) -> str:
+    """Says that this machine's ``values`` are not the ``deployed`` ones, and how to choose."""
+    here = {key: values[key] for key in deployed}
+    return (
+        f"Pulumi.{stack}.yaml leaves {', '.join(deployed)} to .site.yaml, and this machine has other values "
+        "than the deployed ones, which would restart containers. Choose, and commit that file. To keep what "
+        f"is deployed:\n{_commands(deployed, stack)}\nTo deploy this machine's values:\n"
+        f"{_commands(here, stack)}\n"
+    )
+
+
+def _repository(image: str) -> str:
+    return image.rpartition(":")[0]
+
+
+def _commands(values: Mapping[str, str], stack: str) -> str:
+    return "\n".join(
+        f"  pulumi config set --stack {stack} --path messaging:{key} {value}" for key, value in values.items()
+    )
