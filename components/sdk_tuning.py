@@ -1,10 +1,13 @@
 """Takes work out of Pulumi's Python SDK that no stack needs, and that grows with the number of resources.
 
+It also lists the declared resources, for the one that depends on all others.
+
 The SDK has no settings for any of it, so this module uses its private names. Its version is pinned, and the
 tests of this module fail when a newer one behaves differently.
 """
 
 import asyncio
+from typing import Any
 
 import pulumi
 from pulumi.runtime import resource, settings
@@ -20,12 +23,26 @@ def tune() -> None:
     pulumi.log.debug = lambda *_, **__: None
     # Call stacks would be two fifths of a state, and their paths differ between operators.
     resource._get_stack_trace = source_pb2.StackTrace  # noqa: SLF001
+    _forget_position_of_stack()
     declared.clear()
     pulumi.runtime.register_stack_transformation(_note)
     # After the program, the SDK waits for pending calls, and then for outputs. No registration has begun by
     # then, so it finds no call, and looks at all outputs again whenever one of them resolves: the time is
     # quadratic. With one pending call it lets the registrations begin, and waits for those.
     settings._get_rpc_manager().rpcs.append(asyncio.ensure_future(asyncio.sleep(0)))  # noqa: SLF001
+
+
+def _forget_position_of_stack() -> None:
+    """The SDK has taken the call stack of the stack's own resource already, but has not sent it yet."""
+    monitor: Any = settings.get_monitor()
+    register = monitor.RegisterResource
+
+    def without_position(request: Any) -> Any:
+        request.ClearField("sourcePosition")
+        request.ClearField("stackTrace")
+        return register(request)
+
+    monitor.RegisterResource = without_position
 
 
 def _note(args: pulumi.ResourceTransformationArgs) -> None:

@@ -69,7 +69,7 @@ def assert_all_is_refused(colleague):
 
 def test_another_way_to_the_same_engine_is_no_change(owner, hosts):
     state = owner.pulumi("stack", "export").out
-    for own in ("ssh://", "ops@", str(owner.root), os.environ["HOME"], "python3", "file:", "project:"):
+    for own in ("ssh://", "ops@", str(owner.root), os.environ["HOME"], "/lib/python", "file:", "project:"):
         assert own not in state
 
     using(owner, hosts[0]).pulumi("preview", "--refresh", "--expect-no-changes")

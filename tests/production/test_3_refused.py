@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING
 
 import pytest
@@ -54,6 +55,28 @@ def test_settings_that_would_endanger_the_cluster_are_refused_by_the_preview(
 
     assert refused.code != 0
     assert setting in refused.text
+
+
+def test_a_colleagues_site_file_is_refused_until_the_stacks_file_has_the_values(
+    production: Workspace,
+) -> None:
+    site, file = production.root / ".site.yaml", production.root / "Pulumi.prod.yaml"
+    own, config = site.read_text(), file.read_text()
+    other_host = own + "advertisedHost: colleague.localhost\n"
+    other_builds = re.sub(r"-[0-9a-f]{12}\b", "-0123456789ab", other_host)
+    try:
+        for text in dict.fromkeys((other_host, other_builds)):  # public images have no builds
+            site.write_text(text)
+            refused = production.pulumi("preview", check=False)
+            assert refused.code != 0, refused.text
+            keeping = refused.text.partition("To keep what is deployed")[2].partition("To deploy")[0]
+            for command in re.findall(r"pulumi config set .*", keeping):
+                production.command(*command.split())
+
+        production.pulumi("preview", "--expect-no-changes")
+    finally:
+        site.write_text(own)
+        file.write_text(config)
 
 
 def test_destroying_what_holds_data_is_refused_until_it_is_given_up(production: Workspace) -> None:

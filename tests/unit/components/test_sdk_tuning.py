@@ -16,7 +16,7 @@ def run(program):
 
 def test_no_resource_has_a_path_of_the_checkout_or_of_python(program):
     for resource in program.registered:
-        if resource.parent:  # the SDK declares the stack before the program begins
+        if resource.parent:  # the tests' engine has the stack before the program begins
             assert "file:" not in str(resource.options), resource.name
 
 

@@ -1,0 +1,26 @@
+"""The Docker hosts' resources: what the state gets of the operator's machine, and what is deleted first."""
+
+import base64
+import json
+import pickle
+
+from tests.conftest import IMAGES
+
+
+def test_the_guard_depends_on_every_other_resource(production):
+    others = {one.name for one in production.registered if one.custom} - {"docker-guard"}
+
+    assert production.named("docker-guard").depends_on() == others
+
+
+def test_nothing_of_the_environment_is_among_the_inputs(engine, configure, monkeypatch):
+    monkeypatch.setenv("DOCKER_HOST", "ssh://somebody@10.0.0.1")
+    monkeypatch.setenv("KAFKA_SASL_MECHANISM", "somebody's")
+    monkeypatch.setattr(pickle, "DEFAULT_PROTOCOL", 5)  # as from Python 3.14 on
+    configure({"environment": "dev", "images": json.dumps(IMAGES)})
+
+    engine.run_project()
+
+    assert "somebody" not in str([resource.inputs for resource in engine.registered])
+    assert not {"host", "sshOpts"} & engine.named("docker-provider").inputs.keys()
+    assert base64.b64decode(engine.named("docker-preflight").inputs["__provider"])[:2] == b"\x80\x04"

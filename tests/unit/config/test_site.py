@@ -1,0 +1,55 @@
+"""Production with values from .site.yaml: the commands that move them to the stack's file."""
+
+import re
+
+from components import platform
+from components.container_spec import arguments
+from messaging.config import site
+from messaging.streams.model import Catalogue
+
+FIRST = """\
+imageSource: local
+advertisedHost: kafka.example.org
+images:
+  kafka: iot-platform/kafka:4.1.2-aaa
+  schemaRegistry: iot-platform/schema-registry:3.3.3-aaa
+  console: iot-platform/console:0.1.0-aaa
+  loadBalancer: iot-platform/haproxy:3.0-aaa
+  monitoring: iot-platform/monitoring:trixie-aaa
+"""
+SECOND = FIRST.replace("aaa", "bbb").replace("example.org", "example.net")
+REACHED = {"bindAddress": "10.0.0.1"}
+
+
+def containers(settings):
+    planned = platform.plan(settings, Catalogue(streams=()))
+    return [arguments(blueprint, settings.owner) for blueprint in planned.containers]
+
+
+def test_after_the_commands_of_the_warning_every_site_gives_the_deployed_plan(load):
+    deployed = load(FIRST, environment="prod", listeners=REACHED)
+    assert containers(load(SECOND, environment="prod", listeners=REACHED)) != containers(deployed)
+    config = {"listeners": dict(REACHED)}
+    for section, key, value in re.findall(
+        r"messaging:(\w+)\.(\w+) (\S+)", site.warning(deployed.from_site, "prod")
+    ):
+        config.setdefault(section, {})[key] = value
+
+    for other in (FIRST, SECOND, "imageSource: registry\n"):
+        settings = load(other, environment="prod", **config)
+        assert containers(settings) == containers(deployed)
+        assert not settings.from_site
+
+
+def test_development_and_defaults_get_no_warning(load):
+    assert not site.warning(load(FIRST, listeners=REACHED).from_site, "dev")
+    assert not site.warning(load("imageSource: registry\n", environment="prod").from_site, "prod")
+
+
+def test_only_other_builds_of_the_same_image_are_a_change():
+    values = {"images.source": "local", "images.kafka": "i/kafka:2", "images.console": "i/console:1"}
+
+    assert site.deployed_images(values, {"i/kafka:1", "i/console:1", "i/haproxy:1"}) == {
+        "images.kafka": "i/kafka:1"
+    }
+    assert site.deployed_images(values, set()) == {}

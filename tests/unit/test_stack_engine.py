@@ -1,0 +1,57 @@
+"""Which Docker engine is a stack's own, and when another one is refused."""
+
+from dataclasses import replace
+
+import pytest
+
+from messaging import stack_engine
+from messaging.naming import Owner
+from messaging.stack_engine import Finding, StackEngine
+
+ENGINE = StackEngine(owner=Owner(project="messaging", stack="prod", instance=""), id="one", network_id="net")
+
+
+@pytest.mark.parametrize(
+    ("engine_id", "networks", "has_objects", "finding"),
+    [
+        pytest.param("one", [], False, Finding.OWN, id="everything was removed by hand"),
+        pytest.param("two", ["net"], True, Finding.OWN, id="a new id on the old data"),
+        pytest.param("two", [], True, Finding.OWN, id="a new id, and only volumes are left"),
+        pytest.param("two", [], False, Finding.EMPTY, id="another engine"),
+        pytest.param("two", ["other"], True, Finding.NAMESAKE, id="a colleague's own stack"),
+    ],
+)
+def test_an_engine_is_known_by_its_id_or_by_what_it_has(engine_id, networks, has_objects, finding):
+    assert ENGINE.judge(engine_id, networks, has_objects=has_objects) is finding
+
+
+@pytest.mark.parametrize(
+    ("address", "first", "second", "refused"),
+    [
+        pytest.param("ssh://b", Finding.OWN, Finding.EMPTY, 0, id="a replaced machine"),
+        pytest.param("ssh://b", Finding.EMPTY, Finding.EMPTY, 2, id="another network"),
+        pytest.param("ssh://b", Finding.OWN, Finding.NAMESAKE, 1, id="another stack's machine"),
+        pytest.param("unix:///run/docker.sock", Finding.OWN, Finding.EMPTY, 1, id="the operator's laptop"),
+    ],
+)
+def test_only_a_remote_host_beside_an_own_one_counts_as_replaced(address, first, second, refused):
+    findings = {
+        replace(ENGINE, host="a", address="ssh://a"): first,
+        replace(ENGINE, host="b", address=address): second,
+    }
+
+    assert len(stack_engine.refusals(findings)) == refused
+
+
+@pytest.mark.parametrize(("lost", "refused"), [("prod", 0), ("dev", 1), ("1", 1)])
+def test_an_engine_is_given_up_by_the_name_of_its_stack(monkeypatch, lost, refused):
+    monkeypatch.setenv("MESSAGING_LOST_ENGINE", lost)
+
+    assert len(stack_engine.refusals({ENGINE: Finding.EMPTY})) == refused
+
+
+def test_an_engine_that_does_not_answer_is_refused_only_on_request():
+    silent = [replace(ENGINE, address="context-not-found://gone")]
+
+    assert stack_engine.check(silent, must_answer=False) == []
+    assert len(stack_engine.check(silent, must_answer=True)) == 1
