@@ -8,7 +8,7 @@ from typing import Annotated, Any
 
 import typer
 
-from messaging.cli import maintenance, output, states
+from messaging.cli import lost_hosts, maintenance, output, states
 from messaging.cli.output import Follow, Form, Yes, note, options
 from messaging.cli.stacks import StackOnHost, on_host, unanswered
 from messaging.cli.state_files import ProjectError
@@ -82,6 +82,7 @@ def reclaim(
         # In this order: what a run makes that begins meanwhile is not among the items.
         items = host.items()
         state = states.settled(host.stack)
+        lost_hosts.refuse_another_engine(host, state)
         unknown = [item for item in items if not state.knows(*item.key)]
         removed = [item for item in unknown if volumes or item.kind != "volume"]
         kept = [item for item in unknown if item not in removed]

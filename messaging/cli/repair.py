@@ -28,8 +28,8 @@ from messaging.report.preview import CREATE, DELETE, REPLACE, UPDATE
 _ASLEEP = frozenset({"exited", "created", "dead", "paused"})
 _STAND_BY = frozenset(
     f"pulumi-python:dynamic/messaging:{name}"
-    for name in ("BrokerGate", "BrokerGuard", "ClusterReady", "ContainerHealthy", "HostImages")
-)
+    for name in ("BrokerGate", "BrokerGuard", "ClusterReady", "ContainerHealthy", "EngineGuard", "HostImages")
+) | {"pulumi:providers:docker"}
 """Types of what only prepares, awaits or guards a container: alone, their changes deploy nothing."""
 _IN_KAFKA = ("kafka:index/", "pulumi-python:dynamic/messaging:Subject")
 """How the types begin of what Kafka and the Schema Registry hold."""
@@ -69,7 +69,8 @@ def settle(host: StackOnHost, *, dry_run: bool) -> list[str]:
     stack = host.stack
     if not interrupted.unfinished(states.deployment(stack) or {}):
         return []
-    states.settled(stack)  # an error while a run goes on
+    state = states.settled(stack)  # an error while a run goes on
+    lost_hosts.refuse_another_engine(host, state)
     deployment = states.deployment(stack) or {}  # a run may have ended since the first look
     topics: set[str] = set()
     with suppress(NodeError):

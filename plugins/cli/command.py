@@ -14,7 +14,7 @@ from typing import NoReturn
 from host import context
 from messaging import backends
 from messaging.stack_files import PROJECT_FILE, configuration, file_name, short_name
-from plugins.cli import find, passphrase
+from plugins.cli import engine, find, passphrase
 from plugins.cli.request import mapping_in, read
 from plugins.cli.routing import Router
 
@@ -31,6 +31,7 @@ def main() -> NoReturn:
 
             cli = provide.provide(os.environ)
         set_defaults(cli, sys.argv[1:], os.environ)
+        engine.refuse_another(cli, sys.argv[1:], os.environ)
         os.execv(cli, ["pulumi", *sys.argv[1:]])  # noqa: S606 - replaces this process on purpose
     except find.NoCliError as error:
         sys.exit(f"error: {error}")

@@ -5,13 +5,14 @@ answer whatever the others are; commands for single targets; and a stack that ha
 """
 
 import json
+import re
 import subprocess
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from plugins.cli import find
+from plugins.cli import find, request
 
 if TYPE_CHECKING:
     from messaging.stack_engine import StackEngine
@@ -20,9 +21,8 @@ _DROPPING = frozenset({"destroy", "down", "dn", "refresh"})
 _UPDATING = frozenset({"up", "update"})
 _UNCHECKED = {"refresh": "r", "skip-preview": "f", "target": "t", "target-replace": "", "exclude": ""}
 """Flags, with their short forms, with which an update may act before all of its checks have run."""
-_PLACING = {"--stack": "--stack", "-s": "--stack", "--cwd": "--cwd", "-C": "--cwd"}
 _WITH_VALUE = frozenset(
-    {*_PLACING, "--color", "--verbose", "-v", "--tracing", "--profiling", "--memprofilerate", "--otel-traces"}
+    {"--stack", "-s", "--cwd", "-C", "--color", "--verbose", "-v", "--tracing", "--profiling"}
 )
 """Flags whose value may stand before the command."""
 _PREFLIGHT = "pulumi-python:dynamic/messaging:Preflight"
@@ -36,8 +36,10 @@ def refuse_another(cli: Path | str, arguments: Sequence[str], environment: Mappi
     """
     if not may_drop(arguments, environment):
         return
+    asked = request.read([re.sub(r"^-[yfr]+s", "-s", word) for word in arguments], environment)
+    stack = [f"--stack={asked.stack}"] if asked.stack else []
     export = subprocess.run(
-        [cli, "stack", "export", "--non-interactive", *_placing(arguments, environment)],
+        [cli, "stack", "export", "--non-interactive", *stack, f"--cwd={asked.folder}"],
         stdin=subprocess.DEVNULL,
         capture_output=True,
         env=environment,
@@ -85,17 +87,3 @@ def engines_in(resources: Sequence[Mapping[str, Any]]) -> Iterator["StackEngine"
         # Earlier releases stored the environment's address, and the plugin uses that one.
         address = (provider.get("inputs") or {}).get("host") or engine.address
         yield replace(engine, address=address, network_id=beside.get(_NETWORK, {}).get("id", ""))
-
-
-def _placing(arguments: Sequence[str], environment: Mapping[str, str]) -> Iterator[str]:
-    """The flags that say which project and stack a command is about."""
-    if stack := environment.get("PULUMI_OPTION_STACK"):
-        yield f"--stack={stack}"
-    for word, following in zip(arguments, (*arguments[1:], ""), strict=True):
-        flag, equals, value = word.partition("=")
-        if flag in _PLACING:
-            yield f"{_PLACING[flag]}={value if equals else following}"
-        elif word[:2] in _PLACING:
-            yield f"{_PLACING[word[:2]]}={word[2:]}"
-        elif word[:1] == "-" and word[1:-1] and set(word[1:-1]) <= set("yfr") and word[-1] == "s":
-            yield f"--stack={following}"

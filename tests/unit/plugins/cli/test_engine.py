@@ -42,9 +42,9 @@ def test_the_state_of_the_named_stack_is_read(tmp_path, flags):
     cli.write_text('#!/bin/sh\necho "$@" >"$0.asked"\necho {}\n')
     cli.chmod(0o755)
 
-    engine.refuse_another(cli, ["destroy", *flags.split(), "-C", "there"], {})
+    engine.refuse_another(cli, ["destroy", *flags.split(), "-C", "/there"], {})
 
-    assert (tmp_path / "pulumi.asked").read_text().split()[-2:] == ["--stack=prod", "--cwd=there"]
+    assert (tmp_path / "pulumi.asked").read_text().split()[-2:] == ["--stack=prod", "--cwd=/there"]
 
 
 def test_a_state_of_an_earlier_release_names_its_engine():
