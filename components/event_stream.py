@@ -97,7 +97,9 @@ class EventStream(pulumi.ComponentResource):
         for subject in args.stream.subjects:
             inputs = target.registry.to_inputs() | wanted_inputs(subject)
             Subject(f"{subject.name}-subject", inputs, options)
-        self.register_outputs({"topics": [topic.name for topic in args.topics]})
+        outputs = {"topics": [topic.name for topic in args.topics]}
+        # Policies about the whole stack are given outputs.
+        self.register_outputs(outputs | ({"queues": about["queues"]} if "queues" in about else {}))
 
 
 class SharedTypes(pulumi.ComponentResource):

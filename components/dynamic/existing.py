@@ -22,6 +22,8 @@ ANSWER_SECONDS = 10.0
 """For each question: hosted clusters may be far."""
 _NOT_KEPT = ("login", "mustBeNamed", "adopted", "without")
 """Inputs that only the check needs."""
+_CHECKED = ("cleanup.policy", "min.insync.replicas", "retention.ms")
+"""Settings that a topic may inherit, and that policies need."""
 _KEYS = {
     "security.protocol": "encrypted",
     "sasl.mechanism": "login",
@@ -36,7 +38,6 @@ class ExistingIdentityProvider(EmptyProvider):
     """Looks in its check; the other operations only remember."""
 
     called = "{clusterId}"
-    ignoring = ("inForce",)
 
     def faults(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
         """Why the stack must not touch the cluster, or that one would not serve the stack."""
@@ -59,6 +60,8 @@ class ExistingIdentityProvider(EmptyProvider):
                 *_limited(found, set(news["quotas"]) - {*olds.get("quotas", ())}),
             ]
             news["inForce"] = _in_force(found, wanted, without)
+            if inherited := _inherited(found, wanted, without):
+                news["inherited"] = inherited
         except NodeError as error:
             named = [f"{one} is messaging:kafka.{key}" for one, key in _KEYS.items() if one in str(error)]
             where = f" In the stack's file, {', '.join(named)}." if named else ""
@@ -73,7 +76,8 @@ class ExistingIdentityProvider(EmptyProvider):
 class ExistingIdentity(DynamicResource, provider=ExistingIdentityProvider):
     """The cluster, whose id is this resource's, with the names of the topics that the stack has there.
 
-    ``inForce`` has by topic the values of the settings that the cluster decides alone: policies judge them.
+    Policies check two inputs, both by topic: ``inForce`` has the values of the settings that the cluster
+    decides alone, and ``inherited`` the cluster's defaults for those that a topic does not set.
     """
 
 
@@ -198,6 +202,29 @@ def _in_force(
     new = {name: topic for name, topic in wanted.items() if name not in found.topics}
     kept = wanted.keys() & found.topics.keys()
     return wanted_topics.in_force(found.controller, new, kept, without, timeout=ANSWER_SECONDS)
+
+
+def _inherited(
+    found: Found, wanted: Mapping[str, WantedTopic], without: list[str]
+) -> dict[str, dict[str, str]]:
+    """The cluster's defaults for settings that topics leave to it."""
+    unset = {
+        name: settings for name, topic in wanted.items() if (settings := _unset(topic).difference(without))
+    }
+    new = {name: wanted[name] for name in unset if name not in found.topics}
+    values = wanted_topics.in_force(found.controller, new, (), list(_CHECKED), timeout=ANSWER_SECONDS)
+    kept = unset.keys() & found.topics.keys()
+    values |= wanted_topics.defaults(found.controller, kept, list(_CHECKED), timeout=ANSWER_SECONDS)
+    return {
+        name: {setting: value for setting, value in values.get(name, {}).items() if setting in settings}
+        for name, settings in unset.items()
+    }
+
+
+def _unset(topic: WantedTopic) -> set[str]:
+    """The checked settings that a topic does not set; a compacted one needs no retention time."""
+    needless = {"retention.ms"} if topic.settings.get("cleanup.policy") == "compact" else set()
+    return {*_CHECKED} - topic.settings.keys() - needless
 
 
 def _refused(found: Found, wanted: Mapping[str, WantedTopic]) -> Iterator[str]:

@@ -8,6 +8,8 @@ from messaging.kafka.cluster import TOPIC, configuration
 from messaging.kafka.protocol import ANSWER_SECONDS, Address, call, error_name
 
 _SET = 0
+_OF_TOPIC = 1
+_MILLISECONDS = {"log.retention.hours": 3_600_000, "log.retention.minutes": 60_000}
 _UNJUDGED = (7, 41)
 """The node had no time or no controller: the update will get the answer."""
 
@@ -106,6 +108,31 @@ def in_force(
         values = {config.name: config.value for config in result.configs or () if config.value is not None}
         settings[result.name] = {name: values[name] for name in names if name in values}
     return settings
+
+
+def defaults(
+    address: Address, topics: Iterable[str], names: list[str], *, timeout: float = ANSWER_SECONDS
+) -> dict[str, dict[str, str]]:
+    """The values that existing topics would have without settings of their own, as far as they are shown."""
+    resources = [(TOPIC, topic, names) for topic in sorted(topics)]
+    if not resources:
+        return {}
+    fields = {"resources": resources, "include_synonyms": True, "include_documentation": False}
+    return {
+        result.resource_name: {entry.name: value for entry in result.configs if (value := _default(entry))}
+        for result in call(address, "DescribeConfigs", **fields, version=4, timeout=timeout).results
+    }
+
+
+def _default(entry: Any) -> str | None:
+    """A setting's value below the topic's own. Kafka lists the sources in the order of their priority."""
+    if entry.config_source != _OF_TOPIC:
+        return entry.value  # type: ignore[no-any-return]
+    for source in entry.synonyms:
+        if source.source != _OF_TOPIC and source.value is not None:
+            unit = _MILLISECONDS.get(source.name)
+            return str(max(-1, int(source.value) * unit)) if unit else str(source.value)
+    return None
 
 
 def _create(address: Address, topics: Mapping[str, WantedTopic], timeout: float) -> Iterable[Any]:

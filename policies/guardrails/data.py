@@ -4,6 +4,7 @@ from collections.abc import Iterable
 
 from pulumi_policy import PolicyResource
 
+from guardrails.inheritance import value_of
 from guardrails.reading import (
     CONTAINER,
     NETWORK,
@@ -54,7 +55,8 @@ def _dead_letter_retention(resources: list[Resource]) -> Findings:
         for queue in (topics[queue] for queue in _queues(name, stream) if queue in topics):
             if (cleanup := queue.settings.get("cleanup.policy", "delete")) != "delete":
                 yield queue, f"{queue} has cleanup.policy {cleanup}; only delete is allowed."
-            if name in topics and _kept(queue) < _kept(topics[name]):
+            is_known = name in topics and not queue.leaves("retention.ms")
+            if is_known and _kept(queue) < _kept(topics[name]):
                 yield queue, f"{queue} keeps dead letters for less time than {name} keeps messages."
 
 
@@ -65,7 +67,9 @@ def _queues(name: str, stream: Resource) -> list[str]:
 
 
 def _kept(topic: Resource) -> float:
-    kept = number(topic.settings.get("retention.ms")) or 0
+    if value_of(topic, "cleanup.policy") == "compact":
+        return 0
+    kept = number(value_of(topic, "retention.ms")) or 0
     return float("inf") if kept == -1 else kept
 
 

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable
 
+from guardrails.inheritance import described, value_of
 from guardrails.reading import (
     BROKER_SETTINGS,
     CONTAINER,
@@ -41,14 +42,15 @@ def _is_off(resource: Resource, name: str) -> Iterable[str]:
 
 def _enough(resource: Resource, spare: int) -> int:
     """The replicas that a write needs, and `spare` more."""
-    return (number(resource.settings.get(_ISR)) or 1) + spare
+    return (number(value_of(resource, _ISR)) or 1) + spare
 
 
 @about("topic-min-isr", TOPIC, EXISTING_CLUSTER, fix="Raise it for the environment's topics.", minimum=2)
 def _topic_min_isr(resource: Resource, minimum: int) -> Iterable[str]:
     """A topic's min.insync.replicas is high enough."""
-    if resource.type == TOPIC and not resource.leaves(_ISR):
-        yield from _at_least(resource, minimum, _ISR)
+    is_own = resource.type == TOPIC and not resource.leaves(_ISR)
+    if is_own and (number(value_of(resource, _ISR)) or 0) < minimum:
+        yield f"{described(resource, _ISR)}; at least {minimum} is allowed."
     for topic, value in _in_force(resource, _ISR):
         if (number(value) or 0) < minimum:
             yield f"The cluster gives the topic {topic} {_ISR} {value}; at least {minimum} is allowed."
@@ -123,17 +125,17 @@ def _internal_topics(resource: Resource, minimum: int, spare: int) -> Iterable[s
     hours=24,
 )
 def _retention(resource: Resource, hours: int) -> Iterable[str]:
-    """A topic sets its own retention time, long enough, and no size limit shortens it."""
+    """A topic keeps its messages long enough, and no size limit shortens that time."""
     for topic, value in _in_force(resource, "retention.ms"):
         if _is_short(number(value), hours):
             decided = f"The cluster gives the topic {topic} retention.ms {value}"
             yield f"{decided}; at least {hours} hours are allowed."
     settings, is_topic = resource.settings, resource.type == TOPIC
-    if not _concerned(resource) or (is_topic and settings.get("cleanup.policy") == "compact"):
+    if not _concerned(resource) or (is_topic and value_of(resource, "cleanup.policy") == "compact"):
         return
-    kept = number(settings.get("retention.ms"))
-    if is_topic and not resource.leaves("retention.ms") and _is_short(kept, hours):
-        yield f"{resource} has retention.ms {kept or 'not set'}; at least {hours} hours are allowed."
+    is_own = is_topic and not resource.leaves("retention.ms")
+    if is_own and _is_short(number(value_of(resource, "retention.ms")), hours):
+        yield f"{described(resource, 'retention.ms')}; at least {hours} hours are allowed."
     by_size = "retention.bytes" if is_topic else "log.retention.bytes"
     if settings.get(by_size, "-1") != "-1":
         yield f"{resource} has {by_size} {settings[by_size]}; only -1 is allowed, as it deletes young ones."

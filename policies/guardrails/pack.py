@@ -6,6 +6,7 @@ from pulumi_policy import EnforcementLevel, Policy, StackValidationArgs, StackVa
 
 from guardrails import containers, data, durability  # noqa: F401 - each brings its policies
 from guardrails.exceptions import Exceptions
+from guardrails.reading import Resource  # noqa: TC001 - loaded anyway
 from guardrails.rule import RULES
 
 EXCEPTION_RULE = "exceptions-in-force"
@@ -20,4 +21,5 @@ def policies(exceptions: Exceptions) -> list[Policy]:
 
     summary = "Each preview shows the exceptions that apply."
     notes = StackValidationPolicy(EXCEPTION_RULE, summary, tell, enforcement_level=EnforcementLevel.ADVISORY)
-    return [*(rule.policy(exceptions) for rule in RULES.values()), notes]
+    declared: dict[str, Resource] = {}
+    return [*(rule.policy(exceptions, declared) for rule in RULES.values()), notes]

@@ -23,8 +23,14 @@ ROLE = "com.iotplatform.messaging.role"
 class Resource:
     """A resource, alone or as part of its stack."""
 
-    def __init__(self, source: PolicyResource | ResourceValidationArgs) -> None:
+    def __init__(
+        self,
+        source: PolicyResource | ResourceValidationArgs,
+        declared: Mapping[str, "Resource"] | None = None,
+    ) -> None:
         self.source = source
+        self.declared = {} if declared is None else declared
+        """The resources that the engine has shown so far, by URN: at least all that this one waits for."""
         self.type: str = source.resource_type
         self.name: str = source.name
         self.urn: str = source.urn
@@ -70,6 +76,10 @@ class Resource:
     def leaves(self, setting: str) -> bool:
         """Whether a topic leaves a setting to its cluster, and need not have it."""
         return f'config["{setting}"]' in self.source.opts.ignore_changes
+
+    def inherits(self, setting: str) -> bool:
+        """Whether it is a topic of the catalogue that leaves a setting to its cluster's default."""
+        return f"{STREAM}${TOPIC}::" in self.urn and setting not in self.settings
 
     @property
     def is_node(self) -> bool:

@@ -37,24 +37,31 @@ class Rule:
     thresholds: Mapping[str, int | list[str]]
     """By name, each with its default."""
 
-    def against(self, resource: ResourceValidationArgs, config: Mapping[str, Any]) -> Iterable[str]:
+    def against(self, resource: Resource, config: Mapping[str, Any]) -> Iterable[str]:
         """Violations of a resource. Thresholds from the configuration arrive as floats."""
         at = {name: type(default)(config[name]) for name, default in self.thresholds.items()}
-        return self.judge(Resource(resource), **at)
+        return self.judge(resource, **at)
 
-    def policy(self, exceptions: Exceptions) -> Policy:
-        """The rule as a policy of the SDK."""
+    def policy(self, exceptions: Exceptions, declared: dict[str, Resource]) -> Policy:
+        """The rule as a policy of the SDK; all rules of a pack share ``declared``, its resources by URN."""
 
         def resource(args: ResourceValidationArgs, report: Callable[[str], None]) -> None:
+            declared[args.urn] = item = Resource(args, declared)
             # With --target, resources outside of the target have no properties.
             if args.props and args.resource_type in self.types and not exceptions.grants(self.name, args.urn):
-                for violation in self.against(args, args.get_config()):
+                for violation in self.against(item, args.get_config()):
                     report(f"{violation} {self.fix}")
 
         def stack(args: StackValidationArgs, report: Callable[[str, str], None]) -> None:
-            if not all(item.props for item in args.resources if item.resource_type in KINDS):
+            items = [Resource(item, declared) for item in args.resources]
+            for item in items:
+                # The engine passes outputs here: none of a component's inputs, and in a preview nothing of
+                # a topic whose provider has an unknown certificate.
+                if item.urn in declared:
+                    item.props = declared[item.urn].props
+            if not all(item.props for item in items if item.type in KINDS):
                 return  # with --target, the whole stack cannot be checked
-            for item, violation in self.judge([Resource(item) for item in args.resources]):
+            for item, violation in self.judge(items):
                 if not exceptions.grants(self.name, item.urn):
                     report(f"{violation} {self.fix}", item.urn)
 

@@ -93,15 +93,20 @@ def stack(**changed: Any) -> list[Any]:
     second = broker("kafka-2", after=[first])
     nodes = (first, second, broker("kafka-3", after=[second]))
     whole = {one.name: one for one in (*nodes, *map(topic, ("sensor-data", *QUEUES)))}
-    whole |= {f"{one.name}-data": resource(VOLUME, "v", {"name": f"{one.name}-data"}) for one in nodes}
+    whole |= {
+        f"{one.name}-data": resource(VOLUME, f"{one.name}-data", {"name": f"{one.name}-data"})
+        for one in nodes
+    }
     whole["stream"] = resource(STREAM, "sensor-data", {"owner": "telemetry", "purpose": "Measurements."})
     return [one for one in (whole | changed).values() if one]
 
 
 def said(policy: str, resources: Iterable[Any], **thresholds: Any) -> list[str]:
     """What a policy has against resources."""
-    rule, judged = RULES[policy], [*resources]
+    rule, declared = RULES[policy], {}
+    judged = [Resource(one, declared) for one in resources]
+    declared |= {one.urn: one for one in judged}
     if not rule.types:
-        return [told for _, told in rule.judge([*map(Resource, judged)])]
+        return [told for _, told in rule.judge(judged)]
     at = {**rule.thresholds, **thresholds}
-    return [told for one in judged if one.resource_type in rule.types for told in rule.against(one, at)]
+    return [told for one in judged if one.type in rule.types for told in rule.against(one, at)]

@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from guardrails import exceptions, pack
 from guardrails.exceptions import Exceptions, ExceptionsError
-from guardrails.reading import TOPIC
+from guardrails.reading import STREAM, TOPIC
 from guardrails.rule import RULES
-from pulumi_policy import ResourceValidationArgs, StackValidationArgs
+from pulumi_policy import ResourceValidationArgs, StackValidationArgs, StackValidationPolicy
 from pulumi_policy.proxy import UNKNOWN_STRING_VALUE, UnknownValueError, unknown_checking_proxy
 
 from tests.conftest import PROJECT
@@ -38,6 +38,27 @@ def reported(policy: str, judged: Any, granted: Exceptions | None = None) -> lis
     )
     asked.validate(args, found.append)
     return found
+
+
+def test_a_policy_of_the_whole_stack_gets_inputs_although_the_engine_passes_outputs() -> None:
+    policies = pack.policies(load_none())
+    found: list[str] = []
+    declared = stack(
+        plain=resource(STREAM, "Orders", {"queues": []}), big=topic("Orders", replicationFactor=4.0)
+    )
+    for one in declared:
+        args = ResourceValidationArgs(one.resource_type, one.props, one.urn, one.name, one.opts, None, {})
+        next(policy for policy in policies if policy.name == "auto-creation-off").validate(args, found.append)
+        if one.resource_type in {STREAM, TOPIC}:
+            one.props = {}  # as in a preview whose Kafka provider has no certificate yet
+
+    for policy in policies:
+        if isinstance(policy, StackValidationPolicy):
+            policy.validate(
+                StackValidationArgs(declared, {}), lambda *_, name=policy.name: found.append(name)
+            )
+
+    assert found == ["replication-fits-brokers"]
 
 
 def load_none() -> Exceptions:

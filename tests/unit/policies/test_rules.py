@@ -234,6 +234,47 @@ def test_an_environment_sets_its_own_thresholds(
     assert (said(policy, [judged], **thresholds) == []) is passes
 
 
+def inheriting(*settings: str) -> Any:
+    """A topic of the catalogue that leaves settings to its cluster."""
+    made = topic(settings=dict.fromkeys(settings))
+    made.urn = made.urn.replace(TOPIC, f"{STREAM}${TOPIC}")
+    return made
+
+
+def defaults(setting: str, value: str) -> Any:
+    """An existing cluster with a default that the topic inherits."""
+    return resource(EXISTING_CLUSTER, "identity", {"inherited": {"sensor-data": {setting: value}}})
+
+
+@pytest.mark.parametrize(
+    ("policy", "setting", "cluster", "passes"),
+    [
+        ("topic-min-isr", "min.insync.replicas", [broker()], True),
+        ("topic-min-isr", "min.insync.replicas", [broker(), told("min.insync.replicas", "1")], False),
+        ("topic-min-isr", "min.insync.replicas", [defaults("min.insync.replicas", "2")], True),
+        ("topic-min-isr", "min.insync.replicas", [defaults("min.insync.replicas", "1")], False),
+        ("topic-min-isr", "min.insync.replicas", [], False),
+        ("topic-replication", "min.insync.replicas", [defaults("min.insync.replicas", "3")], False),
+        ("topic-retention", "retention.ms", [broker()], True),
+        ("topic-retention", "retention.ms", [env(KAFKA_LOG_RETENTION_HOURS="23")], False),
+        ("topic-retention", "retention.ms", [broker(), told("log.retention.ms", "-1")], True),
+        ("topic-retention", "retention.ms", [broker(), told("log.retention.ms", "1000")], False),
+        ("topic-retention", "retention.ms", [defaults("retention.ms", "1000")], False),
+    ],
+)
+def test_an_inherited_setting_is_judged_by_the_clusters_value(
+    policy: str, setting: str, cluster: list[Any], *, passes: bool
+) -> None:
+    assert (said(policy, [*cluster, inheriting(setting)]) == []) is passes
+
+
+def test_dead_letters_outlast_an_inherited_retention_too() -> None:
+    changed = {"sensor-data": inheriting("retention.ms")}
+
+    assert not said("dead-letter-retention", stack(**changed))
+    assert said("dead-letter-retention", stack(**changed, forever=told("log.retention.ms", "-1")))
+
+
 def test_a_load_balancer_with_a_certificate_may_publish_what_it_encrypts() -> None:
     certificate = {"volumeName": "lb-secrets", "containerPath": "/etc/kafka/secrets"}
     published = [{"internal": 8181.0, "external": 8181.0, "ip": "10.0.0.1"}]

@@ -50,6 +50,7 @@ def cluster(monkeypatch):
     monkeypatch.setattr(wanted_topics, "refused_topics", made.refused)
     monkeypatch.setattr(wanted_topics, "refused_settings", made.refused)
     monkeypatch.setattr(wanted_topics, "in_force", made.in_force)
+    monkeypatch.setattr(wanted_topics, "defaults", lambda *_, **__: {})
     monkeypatch.setattr(kafka, "limited_clients", lambda *_, **__: made.limited)
     return made
 

@@ -1,0 +1,46 @@
+"""The value of a topic's setting: its own, or the one that it inherits from its cluster."""
+
+from collections.abc import Iterable
+
+from guardrails.reading import BROKER_SETTINGS, EXISTING_CLUSTER, Resource, nodes, number
+
+_OF_BROKERS = {
+    "cleanup.policy": (("log.cleanup.policy",), "delete"),
+    "min.insync.replicas": (("min.insync.replicas",), "1"),
+    "retention.ms": (("log.retention.ms", "log.retention.minutes", "log.retention.hours"), "604800000"),
+}
+"""The brokers' names for a topic's setting in the order of their priority, and Kafka's default."""
+_MILLISECONDS = {"log.retention.hours": 3_600_000, "log.retention.minutes": 60_000}
+
+
+def value_of(resource: Resource, setting: str) -> str | None:
+    """A setting of a topic, a node or all brokers; None if the stack does not tell."""
+    if not resource.inherits(setting):
+        return resource.settings.get(setting)
+    declared = [*resource.declared.values()]
+    for cluster in (other for other in declared if other.type == EXISTING_CLUSTER):
+        for source in ("inForce", "inherited"):
+            topics, name = cluster.props.get(source) or {}, resource.props.get("name")
+            if name in topics and setting in topics[name]:
+                return str(topics[name][setting])
+    brokers = [node for node in nodes(declared) if "broker" in node.settings.get("process.roles", "broker")]
+    common = [other for other in declared if other.type == BROKER_SETTINGS and other.props]
+    return _of_brokers([*common, *brokers], setting) if brokers else None
+
+
+def described(topic: Resource, setting: str) -> str:
+    """A topic's setting with its origin, for a violation."""
+    value = value_of(topic, setting)
+    if not topic.inherits(setting):
+        return f"{topic} has {setting} {value or 'not set'}"
+    return f"{topic} inherits {setting} {value or 'of unknown value'} from the cluster"
+
+
+def _of_brokers(sources: Iterable[Resource], setting: str) -> str:
+    names, default = _OF_BROKERS[setting]
+    settings = [source.settings for source in sources]
+    for name in names:
+        for value in (str(given[name]) for given in settings if name in given):
+            unit = _MILLISECONDS.get(name)
+            return str(max(-1, (number(value) or 0) * unit)) if unit else value
+    return default
