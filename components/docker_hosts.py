@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import pulumi
 import pulumi_docker as docker
 
-from components import host_names, sdk_tuning
+from components import absent_engine, host_names, sdk_tuning
 from components.container import volume
 from components.container_spec import label_list
 from components.dynamic.engine_guard import EngineGuard
@@ -48,7 +48,8 @@ class DockerHost(pulumi.ComponentResource):
     def __init__(
         self, name: str, planned: Platform, host: Host, depends_on: Sequence[pulumi.Resource] = ()
     ) -> None:
-        super().__init__("messaging:index:DockerHost", name)
+        tolerant = pulumi.ResourceOptions(transformations=[absent_engine.tolerate])
+        super().__init__("messaging:index:DockerHost", name, None, tolerant)
         settings = planned.settings
         waiting = pulumi.ResourceOptions(parent=self, depends_on=depends_on)
         self.preflight = preflight = Preflight(f"{name}-preflight", _preflight(planned, host), waiting)

@@ -10,7 +10,7 @@ import asyncio
 from typing import Any
 
 import pulumi
-from pulumi.runtime import resource, settings
+from pulumi.runtime import mocks, resource, settings
 from pulumi.runtime.proto import source_pb2
 
 declared: list[pulumi.CustomResource] = []
@@ -30,6 +30,11 @@ def tune() -> None:
     # then, so it finds no call, and looks at all outputs again whenever one of them resolves: the time is
     # quadratic. With one pending call it lets the registrations begin, and waits for those.
     settings._get_rpc_manager().rpcs.append(asyncio.ensure_future(asyncio.sleep(0)))  # noqa: SLF001
+
+
+def is_mocked() -> bool:
+    """Whether the program runs in a unit test, with Pulumi's mocks instead of an engine."""
+    return isinstance(settings.get_monitor(), mocks.MockMonitor)
 
 
 def _forget_position_of_stack() -> None:

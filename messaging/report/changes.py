@@ -6,6 +6,7 @@ from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from typing import Any, Self
 
+from messaging.engine_ping import STAND_IN
 from messaging.report import retention
 from messaging.report.preview import (
     CONTAINER,
@@ -26,8 +27,6 @@ TOPIC, SUBJECT = "kafka:index/topic:Topic", f"{_DYNAMIC}Subject"
 VOLUME, NETWORK = "docker:index/volume:Volume", "docker:index/network:Network"
 CLUSTER_SETTINGS, LOAD_BALANCER_CONFIG = f"{_DYNAMIC}ClusterSettings", f"{_DYNAMIC}LoadBalancerConfig"
 DOCKER, KAFKA, PREFLIGHT = "pulumi:providers:docker", "pulumi:providers:kafka", f"{_DYNAMIC}Preflight"
-STAND_IN = "unix:///nowhere/docker.sock"
-"""What `.ci/preview` says where no Docker engine is in reach: nowhere that a stack could go."""
 _DATA = {TOPIC, VOLUME, NETWORK, SUBJECT}
 """What takes data, or the way to it, along when it goes."""
 _STEP_ASIDE = ("messaging:index:", "pulumi:providers:", "pulumi:pulumi:Stack", "pulumi-python:dynamic/")
@@ -116,7 +115,9 @@ def _keeps_less(step: Step) -> bool:
 def _moves(step: Step) -> bool:
     if step.type == PREFLIGHT:  # it is given what the configuration says, whatever the environment says
         return bool(step.old.get("dockerHost") != step.new.get("dockerHost"))
-    return step.type == DOCKER and step.new.get("host") not in {step.old.get("host"), STAND_IN}
+    old, new = step.old.get("host") or "", step.new.get("host") or ""
+    # Without an address, the provider uses the environment's engine, which the preflight checks.
+    return step.type == DOCKER and new not in {old, ""} and STAND_IN not in f"{old} {new}"
 
 
 def between(base: Preview, branch: Preview) -> list[Step]:

@@ -44,8 +44,8 @@ class InTheWay(Refused):
 class Connection:
     """One Docker engine.
 
-    A preview never connects, so changes can be reviewed without Docker. The client library takes longer to
-    import than everything else here, so it is loaded when it connects.
+    A preview needs no more of it than the answer to a ping. The client library takes longer to import than
+    everything else here, so it is loaded when it connects.
     """
 
     def __init__(self) -> None:

@@ -6,6 +6,7 @@
 import io
 from typing import Any
 
+from messaging.docker_engine import first_error
 from plugins.docker.connection import DockerResource, InTheWay, Missing, Refused
 from plugins.docker.container_form import create_body, limits, outputs
 from plugins.docker.labels import left_over
@@ -65,7 +66,7 @@ class Container(DockerResource):
         try:
             with self.system.saying(f"cannot pull image {image}"):
                 progress = self.system.api.pull(image, stream=True, decode=True)
-                reason = next((str(step["error"]) for step in progress if "error" in step), "")
+                reason = first_error(progress)
         except Refused as error:
             reason = str(error)
         if reason:

@@ -1,9 +1,14 @@
 """The resources of the docker plugin."""
 
+from host import context
+from messaging import engine_ping
 from plugins.docker.connection import Connection
 from plugins.docker.container import Container
 from plugins.docker.network_volume import Network, Volume
-from plugins.provider.resource import Package
+from plugins.provider.resource import Package, ProviderError
+from plugins.provider.values import Values
+
+_PING_SECONDS = 30
 
 
 class DockerPackage(Package):
@@ -11,3 +16,13 @@ class DockerPackage(Package):
 
     def __init__(self) -> None:
         super().__init__(__file__, Connection(), (Container, Network, Volume))
+
+    def configure(self, config: Values) -> None:
+        """Pings an engine that is not reached by SSH, in previews too, as Pulumi's own plugin does."""
+        super().configure(config)
+        host = config.get("host", "")
+        if not config.get("disableDockerDaemonCheck") and engine_ping.is_absent(host, seconds=_PING_SECONDS):
+            raise ProviderError(
+                f"no Docker engine answers at {context.address(host)} (failed to connect to any docker "
+                "daemon): start it, or set DOCKER_HOST"
+            )

@@ -107,5 +107,5 @@ class Package:
         }
 
     def configure(self, config: Values) -> None:
-        """Takes the provider's configuration. Does not connect, because previews need no running system."""
+        """Takes the provider's configuration."""
         self.system.config = config

@@ -1,6 +1,7 @@
 # Inputs of Pulumi's own docker and kafka plugins, 5.1 and 3.13: those that the project's plugins have, too.
 # A change of one with a mark (!) replaces the resource.
 pulumi:providers:docker:
+  disableDockerDaemonCheck: boolean
   host: string
   sshOpts: list
 docker:index/container:Container:

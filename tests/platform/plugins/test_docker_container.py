@@ -266,7 +266,7 @@ def test_a_missing_image_is_named_with_the_way_out(plugin: Driver, name: Callabl
 
 @ours_only
 def test_without_docker_nothing_is_made_and_the_engine_named(start: Callable[..., Driver]) -> None:
-    driver = start("docker", {"host": "unix:///nowhere/docker.sock"})
+    driver = start("docker", {"host": "unix:///nowhere/docker.sock", "disableDockerDaemonCheck": "true"})
     with pytest.raises(Refused, match=r"unix:///nowhere/docker\.sock .*DOCKER_HOST"):
         driver.create("Container", {"name": "impossible", "image": "any"})
 

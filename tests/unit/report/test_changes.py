@@ -1,7 +1,5 @@
 """Classes of changes, and steps between two plans where there is no state."""
 
-from pathlib import Path
-
 import pytest
 
 from messaging.report import changes
@@ -46,11 +44,6 @@ def step(operation, type_, urn="", **fields):
 )
 def test_a_change_has_the_class_of_what_it_does_to_users(one, kind):
     assert changes.classify(one) is kind
-
-
-def test_what_stands_in_for_a_docker_engine_is_what_the_script_says():
-    script = (Path(__file__).parents[3] / ".ci" / "preview").read_text()
-    assert f"DOCKER_HOST=${{PREVIEW_DOCKER_HOST:-{changes.STAND_IN}}}" in script
 
 
 COMPACT = {"cleanup.policy": "compact"}

@@ -1,0 +1,41 @@
+"""Lets a run go on without a Docker engine that it does not need; the preflight decides whether it does."""
+
+import atexit
+from contextlib import ExitStack
+
+import pulumi
+
+from components.sdk_tuning import is_mocked
+from messaging import engine_ping
+from messaging.docker_engine import address_of
+
+_PING_SECONDS = 15
+
+
+def tolerate(args: pulumi.ResourceTransformationArgs) -> pulumi.ResourceTransformationResult | None:
+    """Transforms the provider of an engine that would fail the docker plugin's ping."""
+    if args.type_ != "pulumi:providers:docker" or is_mocked():
+        return None
+    inputs = dict(args.props)
+    engine = str(inputs.get("host") or "")
+    if not engine_ping.is_absent(engine, seconds=_PING_SECONDS):
+        return None
+    if pulumi.runtime.is_dry_run():
+        inputs["host"] = _stand_in(engine)
+    else:
+        # An update stores its providers, and a later refresh needs the real address. Pulumi's own plugin
+        # pings in spite of this input.
+        inputs["disable_docker_daemon_check"] = "true"
+    return pulumi.ResourceTransformationResult(inputs, args.opts)
+
+
+def _stand_in(engine: str) -> str:
+    """An address that answers pings for as long as the program runs."""
+    serving = ExitStack()
+    atexit.register(serving.close)
+    address = serving.enter_context(engine_ping.stand_in())
+    pulumi.log.info(
+        f"no Docker engine answers at {address_of(engine)}. For this preview only, its provider gets the "
+        f"placeholder address {address}"
+    )
+    return address

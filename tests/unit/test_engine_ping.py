@@ -1,0 +1,30 @@
+"""What the docker plugin asks of an engine when it is configured, and the socket that stands in for one."""
+
+import pytest
+
+from messaging import docker_engine, engine_ping
+from plugins.docker.package import DockerPackage
+from plugins.provider.resource import ProviderError
+
+NOWHERE = "unix:///nowhere/docker.sock"
+
+
+@pytest.mark.parametrize("config", [{}, {"host": NOWHERE}, {"host": "tcp://127.0.0.1:1"}])
+def test_the_plugin_cannot_be_configured_without_an_engine(monkeypatch, config):
+    monkeypatch.setenv("DOCKER_HOST", NOWHERE)
+
+    with pytest.raises(ProviderError, match=config.get("host", NOWHERE)):
+        DockerPackage().configure(config)
+
+
+def test_the_plugin_does_not_ping_an_engine_behind_ssh():
+    DockerPackage().configure({"host": "ssh://nobody@127.0.0.1:1"})
+
+
+def test_a_stand_in_satisfies_the_plugin_and_is_no_engine_to_anybody_else():
+    with engine_ping.stand_in() as address:
+        DockerPackage().configure({"host": address})
+        with pytest.raises(docker_engine.NoAnswerError), docker_engine.connected(address):
+            pass
+
+    assert engine_ping.is_absent(address, seconds=5)
