@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pulumi
 
-from components import existing_cluster, haproxy_config, pages, platform, sdk_tuning, topology
+from components import existing_cluster, haproxy_config, pages, platform, policy_check, sdk_tuning, topology
 from components.container import ServiceArgs
 from components.docker_hosts import DockerHosts
 from components.event_stream import StreamCatalogue, make_streams
@@ -20,9 +20,6 @@ from messaging.errors import MessagingError
 from messaging.naming import LOAD_BALANCER, MONITORING, SCHEMA_REGISTRY, UI
 from messaging.streams import catalogue, rights
 
-_TOLD = 32
-"""The exit code that tells Pulumi's language host that the user knows why the program ended."""
-
 _IN_THEIR_PLACE = (LOAD_BALANCER, SCHEMA_REGISTRY, UI)
 """Services that others wait for, or that begin earlier than the rest."""
 
@@ -33,7 +30,7 @@ def deploy(project: Path) -> None:
         _declare(project)
     except (pulumi.RunError, MessagingError) as error:
         pulumi.log.error(str(error))
-        sys.exit(_TOLD)
+        sys.exit(policy_check.ERROR_WAS_SHOWN)
 
 
 def _declare(project: Path) -> None:
@@ -43,6 +40,7 @@ def _declare(project: Path) -> None:
     settings = configuration.load(project)
     security = settings.security
     wanted = catalogue.load(project / "schemas")
+    policy_check.enforce(project, settings)
     if settings.existing:
         existing_cluster.declare(settings, settings.existing, wanted)
         return

@@ -1,0 +1,188 @@
+"""Checks a stack against its project's policy pack when the Pulumi CLI has not loaded that pack.
+
+The program then does what the engine would do: it starts the pack, configures it with the environment's
+levels, and shows it each resource before the engine gets it, and the whole stack at the end. So the rules,
+exceptions and a project's own policies are the same with every CLI.
+"""
+
+import atexit
+import json
+import os
+import subprocess
+import sys
+import threading
+from collections.abc import Iterable, Mapping
+from pathlib import Path
+from typing import Any, NoReturn
+
+import grpc
+import pulumi
+from google.protobuf import empty_pb2, json_format
+from pulumi.runtime import settings
+from pulumi.runtime.proto import analyzer_pb2, analyzer_pb2_grpc
+
+from components.sdk_tuning import is_mocked
+from messaging.config.settings import Settings
+
+ERROR_WAS_SHOWN = 32
+"""The exit code that tells Pulumi's language host that the user knows why the program ended."""
+_LOADED = "PULUMI_OPTION_POLICY_PACK"
+"""The CLI's option as a variable, which the program inherits. The flag itself cannot be seen from here."""
+_LEVELS = {
+    "advisory": analyzer_pb2.ADVISORY,
+    "mandatory": analyzer_pb2.MANDATORY,
+    "remediate": analyzer_pb2.MANDATORY,
+    "disabled": analyzer_pb2.DISABLED,
+}
+_START = """\
+import os, runpy, sys, threading
+threading.Thread(target=lambda: (os.read(0, 1), os._exit(0)), daemon=True).start()
+sys.path[0] = os.getcwd()
+runpy.run_path("__main__.py", run_name="__main__")
+"""
+"""Runs a pack until its standard input closes, so that it ends with the program, however that ends."""
+
+
+def enforce(project: Path, stack: Settings) -> None:
+    """Lets mandatory policies stop a run on production. Call it before the first resource is declared."""
+    folder, loaded = project / "policies", os.environ.get(_LOADED)
+    if not stack.level.durable or is_mocked() or (loaded and Path(loaded).resolve() == folder.resolve()):
+        return
+    if not (folder / "PulumiPolicy.yaml").is_file():
+        pulumi.log.warn(
+            f"no policies check this production stack: {folder} has no policy pack. Restore that folder, or "
+            "load a pack of your own: `pulumi up --policy-pack FOLDER`"
+        )
+        return
+    pack = _start(folder)
+    levels = folder / f"{stack.environment}.json"
+    try:
+        given = json.loads(levels.read_bytes()) if levels.is_file() else {}
+        configured = _configuration(pack.GetAnalyzerInfo(empty_pb2.Empty()), given)
+    except (OSError, ValueError, KeyError, TypeError, AttributeError) as error:
+        raise pulumi.RunError(
+            f"{levels} cannot be used: {error}. It must map names of policies to one of "
+            f"{', '.join(_LEVELS)}, or to an object with enforcementLevel and thresholds"
+        ) from None
+    pack.Configure(configured)
+    command = f"pulumi preview --policy-pack policies --policy-pack-config policies/{levels.name}"
+    settings.SETTINGS.monitor = _CheckingMonitor(settings.get_monitor(), pack, command)
+
+
+def _start(folder: Path) -> Any:
+    """Starts the pack, and returns its client."""
+    process = subprocess.Popen(
+        [sys.executable, "-u", "-c", _START], cwd=folder, stdin=subprocess.PIPE, stdout=subprocess.PIPE
+    )
+    atexit.register(process.kill)
+    port = process.stdout.readline().strip() if process.stdout else b""
+    if not port.isdigit():
+        raise pulumi.RunError(f"the policy pack in {folder} did not start: correct the error that it printed")
+    options = [("grpc.max_receive_message_length", -1), ("grpc.enable_http_proxy", 0)]
+    channel = grpc.insecure_channel(f"127.0.0.1:{int(port)}", options)
+    return analyzer_pb2_grpc.AnalyzerStub(channel)
+
+
+def _configuration(info: Any, given: Mapping[str, Any]) -> Any:
+    """Each policy's level and thresholds: the pack's defaults, then the file's ``all``, then its entry."""
+    request = analyzer_pb2.ConfigureAnalyzerRequest()
+    for policy in info.policies:
+        schema = json_format.MessageToDict(policy.configSchema.properties)
+        values = {name: rule["default"] for name, rule in schema.items() if "default" in rule}
+        level = policy.enforcementLevel
+        if policy.name in info.initialConfig:
+            level = info.initialConfig[policy.name].enforcementLevel
+            values |= json_format.MessageToDict(info.initialConfig[policy.name].properties)
+        for entry in (given.get("all", {}), given.get(policy.name, {})):
+            values |= {"enforcementLevel": entry} if isinstance(entry, str) else entry
+        if "enforcementLevel" in values:
+            level = _LEVELS[values.pop("enforcementLevel")]
+        request.policyConfig[policy.name].enforcementLevel = level
+        request.policyConfig[policy.name].properties.update(values)
+    return request
+
+
+class _CheckingMonitor:
+    """The program's connection to the engine, with the pack in between.
+
+    A preview goes on after a violation, to report all of them. An update stops before the resource.
+    """
+
+    def __init__(self, monitor: Any, pack: Any, command: str) -> None:
+        self._monitor, self._pack, self._command = monitor, pack, command
+        self._is_preview = pulumi.runtime.is_dry_run()
+        self._urn_start = f"urn:pulumi:{pulumi.get_stack()}::{pulumi.get_project()}::"
+        self._ending = threading.Lock()
+        self._resources: list[Any] = []
+        self._violations: dict[str, None] = {}
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._monitor, name)
+
+    def RegisterResource(self, request: Any) -> Any:  # noqa: N802 - the protocol's name
+        """Checks a resource, and passes it on."""
+        parent_type = request.parent.split("::")[2] if request.parent else ""
+        types = (
+            request.type if parent_type in {"", "pulumi:pulumi:Stack"} else f"{parent_type}${request.type}"
+        )
+        resource = {
+            "type": request.type,
+            "name": request.name,
+            "urn": f"{self._urn_start}{types}::{request.name}",
+            "properties": request.object,
+            "options": {
+                "protect": request.protect,
+                "ignoreChanges": request.ignoreChanges,
+                "deleteBeforeReplace": request.deleteBeforeReplace,
+                "deleteBeforeReplaceDefined": request.deleteBeforeReplaceDefined,
+                "additionalSecretOutputs": request.additionalSecretOutputs,
+                "parent": request.parent,
+            },
+        }
+        self._ask(self._pack.Analyze, analyzer_pb2.AnalyzeRequest(**resource), request.name)
+        response = self._monitor.RegisterResource(request)
+        if request.type.endswith(":ExistingIdentity") and response.object.fields:
+            # Its provider adds the cluster's settings to the inputs. It changes nothing in the cluster.
+            resource["properties"] = response.object
+            self._ask(self._pack.Analyze, analyzer_pb2.AnalyzeRequest(**resource), request.name)
+        sources = {
+            key: analyzer_pb2.AnalyzerPropertyDependencies(urns=value.urns)
+            for key, value in request.propertyDependencies.items()
+        }
+        links = {"parent": request.parent, "dependencies": request.dependencies}
+        self._resources.append(resource | links | {"propertyDependencies": sources})
+        return response
+
+    def SignalAndWaitForShutdown(self, request: Any) -> Any:  # noqa: N802 - the protocol's name
+        """Checks the whole stack, before the engine deletes what is no longer declared."""
+        whole = analyzer_pb2.AnalyzeStackRequest(resources=self._resources)
+        self._ask(self._pack.AnalyzeStack, whole, "the stack")
+        self._refuse()
+        return self._monitor.SignalAndWaitForShutdown(request)
+
+    def _ask(self, method: Any, request: Any, name: str) -> None:
+        try:
+            self._violations |= dict.fromkeys(_mandatory(method(request).diagnostics, name))
+        except grpc.RpcError as error:
+            self._end(f"the policy pack failed on {name}: {error.details()}. `{self._command}` shows more")
+        if not self._is_preview:
+            self._refuse()
+
+    def _refuse(self) -> None:
+        if self._violations:
+            advice = f"`{self._command}` also shows the advisory ones."
+            self._end("\n".join(["mandatory policies are violated:", *self._violations, advice]))
+
+    def _end(self, reason: str) -> NoReturn:
+        """Ends the program from one of the SDK's threads, where an exception would become a traceback."""
+        with self._ending:  # never released: of threads that fail together, one speaks
+            pulumi.log.error(reason)
+            atexit._run_exitfuncs()  # noqa: SLF001 - what os._exit leaves out
+            os._exit(ERROR_WAS_SHOWN)
+
+
+def _mandatory(diagnostics: Iterable[Any], name: str) -> Iterable[str]:
+    for violation in diagnostics:
+        if violation.enforcementLevel == analyzer_pb2.MANDATORY:
+            text = violation.message.replace("\n", " ")
+            yield f"  {violation.policyName} ({violation.urn.rpartition('::')[2] or name}): {text}"

@@ -1,0 +1,124 @@
+"""Production's policies on what takes a preview of its own, a cluster of three brokers, or the package.
+
+It needs 6 GiB of memory and about ten minutes.
+"""
+
+import subprocess
+
+import pytest
+import yaml
+from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic
+
+from messaging.kafka import wanted_topics
+from messaging.streams.schema_registry import RegistryClient
+from tests import cluster, harness, manual, package
+
+OPEN = {"messaging:listeners": {"bindAddress": "0.0.0.0", "advertisedHost": "localhost"}}  # noqa: S104
+TOPICS = {
+    "found-bare": {},
+    "found-stream": {},
+    "found_Compacted": {"cleanup.policy": "compact"},
+    "found_Own": {"retention.ms": "-1", "min.insync.replicas": "2", "compression.type": "zstd"},
+}
+
+
+@pytest.mark.parametrize(
+    "example",
+    [one for one in manual.examples() if one.config and not one.is_existing],
+    ids=lambda one: one.name,
+)
+def test_each_stack_file_of_the_manual_violates_nothing_by_itself(tmp_path, example):
+    project = manual.production(tmp_path)
+    # A move to several hosts begins with a platform that has encryption, as the page says.
+    before = {"messaging:security": {"profile": "tls+scram"}} if "messaging:hosts" in example.config else {}
+    manual.apply(project, [manual.Example("before", before, {}), example])
+
+    assert manual.violations(project) == {}
+
+
+def test_another_cli_refuses_a_violation_in_a_new_project_and_goes_on_without_one(tmp_path):
+    environment = package.environment(tmp_path / "environment", package.wheel(tmp_path))
+    root = tmp_path / "project"
+    subprocess.run([environment / "bin" / "messaging", "new", root], check=True, cwd=tmp_path)
+    variables = {"DOCKER_HOST": manual.NO_ENGINE, "PULUMI_CONFIG_PASSPHRASE": "of this test"}
+    project = harness.Workspace(root, "new", harness.free_offset(), stack="prod", environment=variables)
+    harness.make_home(root)
+    project.claim()
+    project.pulumi("stack", "select", "--create")
+
+    assert manual.violations(project) == {}
+    assert (clean := manual.plain_pulumi(project, "preview")).code == 0, clean.text
+    manual.edit(root / "Pulumi.prod.yaml", {"config": OPEN})
+    refused = manual.plain_pulumi(project, "preview")
+    assert (refused.code, "ports-on-loopback" in refused.text) == (1, True), refused.text
+
+    (root / "policies").rename(root / "elsewhere")
+    unchecked = manual.plain_pulumi(project, "preview")
+    assert (unchecked.code, "--policy-pack" in unchecked.text) == (0, True), unchecked.text
+
+
+def test_another_cli_keeps_a_violation_from_running_brokers_also_without_a_preview(production):
+    file = production.root / "Pulumi.prod.yaml"
+    before, brokers = file.read_text(), [production.container(name).id for name in cluster.BROKERS]
+    manual.edit(file, {"config": OPEN})
+    try:
+        refused = manual.plain_pulumi(production, "up", "--yes", "--skip-preview")
+    finally:
+        file.write_text(before)
+
+    assert refused.code == 1
+    assert ("ports-on-loopback" in refused.text, "Traceback" in refused.text) == (True, False), refused.text
+    assert [production.container(name).id for name in cluster.BROKERS] == brokers
+    assert (clean := manual.plain_pulumi(production, "up", "--yes")).code == 0, clean.text
+    assert cluster.is_healthy(production)
+
+
+def test_what_import_writes_is_judged_by_the_values_of_its_cluster(production, tmp_path):
+    admin = AdminClient({"bootstrap.servers": cluster.bootstrap(production)})
+    wanted = [NewTopic(name, 2, 3, config=config) for name, config in TOPICS.items()]
+    for made in admin.create_topics(wanted).values():
+        made.result(60)
+    registry = f"http://localhost:{production.port(8081)}"
+    client = RegistryClient(registry)
+    client.register("found-stream-value", '{"type": "record", "name": "Found", "fields": []}')
+    client.close()
+    project = manual.production(tmp_path)
+    manual.apply(project, [one for one in manual.examples() if one.is_existing])
+    file = project.root / "Pulumi.prod.yaml"
+    stack = yaml.safe_load(file.read_text())
+    # The manual's cluster is this one, which has no logins and none of its topics.
+    shown = {key: stack["config"]["messaging:kafka"][key] for key in ("without",)}
+    own = {"brokers": cluster.bootstrap(production)}
+    own["clusterId"] = wanted_topics.find(cluster.broker(production, 1), ()).cluster_id
+    stack["config"] |= {"messaging:kafka": own | shown, "messaging:schemaRegistry": {"url": registry}}
+    file.write_text(yaml.safe_dump(stack))
+    schemas = project.root / "schemas"
+    subprocess.run(["rm", "-r", schemas], check=True)
+
+    project.command("messaging", "import", "found", "--owner", "shop", "--write", "--stack", "prod")
+
+    assert manual.violations(project) == {}
+    manual.edit(file, {"config": {"messaging:kafka": {"without": []}, "messaging:ui": None}})
+    manual.edit(file, {"config": {"messaging:monitoring": {"enabled": False}}})
+    stack = yaml.safe_load(file.read_text())
+    del stack["config"]["messaging:ui"]
+    file.write_text(yaml.safe_dump(stack))
+    assert (first := manual.plain_pulumi(project, "up", "--yes")).code == 0, first.text
+    assert project.operations() == []
+
+    # The cluster's operators shorten its default, and one more topic is to give up its own retention.
+    short = ConfigEntry("log.retention.ms", "3600000", incremental_operation=AlterConfigOpType.SET)
+    for number in "123":
+        (changed,) = admin.incremental_alter_configs(
+            [ConfigResource("broker", number, incremental_configs=[short])]
+        ).values()
+        changed.result(30)
+    manual.edit(schemas / "streams.yaml", {"topics": {"found_Own": {"inherit": ["retention.ms"]}}})
+    by_pack = manual.violations(project)
+    plain = manual.plain_pulumi(project, "preview")
+
+    assert by_pack.keys() == {"topic-retention"}
+    for text in (" ".join(by_pack["topic-retention"]), plain.text):
+        named = [name for name in TOPICS if f"topic {name} inherits retention.ms 3600000" in text]
+        assert named == ["found-bare", "found-stream", "found_Own"], text
+    assert plain.code == 1
