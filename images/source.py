@@ -41,7 +41,9 @@ _SECONDS = 20
 """Longer than Docker itself waits for a registry, so that its own reason is shown."""
 _PAUSES = (0.0, 1.0, 2.0)
 """Seconds before each attempt."""
-_NO_OBSTACLE = re.compile(r"(?i)too ?many ?requests|rate limit|^(page )?not found$|^path .* is not supported$")
+_NO_OBSTACLE = re.compile(
+    r"(?i)too ?many ?requests|rate limit|^(page )?not found$|^path .* is not supported$"
+)
 """A rate limit, which only a reachable registry has; or an engine that cannot ask, such as Podman."""
 
 

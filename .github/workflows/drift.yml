@@ -14,10 +14,8 @@ jobs:
     runs-on: [self-hosted, messaging]
     timeout-minutes: 30
     env:
-      PULUMI_BACKEND_URL: ${{ secrets.PULUMI_BACKEND_URL }}
-      PULUMI_CONFIG_PASSPHRASE: ${{ secrets.PULUMI_CONFIG_PASSPHRASE }}
       STACK: ${{ vars.DRIFT_STACK }}
-      # The .site.yaml of the machine that deploys, as a path on the runner: no checkout has it.
+      # The .site.yaml of the machine that deploys, as a path on the runner, if the stack's file lacks its values.
       SITE_FILE: ${{ vars.SITE_FILE }}
     steps:
       - uses: actions/checkout@v4
@@ -26,6 +24,22 @@ jobs:
       - run: make .venv/.installed
       - name: compare
         run: .ci/drift "$STACK" report.md
+        env: # what the backend and the stack's secrets need; docs/pull-requests.md says which
+          PULUMI_BACKEND_URL: ${{ secrets.PULUMI_BACKEND_URL }}
+          PULUMI_CONFIG_PASSPHRASE: ${{ secrets.PULUMI_CONFIG_PASSPHRASE }}
+          PULUMI_ACCESS_TOKEN: ${{ secrets.PULUMI_ACCESS_TOKEN }}
+          PGPASSWORD: ${{ secrets.PGPASSWORD }}
+          AWS_ACCESS_KEY_ID: ${{ secrets.AWS_ACCESS_KEY_ID }}
+          AWS_SECRET_ACCESS_KEY: ${{ secrets.AWS_SECRET_ACCESS_KEY }}
+          AWS_REGION: ${{ secrets.AWS_REGION }}
+          AZURE_STORAGE_ACCOUNT: ${{ secrets.AZURE_STORAGE_ACCOUNT }}
+          AZURE_STORAGE_KEY: ${{ secrets.AZURE_STORAGE_KEY }}
+          AZURE_TENANT_ID: ${{ secrets.AZURE_TENANT_ID }}
+          AZURE_CLIENT_ID: ${{ secrets.AZURE_CLIENT_ID }}
+          AZURE_CLIENT_SECRET: ${{ secrets.AZURE_CLIENT_SECRET }}
+          GOOGLE_CREDENTIALS: ${{ secrets.GOOGLE_CREDENTIALS }}
+          VAULT_ADDR: ${{ secrets.VAULT_ADDR }}
+          VAULT_TOKEN: ${{ secrets.VAULT_TOKEN }}
       - name: report
         if: ${{ !cancelled() }}
         run: |

@@ -5,7 +5,7 @@ on:
     - cron: "41 3 * * 1"
   workflow_dispatch:
   pull_request:
-    paths: [.ci/public, images/registry.yaml, requirements.lock]
+    paths: [.ci/preview, .ci/public, images/registry.yaml, requirements.lock]
 permissions:
   contents: read
 concurrency:

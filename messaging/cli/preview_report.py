@@ -14,6 +14,7 @@ from messaging.report import markdown, sources
 from messaging.report.changes import Case, Caution
 from messaging.report.preview import EventsError, Message, Preview, read
 from messaging.report.redact import Redactor
+from messaging.stack_files import file_name
 
 BLOCKED, DRIFTED = 1, 7
 """Exit codes: the change must not be made; the stack is not as it should be (the CLI's own number)."""
@@ -56,7 +57,7 @@ def preview_report(
     case = _case(branch, base, base_name)
     case.cautions += map(Caution, note or ())
     if before is not None:
-        case.cautions += _altered(before, after, f"Pulumi.{options.stack}.yaml", secrets=base is not None)
+        case.cautions += _altered(before, after, file_name(options.stack), secrets=base is not None)
     if judged is not None:
         _judge(case, judged)
     if asked is not None:

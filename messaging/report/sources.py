@@ -1,16 +1,20 @@
 """Compares files of two checkouts for changes that no preview shows: policies with their levels, and secrets.
 
-``python -m messaging.report.sources environment|secrets STACK_FILE`` prints the same for scripts from one
-file, and ``… judges BEFORE AFTER`` how the policies of two folders differ.
+``python -m messaging.report.sources environment|secrets STACK_FILE`` prints the same for scripts
+from one file, and ``… judges BEFORE AFTER`` how the policies of two folders differ. ``… forget-key
+STACK_FILE`` is for the copy of a stack's file that a temporary stack uses.
 """
 
+import json
+import re
 import sys
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
 import yaml
 
+from messaging import stack_files
 from messaging.report.changes import differences
 
 EXCEPTIONS = "policies/exceptions.json"
@@ -31,13 +35,31 @@ def policies(before: Path, after: Path) -> list[str]:
 
 def environment(file: Path) -> str:
     """The environment in a stack's file; empty if there is none."""
-    return str(_config(file).get("messaging:environment", ""))
+    project = {"name": "messaging", **_document(file.with_name(stack_files.PROJECT_FILE))}
+    return (
+        str(stack_files.configuration(project, _document(file)).get("environment", ""))
+        if file.exists()
+        else ""
+    )
 
 
 def secrets(file: Path) -> dict[str, str]:
-    """The encrypted values of a stack's file, by their keys."""
-    secrets = {key: value for key, value in _config(file).items() if isinstance(value, dict)}
-    return {key: value["secure"] for key, value in secrets.items() if set(value) == {"secure"}}
+    """The encrypted values of a stack's file, by their paths for ``pulumi config set --path``."""
+    return {path: text for key, value in _config(file).items() for path, text in _encrypted(key, value)}
+
+
+def _encrypted(path: str, value: object) -> Iterator[tuple[str, str]]:
+    if isinstance(value, dict) and set(value) == {"secure"}:
+        yield path, value["secure"]
+    elif isinstance(value, dict | list):
+        for key, member in value.items() if isinstance(value, dict) else enumerate(value):
+            yield from _encrypted(f"{path}[{json.dumps(key, ensure_ascii=False)}]", member)
+
+
+def forget_key(file: Path) -> None:
+    """Removes the passphrase's salt or the key service from a stack's file, and leaves the rest as it is."""
+    entry = rb"(?m)^(\xef\xbb\xbf)?(encryptionsalt|secretsprovider|encryptedkey):.*\n?([ \t]+\S.*\n?)*"
+    file.write_bytes(re.sub(entry, b"", file.read_bytes()))
 
 
 def changed_secrets(before: Path, after: Path) -> list[str]:
@@ -47,12 +69,17 @@ def changed_secrets(before: Path, after: Path) -> list[str]:
 
 
 def _config(file: Path) -> Mapping[str, Any]:
+    config = _document(file).get("config")
+    return config if isinstance(config, dict) else {}
+
+
+def _document(file: Path) -> Mapping[str, Any]:
     try:
         # Kept as texts: the engine reports errors in the file.
-        document = yaml.load(file.read_text(encoding="utf-8"), Loader=yaml.BaseLoader)  # noqa: S506 - texts
-        return dict(document["config"])
-    except (OSError, ValueError, KeyError, TypeError, yaml.YAMLError):
+        document = yaml.load(file.read_bytes(), Loader=yaml.BaseLoader)  # noqa: S506 - texts
+    except (OSError, ValueError, yaml.YAMLError):
         return {}
+    return document if isinstance(document, dict) else {}
 
 
 def _pack(project: Path) -> dict[str, str]:
@@ -64,6 +91,9 @@ def _pack(project: Path) -> dict[str, str]:
 def main(question: str, *files: str) -> None:
     """Prints facts from a stack's file, or changes of policies."""
     paths = [Path(file) for file in files]
+    if question == "forget-key":
+        forget_key(*paths)
+        return
     if question == "judges":
         lines = [line for line in policies(*paths) if not line.startswith(EXCEPTIONS)]
     else:

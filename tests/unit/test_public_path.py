@@ -36,6 +36,7 @@ def run(tmp_path):
     for file, text in {
         root / "Makefile": MAKEFILE,
         root / "noting": NOTING,
+        root / ".ci" / "preview": NOTING,
         commands / "docker": NOTING,
     }.items():
         file.write_text(text)
@@ -67,7 +68,18 @@ def test_every_step_is_reported_and_nothing_is_left(run, tmp_path):
 
     assert done.returncode == 0, done.stdout + done.stderr
     assert list(results) == [
-        *("ready", "plugins", "up", "health", "message", "upgrade", "unchanged", "parity", "destroy")
+        *(
+            "ready",
+            "plugins",
+            "preview",
+            "up",
+            "health",
+            "message",
+            "upgrade",
+            "unchanged",
+            "parity",
+            "destroy",
+        )
     ]
     assert {*results.values()} == {"passed"}
     assert asked.index("make up") < asked.index("make destroy")

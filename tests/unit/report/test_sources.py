@@ -56,3 +56,26 @@ def test_a_secret_is_another_one_where_its_encrypted_text_is(tmp_path, capsys):
 def test_a_file_that_says_nothing_of_it_has_no_secret(tmp_path, text):
     file = project(tmp_path, {"a": text}) / "a"
     assert (sources.secrets(file), sources.environment(file)) == ({}, "")
+
+
+DEV = "config:\n  messaging:environment: dev\n"
+SERVICE = "secretsprovider: hashivault://key\nencryptedkey: AAAA\n  BBBB\n"
+
+
+@pytest.mark.parametrize("end", ["\n", "\r\n"])
+def test_a_temporary_stack_needs_no_key_and_replaces_every_secret(tmp_path, end):
+    config = f"{DEV}  messaging:receiverSecrets:\n    on-call:\n      secure: v1:AAAA\n"
+    file = tmp_path / "Pulumi.one.yaml"
+    file.write_text(f"encryptionsalt: v1:salt\n{config}{SERVICE}", encoding="utf-8-sig", newline=end)
+
+    sources.forget_key(file)
+
+    assert file.read_text() == config
+    assert sources.secrets(file) == {'messaging:receiverSecrets["on-call"]': "v1:AAAA"}
+
+
+def test_the_environment_is_read_without_its_prefix_and_from_the_project(tmp_path):
+    files = {"Pulumi.a.yaml": "config: {environment: dev}", "Pulumi.b.yaml": "config: {}"}
+    project(tmp_path, files | {"Pulumi.yaml": "name: messaging\nconfig: {environment: prod}"})
+
+    assert [sources.environment(tmp_path / name) for name in files] == ["dev", "prod"]
