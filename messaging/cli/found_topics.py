@@ -15,7 +15,14 @@ from messaging.reading.model import Record, Topic
 from messaging.streams.catalogue_keys import INHERITABLE
 from messaging.streams.dead_letters import stream_of
 from messaging.streams.found_schemas import FoundSchemas, UnfitError
-from messaging.streams.imported import FoundTopic, may_be_stream, obstacles, stream_entry, topic_entry
+from messaging.streams.imported import (
+    FoundTopic,
+    may_be_stream,
+    obstacles,
+    policy_remark,
+    stream_entry,
+    topic_entry,
+)
 from messaging.streams.model import Catalogue, Subject
 from messaging.streams.schema_registry import RegistryClient
 from messaging.streams.wire import id_of
@@ -99,6 +106,10 @@ def find(
         plan.remarks |= _strange_messages(
             cluster, registry, schemas, [topic for topic in chosen if topic.name in plan.streams]
         )
+    for topic in topics:
+        is_imported = topic.name in plan.streams or topic.name in plan.topics
+        if is_imported and (remark := policy_remark(topic, environment)):
+            plan.remarks[topic.name] = "; ".join(filter(None, (plan.remarks.get(topic.name), remark)))
     return plan
 
 

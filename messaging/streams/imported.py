@@ -23,6 +23,7 @@ from messaging.streams.model import Subject
 
 _CLEANUP, _COMPRESSION, _MIN_INSYNC, _RETENTION = INHERITABLE
 _SECOND_MS = 1000
+_LEAST_INSYNC, _LEAST_RETENTION_MS = 2, 86_400_000
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -94,6 +95,24 @@ def obstacles(topic: FoundTopic, entry: Mapping[str, Any], environment: str) -> 
     known = {**entry, "settings": {k: v for k, v in entry.get("settings", {}).items() if k in SETTING_NAMES}}
     read(Fields({"topics": {topic.name: known}}, faults), CATALOGUE)
     yield from (f"{'.'.join(fault.path[2:])} {fault.problem}" for fault in faults)
+
+
+def policy_remark(topic: FoundTopic, environment: str) -> str:
+    """The topic's values that production's policies refuse at their default thresholds; empty for none."""
+    values = {**topic.in_force, **topic.stated}
+    is_deleted = values[_CLEANUP] != "compact"
+    is_refused = {
+        _MIN_INSYNC: int(values.get(_MIN_INSYNC, _LEAST_INSYNC)) < _LEAST_INSYNC,
+        _RETENTION: is_deleted and 0 <= int(values[_RETENTION]) < _LEAST_RETENTION_MS,
+        "retention.bytes": is_deleted and values.get("retention.bytes", "-1") != "-1",
+        "unclean.leader.election.enable": values.get("unclean.leader.election.enable") == "true",
+    }
+    refused = ", ".join(f"{name}={values[name]}" for name in is_refused if is_refused[name])
+    if not refused or not LEVELS[environment].durable:
+        return ""
+    return (
+        f"by default, the policies of {environment} refuse {refused}: change the entry, or add an exception"
+    )
 
 
 def _duration(milliseconds: int) -> str:

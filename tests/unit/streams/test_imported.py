@@ -6,10 +6,12 @@ import json
 from typing import TYPE_CHECKING, Any
 
 import pytest
+from guardrails.rule import RULES
 
 from messaging.streams.found_schemas import FoundSchemas, UnfitError
-from messaging.streams.imported import FoundTopic, obstacles, topic_entry
+from messaging.streams.imported import FoundTopic, obstacles, policy_remark, topic_entry
 from messaging.streams.schema_registry import RegistryClient, SchemaReference
+from tests.unit.policies import judging
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -96,3 +98,25 @@ def test_a_schema_that_the_catalogue_could_not_keep_unchanged_is_refused(client:
     assert schemas.subject("new-value", "new.avsc").references
     with pytest.raises(UnfitError, match=r"version 1 of shop\.Geo"):
         schemas.subject("old-value", "old.avsc")
+
+
+@pytest.mark.parametrize(
+    "stated",
+    [
+        {},
+        {"min_insync_replicas": "1"},
+        {"retention_ms": "86400000"},
+        {"retention_ms": "86399000"},
+        {"retention_ms": "-1"},
+        {"retention_bytes": "1000000"},
+        {"retention_bytes": "1000000", "cleanup_policy": "compact"},
+        {"unclean_leader_election_enable": "true"},
+    ],
+    ids=str,
+)
+def test_import_remarks_on_just_what_productions_policies_refuse(stated: dict[str, str]) -> None:
+    found = topic(**{"min_insync_replicas": "2"} | stated)
+    declared = [judging.topic(config={**found.in_force})]
+
+    assert bool(policy_remark(found, "prod")) == any(judging.said(policy, declared) for policy in RULES)
+    assert not policy_remark(found, "dev")
