@@ -12,21 +12,21 @@ from messaging.docker_engine import address_of
 _PING_SECONDS = 15
 
 
-def tolerate(args: pulumi.ResourceTransformationArgs) -> pulumi.ResourceTransformationResult | None:
-    """Transforms the provider of an engine that would fail the docker plugin's ping."""
-    if args.type_ != "pulumi:providers:docker" or is_mocked():
-        return None
-    inputs = dict(args.props)
-    engine = str(inputs.get("host") or "")
-    if not engine_ping.is_absent(engine, seconds=_PING_SECONDS):
-        return None
-    if pulumi.runtime.is_dry_run():
-        inputs["host"] = _stand_in(engine)
-    else:
-        # An update stores its providers, and a later refresh needs the real address. Pulumi's own plugin
-        # pings in spite of this input.
-        inputs["disable_docker_daemon_check"] = "true"
-    return pulumi.ResourceTransformationResult(inputs, args.opts)
+def transformations(engine: str) -> list[pulumi.ResourceTransformation]:
+    """For the provider of an engine that would fail the docker plugin's ping; none if the engine answers."""
+    if is_mocked() or not engine_ping.is_absent(engine, seconds=_PING_SECONDS):
+        return []
+    # An update stores its providers, and a later refresh needs the real address. Pulumi's own plugin pings in
+    # spite of the input that an update sets instead.
+    is_preview = pulumi.runtime.is_dry_run()
+    inputs = {"host": _stand_in(engine)} if is_preview else {"disable_docker_daemon_check": "true"}
+
+    def transform(args: pulumi.ResourceTransformationArgs) -> pulumi.ResourceTransformationResult | None:
+        if args.type_ != "pulumi:providers:docker":
+            return None
+        return pulumi.ResourceTransformationResult({**args.props, **inputs}, args.opts)
+
+    return [transform]
 
 
 def _stand_in(engine: str) -> str:

@@ -48,7 +48,7 @@ class DockerHost(pulumi.ComponentResource):
     def __init__(
         self, name: str, planned: Platform, host: Host, depends_on: Sequence[pulumi.Resource] = ()
     ) -> None:
-        tolerant = pulumi.ResourceOptions(transformations=[absent_engine.tolerate])
+        tolerant = pulumi.ResourceOptions(transformations=absent_engine.transformations(host.engine))
         super().__init__("messaging:index:DockerHost", name, None, tolerant)
         settings = planned.settings
         waiting = pulumi.ResourceOptions(parent=self, depends_on=depends_on)
