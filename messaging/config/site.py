@@ -17,8 +17,9 @@ def warning(values: Mapping[str, str], stack: str) -> str:
     if not own:
         return ""
     return (
-        f"the stack {stack} takes settings from .site.yaml, which other operators and CI do not have. Move "
-        f"them to Pulumi.{stack}.yaml and commit that file; this restarts nothing:\n{_commands(own, stack)}"
+        f"the stack {stack} takes settings from .site.yaml, which other operators and CI do not have. If "
+        f"this machine deploys the stack, move them to Pulumi.{stack}.yaml and commit that file:\n"
+        f"{_commands(own, stack)}"
     )
 
 

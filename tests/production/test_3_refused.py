@@ -69,7 +69,7 @@ def test_a_colleagues_site_file_is_refused_until_the_stacks_file_has_the_values(
             site.write_text(text)
             refused = production.pulumi("preview", check=False)
             assert refused.code != 0, refused.text
-            keeping = refused.text.partition("To keep what is deployed")[2].partition("To deploy")[0]
+            keeping = refused.text.rpartition("To keep what is deployed")[2].partition("To deploy")[0]
             for command in re.findall(r"pulumi config set .*", keeping):
                 production.command(*command.split())
 
