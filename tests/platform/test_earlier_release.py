@@ -25,5 +25,5 @@ def test_a_stack_of_an_earlier_release_opens_whole(tmp_path):
     containers = {"kafka-1-container", "schema-registry-container", "kafka-ui-container"}
     assert {name for operation, name in found if operation == "replace"} == containers
     settings = {name for operation, name in found if operation == "update" and name.endswith("-topic")}
-    assert {operation for operation, _ in found} == {"update", "replace"}
+    assert [step for step in found if step[0] not in {"update", "replace"}] == [("create", "docker-guard")]
     assert all(".dlq" in name for name in settings), "dead letter queues take larger messages"
