@@ -3,7 +3,11 @@
 It needs 6 GiB of memory and about ten minutes.
 """
 
+import json
+import shutil
 import subprocess
+import uuid
+from dataclasses import replace
 
 import pytest
 import yaml
@@ -22,12 +26,23 @@ TOPICS = {
 }
 
 
+@pytest.fixture(scope="module")
+def subnet():
+    """The first three numbers of an empty network of this test: several hosts must not be on loopback."""
+    network = harness.client().networks.create(f"judged-{uuid.uuid4().hex[:6]}")
+    yield network.attrs["IPAM"]["Config"][0]["Subnet"].rpartition(".")[0]
+    network.remove()
+
+
 @pytest.mark.parametrize(
     "example",
     [one for one in manual.examples() if one.config and not one.is_existing],
     ids=lambda one: one.name,
 )
-def test_each_stack_file_of_the_manual_violates_nothing_by_itself(tmp_path, example):
+def test_each_stack_file_of_the_manual_violates_nothing_by_itself(tmp_path, example, subnet):
+    example = replace(
+        example, config=json.loads(json.dumps(example.config).replace("@127.0.0", f"@{subnet}"))
+    )
     project = manual.production(tmp_path)
     # A move to several hosts begins with a platform that has encryption, as the page says.
     before = {"messaging:security": {"profile": "tls+scram"}} if "messaging:hosts" in example.config else {}
@@ -87,21 +102,21 @@ def test_what_import_writes_is_judged_by_the_values_of_its_cluster(production, t
     file = project.root / "Pulumi.prod.yaml"
     stack = yaml.safe_load(file.read_text())
     # The manual's cluster is this one, which has no logins and none of its topics.
-    shown = {key: stack["config"]["messaging:kafka"][key] for key in ("without",)}
-    own = {"brokers": cluster.bootstrap(production)}
+    shown = {"without": stack["config"]["messaging:kafka"]["without"]}
+    own = {"brokers": cluster.bootstrap(production), "encrypted": False}
     own["clusterId"] = wanted_topics.find(cluster.broker(production, 1), ()).cluster_id
     stack["config"] |= {"messaging:kafka": own | shown, "messaging:schemaRegistry": {"url": registry}}
     file.write_text(yaml.safe_dump(stack))
     schemas = project.root / "schemas"
-    subprocess.run(["rm", "-r", schemas], check=True)
+    shutil.rmtree(schemas)
 
     project.command("messaging", "import", "found", "--owner", "shop", "--write", "--stack", "prod")
 
     assert manual.violations(project) == {}
-    manual.edit(file, {"config": {"messaging:kafka": {"without": []}, "messaging:ui": None}})
-    manual.edit(file, {"config": {"messaging:monitoring": {"enabled": False}}})
+    # An update without containers, in which the cluster decides nothing alone.
     stack = yaml.safe_load(file.read_text())
-    del stack["config"]["messaging:ui"]
+    config = stack["config"]
+    del config["messaging:ui"], config["messaging:monitoring"], config["messaging:kafka"]["without"]
     file.write_text(yaml.safe_dump(stack))
     assert (first := manual.plain_pulumi(project, "up", "--yes")).code == 0, first.text
     assert project.operations() == []

@@ -1,0 +1,37 @@
+"""Runs that need nothing of an engine go on while it is down, and leave its address in the state."""
+
+import uuid
+
+from host import context
+from tests import harness
+
+PROGRAM = """
+import pulumi, pulumi_docker
+from components import absent_engine
+options = pulumi.ResourceOptions(transformations=absent_engine.transformations({engine!r}))
+provider = pulumi_docker.Provider("provider", host={engine!r}, opts=options)
+pulumi_docker.Volume("volume", name={name!r}, opts=pulumi.ResourceOptions(provider=provider))
+"""
+
+
+def test_a_preview_and_an_update_go_on_while_a_host_is_down(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("down")
+    project = harness.new_workspace(
+        folder, f"down{uuid.uuid4().hex[:6]}", environment={"PULUMI_OPTION_POLICY_PACK": ""}
+    )
+    socket, real = folder / "engine", context.address().removeprefix("unix://")
+    program = PROGRAM.format(engine=f"unix://{socket}", name=project.name("volume"))
+    (project.root / "__main__.py").write_text(program)
+    try:
+        socket.symlink_to(real)
+        project.up("--skip-preview")
+        socket.unlink()
+
+        assert project.operations() == [("update", "provider")]
+        assert project.change() == [("update", "provider")]
+
+        socket.symlink_to(real)
+        project.pulumi("destroy", "--yes", "--refresh")
+        assert project.remains() == []
+    finally:
+        project.remove()
