@@ -8,7 +8,7 @@ from typing import Any
 
 from messaging.docker_engine import first_error
 from plugins.docker.connection import DockerResource, InTheWay, Missing, Refused
-from plugins.docker.container_form import create_body, limits, outputs
+from plugins.docker.container_form import create_body, for_podman, limits, outputs
 from plugins.docker.labels import left_over
 from plugins.provider.resource import Call, ProviderError, Unfinished
 from plugins.provider.values import Values
@@ -31,7 +31,8 @@ class Container(DockerResource):
         if left is None:
             with self.system.saying(f"cannot create container {name}"):
                 create: Any = self.system.api.create_container_from_config
-                left = create(create_body(inputs), name)
+                needs_podman_form = inputs.get("tmpfs") and "BuildahVersion" in self.system.api.info()
+                left = create(create_body(for_podman(inputs) if needs_podman_form else inputs), name)
         return left["Id"], self._bring_up(left["Id"], inputs)
 
     def describe(self, details: dict[str, Any], known: Values) -> Values:

@@ -114,7 +114,7 @@ def outputs(details: dict[str, Any], known: Values) -> Values:
     result |= {name: host.get(key) or nothing for name, (key, nothing) in _HOST_CONFIG.items()}
     result |= {
         "name": details["Name"].removeprefix("/"),
-        "image": config["Image"],
+        "image": _image(config["Image"], known.get("image", "")),
         "platform": details.get("Platform", ""),
         # The official provider ignores options that Docker adds.
         "securityOpts": known.get("securityOpts") or host.get("SecurityOpt") or [],
@@ -132,6 +132,18 @@ def outputs(details: dict[str, Any], known: Values) -> Values:
     if host["NanoCpus"] != _billionths(known):
         result["cpus"] = str(host["NanoCpus"] / 10**9)
     return result
+
+
+def _image(reported: str, known: str) -> str:
+    """The image's name as it was given: Podman reports it with its default registry."""
+    prefixes = ("localhost/", "docker.io/", "docker.io/library/")
+    return known if any(reported == f"{prefix}{known}" for prefix in prefixes) else reported
+
+
+def for_podman(inputs: Values) -> Values:
+    """The inputs with ``U`` (the container's user) as the owner of each tmpfs: Podman refuses ``uid=``."""
+    mounts = {path: re.sub(r"\buid=\d+", "U", options) for path, options in inputs["tmpfs"].items()}
+    return inputs | {"tmpfs": mounts}
 
 
 def _health(check: Values) -> dict[str, Any]:
