@@ -5,6 +5,7 @@ import threading
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import contextmanager, nullcontext, suppress
+from dataclasses import replace
 from typing import Annotated
 
 import docker.errors
@@ -80,7 +81,7 @@ def settle(host: StackOnHost, *, dry_run: bool) -> list[str]:
         host.remove(left.objects)
         if left.topics:
             interrupted.add_topics(stack, left.topics)
-        note(f"now finish the run that was killed: `pulumi up --refresh --stack {stack}`")
+        note(_finish(stack))
     return left.steps
 
 
@@ -228,7 +229,17 @@ def _assess(host: StackOnHost, state: State, volumes: Collection[str]) -> Loss:
                 address, {partition.topic for partition in view.partitions if not partition.in_sync}
             )
     keepers = state.names("container", SCHEMA_REGISTRY)
-    return lost(state.declared, volumes, view, eligible, keeps_schemas=bool(keepers))
+    loss = lost(state.declared, volumes, view, eligible, keeps_schemas=bool(keepers))
+    created = tuple(topic for topic in loss.missing_topics if topic in state.declared.topics)
+    if state.is_pending and created != loss.missing_topics:
+        # A topic that a killed run has not created yet is no loss.
+        note(_finish(host.stack))
+        return replace(loss, missing_topics=created)
+    return loss
+
+
+def _finish(stack: str) -> str:
+    return f"now finish the run that was killed: `pulumi up --refresh --stack {stack}`"
 
 
 def _told(loss: Loss, stack: str) -> str:

@@ -57,7 +57,7 @@ class State:
     """What it says that Kafka and the Schema Registry hold."""
     outputs: Mapping[str, Any] = field(default_factory=dict)
     is_pending: bool = False
-    """Whether it was written in the middle of something."""
+    """Whether a run was creating something that no later run has created."""
     hosts: Mapping[str, KnownHost] = field(default_factory=dict)
     """By name; a stack's only one has none."""
     files: Mapping[str, tuple[str, str]] = field(default_factory=dict)
@@ -95,7 +95,9 @@ def read(stack: str) -> State:
         outputs=next(
             (resource.get("outputs") or {} for resource in resources if resource["type"] == STACK), {}
         ),
-        is_pending=bool(pending),
+        is_pending=bool(
+            {resource["urn"] for resource in pending} - {resource["urn"] for resource in resources}
+        ),
     )
 
 

@@ -41,6 +41,10 @@ class Router:
             backend = places.checkout  # it was removed, and an earlier selection must not take its place
         else:
             backend = self._backend(stack, request)
+            is_hidden = places.is_login or not backend.startswith(backends.FOLDER)
+            if is_hidden and backend != places.checkout and places.in_checkout(stack):
+                copy = places.state_file(places.checkout, stack)
+                _say(f"ignoring {copy}: the stack {stack} is looked for in {backend}")
         if backend != places.chosen and (request.lists or not places.is_personal(stack)):
             _say(f"using the state in this checkout; set PULUMI_BACKEND_URL to use {places.chosen}")
         elif request.lists and backend != places.checkout and places.in_checkout(backends.PERSONAL):
@@ -53,8 +57,6 @@ class Router:
         if backend is None:
             way_out = f"Set PULUMI_BACKEND_URL={places.checkout} to use the state in this checkout"
             if self._is_in_chosen(stack, way_out):
-                copy = places.state_file(places.checkout, stack)
-                _say(f"{copy} is not used, because the stack {stack} is also in {places.chosen}")
                 return places.chosen
         if backend is None or places.is_default:
             places.keep(stack)

@@ -11,7 +11,7 @@ from messaging.cli.stack_state import Loss
 from messaging.cli.stacks import StackOnHost
 from messaging.cli.state_files import ProjectError
 from tests.unit.cli.fake_engine import OWNER
-from tests.unit.cli.fake_pulumi import CONTAINER, DYNAMIC, TOPIC, VOLUME, step
+from tests.unit.cli.fake_pulumi import CONTAINER, DYNAMIC, TOPIC, VOLUME, resource, step
 from tests.unit.cli.lost_kafka import Kafka, state_of
 
 THINGS = "1 topics (readings) and 1 subjects (readings-value)"
@@ -145,6 +145,20 @@ def test_an_interrupted_repair_goes_on_though_no_volume_is_missing_any_more(host
     assert pair.calls == [("elect", {("readings", 0), ("_schemas", 0)})]
     assert pulumi.verbs == ["preview", "up", "refresh", "up"]
     assert ("start", "schema-registry-dev") in host.calls
+
+
+def test_a_topic_that_a_killed_run_has_not_created_yet_is_no_loss(host, pulumi, pair):
+    mend(host)
+    pair.partitions = {}
+    known = state_of("kafka-1", "kafka-2", copies=1, voters=1)
+    pending = (resource(TOPIC, "readings"),)
+
+    pulumi.knows(*(entry for entry in known if entry["type"] != TOPIC), pending=pending)
+    assert repair(host) == []
+
+    pulumi.knows(*known, pending=pending)
+    with pytest.raises(ProjectError, match=r"\(readings\) are not there"):
+        repair(host)
 
 
 def test_an_interrupted_repair_goes_on_though_the_state_forgot_a_node(host, pulumi, pair):

@@ -136,3 +136,11 @@ def test_without_a_name_a_command_gets_the_stack_that_was_selected_last(checkout
 
     checkout.selected(own="", shared="prod")  # as after `pulumi stack rm dev`
     assert checkout.is_used_by("destroy")
+
+
+def test_a_state_in_the_checkout_is_not_ignored_in_silence(checkout, capsys):
+    checkout.has("prod")
+    checkout.name_backend()
+
+    assert not checkout.keeps("prod")
+    assert "prod.json" in capsys.readouterr().err
