@@ -55,10 +55,9 @@ class Backends:
 
     def keep(self, stack: str) -> None:
         """Records that the checkout's state of a stack is the real one."""
-        if self.in_checkout(stack):
-            with suppress(OSError):  # then the question is asked again
-                self._mark(stack).parent.mkdir(exist_ok=True)
-                self._mark(stack).touch()
+        with suppress(OSError):  # then the question is asked again
+            self._mark(stack).parent.mkdir(parents=True, exist_ok=True)
+            self._mark(stack).touch()
 
     def state_file(self, backend: str, stack: str) -> Path:
         """Where a folder backend has a stack's uncompressed state."""

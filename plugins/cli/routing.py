@@ -54,21 +54,24 @@ class Router:
     def _backend(self, stack: str, request: Request) -> str:
         places = self.places
         backend = places.of(stack)
-        if backend is None:
-            way_out = f"Set PULUMI_BACKEND_URL={places.checkout} to use the state in this checkout"
-            if self._is_in_chosen(stack, way_out):
-                return places.chosen
-        if backend is None or places.is_default:
-            places.keep(stack)
+        if places.is_default:
+            if stack and (request.may_create or places.in_checkout(stack)):
+                places.keep(stack)
             return places.checkout
         if backend != places.checkout and request.may_create and places.is_personal(stack):
-            way_out = f"`pulumi stack init {stack}` creates your own in this checkout"
+            way_out = f"`pulumi stack init {stack}` gives you your own in this checkout"
             if not request.must_create and self._is_in_chosen(stack, way_out):
                 _say(f"everybody who uses {places.chosen} shares this stack {stack}. {way_out}")
                 return places.chosen
             _say(f"the stack {stack} is yours alone: its state is in this checkout, not in {places.chosen}")
-            return places.checkout
-        return backend
+        elif backend is not None:
+            return backend
+        elif self._is_in_chosen(
+            stack, f"Set PULUMI_BACKEND_URL={places.checkout} to use this checkout's state"
+        ):
+            return places.chosen
+        places.keep(stack)
+        return places.checkout
 
     def _is_in_chosen(self, stack: str, way_out: str) -> bool:
         """Whether the chosen backend has the stack; an error if it cannot tell."""

@@ -114,15 +114,21 @@ def test_a_named_backend_takes_all_stacks_but_dev(checkout, monkeypatch):
     assert not checkout.keeps("dev")
 
 
-def test_a_new_dev_is_created_in_the_checkout_and_a_shared_one_stays_usable(checkout):
+def test_a_new_dev_is_created_in_the_checkout(checkout):
     checkout.name_backend()
+
     assert checkout.is_used_by("stack", "select", "--create", "dev")
     assert not checkout.is_used_by("stack", "select", "--create", "prod")
 
+
+def test_a_shared_dev_stays_in_use_until_one_creates_an_own(checkout):
+    checkout.name_backend()
     checkout.shared_answers(0)
     assert not checkout.is_used_by("stack", "select", "--create", "dev")
     assert not checkout.keeps("dev")
     assert checkout.is_used_by("stack", "init", "dev")
+    checkout.has("dev")
+    assert checkout.keeps("dev")
 
 
 def test_without_a_name_a_command_gets_the_stack_that_was_selected_last(checkout):
