@@ -10,6 +10,7 @@ from dataclasses import replace
 
 import pytest
 
+from messaging import engine_ping
 from tests import harness
 
 pytestmark = harness.needs("git", "make")
@@ -108,7 +109,10 @@ def test_a_production_preview_is_judged_without_docker_and_tells_no_secret(tmp_p
         program.write("pulumi_docker.Container('h', name='h', image='i/j:1', privileged=True)\n")
 
     streaming = {"PULUMI_ENABLE_STREAMING_JSON_PREVIEW": "true"}
-    preview = production.pulumi("preview", "--json", check=False, environment=streaming)
+    # That container has Pulumi's default provider, which pings the environment's engine.
+    with engine_ping.stand_in() as address:
+        streaming["DOCKER_HOST"] = address
+        preview = production.pulumi("preview", "--json", check=False, environment=streaming)
 
     events = [json.loads(line) for line in preview.out.splitlines()]
     violations = [event["policyEvent"] for event in events if "policyEvent" in event]
