@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import os
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from dataclasses import dataclass
 from enum import Enum, auto
 from typing import TYPE_CHECKING, Any
@@ -44,6 +45,8 @@ class StackEngine:
     id: str = ""
     network_id: str = ""
     """Of the stack's network there; empty if it is not known."""
+    machine: str = ""
+    """Its host name and data folder, if known: machines cloned from one image may share the engine's id."""
 
     @classmethod
     def of(cls, inputs: Mapping[str, Any]) -> StackEngine:
@@ -54,6 +57,7 @@ class StackEngine:
             address=inputs.get("dockerHost", ""),
             id=inputs.get("engine", ""),
             network_id=inputs.get("network", ""),
+            machine=inputs.get("machine", ""),
         )
 
     def judge(self, engine_id: str, network_ids: Collection[str], *, has_objects: bool) -> Finding:
@@ -73,7 +77,7 @@ class StackEngine:
         labels: dict[str, Any] = {"label": [f"{key}={value}" for key, value in self.owner.labels().items()]}
         try:
             with connected(self.address) as client:
-                engine_id = str(client.info().get("ID", ""))
+                information = client.info()
                 networks = [network["Id"] for network in client.networks(filters=labels)]
                 has_objects = bool(
                     networks
@@ -82,6 +86,8 @@ class StackEngine:
                 )
         except EngineError as error:
             return error
+        is_clone = self.machine not in {"", _machine(information)}
+        engine_id = "" if is_clone else str(information.get("ID", ""))
         return self.judge(engine_id, networks, has_objects=has_objects)
 
     def refusal(self, finding: Finding) -> str:
@@ -99,6 +105,17 @@ class StackEngine:
             f"{address_of(self.address)}{namesake}. {way}. If its engine is gone for good, see "
             'docs/production.md, "Another engine"'
         )
+
+
+def machine_at(address: str) -> str:
+    """The host name and data folder of the engine at an address; empty if it does not answer."""
+    with suppress(EngineError), connected(address) as client:
+        return _machine(client.info())
+    return ""
+
+
+def _machine(information: Mapping[str, Any]) -> str:
+    return f"{information.get('Name')}:{information.get('DockerRootDir')}"
 
 
 def is_given_up(stack: str) -> bool:

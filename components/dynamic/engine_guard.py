@@ -35,7 +35,10 @@ class EngineGuardProvider(EmptyProvider):
             host_facts.engine(engine.address) or before.get(engine.network_id, "")
             for engine in _engines(news)
         ]
-        return {"engines": ids}
+        return {
+            "engines": ids,
+            "machines": [stack_engine.machine_at(host["dockerHost"]) for host in news["hosts"]],
+        }
 
     @told_plainly
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
@@ -57,9 +60,10 @@ class EngineGuard(DynamicResource, provider=EngineGuardProvider):
 
 def _engines(props: Mapping[str, Any]) -> list[StackEngine]:
     ids = props.get("engines") or [""] * len(props["hosts"])
+    machines = props.get("machines") or [""] * len(ids)
     return [
-        StackEngine.of({**props, **host, "engine": engine_id})
-        for host, engine_id in zip(props["hosts"], ids, strict=True)
+        StackEngine.of({**props, **host, "engine": engine_id, "machine": machine})
+        for host, engine_id, machine in zip(props["hosts"], ids, machines, strict=True)
     ]
 
 

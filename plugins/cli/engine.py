@@ -26,6 +26,7 @@ _WITH_VALUE = frozenset(
 )
 """Flags whose value may stand before the command."""
 _PREFLIGHT = "pulumi-python:dynamic/messaging:Preflight"
+_GUARD = "pulumi-python:dynamic/messaging:EngineGuard"
 _NETWORK = "docker:index/network:Network"
 
 
@@ -78,6 +79,9 @@ def engines_in(resources: Sequence[Mapping[str, Any]]) -> Iterator["StackEngine"
     from messaging.stack_engine import StackEngine
 
     current = [resource for resource in resources if not resource.get("delete")]
+    guard = next((resource.get("outputs") or {} for resource in current if resource["type"] == _GUARD), {})
+    names = [host["host"] for host in guard.get("hosts", ())]
+    machines = dict(zip(names, guard.get("machines", ()), strict=False))
     for preflight in (resource for resource in current if resource["type"] == _PREFLIGHT):
         beside = {one["type"]: one for one in current if one.get("parent") == preflight.get("parent")}
         provider = beside.get("pulumi:providers:docker", {})
@@ -86,4 +90,9 @@ def engines_in(resources: Sequence[Mapping[str, Any]]) -> Iterator["StackEngine"
         engine = StackEngine.of(preflight["inputs"])
         # Earlier releases stored the environment's address, and the plugin uses that one.
         address = (provider.get("inputs") or {}).get("host") or engine.address
-        yield replace(engine, address=address, network_id=beside.get(_NETWORK, {}).get("id", ""))
+        yield replace(
+            engine,
+            address=address,
+            network_id=beside.get(_NETWORK, {}).get("id", ""),
+            machine=machines.get(engine.host, ""),
+        )

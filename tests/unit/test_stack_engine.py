@@ -1,12 +1,17 @@
 """Which Docker engine is a stack's own, and when another one is refused."""
 
+from contextlib import nullcontext
 from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
 
+from components.dynamic.engine_guard import EngineGuardProvider
+from components.dynamic.provider import Refusal
 from messaging import stack_engine
 from messaging.naming import Owner
 from messaging.stack_engine import Finding, StackEngine
+from plugins.cli.engine import engines_in
 
 ENGINE = StackEngine(owner=Owner(project="messaging", stack="prod", instance=""), id="one", network_id="net")
 
@@ -55,3 +60,34 @@ def test_an_engine_that_does_not_answer_is_refused_only_on_request():
 
     assert stack_engine.check(silent, must_answer=False) == []
     assert len(stack_engine.check(silent, must_answer=True)) == 1
+
+
+def test_an_empty_clone_with_the_same_id_is_another_engine(monkeypatch):
+    information = {"ID": "one", "Name": "first", "DockerRootDir": "/var/lib/docker"}
+    client = SimpleNamespace(
+        info=lambda: information,
+        networks=lambda **_: [],
+        containers=lambda **_: [],
+        volumes=lambda _: {"Volumes": []},
+    )
+    for module in ("messaging.stack_engine", "components.host_facts"):
+        monkeypatch.setattr(f"{module}.connected", lambda _: nullcontext(client))
+    claim = {"project": "messaging", "stack": "prod", "instance": "", "engine": "one"}
+    guard = (
+        EngineGuardProvider()
+        .create(claim | {"hosts": [{"host": "", "dockerHost": "", "network": "net"}]})
+        .outs
+    )
+    state = [
+        {"type": "pulumi-python:dynamic/messaging:Preflight", "inputs": claim},
+        {"type": "pulumi-python:dynamic/messaging:EngineGuard", "outputs": guard},
+        {"type": "pulumi:providers:docker", "urn": "provider"},
+        {"type": "docker:index/network:Network", "provider": "provider::1", "id": "net"},
+    ]
+    EngineGuardProvider().delete("id", guard)
+
+    information["Name"] = "clone"
+
+    assert [engine.look() for engine in engines_in(state)] == [Finding.EMPTY]
+    with pytest.raises(Refusal, match="another Docker engine"):
+        EngineGuardProvider().delete("id", guard)
