@@ -32,6 +32,14 @@ FULL_ISR_SECONDS = 60
 STOOD_STILL_SECONDS = 3.0
 """Most of a broker's session of 4 s, of which heartbeats and looks at it may have used up the rest."""
 UP_SECONDS = 600
+SMALL = {
+    "heap": "512m",
+    "memory": "1g",
+    "readyTimeout": "300s",
+    # Brokers wait so long for an answer: the default is too short where tests fill two processors.
+    "settings": {"broker.heartbeat.interval.ms": 1000},
+}
+"""`messaging:cluster` of the tests' production stacks."""
 
 
 def put_in_order(items: list[pytest.Item], folder: Path, *, seconds: float) -> None:
@@ -61,17 +69,7 @@ def make(folder: Path) -> Workspace:
         stack="prod",
         environment={"PULUMI_CONFIG_PASSPHRASE": "correct horse battery staple"},
     )
-    change(
-        workspace,
-        "cluster",
-        {
-            "heap": "512m",
-            "memory": "1g",
-            "readyTimeout": "300s",
-            # Brokers wait so long for an answer: the default is too short where tests fill two processors.
-            "settings": {"broker.heartbeat.interval.ms": 1000},
-        },
-    )
+    change(workspace, "cluster", SMALL)
     change(workspace, "docker", {"freeDisk": "2g"})
     return workspace
 
