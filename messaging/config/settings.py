@@ -4,6 +4,7 @@ Everything that can be wrong is found here, all of it at once, before any resour
 mean for containers and topics is decided by the pure modules under ``components``.
 """
 
+import os
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
@@ -163,6 +164,9 @@ def load(root: Path) -> Settings:
     settings = reading.settings()
     if told := cluster_settings.accepted(settings.level, settings.overrides):
         pulumi.info(told)
+    if os.environ.get("PULUMI_BACKEND_URL") == root.as_uri():
+        # The state is in this checkout, so no other machine deploys the stack.
+        settings = replace(settings, from_site={})
     if told := warning(settings.from_site, settings.owner.stack):
         pulumi.warn(told)
     return settings

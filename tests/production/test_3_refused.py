@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 import pytest
@@ -58,8 +59,11 @@ def test_settings_that_would_endanger_the_cluster_are_refused_by_the_preview(
 
 
 def test_a_colleagues_site_file_is_refused_until_the_stacks_file_has_the_values(
-    production: Workspace,
+    production: Workspace, tmp_path: Path
 ) -> None:
+    (tmp_path / ".pulumi").symlink_to(production.root / ".pulumi")  # the state, in a folder that others share
+    shared = {"PULUMI_BACKEND_URL": tmp_path.as_uri()}
+    production = replace(production, environment=production.environment | shared)
     site, file = production.root / ".site.yaml", production.root / "Pulumi.prod.yaml"
     own, config = site.read_text(), file.read_text()
     other_host = own + "advertisedHost: colleague.localhost\n"

@@ -46,6 +46,12 @@ def test_development_and_defaults_get_no_warning(load):
     assert not site.warning(load("imageSource: registry\n", environment="prod").from_site, "prod")
 
 
+def test_a_stack_whose_state_is_in_the_checkout_follows_its_only_site(load, tmp_path, monkeypatch):
+    monkeypatch.setenv("PULUMI_BACKEND_URL", tmp_path.as_uri())
+
+    assert not load(FIRST, environment="prod", listeners=REACHED).from_site
+
+
 def test_only_other_builds_of_the_same_image_are_a_change():
     values = {"images.source": "local", "images.kafka": "i/kafka:2", "images.console": "i/console:1"}
 
