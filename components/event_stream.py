@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 import pulumi
 import pulumi_kafka as kafka
 
-from components.dynamic.catalogue import CatalogueCheck
+from components.dynamic.catalogue import REGISTRY_MUST_ANSWER, CatalogueCheck
 from components.dynamic.provider import PREVIEWING
 from components.dynamic.subject import Subject, wanted_inputs
 from components.dynamic.topics import TopicCheck
@@ -130,7 +130,9 @@ class StreamCatalogue(pulumi.ComponentResource):
     checked: CatalogueCheck
     """Whatever touches the cluster depends on it."""
 
-    def __init__(self, name: str, catalogue: model.Catalogue, registry: RegistryAccess) -> None:
+    def __init__(
+        self, name: str, catalogue: model.Catalogue, registry: RegistryAccess, *, is_external: bool = False
+    ) -> None:
         super().__init__("messaging:index:StreamCatalogue", name)
         streams = [entry.name for entry in catalogue.entries]
         inputs = registry.to_inputs() | {
@@ -138,6 +140,8 @@ class StreamCatalogue(pulumi.ComponentResource):
             "deleted": list(catalogue.deleted),
             "subjects": {subject.name: wanted_inputs(subject) for subject in catalogue.subjects},
         }
+        if is_external:
+            inputs[REGISTRY_MUST_ANSWER] = True
         if queues := {one.name: queue_classes(one) for one in catalogue.entries if has_fewer_queues(one)}:
             inputs["queues"] = queues
         self.checked = CatalogueCheck(f"{name}-check", inputs, pulumi.ResourceOptions(parent=self))

@@ -143,7 +143,7 @@ def declare(settings: Settings, existing: Cluster, catalogue: Catalogue) -> None
     planned = _plan(settings, existing, catalogue)
     wanted = [topic for group in planned.values() for topic in group]
     quotas = [quota for entry in catalogue.entries for quota in entry.quotas]
-    streams = StreamCatalogue("streams", catalogue, access)
+    streams = StreamCatalogue("streams", catalogue, access, is_external=True)
     cluster = ExistingCluster(
         "kafka", existing, wanted, quotas, must_be_named=settings.level.durable, depends_on=[streams.checked]
     )

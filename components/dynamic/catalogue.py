@@ -8,7 +8,7 @@ Everything else depends on it. It makes nothing itself.
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Container, Mapping
+from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from typing import TYPE_CHECKING, Any
@@ -16,12 +16,16 @@ from typing import TYPE_CHECKING, Any
 from components.dynamic.provider import DynamicResource, EmptyProvider, tell
 from components.dynamic.subject import opened
 from messaging.streams import avro
+from messaging.streams.avro_compatibility import LEVELS
 from messaging.streams.dead_letters import DeadLetterClass, queue_names
 from messaging.streams.registry_check import refusal, wanted_of
-from messaging.streams.schema_registry import RegistryError, UnreachableError
+from messaging.streams.schema_registry import RateLimitError, RegistryError, UnreachableError
 
 if TYPE_CHECKING:
     from messaging.streams.schema_registry import RegistryClient
+
+REGISTRY_MUST_ANSWER = "registryMustAnswer"
+"""An input that is not kept: somebody else runs the registry, so no update starts it."""
 
 
 class CatalogueCheckProvider(EmptyProvider):
@@ -32,8 +36,8 @@ class CatalogueCheckProvider(EmptyProvider):
     def faults(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
         """What would lose data or break consumers."""
         wanted = {name: _digest(values) for name, values in news["subjects"].items()}
-        unchanged = dict(wanted.items() & (olds.get("subjects") or {}).items())
-        found = [*_losses(olds, news), *_refused(news, unchanged, is_first=not olds)]
+        must_answer = bool(news.pop(REGISTRY_MUST_ANSWER, False))
+        found = [*_losses(olds, news), *_refused(olds, news, must_answer=must_answer)]
         # The schemas themselves are in the state of their subjects.
         news["subjects"] = wanted
         return found
@@ -78,40 +82,55 @@ def _queues(props: Mapping[str, Any]) -> dict[str, tuple[str, ...]]:
     }
 
 
-def _refused(news: Mapping[str, Any], unchanged: Container[str], *, is_first: bool) -> list[str]:
-    """What the registry would refuse. One that does not answer may be part of what is to be made.
+def _refused(olds: Mapping[str, Any], news: Mapping[str, Any], *, must_answer: bool) -> list[str]:
+    """Returns what the registry would refuse, also of unchanged subjects: it may have been down for those.
 
-    It is asked about unchanged subjects, too: when they changed, it may have been down.
+    The stack's own registry need not answer, because this run may be about to start it.
     """
     if not news["subjects"]:
         return []
+    refusals: list[str] = []
+    silence: list[UnreachableError] = []
+
+    def check(registry: RegistryClient, values: Mapping[str, Any]) -> str | None:
+        try:
+            if not silence:  # each subject would wait as long again
+                return _refusal(registry, values, (olds.get("subjects") or {}).get(values["subject"]))
+        except UnreachableError as error:
+            silence.append(error)
+        except RegistryError as error:
+            return f"{values['subject']}: {error}"
+        return None
+
     try:
         with opened(news) as registry, ThreadPoolExecutor(8) as pool:
             registry.subjects()
-            look = partial(_refusal, registry, unchanged)
-            return [said for said in pool.map(look, news["subjects"].values()) if said]
+            refusals += filter(None, pool.map(partial(check, registry), news["subjects"].values()))
     except UnreachableError as error:
-        if not is_first:
-            tell(f"{error}: schemas are compared with the versions in git only")
-        return []
+        silence.append(error)
     except RegistryError as error:
         return [str(error)]
+    if silence and (must_answer or any(isinstance(error, RateLimitError) for error in silence)):
+        refusals.append(f"the schemas could not be checked: {silence[0]}")
+    elif silence and olds:
+        tell(f"{silence[0]}: schemas are compared with the versions in git only")
+    return refusals
 
 
-def _refusal(registry: RegistryClient, unchanged: Container[str], values: Mapping[str, Any]) -> str | None:
-    """Why the registry would not take a subject's schema. What others have registered is only told."""
+def _refusal(registry: RegistryClient, values: Mapping[str, Any], deployed: str | None) -> str | None:
+    """Returns why the registry would refuse a subject; ``deployed`` is its digest in the state, if any."""
     name = values["subject"]
-    try:
-        if reason := refusal(registry, wanted_of(values)):
-            return reason
-        newest = registry.latest(name) if name in unchanged else None
-    except UnreachableError:
-        raise
-    except RegistryError as error:
-        return f"{name}: {error}"
-    if newest and not avro.same(newest.text, values["schema"]):
+    with_any_level = {_digest({**values, "compatibility": level}) for level in LEVELS}
+    is_edited = deployed is not None and deployed not in with_any_level
+    if reason := refusal(registry, wanted_of(values), as_newest=is_edited):
+        return reason
+    newest = None if is_edited else registry.latest(name)
+    if newest is None or avro.same(newest.text, values["schema"]):
+        return None
+    if deployed or registry.find(name, values["schema"]):
         tell(
             f"{name}: version {newest.version} (id {newest.id}) is the newest in the registry, and not that "
-            "in git. It is left alone, for messages may need it; to take it over, put it into the .avsc file"
+            "in git. Clients use it, and it is left alone. To take it over, put it into the .avsc file; "
+            f"to drop it, run `messaging schema delete {name} --version {newest.version}`"
         )
     return None

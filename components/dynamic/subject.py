@@ -74,8 +74,11 @@ class SubjectProvider(EmptyProvider):
 
     def do(self, olds: dict[str, Any], news: dict[str, Any]) -> dict[str, Any]:
         """Waits for the registry, then makes it have the wanted schema and level."""
+        is_edited = bool(olds) and (
+            not avro.same(olds["schema"], news["schema"]) or olds.get("references") != news.get("references")
+        )
         try:
-            version = wait_until_ready(lambda: _register(news))
+            version = wait_until_ready(lambda: _register(news, as_newest=is_edited))
         except RegistryError as error:
             raise Refusal(f"{news['subject']} cannot be registered: {error}") from None
         return {
@@ -130,8 +133,11 @@ def _own_versions(props: Mapping[str, Any]) -> set[int]:
     return {int(number) for number in props.get("ownVersions", ())}
 
 
-def _register(props: Mapping[str, Any]) -> RegisteredSchema:
-    """Registers the wanted schema and sets the level; may be done again from the start."""
+def _register(props: Mapping[str, Any], *, as_newest: bool) -> RegisteredSchema:
+    """Registers the wanted schema and sets the level; may be done again from the start.
+
+    Only an edited schema must become the newest version: any other leaves what others have registered alone.
+    """
     subject, level = props["subject"], props["compatibility"]
     with opened(props) as registry:
         wanted = wanted_of(props)
@@ -142,17 +148,20 @@ def _register(props: Mapping[str, Any]) -> RegisteredSchema:
         before = registry.versions(subject)
         if before and registry.compatibility(subject) != level:
             registry.set_compatibility(subject, level)
+        newest = registry.latest(subject) if before else None
+        if newest and newest.holds(props["schema"], references) and len(newest.references) == len(references):
+            return newest
+        register = registry.register_as_newest if as_newest else registry.register
         try:
-            version = registry.register(subject, props["schema"], references)
+            version = register(subject, props["schema"], references)
         except RegistryError as error:
-            newest = registry.latest(subject) if error.status == UNPROCESSABLE else None
-            if newest is None or breaches(registry, wanted, newest):
+            if error.status != UNPROCESSABLE or newest is None or breaches(registry, wanted, newest):
                 raise
             # Some registries read old versions with the new one's references, and cannot where these differ.
             # What is no schema is refused without a level, too.
             registry.set_compatibility(subject, "NONE")
             try:
-                version = registry.register(subject, props["schema"], references)
+                version = register(subject, props["schema"], references)
             finally:
                 registry.set_compatibility(subject, level)
         if not before:

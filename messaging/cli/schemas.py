@@ -140,7 +140,7 @@ def versions(name: Name) -> None:
 def register(name: Name, file: File) -> None:
     """Register a schema as a subject's newest version. Declare schemas of streams in the catalogue."""
     with _subject(name, new=True) as (registry, subject):
-        schema = registry.register(subject, _fitting(registry, subject, file))
+        schema = registry.register_as_newest(subject, _fitting(registry, subject, file))
     line = f"{subject} version {schema.version} has the id {schema.id}"
     output.show_result(line, subject=subject, version=schema.version, id=schema.id)
 

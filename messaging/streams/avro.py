@@ -119,8 +119,8 @@ def same(text: str, other: str) -> bool:
         return False
 
 
-def marked(text: str) -> str:
-    """The schema with an attribute that changes whenever its text does.
+def marked(text: str, salt: str = "") -> str:
+    """The schema with an attribute that changes whenever its text or the salt does.
 
     Some registries ignore changes of documentation, aliases or an enum's default, but not of unknown
     attributes.
@@ -129,7 +129,7 @@ def marked(text: str) -> str:
         document = None if MARK in text else json.loads(text)
     except ValueError:
         return text
-    mark = {MARK: hashlib.sha256(text.encode()).hexdigest()[:8]}
+    mark = {MARK: hashlib.sha256((text + salt).encode()).hexdigest()[:8]}
     if isinstance(document, list):
         return one_line([{**part, **mark} if isinstance(part, dict) else part for part in document])
     return one_line({**document, **mark}) if isinstance(document, dict) else text

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 from messaging.streams import avro, avro_compatibility
 from messaging.streams.avro_compatibility import Version
 from messaging.streams.model import Subject
-from messaging.streams.schema_registry import UNPROCESSABLE, RegistryError, SchemaReference
+from messaging.streams.schema_registry import UNPROCESSABLE, RegistryError, SchemaReference, how_to_go_back
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -29,21 +29,27 @@ def wanted_of(values: Mapping[str, Any]) -> Subject:
     )
 
 
-def refusal(registry: RegistryClient, subject: Subject) -> str | None:
-    """Why the registry would refuse a schema; None if it would accept it, or already has it."""
+def refusal(registry: RegistryClient, subject: Subject, *, as_newest: bool = True) -> str | None:
+    """Returns why the registry would refuse a schema; None if it would accept it, or already has it.
+
+    Unless the schema must become the newest version, it is enough that an older version has it.
+    """
     level, text = subject.compatibility, subject.schema.text
     newest = registry.latest(subject.name)
     if newest is None:
         return None
     references = registered_references(registry, subject)
-    if references is not None and (
-        (avro.same(newest.text, text) and set(newest.references) == set(references))
-        or registry.find(subject.name, text, references)
-    ):
+    if references is not None and newest.holds(text, references):
+        return None
+    older = None if references is None else registry.find(subject.name, text, references)
+    if older and not as_newest:
         return None
     reasons = "; ".join(breaches(registry, subject, newest))
     if not reasons and references is not None and registry.compatibility(subject.name) == level:
         reasons = _asked(registry, subject, references, newest.version)
+    if older and (reasons or avro.marked(text) == text):
+        way = how_to_go_back(subject.name, older.version, registry.versions(subject.name))
+        return f"{subject.name}: {way}" + (f". It is not {level} compatible: {reasons}" if reasons else "")
     if not reasons:
         return None
     return (
@@ -88,8 +94,7 @@ def registered_references(registry: RegistryClient, subject: Subject) -> tuple[S
     for name, schema in subject.references.items():
         below = {references[inner] for inner in schema.references}
         for version in _newest_first(registry, name):
-            # some registries leave references out of their answers
-            if set(version.references) in (below, set()) and avro.same(version.text, schema.text):
+            if version.holds(schema.text, below):
                 references[name] = SchemaReference(name=name, subject=name, version=version.version)
                 break
         else:

@@ -1,20 +1,25 @@
 """A client for the Schema Registry's REST API: subjects, versions, compatibility.
 
-Errors have the registry's own words. Callers decide when to register or delete, and how long to wait for a
-registry that is starting.
+Errors have the registry's own words. The client waits for a registry that limits its rate. Callers decide
+when to register or delete, and how long to wait for a registry that is starting.
 """
 
 import json
+import random
 import ssl
+import time
 from collections.abc import Iterable, Sequence
 from dataclasses import asdict, dataclass, replace
-from typing import Any
+from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
 from messaging.causes import root_cause, root_error
 from messaging.errors import MessagingError
 from messaging.security.credentials import Credentials, Files, Login, NoCredentialsError
 from messaging.streams import avro
+
+if TYPE_CHECKING:
+    from requests import Response
 
 CONTENT_TYPE = "application/vnd.schemaregistry.v1+json"
 CONNECT_SECONDS = 3.0
@@ -30,7 +35,11 @@ REFERENCED = 42206
 _NOT_FOUND = 404
 _CONFLICT = 409
 _DENIED = (401, 403)
-_TRANSIENT = (429, 502, 503, 504)
+_RATE_LIMITED = 429
+_PATIENCE = 3
+"""How long a request waits for a rate limit, in multiples of the time that an answer may take."""
+_FIRST_PAUSE_SECONDS, _LONGEST_PAUSE_SECONDS = 0.1, 5.0
+_TRANSIENT = (502, 503, 504)
 _WITHOUT_LEADER = (50002, 50003, 50004)
 """Error codes of Confluent's registry while its leader is unavailable."""
 _CODES_OF_ABSENCE = range(40400, 40500)
@@ -49,6 +58,10 @@ class RegistryError(MessagingError):
 
 class UnreachableError(RegistryError):
     """No registry answers at this address, or it is not ready."""
+
+
+class RateLimitError(UnreachableError):
+    """The registry runs, but has kept answering that it gets too many requests."""
 
 
 class IncompatibleError(RegistryError):
@@ -73,6 +86,10 @@ class RegisteredSchema:
     text: str
     references: tuple[SchemaReference, ...] = ()
     kind: str = AVRO
+
+    def holds(self, schema: str, references: Iterable[SchemaReference]) -> bool:
+        """Returns whether it is this Avro schema. Some registries leave references out of their answers."""
+        return set(self.references) in (set(references), set()) and avro.same(self.text, schema)
 
 
 class RegistryClient:
@@ -169,6 +186,26 @@ class RegistryClient:
                 return registered
         raise RegistryError(f"{self._url} took the schema of {subject} and does not find it")
 
+    def register_as_newest(
+        self, subject: str, schema: str, references: Sequence[SchemaReference] = ()
+    ) -> RegisteredSchema:
+        """Registers an Avro schema as the newest version, also if an older version has it.
+
+        A registry answers a known schema with its old version, and clients would go on using the newest.
+        With an attribute that no reader uses, the schema becomes a new version.
+        """
+        version = self.register(subject, schema, references)
+        newest = self.latest(subject)
+        if newest is None or newest.version <= version.version:
+            return version
+        if not newest.holds(schema, references):
+            again = avro.marked(schema, str(newest.version))
+            self._ask("POST", f"{_path(subject)}/versions", _body(again, references))
+            newest = self.latest(subject)
+        if newest is None or not newest.holds(schema, references):
+            raise RegistryError(how_to_go_back(subject, version.version, self.versions(subject)))
+        return newest
+
     def incompatibility(
         self, subject: str, schema: str, references: Sequence[SchemaReference] = ()
     ) -> str | None:
@@ -228,17 +265,37 @@ class RegistryClient:
                 self._url, *self._others = (*self._others, self._url)
         return self._ask_one(method, path, body)
 
-    def _ask_one(self, method: str, path: str, body: dict[str, Any] | None) -> dict[str, Any] | None:
+    def _send(self, method: str, path: str, body: dict[str, Any] | None) -> "Response":
         import requests  # see `__init__`
 
         try:
-            answer = self._session.request(method, f"{self._url}{path}", json=body, timeout=self._timeout)
+            return self._session.request(method, f"{self._url}{path}", json=body, timeout=self._timeout)
         except requests.RequestException as error:
             reason = root_error(error)
             if isinstance(reason, ssl.SSLCertVerificationError):
                 problem = "shows a certificate that is not trusted: name the authority that signed it"
                 raise UnreachableError(f"{self._url} {problem} ({reason.verify_message})") from None
             raise UnreachableError(f"{self._url} does not answer: {root_cause(error)}") from None
+
+    def _send_within_limit(self, method: str, path: str, body: dict[str, Any] | None) -> "Response":
+        """Sends a request again for as long as the registry asks for that, up to a deadline."""
+        patience = _PATIENCE * self._timeout[1]
+        deadline, pause = time.monotonic() + patience, _FIRST_PAUSE_SECONDS
+        while (answer := self._send(method, path, body)).status_code == _RATE_LIMITED:
+            # At random, so that threads that were refused together do not return together.
+            seconds = _retry_after(answer) + pause * random.uniform(0.5, 1)  # noqa: S311 - no secret
+            if time.monotonic() + seconds > deadline:
+                raise RateLimitError(
+                    f"{self._url} limits the rate of requests (status 429), and accepts none within "
+                    f"{patience:g} s. Try again later",
+                    status=_RATE_LIMITED,
+                )
+            time.sleep(seconds)
+            pause = min(2 * pause, _LONGEST_PAUSE_SECONDS)
+        return answer
+
+    def _ask_one(self, method: str, path: str, body: dict[str, Any] | None) -> dict[str, Any] | None:
+        answer = self._send_within_limit(method, path, body)
         status = answer.status_code
         try:
             content = answer.json()
@@ -266,6 +323,25 @@ class RegistryClient:
         kind = IncompatibleError if status == _CONFLICT else RegistryError
         number = f", error {code}" if code and code != status else ""
         raise kind(f"{self._url} answers {status}{number}: {words}", status=status, code=code)
+
+
+def how_to_go_back(subject: str, version: int, versions: Iterable[int]) -> str:
+    """Says which versions must be deleted for an older one to be the newest again."""
+    later = [f"`messaging schema delete {subject} --version {n}`" for n in versions if n > version]
+    return (
+        f"the schema is version {version} of {subject}, but clients use the newest. To go back to it, delete "
+        f"the later ones; their messages stay readable: {', '.join(later)}"
+    )
+
+
+def _retry_after(answer: "Response") -> float:
+    """Returns the seconds that an answer asks to wait; 0 if it does not say."""
+    from urllib3 import Retry, exceptions  # comes with requests
+
+    try:
+        return Retry().parse_retry_after(answer.headers.get("Retry-After", "0"))
+    except exceptions.InvalidHeader:
+        return 0
 
 
 def _path(subject: str) -> str:

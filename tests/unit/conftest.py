@@ -47,6 +47,8 @@ class FakeRegistry:
     """Why it takes no new version; empty if it does."""
     failures: list[int] = field(default_factory=list)
     """Statuses that the next requests get instead of an answer."""
+    retry_after: str = ""
+    """The header Retry-After of all answers."""
     leaderless: list[int] = field(default_factory=list)
     """Error codes that the next writes get instead of an answer."""
     password: str = ""
@@ -196,6 +198,8 @@ def registry() -> Iterator[FakeRegistry]:
             text = content if isinstance(content, bytes) else json.dumps(content).encode()
             self.send_response(status)
             self.send_header("Content-Length", str(len(text)))
+            if fake.retry_after:
+                self.send_header("Retry-After", fake.retry_after)
             self.end_headers()
             self.wfile.write(text)
             self.wfile.flush()

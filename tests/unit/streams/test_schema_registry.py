@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import socket
+import time
 from contextlib import closing
+from types import SimpleNamespace
 from typing import TYPE_CHECKING
 
 import pytest
 
+from messaging.streams import schema_registry
 from messaging.streams.schema_registry import (
     IncompatibleError,
     RegistryClient,
@@ -136,3 +139,24 @@ def test_nobody_at_the_address_is_said_in_plain_words() -> None:
             client.subjects()
 
     assert str(refused.value) == f"{address} does not answer: Connection refused"
+
+
+@pytest.mark.parametrize(
+    ("header", "least"), [("", 0), ("7", 7), ("soon", 0), ("Thu, 01 Jan 2015 00:00:00 GMT", 0)]
+)
+def test_a_rate_limit_is_waited_for_as_long_as_the_registry_asks(registry, monkeypatch, header, least):
+    pauses = []
+    monkeypatch.setattr(
+        schema_registry, "time", SimpleNamespace(monotonic=time.monotonic, sleep=pauses.append)
+    )
+    registry.versions["a-value"], registry.failures, registry.retry_after = ['"int"'], [429, 429], header
+
+    assert registry.client().subjects() == {"a-value"}
+    assert [least < pause < least + 1 for pause in pauses] == [True, True]
+
+
+def test_a_rate_limit_that_would_last_too_long_is_an_error_at_once(registry):
+    registry.failures, registry.retry_after = [429], "3600"
+
+    with pytest.raises(schema_registry.RateLimitError):
+        registry.client().subjects()

@@ -260,3 +260,52 @@ def test_a_plain_topic_may_become_a_stream(registry):
     olds, _ = checked({}, inputs(registry, UNIT, **PLAIN))
 
     assert checked(olds, inputs(registry, UNIT))[1] == []
+
+
+def test_a_rate_limit_does_not_let_an_incompatible_schema_pass(registry, before):
+    registry.failures = [429, 429]
+
+    assert len(checked(before, inputs(registry, UNIT, {"name": "place", "type": "string"}))[1]) == 1
+
+
+@pytest.mark.parametrize("is_first", [True, False])
+def test_a_lasting_rate_limit_fails_the_preview(registry, before, is_first):
+    registry.instead[f"/subjects/{NAME}/versions/latest"], registry.retry_after = (429, {}), "3600"
+
+    (reason,) = checked({} if is_first else before, inputs(registry, UNIT))[1]
+
+    assert "429" in reason
+
+
+def test_refusals_are_kept_when_the_registry_fails_for_another_subject(registry, before):
+    news = inputs(registry, UNIT, {"name": "place", "type": "string"})
+    news["subjects"]["other"] = {"subject": "other", "schema": '"int"', "compatibility": "FULL"}
+    registry.instead["/subjects/other/versions/latest"] = 503, {}
+
+    (reason,) = checked(before, news)[1]
+
+    assert NAME in reason
+
+
+def test_the_registry_of_an_existing_cluster_must_answer(registry, before):
+    registry.instead[""] = 503, {}
+
+    news, failures = checked(before, inputs(registry, UNIT, registryMustAnswer=True))
+
+    assert len(failures) == 1
+    assert news == before
+
+
+def test_taking_a_change_back_must_be_compatible_with_the_newest_version(registry, before):
+    first = (UNIT, {"name": "place", "type": "string"})
+    registry.versions[NAME] = [schema(*first), schema(UNIT)]
+
+    (reason,) = checked(before, inputs(registry, *first))[1]
+
+    assert f"messaging schema delete {NAME} --version 2" in reason
+
+
+def test_a_new_level_is_not_judged_against_a_version_of_somebody_else(registry, before):
+    registry.versions[NAME].append(schema())
+
+    assert checked(before, inputs(registry, UNIT, compatibility="FULL"))[1] == []

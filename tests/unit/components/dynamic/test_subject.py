@@ -200,3 +200,19 @@ def test_a_registry_that_never_starts_is_given_up(clock, monkeypatch):
     with pytest.raises(Refusal, match="does not answer"):
         SubjectProvider().create(inputs(SimpleNamespace(url="http://127.0.0.1:1")))
     assert clock.now > 1000 + subject.READY_SECONDS
+
+
+def test_a_new_level_does_not_put_our_schema_above_a_version_of_somebody_else(registry):
+    state = SubjectProvider().create(inputs(registry)).outs
+    registry.versions[NAME].append(schema("unit", "by hand"))
+
+    SubjectProvider().update(NAME, state, inputs(registry, compatibility="NONE"))
+
+    assert len(registry.versions[NAME]) == 2
+
+
+def test_a_schema_that_cannot_become_the_newest_again_is_refused_with_the_way_back(registry):
+    registry.versions[NAME] = ['"int"', '"long"']
+
+    with pytest.raises(Refusal, match="--version 2"):
+        SubjectProvider().update(NAME, inputs(registry, schema='"long"'), inputs(registry, schema='"int"'))

@@ -1,0 +1,41 @@
+"""A schema that returns to an earlier version is in force again, on the real registry."""
+
+import json
+import uuid
+from contextlib import closing
+
+import pytest
+
+from components.dynamic.subject import SubjectProvider
+from messaging.streams import avro
+from messaging.streams.registry_check import refusal, wanted_of
+from messaging.streams.schema_registry import RegistryClient
+
+DOOR, BATTERY = {"name": "door", "type": "string"}, {"name": "battery", "type": "int", "default": 0}
+
+
+def record(*fields, **attributes):
+    return json.dumps({"type": "record", "name": "lab.Door", "fields": fields, **attributes})
+
+
+@pytest.mark.parametrize(
+    "other", [record(DOOR), record(DOOR, BATTERY, doc="Reworded.")], ids=["a field", "documentation"]
+)
+def test_each_return_is_the_newest_version_and_a_repeated_update_adds_none(platform, other):
+    url, name = f"http://localhost:{platform.port(8081)}", f"doors-{uuid.uuid4().hex[:8]}-value"
+    first, provider = record(DOOR, BATTERY), SubjectProvider()
+    inputs = {"registryUrl": url, "subject": name, "compatibility": "FULL_TRANSITIVE", "schema": first}
+    state = provider.create(inputs).outs
+
+    with closing(RegistryClient(url)) as registry:
+        for number, text in enumerate((other, first, other, first), 2):
+            news = inputs | {"schema": text}
+            assert refusal(registry, wanted_of(news)) is None
+            provider.update(name, state, news)  # a run that was killed before it saved the state
+            state = provider.update(name, state, news).outs
+            newest = registry.latest(name)
+            assert avro.same(newest.text, text)
+            assert (newest.version, state["version"], state["schemaId"]) == (number, number, newest.id)
+
+        provider.delete(name, state)
+        assert name not in registry.subjects()
