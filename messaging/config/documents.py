@@ -1,18 +1,30 @@
-"""Reads YAML and JSON documents that people write, with the place of a mistake in the message."""
+"""Reads YAML and JSON documents within limits, with the place of a mistake in the message.
+
+docs/configuration.md lists the limits.
+"""
 
 import json
-from collections.abc import Hashable, Iterator
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, field
 from functools import cache
 from pathlib import Path
 from typing import Any
 
-from messaging.texts import text_of
+from messaging.texts import MAX_FILE_BYTES, MIB, LimitError, read_text
 
-_TOO_DEEP = "not usable: it is nested too deeply"
+MAX_YAML_DEPTH = 64
+MAX_YAML_VALUES = 1_000_000
+"""Keys, scalars, lists and mappings together. An alias counts as everything that it repeats."""
+MAX_JSON_DEPTH = 500
+_MAX_NUMBER_LENGTH = 1000
 
 
 class DocumentError(ValueError):
     """A text is not the document that it should be; the message says where and why."""
+
+
+class DocumentLimitError(DocumentError, LimitError):
+    """A document is past a limit."""
 
 
 @cache
@@ -20,34 +32,123 @@ def _yaml_loader() -> Any:
     import yaml  # applications read JSON alone, and have no YAML package
 
     # The parser that is written in C reads a catalogue of a thousand streams in a tenth of the time.
-    safe_loader: Any = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
+    loader: Any = type("Loader", (getattr(yaml, "CSafeLoader", yaml.SafeLoader),), {})
 
-    class UniqueKeysLoader(safe_loader):  # type: ignore[misc]  # one of two classes of the same interface
-        """A safe loader that refuses a key given twice; with YAML's own, the last one wins silently."""
+    def whole_number(self: Any, node: Any) -> Any:
+        # The time for a number such as 1:2:3 grows with the square of its length.
+        if len(node.value) > _MAX_NUMBER_LENGTH:
+            problem = f"a number is longer than the limit of {_MAX_NUMBER_LENGTH} characters"
+            raise DocumentLimitError(f"{_place(node.start_mark)}{problem}")
+        return self.construct_yaml_int(node)
 
-        def construct_mapping(self, node: yaml.MappingNode, deep: bool = False) -> dict[Hashable, Any]:
-            seen: set[str] = set()
-            for key, _ in node.value:
-                if isinstance(key, yaml.ScalarNode):
-                    if key.value in seen:
-                        raise DocumentError(f"{_place(key.start_mark)}the key {key.value!r} is given twice")
-                    seen.add(key.value)
-            made: dict[Hashable, Any] = super().construct_mapping(node, deep=deep)
-            return made
-
-    return UniqueKeysLoader
+    loader.add_constructor("tag:yaml.org,2002:int", whole_number)
+    return loader
 
 
 def _place(mark: Any) -> str:
     return f"line {mark.line + 1}, column {mark.column + 1}: "
 
 
+@dataclass(slots=True)
+class _Collection:
+    """A list or mapping whose end is not read yet."""
+
+    anchor: str | None
+    is_mapping: bool
+    values_before: int
+    characters_before: int
+    depth: int = 1
+    members: int = 0
+    keys: set[str] = field(default_factory=set)
+
+    def add(self, event: Any) -> None:
+        """Counts a member. Refuses a key that is given twice: YAML's own loader keeps the last silently."""
+        if self.is_mapping and self.members % 2 == 0 and hasattr(event, "value"):
+            if event.value in self.keys:
+                raise DocumentError(f"{_place(event.start_mark)}the key {event.value!r} is given twice")
+            self.keys.add(event.value)
+        self.members += 1
+
+
+def _check_yaml(text: str, *, unique_keys: bool) -> None:
+    """Refuses a text past the limits before anything is built from it; aliases count as what they repeat."""
+    import yaml
+
+    anchored: dict[str | None, tuple[int, int, int]] = {}  # values, characters and depth
+    nesting = [_Collection(None, False, 0, 0)]
+    values = characters = 0
+    events: Iterable[Any] = yaml.parse(text, Loader=_yaml_loader())
+    for event in events:
+        depth = 0
+        if unique_keys and isinstance(event, yaml.NodeEvent):
+            nesting[-1].add(event)
+        if isinstance(event, yaml.ScalarEvent):
+            values, characters = values + 1, characters + len(event.value)
+            anchored[event.anchor] = (1, len(event.value), 0)
+        elif isinstance(event, yaml.CollectionStartEvent):
+            nesting.append(
+                _Collection(event.anchor, isinstance(event, yaml.MappingStartEvent), values, characters)
+            )
+            values += 1
+        elif isinstance(event, yaml.CollectionEndEvent):
+            ended = nesting.pop()
+            depth = ended.depth
+            anchored[ended.anchor] = (
+                values - ended.values_before,
+                characters - ended.characters_before,
+                depth,
+            )
+        elif isinstance(event, yaml.AliasEvent):
+            if any(collection.anchor == event.anchor for collection in nesting):
+                raise DocumentLimitError(
+                    f"{_place(event.start_mark)}the alias *{event.anchor} contains itself"
+                )
+            more_values, more_characters, depth = anchored.get(event.anchor, (0, 0, 0))
+            values, characters = values + more_values, characters + more_characters
+        if depth:
+            nesting[-1].depth = max(nesting[-1].depth, depth + 1)
+        if problem := _past_limit(values, characters, len(nesting) - 1 + depth):
+            raise DocumentLimitError(f"{_place(event.start_mark)}{problem}")
+
+
+def _past_limit(values: int, characters: int, depth: int) -> str:
+    if depth > MAX_YAML_DEPTH:
+        return _too_deep(MAX_YAML_DEPTH)
+    if values > MAX_YAML_VALUES:
+        return f"it has more than the limit of {MAX_YAML_VALUES:,} keys and values, with aliases expanded"
+    if characters > MAX_FILE_BYTES:
+        return f"it is larger than the limit of {MAX_FILE_BYTES // MIB} MiB, with aliases expanded"
+    return ""
+
+
+def _too_deep(limit: int) -> str:
+    return f"it is nested too deeply: the limit is {limit} levels"
+
+
 def read_yaml_file(path: Path) -> object:
     """The document in a YAML file, in whatever encoding it says that it has."""
     try:
-        return read_placed_yaml(text_of(path.read_bytes()))[0]
+        return read_placed_yaml(read_text(path))[0]
     except (OSError, ValueError) as error:
         raise DocumentError(str(error)) from None
+
+
+def read_yaml_strings(path: Path) -> dict[str, Any]:
+    """The mapping in one of Pulumi's files, with all scalars as strings.
+
+    Empty if the file is missing or invalid, which Pulumi reports. Past a limit it raises a LimitError.
+    """
+    import yaml
+
+    try:
+        text = read_text(path)
+        _check_yaml(text, unique_keys=False)
+        document = yaml.load(text, Loader=getattr(yaml, "CBaseLoader", yaml.BaseLoader))  # noqa: S506 - strings
+    except LimitError as error:
+        raise LimitError(f"{path} cannot be read: {error}") from None
+    except (OSError, ValueError, yaml.YAMLError):
+        return {}
+    return document if isinstance(document, dict) else {}
 
 
 def read_placed_yaml(text: str) -> tuple[object, dict[tuple[str, ...], int]]:
@@ -55,6 +156,7 @@ def read_placed_yaml(text: str) -> tuple[object, dict[tuple[str, ...], int]]:
     import yaml
 
     try:
+        _check_yaml(text, unique_keys=True)
         loader = _yaml_loader()(text)
         try:
             node = loader.get_single_node()
@@ -76,8 +178,6 @@ def read_placed_yaml(text: str) -> tuple[object, dict[tuple[str, ...], int]]:
         OverflowError,
     ) as error:  # dates and numbers that are none
         raise DocumentError(f"has a value that cannot be read, and may need quotes: {error}") from None
-    except RecursionError:
-        raise DocumentError(_TOO_DEEP) from None
 
 
 def _lines(node: Any, path: tuple[str, ...], seen: set[int]) -> Iterator[tuple[tuple[str, ...], int]]:
@@ -93,17 +193,36 @@ def _lines(node: Any, path: tuple[str, ...], seen: set[int]) -> Iterator[tuple[t
         yield from _lines(value, below, seen)
 
 
-def read_json(text: str) -> object:
-    """The document in a JSON text."""
+def load_json(text: str | bytes, *, depth: int = MAX_JSON_DEPTH, **hooks: Any) -> Any:
+    """Parses like `json.loads`, and raises a DocumentLimitError for more than `depth` levels."""
     try:
-        document = json.loads(text, object_pairs_hook=_unique)
+        document = json.loads(text, **hooks)
+    except RecursionError:
+        raise DocumentLimitError(_too_deep(depth)) from None
+    if len(text) > 2 * depth:
+        level = [document]
+        for _ in range(depth):
+            members = (
+                part.values() if isinstance(part, dict) else part
+                for part in level
+                if isinstance(part, dict | list)
+            )
+            level = [member for group in members for member in group if isinstance(member, dict | list)]
+            if not level:
+                return document
+        raise DocumentLimitError(_too_deep(depth))
+    return document
+
+
+def read_json(text: str, *, depth: int = MAX_JSON_DEPTH) -> object:
+    """The document in a JSON text that a person wrote: no key twice, and only JSON's own numbers."""
+    try:
+        document = load_json(text, depth=depth, object_pairs_hook=_unique)
         json.dumps(document, ensure_ascii=False, allow_nan=False).encode()
     except DocumentError:
         raise
     except json.JSONDecodeError as error:
         raise DocumentError(f"line {error.lineno}, column {error.colno}: not JSON: {error.msg}") from None
-    except RecursionError:
-        raise DocumentError(_TOO_DEEP) from None
     except ValueError as error:  # numbers that JSON does not have, and halves of characters
         raise DocumentError(f"not usable: {error}") from None
     return document

@@ -4,7 +4,7 @@ What breaks a rule becomes a :class:`Fault` with the place, what was given and w
 on, so that all faults of a file are told at once. How they are shown is decided by the callers.
 """
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
@@ -34,7 +34,7 @@ class Fields:
         """That whose defaults count."""
         self._faults = faults
         self._path = path
-        self._known: list[str] = []
+        self._known: set[str] = set()
         self._values: Mapping[str, Any] = {}
         if isinstance(values, Mapping):
             self._values = {str(key): value for key, value in values.items()}
@@ -47,17 +47,17 @@ class Fields:
 
     def has(self, key: str) -> bool:
         """Whether a key that may be left out was given."""
-        self._known.append(key)
+        self._known.add(key)
         return key in self._values
 
     def names(self) -> tuple[str, ...]:
         """All keys that were given, for mappings whose keys are names."""
-        self._known += self._values
+        self._known.update(self._values)
         return tuple(self._values)
 
     def section(self, key: str) -> "Fields":
         """The mapping below a key; empty if it is missing."""
-        self._known.append(key)
+        self._known.add(key)
         return Fields(self._values.get(key), self._faults, (*self._path, key), environment=self.environment)
 
     def value(self, key: str, default: Any, parse: Callable[[Any], Any], allowed: str, instead: Any) -> Any:
@@ -103,13 +103,33 @@ class Fields:
                 continue
             from difflib import get_close_matches  # needed after a slip alone
 
-            close = get_close_matches(key, self._known, n=1)
+            close = get_close_matches(key[:_LONGEST_SHOWN], self._known, n=1)
             meant = f"Did you mean {close[0]}? " if close else ""
-            valid = ", ".join(sorted(set(self._known))) or "nothing"
+            valid = ", ".join(sorted(self._known)) or "nothing"
             self.fault(key, f"is not known. {meant}Valid here: {valid}")
 
 
 def shown(value: object) -> str:
     """A value as a message quotes it: short, and on one line."""
-    text = "empty" if value is None else repr(value)
+    text = ""
+    for part in ("empty",) if value is None else _parts(value):
+        text += part
+        if len(text) > _LONGEST_SHOWN:
+            break
     return text if len(text) <= _LONGEST_SHOWN else f"{text[:_LONGEST_SHOWN]}…"
+
+
+def _parts(value: object) -> Iterator[str]:
+    """A value's `repr` in pieces, so that only the beginning of a large value is built."""
+    if not isinstance(value, dict | list):
+        yield repr(value[: 2 * _LONGEST_SHOWN] if isinstance(value, str) else value)
+        return
+    brackets = "{}" if isinstance(value, dict) else "[]"
+    yield brackets[0]
+    for number, member in enumerate(value):
+        yield ", " if number else ""
+        yield from _parts(member)
+        if isinstance(value, dict):
+            yield ": "
+            yield from _parts(value[member])
+    yield brackets[1]

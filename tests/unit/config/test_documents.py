@@ -12,7 +12,7 @@ from messaging.config.documents import DocumentError, read_json, read_placed_yam
     [
         ("a: 1\nb: 2026-02-30", "range"),
         ("a: !!timestamp soon", "cannot be read"),
-        (f"a: {'1' * 5000}", "cannot be read"),
+        (f"a: {'1' * 5000}", "limit of 1000 characters"),
         (f"a: {'[' * 5000}{']' * 5000}", "nested too deeply"),
     ],
 )
