@@ -37,7 +37,8 @@ class CatalogueCheckProvider(EmptyProvider):
         """What would lose data or break consumers."""
         wanted = {name: _digest(values) for name, values in news["subjects"].items()}
         must_answer = bool(news.pop(REGISTRY_MUST_ANSWER, False))
-        found = [*_losses(olds, news), *_refused(olds, news, must_answer=must_answer)]
+        refused = _refused(news, olds.get("subjects") or {}, is_first=not olds, must_answer=must_answer)
+        found = [*_losses(olds, news), *refused]
         # The schemas themselves are in the state of their subjects.
         news["subjects"] = wanted
         return found
@@ -82,7 +83,9 @@ def _queues(props: Mapping[str, Any]) -> dict[str, tuple[str, ...]]:
     }
 
 
-def _refused(olds: Mapping[str, Any], news: Mapping[str, Any], *, must_answer: bool) -> list[str]:
+def _refused(
+    news: Mapping[str, Any], deployed: Mapping[str, str], *, is_first: bool, must_answer: bool = False
+) -> list[str]:
     """Returns what the registry would refuse, also of unchanged subjects: it may have been down for those.
 
     The stack's own registry need not answer, because this run may be about to start it.
@@ -95,7 +98,7 @@ def _refused(olds: Mapping[str, Any], news: Mapping[str, Any], *, must_answer: b
     def check(registry: RegistryClient, values: Mapping[str, Any]) -> str | None:
         try:
             if not silence:  # each subject would wait as long again
-                return _refusal(registry, values, (olds.get("subjects") or {}).get(values["subject"]))
+                return _refusal(registry, values, deployed.get(values["subject"]))
         except UnreachableError as error:
             silence.append(error)
         except RegistryError as error:
@@ -112,7 +115,7 @@ def _refused(olds: Mapping[str, Any], news: Mapping[str, Any], *, must_answer: b
         return [str(error)]
     if silence and (must_answer or any(isinstance(error, RateLimitError) for error in silence)):
         refusals.append(f"the schemas could not be checked: {silence[0]}")
-    elif silence and olds:
+    elif silence and not is_first:
         tell(f"{silence[0]}: schemas are compared with the versions in git only")
     return refusals
 
