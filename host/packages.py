@@ -81,6 +81,10 @@ TESTS: tuple[Need, ...] = (
     *NODE_CLIENT,
     Need(package="chromium", command="chromium", why="the console seen in a browser"),
     Need(package="git", command="git", why="the tests on a fresh clone"),
+    Need(package="maven", command="mvn", why="fetches Java's Avro, the referee of schemas"),
+    Need(
+        package="openjdk-17-jdk-headless | default-jdk-headless", command="javac", why="compiles that referee"
+    ),
     Need(package="kcat", command="kcat", why="the settings for that client"),
     Need(package="wget", command="wget", why="the health check of images without bash"),
     Need(package="curl", command="curl", why="the commands of the documentation"),
