@@ -9,7 +9,7 @@ import io
 import json
 import os
 import tarfile
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -127,6 +127,11 @@ class Reader:
     def document(self, name: str, default: Any = None) -> Any:
         """The content of a JSON member, or the default if an earlier release did not write it."""
         return json.loads(self.read(name)) if default is None or name in self._members else default
+
+    @property
+    def members(self) -> Collection[str]:
+        """The names of all members."""
+        return self._members.keys()
 
     def size(self, name: str) -> int:
         """Bytes of a member."""

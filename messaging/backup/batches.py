@@ -2,13 +2,13 @@
 
 Large batches are copied with a new header. Small ones are joined, because a broker takes one batch at a time.
 A batch is taken apart if it begins before the log does, has gaps after compaction, has timestamps set by its
-topic, or needs other schema ids; the broker compresses it again. Kafka-python knows the batch format, cramjam
-the compression.
+topic, is above the topic's limit, or needs other schema ids; the broker compresses it again. Kafka-python
+knows the batch format, cramjam the compression.
 """
 
 import gzip
 import struct
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import groupby
 from typing import Any
@@ -27,6 +27,9 @@ _MANY = 100
 """Records from which a batch is copied as a whole: taking it apart would take longer."""
 _MOST = 512 * 1024
 """Bytes of records in an uncompressed batch, below the default limit of topics."""
+_ANY_SIZE = 1 << 31
+_FRAME = 64
+"""Bytes that a codec puts around its blocks."""
 _XERIAL = b"\x82SNAPPY\x00"
 _WIRE_HEADER = 5
 
@@ -74,6 +77,25 @@ def committed(batches: Iterable[Batch], aborted: Iterable[tuple[int, int]]) -> I
             yield batch
 
 
+def lack_offsets(batches: Sequence[Batch], start: int) -> bool:
+    """Whether compaction removed records from a piece of a log that was read from `start` on."""
+    for batch in batches:
+        if batch.has_gaps or batch.head.base_offset > start:
+            return True
+        start = batch.head.next_offset
+    return False
+
+
+def offset_after(batches: Iterable[Batch], start: int, count: int) -> int:
+    """The offset after the first `count` records from `start` on."""
+    for batch in batches if count else ():
+        if count > (within := count_before(batch, start, batch.head.next_offset)):
+            count -= within
+        else:
+            return int([record.offset for record in batch.records() if record.offset >= start][count - 1]) + 1
+    return start
+
+
 def count_before(batch: Batch, start: int, offset: int) -> int:
     """How many of its records are at offsets from `start` to before `offset`."""
     if batch.has_gaps:
@@ -82,23 +104,29 @@ def count_before(batch: Batch, start: int, offset: int) -> int:
 
 
 def pieces(
-    batches: Iterable[Batch], start: int, keys: Mapping[int, int], values: Mapping[int, int]
+    batches: Iterable[Batch],
+    start: int,
+    keys: Mapping[int, int],
+    values: Mapping[int, int],
+    limit: int = _ANY_SIZE,
 ) -> Iterator[tuple[bytes, int]]:
     """Batches as a producer sends them, from `start` on, each with its number of records.
 
-    `keys` and `values` have the new schema ids by the old ones.
+    `keys` and `values` have the new schema ids by the old ones. Only a single record may be above `limit`.
     """
+    # The broker may compress a batch, which makes random data a little larger.
+    most = min(_MOST, limit - limit // 16 - _FRAME)
 
     def goes_whole(batch: Batch) -> bool:
         is_worth_it = len(batch.data) >= _LARGE or batch.head.records_count >= _MANY
         is_same = not (batch.has_gaps or batch.head.timestamp_type or keys or values)
-        return is_worth_it and is_same and batch.head.base_offset >= start
+        return is_worth_it and is_same and batch.head.base_offset >= start and len(batch.data) <= limit
 
-    for whole, members in groupby(batches, goes_whole):
+    for whole, members in groupby((batch for batch in batches if batch.head.next_offset > start), goes_whole):
         if whole:
             yield from ((_of_nobody(batch), batch.head.records_count) for batch in members)
         else:
-            yield from _joined(members, start, keys, values)
+            yield from _joined(members, start, keys, values, most)
 
 
 def _of_nobody(batch: Batch) -> bytes:
@@ -125,10 +153,10 @@ def _checked(content: bytearray) -> bytes:
     return bytes(content)
 
 
-def _built(builder: Any) -> bytes:
+def _built(builder: Any, most: int) -> bytes:
     """The finished batch, compressed if it is large: its topic may accept it in no other way."""
     plain = bytes(builder.build())
-    if len(plain) <= _MOST:
+    if len(plain) <= most:
         return plain
     packed = bytearray(plain[: _HEAD.size] + bytes(cramjam.zstd.compress(plain[_HEAD.size :])))
     packed[_CODEC_AT] |= DefaultRecordBatch.CODEC_ZSTD
@@ -136,21 +164,21 @@ def _built(builder: Any) -> bytes:
 
 
 def _joined(
-    batches: Iterable[Batch], start: int, keys: Mapping[int, int], values: Mapping[int, int]
+    batches: Iterable[Batch], start: int, keys: Mapping[int, int], values: Mapping[int, int], most: int
 ) -> Iterator[tuple[bytes, int]]:
-    builder, count = _new(), 0
+    builder, count = _new(most), 0
     for record in (record for batch in batches for record in batch.records() if record.offset >= start):
         key, value = _renamed(record.key, keys), _renamed(record.value, values)
         if builder.append(count, record.timestamp, key, value, record.headers) is None:  # the batch is full
-            yield _built(builder), count
-            builder, count = _new(), 0
+            yield _built(builder, most), count
+            builder, count = _new(most), 0
             builder.append(count, record.timestamp, key, value, record.headers)
         count += 1
     if count:
-        yield _built(builder), count
+        yield _built(builder, most), count
 
 
-def _new() -> Any:
+def _new(most: int = _MOST) -> Any:
     return DefaultRecordBatchBuilder(
         magic=2,
         compression_type=0,
@@ -158,7 +186,7 @@ def _new() -> Any:
         producer_id=-1,
         producer_epoch=-1,
         base_sequence=-1,
-        batch_size=_MOST,
+        batch_size=most,
     )
 
 

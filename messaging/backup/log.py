@@ -3,32 +3,36 @@
 from __future__ import annotations
 
 import time
-from typing import TYPE_CHECKING, Any
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from messaging.backup import batches
-from messaging.kafka.protocol import Address, Connection, NodeError, error_name
+from messaging.kafka.protocol import CLIENT_ID, Address, Connection, NodeError, error_name
 from messaging.reading.parts import Deadline, ReadError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Sequence
 
     from confluent_kafka.admin import BrokerMetadata
 
     from messaging.backup.batches import Batch
     from messaging.reading.cluster import KafkaReader
-    from messaging.reading.model import Place
+    from messaging.reading.model import Place, Watermarks
 
 BYTES = 16 * 1024 * 1024
 """Limit of one response; a larger batch still comes as a whole."""
 ANSWER_SECONDS = 30.0
 PATIENCE_SECONDS = 60.0
 """How long to wait for a partition without a leader."""
+THROTTLED_SECONDS = 300.0
+"""How long to wait for one batch that a quota holds back."""
+_FEWEST_BYTES = 1024
 _PAUSE_SECONDS = 0.5
 _COMMITTED = 1
 _ALL = -1
 _MOVED = frozenset({3, 5, 6, 7, 9, 14, 15, 16, 19, 20, 74, 75, 76, 78})
 """Temporary errors: no leader, a new leader, or not enough in-sync replicas."""
-_GONE, _NO_LEADER = 1, 5
+_NO_LEADER = 5
 _SEQUENCES = 1 << 31
 
 
@@ -36,12 +40,54 @@ class GoneError(NodeError):
     """The log no longer has this offset."""
 
 
+class TooLargeError(NodeError):
+    """The batch is above the topic's ``max.message.bytes``."""
+
+
+class TimestampError(NodeError):
+    """A timestamp is further from now than the topic allows."""
+
+
+_REFUSALS = {1: GoneError, 10: TooLargeError, 32: TimestampError}
+
+
+class Fetched(NamedTuple):
+    """A piece of a partition."""
+
+    batches: list[Batch]
+    """Those that consumers see: no aborted ones, no markers."""
+    following: int
+    """The next offset to read."""
+    stable: int
+    """The last stable offset, where the first open transaction begins."""
+    is_compacted: bool
+    """Whether compaction removed records from this piece."""
+
+
+def watermarks(cluster: KafkaReader, places: Sequence[Place]) -> dict[Place, Watermarks]:
+    """First and next offset of all these partitions; waits while one has no leader."""
+    patience = Deadline(PATIENCE_SECONDS)
+    marks: dict[Place, Watermarks] = {}
+    while True:
+        with suppress(ReadError):
+            marks |= cluster.watermarks(
+                [place for place in places if place not in marks], Deadline(ANSWER_SECONDS)
+            )
+        missing = [f"{topic}-{number}" for topic, number in places if (topic, number) not in marks]
+        if not missing:
+            return marks
+        if not patience.left():
+            raise NodeError(f"no leader answers for {', '.join(missing)}. Run the same command again")
+        time.sleep(_PAUSE_SECONDS)
+
+
 class Log:
     """The partitions of one cluster."""
 
-    def __init__(self, cluster: KafkaReader) -> None:
-        self._cluster = cluster
+    def __init__(self, cluster: KafkaReader, throttled_seconds: float = THROTTLED_SECONDS) -> None:
+        self._cluster, self._throttled_seconds = cluster, throttled_seconds
         self._connections: dict[Address, Connection] = {}
+        self._bytes = BYTES
 
     def close(self) -> None:
         """Closes the connections."""
@@ -49,28 +95,47 @@ class Log:
             connection.close()
         self._connections.clear()
 
-    def read(self, place: Place, offset: int) -> tuple[list[Batch], int, int]:
-        """Committed batches from an offset on, the next offset to read, and the last stable offset."""
-        from kafka.protocol.consumer import FetchRequest, FetchResponse
-
-        topics = FetchRequest.FetchTopic
-        partition = topics.FetchPartition(partition=place[1], fetch_offset=offset, partition_max_bytes=BYTES)
-        request = FetchRequest(
-            max_wait_ms=100,
-            min_bytes=1,
-            max_bytes=BYTES,
-            isolation_level=_COMMITTED,
-            topics=[topics(topic=place[0], partitions=[partition])],
-            version=11,
-        )
-        answer = self._ask_leader(place, request, FetchResponse)
-        batches_read = list(batches.split(bytes(answer.records or b"")))
+    def read(self, place: Place, offset: int) -> Fetched:
+        """The committed batches from an offset on; waits while a quota holds them back."""
+        patience = Deadline(self._throttled_seconds)
+        while (answer := self._fetch(place, offset)) is None:
+            if not patience.left():
+                raise NodeError(
+                    f"{place[0]}-{place[1]}: a quota lets nothing through at offset {offset}. Raise "
+                    f"consumer_byte_rate for this user or the client id {CLIENT_ID}, and run it again"
+                )
+            # Kafka drops a whole response that is above the quota, so a smaller one passes sooner.
+            self._bytes = max(self._bytes // 2, _FEWEST_BYTES)
+            time.sleep(_PAUSE_SECONDS / 10)
+        self._bytes = min(self._bytes + self._bytes // 8, BYTES)
+        stored = list(batches.split(bytes(answer.records or b"")))
         aborted = [
             (transaction.producer_id, transaction.first_offset)
             for transaction in answer.aborted_transactions or ()
         ]
-        following = batches_read[-1].head.next_offset if batches_read else offset
-        return list(batches.committed(batches_read, aborted)), following, answer.last_stable_offset
+        return Fetched(
+            batches=list(batches.committed(stored, aborted)),
+            following=stored[-1].head.next_offset if stored else offset,
+            stable=answer.last_stable_offset,
+            is_compacted=batches.lack_offsets(stored, offset),
+        )
+
+    def _fetch(self, place: Place, offset: int) -> Any:
+        from kafka.protocol.consumer import FetchRequest, FetchResponse
+
+        topics = FetchRequest.FetchTopic
+        partition = topics.FetchPartition(
+            partition=place[1], fetch_offset=offset, partition_max_bytes=self._bytes
+        )
+        request = FetchRequest(
+            max_wait_ms=100,
+            min_bytes=1,
+            max_bytes=self._bytes,
+            isolation_level=_COMMITTED,
+            topics=[topics(topic=place[0], partitions=[partition])],
+            version=11,
+        )
+        return self._ask_leader(place, request, FetchResponse)
 
     def write(self, place: Place, data: bytes, producer: int, sequence: int) -> None:
         """Appends one batch, acknowledged by all in-sync replicas.
@@ -98,13 +163,16 @@ class Log:
         return int(self._patiently("a producer's id", ask).producer_id)
 
     def _ask_leader(self, place: Place, request: Any, response: Any) -> Any:
-        """The response of the partition's leader; waits while there is none."""
+        """The response of the partition's leader, None if it is throttled; waits while there is no leader."""
 
         def ask() -> tuple[Any, int]:
             leader = self._leader(place)
             if leader is None:
                 return None, _NO_LEADER
-            (topic,) = self._connection(leader).ask(request, response).responses
+            whole = self._connection(leader).ask(request, response)
+            if not whole.responses:
+                return None, getattr(whole, "error_code", 0)
+            (topic,) = whole.responses
             (answer,) = getattr(topic, "partitions", None) or topic.partition_responses
             return answer, answer.error_code
 
@@ -123,10 +191,8 @@ class Log:
                 if not code:
                     return answer
                 problem = error_name(code)
-                if code == _GONE:
-                    raise GoneError(f"{what}: {problem}")
                 if code not in _MOVED:
-                    raise NodeError(f"{what}: {problem}")
+                    raise _REFUSALS.get(code, NodeError)(f"{what}: {problem}")
             if time.monotonic() > end:
                 raise NodeError(f"{what}: {problem}")
             time.sleep(_PAUSE_SECONDS)

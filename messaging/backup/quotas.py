@@ -5,20 +5,28 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from messaging.errors import MessagingError
-from messaging.kafka.protocol import Address, call, error_name, first
+from messaging.kafka.protocol import Address, UnknownRequestError, call, error_name, first
 from messaging.reading.parts import Deadline
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Sequence
 
     from messaging.reading.cluster import KafkaReader
 
 _SECONDS = 20.0
+_NOT_OFFERED = (31, 35)
+"""Kafka's errors for a client without rights to the cluster, and for a request that it does not serve."""
 
 
-def read(cluster: KafkaReader) -> list[dict[str, Any]]:
-    """All quotas, each with the users and client ids that it applies to."""
-    answer = _ask(cluster, "DescribeClientQuotas", components=[], strict=False)
+def read(cluster: KafkaReader, tell: Callable[[str], None] = lambda _: None) -> list[dict[str, Any]]:
+    """All quotas, each with the users and client ids that it applies to; none where a service hides them."""
+    try:
+        answer = _ask(cluster, "DescribeClientQuotas", components=[], strict=False)
+    except UnknownRequestError:
+        answer = None
+    if answer is None or answer.error_code in _NOT_OFFERED:
+        tell("the backup has no quotas: the cluster does not show them to this client")
+        return []
     if answer.error_code:
         raise MessagingError(f"the quotas cannot be read: {error_name(answer.error_code)}")
     return [
@@ -32,6 +40,8 @@ def read(cluster: KafkaReader) -> list[dict[str, Any]]:
 
 def write(cluster: KafkaReader, quotas: Sequence[dict[str, Any]]) -> None:
     """Sets quotas; others stay as they are."""
+    if not quotas:
+        return
     entries = [
         ([*quota["entity"].items()], [(key, value, False) for key, value in quota["limits"].items()])
         for quota in quotas

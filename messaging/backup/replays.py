@@ -6,10 +6,12 @@ from typing import TYPE_CHECKING, Any
 
 from confluent_kafka import Producer
 
+from messaging.backup.log import watermarks
 from messaging.changing.answers import SECONDS
 from messaging.errors import MessagingError
 from messaging.reading.parts import Deadline
 from messaging.replays import ledger
+from messaging.streams.dead_letters import stream_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Mapping
@@ -24,9 +26,15 @@ def read(
     cluster: KafkaReader, queue: Topic, groups: Collection[str], tell: Callable[[str], None]
 ) -> list[list[Any]]:
     """By partition: the first letter that was not replayed, and a note of those after it."""
-    if ledger.group_of(queue.name) not in groups:
+    # Kafka deletes the group of earlier releases after a week; the ledger's topic stays.
+    is_noted = (
+        ledger.group_of(queue.name) in groups or ledger.TOPIC in cluster.metadata(Deadline(SECONDS)).topics
+    )
+    if not (stream_of(queue.name) and is_noted):
         return []
-    marks = cluster.watermarks(queue.places, Deadline(SECONDS))
+    marks = watermarks(cluster, queue.places)
+    if not any(mark.count for mark in marks.values()):
+        return []
     book = ledger.read(cluster, queue.name, {place: mark.low for place, mark in marks.items()}, tell)
     return [[*place, *letters.summary()] for place, letters in book.partitions.items()]
 
@@ -43,6 +51,7 @@ def write(
     """Records which letters of restored partitions were replayed; each partition begins at its offset."""
     producer = Producer({**cluster.client, "acks": "all", "message.max.bytes": ledger.LARGEST_RECORD})
     topics = cluster.metadata(Deadline(SECONDS)).topics
+    errors: list[Any] = []
     for queue in sorted({topic for topic, _ in went}):
         ledger.make_topic(cluster, topics[queue])
         starts = {place: begun for place, (begun, _) in went.items() if place[0] == queue}
@@ -50,6 +59,11 @@ def write(
         for place, begun in starts.items():
             for offset, done in enumerate(went[place][1], begun):
                 book.partitions[place].mark(offset, done=done)
-            producer.produce(ledger.TOPIC, **book.record(place))
-    if producer.flush(SECONDS):
-        raise MessagingError("nobody noted which dead letters were brought back. Run the same command again")
+            producer.produce(
+                ledger.TOPIC, **book.record(place), on_delivery=lambda error, _: errors.append(error)
+            )
+    if producer.flush(SECONDS) or any(errors):
+        reason = next((error.str() for error in errors if error), "no answer in time")
+        raise MessagingError(
+            f"{ledger.TOPIC} did not record the replayed letters: {reason}. Run the same command again"
+        )

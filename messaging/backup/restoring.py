@@ -7,20 +7,21 @@ which its restore began is kept as the committed offset of a temporary consumer 
 from __future__ import annotations
 
 import time
-from contextlib import closing, suppress
+from contextlib import closing
 from itertools import groupby
 from typing import TYPE_CHECKING, Any
 
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from messaging.backup import batches, quotas, replays, retention, snapshot
-from messaging.backup.log import Log
+from messaging.backup import batches, quotas, records, replays, retention, snapshot
+from messaging.backup.filling import Filling
+from messaging.backup.log import Log, watermarks
 from messaging.backup.schemas import NewIds, Schemas, needed
-from messaging.changing import groups, topic_setting
+from messaging.changing import groups
 from messaging.changing.answers import SECONDS, answer
 from messaging.errors import MessagingError
 from messaging.kafka.availability import is_internal
-from messaging.reading.parts import Deadline, ReadError
+from messaging.reading.parts import Deadline
 from messaging.replays.ledger import Ledger
 from messaging.streams.dead_letters import SUFFIX
 
@@ -34,10 +35,7 @@ if TYPE_CHECKING:
     from messaging.streams.schema_registry import RegistryClient
 
 PARTS = ("topics", "quotas", "schemas", "records", "offsets")
-GROUP = "messaging-restore"
-"""This group has the offset where the restore of each partition began, and the id of its producer."""
-PATIENCE_SECONDS = 60.0
-"""How long to wait for a partition without a leader."""
+GROUP = snapshot.RESTORE_GROUP
 _PAUSE_SECONDS = 0.2
 _LEAST = "min.insync.replicas"
 
@@ -85,11 +83,14 @@ class Restore:
         self._starts: dict[Place, int] = {}
         self._totals: dict[Place, int] = {}
         """Number of records that the backup has of each partition."""
-        for topic, number, start, end in about["partitions"]:
+        for topic, number, start, _ in about["partitions"]:
             if topic in self._topics and "records" in parts:
                 place = (topic, number)
                 self._starts[place] = start
-                kept = (batches.count_before(batch, start, end) for batch in self._members(place))
+                kept = (
+                    batches.count_before(batch, start, batch.head.next_offset)
+                    for batch in self._members(place)
+                )
                 self._totals[place] = sum(kept)
         standing = {
             group: {(topic, number): offset for topic, number, offset in places if topic in self._topics}
@@ -113,6 +114,9 @@ class Restore:
             steps += [("schemas", f"set {subject} to {level}", 1) for subject, level in levels.items()]
         faults: list[str] = []
         if "records" in self._parts:
+            for gap in records.lost(self._archive.members):
+                if gap["topic"] in self._topics:
+                    self._tell(records.explain(gap))
             faults += self._unfit_topics(there)
             begun = self._begun()
             for place, total in self._totals.items():
@@ -175,8 +179,6 @@ class Restore:
         """Carries out the plan."""
         if "topics" in self._parts:
             self._make_topics()
-        if "quotas" in self._parts:
-            quotas.write(self._cluster, self._quotas)
         if self._schemas and "schemas" in self._parts:
             self._schemas.register()
         if self._keeps_old:
@@ -188,7 +190,9 @@ class Restore:
         begun = self._write() if "records" in self._parts else {}
         if "offsets" in self._parts:
             self._set_groups(begun)
-            self._note_replays(begun)
+        self._note_replays(begun)
+        if "quotas" in self._parts:  # last, or they would slow down the restore itself
+            quotas.write(self._cluster, self._quotas)
         if begun:
             groups.forget(self._cluster, GROUP)
 
@@ -222,7 +226,7 @@ class Restore:
         return {} if is_same and all(old == new for old, new in ids.items()) else NewIds(ids)
 
     def _members(self, place: Place) -> Iterator[Batch]:
-        for name in self._archive.names(f"{snapshot.RECORDS}/{place[0]}/{place[1]}"):
+        for name in self._archive.names(f"{records.RECORDS}/{place[0]}/{place[1]}"):
             yield from batches.split(self._archive.read(name))
 
     def _begun(self) -> dict[Place, int]:
@@ -230,14 +234,7 @@ class Restore:
         return self._cluster.committed([GROUP], Deadline(SECONDS)).get(GROUP, {})
 
     def _marks(self, place: Place) -> Watermarks:
-        """First and last offset of a partition; waits while it has no leader."""
-        patience = Deadline(PATIENCE_SECONDS)
-        while patience.left():
-            with suppress(ReadError):
-                if marks := self._cluster.watermarks([place], Deadline(SECONDS)).get(place):
-                    return marks
-            time.sleep(_PAUSE_SECONDS)
-        raise MessagingError(f"{place[0]}-{place[1]} has no leader that answers. Run the same command again")
+        return watermarks(self._cluster, [place])[place]
 
     def _end(self, place: Place) -> int:
         return self._marks(place).high
@@ -259,21 +256,17 @@ class Restore:
         filled = [place for place, total in self._totals.items() if total]
         with closing(Log(self._cluster)) as log:
             for topic, places in groupby(filled, key=lambda place: place[0]):
-                stamps = (self._cluster, topic, "message.timestamp.type")
-                try:
-                    topic_setting.change(*stamps, "CreateTime")  # else all get the time of the restore
+                with Filling(self._cluster, log, topic, self._tell) as filling:
                     for place in places:
                         if place not in producers:
                             begun.setdefault(place, self._end(place))
                             producers[place] = str(log.new_producer())
                             groups.commit(self._cluster, GROUP, {place: begun[place]}, producers[place])
-                        self._fill(log, place, begun, int(producers[place]))
+                        self._fill(filling, place, begun, int(producers[place]))
                         self._tell(f"{place[0]}-{place[1]}: {self._totals[place]:,} records")
-                finally:
-                    topic_setting.put_back(*stamps)
         return begun
 
-    def _fill(self, log: Log, place: Place, begun: Mapping[Place, int], producer: int) -> None:
+    def _fill(self, filling: Filling, place: Place, begun: Mapping[Place, int], producer: int) -> None:
         """Writes the records that a partition lacks.
 
         An earlier run may have been killed while sending a batch. Kafka stores that batch once, as this run
@@ -281,13 +274,11 @@ class Restore:
         """
         done, fault = self._done(place, begun)
         keys, values = (self._new_ids(subject) for subject in _subjects_of(place[0]))
-        sequence = 0
-        for data, count in batches.pieces(self._members(place), self._starts[place], keys, values):
-            if fault or sequence < done < sequence + count:
-                break
-            if sequence >= done:
-                log.write(place, data, producer, sequence)
-            sequence += count
+        if not fault and done < self._totals[place]:
+            start = batches.offset_after(self._members(place), self._starts[place], done)
+            for data, count in batches.pieces(self._members(place), start, keys, values, filling.limit):
+                filling.write(place, data, producer, done)
+                done += count
         written = self._end(place) - begun[place]
         if written != self._totals[place]:
             name = f"{place[0]}-{place[1]} has {written} of {self._totals[place]} records"
@@ -305,7 +296,8 @@ class Restore:
             place = (topic, number)
             if place in begun and self._totals.get(place):
                 old = Ledger(first, note)
-                went[place] = (begun[place], replays.marks(self._members(place), self._starts[place], old))
+                if any(marks := replays.marks(self._members(place), self._starts[place], old)):
+                    went[place] = (begun[place], marks)
         if went:
             replays.write(self._cluster, went, self._tell)
 

@@ -1,24 +1,25 @@
-"""Takes a backup: first topics, quotas, schemas and offsets, then the records that existed when it began."""
+"""Takes a backup: first offsets, topics, quotas and schemas, then the records that existed when it began."""
 
 from __future__ import annotations
 
 import time
-from contextlib import closing, suppress
 from itertools import chain
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from messaging.backup import quotas, replays
-from messaging.backup.log import GoneError, Log
+from messaging.backup import records as partitions
+from messaging.backup.log import watermarks
+from messaging.changing import topic_setting
 from messaging.errors import MessagingError
 from messaging.reading import groups, topics
 from messaging.reading.parts import Deadline
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Sequence
+    from collections.abc import Callable, Iterator, Sequence
 
     from messaging.backup.archive import Reader, Writer
     from messaging.reading.cluster import KafkaReader
-    from messaging.reading.model import Place, Topic
+    from messaging.reading.model import Topic
     from messaging.streams.schema_registry import RegistryClient
 
 Answer = TypeVar("Answer")
@@ -31,10 +32,8 @@ DELETED = "deleted.json"
 """Schemas without a subject, which records may still use. Early backups do not have them."""
 REPLAYS = "replays.json"
 """Which dead letters were replayed. Early backups do not have it."""
-RECORDS = "records"
-LACKS = "lacks"
-"""Empty members whose names say which offsets were deleted before they were read."""
-MEMBER_BYTES = 32 * 1024 * 1024
+RESTORE_GROUP = "messaging-restore"
+"""This group has the offset where the restore of each partition began, and the id of its producer."""
 _SECONDS = 60.0
 _MOST_GROUPS = 100_000
 _GAP = 50
@@ -58,10 +57,11 @@ def take(
     chosen: Sequence[str],
     *,
     records: bool,
+    wait: float = partitions.WAIT_SECONDS,
     tell: Callable[[str], None] = lambda _: None,
 ) -> dict[str, int]:
     """Writes a backup or continues one; returns what it has. No topics means all but internal ones."""
-    metadata = cluster.metadata(Deadline(_SECONDS))
+    metadata = cluster.metadata(Deadline(_SECONDS), fresh=True)
     asked = {"clusterId": metadata.cluster_id, "chosen": sorted(chosen), "records": records}
     begun = writer.documents.get(PLATFORM)
     if begun is not None and begun["asked"] != asked:
@@ -72,101 +72,35 @@ def take(
         topic for topic in metadata.topics.values() if not topic.internal
     ]
     places = [place for topic in wanted for place in topic.places]
-    if begun is None:
-        # Groups come first, so that no committed offset is after the last record of the backup.
+    if begun is None or not {GROUPS, REPLAYS} <= {*writer.names}:
+        # Groups and replays come before the ends, so that the backup has all that they count as done.
         standing = _groups(cluster, {topic.name for topic in wanted})
-        marks = cluster.watermarks(places, Deadline(_SECONDS))
-        stretches = [[*place, marks[place].low, marks[place].high] for place in places if place in marks]
+        went = _of_each(cluster, wanted, lambda topic: replays.read(cluster, topic, standing, tell), tell)
+        writer.add(GROUPS, standing)
+        writer.add(REPLAYS, [*chain(*went)])
+        marks = watermarks(cluster, places) if records else cluster.watermarks(places, Deadline(_SECONDS))
+        starts = {(topic, number): start for topic, number, start, _ in begun["partitions"]} if begun else {}
+        stretches = [
+            [*place, starts.get(place, mark.low), mark.high] for place, mark in sorted(marks.items())
+        ]
         begun = {"format": FORMAT, "madeAt": int(time.time() * 1000), "asked": asked, "partitions": stretches}
         writer.add(PLATFORM, begun)
-        writer.add(GROUPS, standing)
-
-    def went(queue: Topic) -> list[list[Any]]:
-        return replays.read(cluster, queue, writer.documents[GROUPS], tell)
-
     contents: dict[str, Callable[[], list[Any]]] = {
         TOPICS: lambda: [*_of_each(cluster, wanted, lambda topic: _topic(cluster, topic), tell)],
-        QUOTAS: lambda: quotas.read(cluster),
+        QUOTAS: lambda: quotas.read(cluster, tell),
         SCHEMAS: lambda: _schemas(registry) if registry else [],
-        REPLAYS: lambda: [*chain(*_of_each(cluster, wanted, went, tell))],
         DELETED: lambda: _deleted(registry, writer.documents[SCHEMAS]) if registry else [],
     }
     for name, content in contents.items():
         if name not in writer.names:
             writer.add(name, content())
     if records:
-        _records(cluster, writer, begun["partitions"], tell)
-    gone = sum(gap["to"] - gap["from"] + 1 for gap in lost(writer.names))
+        partitions.copy(cluster, writer, begun["partitions"], tell, wait)
+    gaps = partitions.lost(writer.names)
+    for gap in gaps:
+        tell(partitions.explain(gap))
+    gone = sum(gap["to"] - gap["from"] + 1 for gap in gaps)
     return {"topics": len(wanted), "partitions": len(places), "lost": gone}
-
-
-def lost(names: Iterable[str]) -> list[dict[str, Any]]:
-    """The offsets that were deleted before they were read, from the names of a backup's members."""
-    parts = [name.split("/")[1:] for name in names if name.startswith(f"{LACKS}/")]
-    stretches = [(topic, number, *stretch.split("-")) for topic, number, stretch in parts]
-    return [
-        {"topic": topic, "partition": int(number), "from": int(start), "to": int(end) - 1}
-        for topic, number, start, end in stretches
-    ]
-
-
-def _records(
-    cluster: KafkaReader, writer: Writer, stretches: Sequence[Sequence[Any]], tell: Callable[[str], None]
-) -> None:
-    reached: dict[Place, int] = {}
-    for name in writer.names:
-        if name.startswith((f"{RECORDS}/", f"{LACKS}/")):
-            _, topic, number, stretch = name.split("/")
-            reached[topic, int(number)] = int(stretch.partition("-")[2])
-    with closing(Log(cluster)) as log:
-        for topic, number, start, end in stretches:
-            at, waiting, first = reached.get((topic, number), start), bytearray(), 0
-            if at < end and topic not in cluster.metadata(Deadline(_SECONDS), fresh=True).topics:
-                writer.add(f"{LACKS}/{topic}/{number}/{at}-{end}", b"")
-                tell(f"{topic}-{number}: the topic was deleted before offsets {at} to {end - 1} were read")
-                continue
-            while at < end:
-                if not waiting:
-                    first = at
-                try:
-                    batches, at, stable = log.read((topic, number), at)
-                except GoneError:
-                    if waiting:
-                        writer.add(f"{RECORDS}/{topic}/{number}/{first}-{at}", bytes(waiting))
-                        waiting.clear()
-                    gone, behind = _behind_gap(cluster, log, (topic, number), at)
-                    if (gone := min(gone, end)) > at:
-                        writer.add(f"{LACKS}/{topic}/{number}/{at}-{gone}", b"")
-                        tell(f"{topic}-{number}: offsets {at} to {gone - 1} went before they were read")
-                    at = min(behind, end)
-                    continue
-                waiting += b"".join(batch.data for batch in batches if batch.head.base_offset < end)
-                # An open transaction hides the records after it; consumers have not read them either.
-                done = at >= end or (not batches and at >= stable)
-                if waiting and (done or len(waiting) >= MEMBER_BYTES):
-                    writer.add(f"{RECORDS}/{topic}/{number}/{first}-{at}", bytes(waiting))
-                    waiting.clear()
-                if done:
-                    break
-            if at > start:
-                tell(f"{topic}-{number}: up to offset {at}")
-
-
-def _behind_gap(cluster: KafkaReader, log: Log, place: Place, missed: int) -> tuple[int, int]:
-    """The next offset with a record after a gap in a partition, and the offset to continue reading at.
-
-    The first is smaller if its batch begins within the gap.
-    """
-    while True:
-        marks = cluster.watermarks([place], Deadline(_SECONDS))[place]
-        if marks.low <= missed:
-            raise MessagingError(
-                f"{place[0]}-{place[1]} ends at {marks.high}, and its backup was at {missed}: "
-                "it was made anew. Remove the .partial file and begin again"
-            )
-        with suppress(GoneError):
-            batches = log.read(place, marks.low)[0]
-            return min([marks.low, *(batch.head.base_offset for batch in batches)]), marks.low
 
 
 def _of_each(
@@ -207,6 +141,7 @@ def _groups(cluster: KafkaReader, kept: set[str]) -> dict[str, list[list[Any]]]:
             if place.committed is not None and place.topic in kept
         ]
         for row in listing.rows
+        if row.group.id != RESTORE_GROUP and not row.group.id.startswith(topic_setting.GROUPS)
     }
     return {name: places for name, places in standing.items() if places}
 

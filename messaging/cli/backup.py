@@ -7,6 +7,7 @@ from typing import Annotated
 
 import typer
 
+from messaging.backup import records as partitions
 from messaging.backup import restoring, snapshot
 from messaging.backup.archive import Reader, Writer
 from messaging.cli import kafka, output, projects
@@ -17,6 +18,9 @@ from messaging.reading import formats
 app = output.verbs(
     "backup", "Backups of topics, quotas, schemas, consumer group offsets and, if you want, messages."
 )
+
+INCOMPLETE = 3
+"""The exit code of a backup that was written, but lacks messages."""
 
 File = Annotated[Path, typer.Argument(help="The backup.")]
 Topics = Annotated[
@@ -32,8 +36,14 @@ def create(
     file: Annotated[Path, typer.Argument(help="The new file.")],
     records: Annotated[bool, typer.Option("--records", help="The records, too.")] = False,
     topic: Topics = None,
+    wait: Annotated[
+        int, typer.Option(min=0, metavar="SECONDS", help="How long to wait for open transactions.")
+    ] = partitions.WAIT_SECONDS,
 ) -> None:
-    """Back up a running platform. To continue an interrupted backup, run the same command again."""
+    """Back up a running platform. To continue an interrupted backup, run the same command again.
+
+    Exit code 3: the backup was written, but lacks the messages that it names.
+    """
     if file.exists():
         raise ProjectError(f"{file} already exists: choose another name")
     platform, cluster = kafka.connect()
@@ -44,17 +54,21 @@ def create(
             )
     try:
         with projects.registry_of(platform) as registry, closing(Writer(file)) as writer:
-            done = snapshot.take(cluster, registry, writer, topic or (), records=records, tell=output.note)
+            done = snapshot.take(
+                cluster, registry, writer, topic or (), records=records, wait=wait, tell=output.note
+            )
             writer.complete()
     except OSError as error:
         raise ProjectError(f"{file} cannot be written: {error.strerror or error}") from None
     size = file.stat().st_size
     lacks = (
-        f", without {done['lost']:,} offsets that Kafka deleted before they were read" if done["lost"] else ""
+        f", without {done['lost']:,} offsets: `messaging backup inspect` names them" if done["lost"] else ""
     )
     output.show_result(
         f"{file}: {done['topics']} topics, {size:,} bytes{lacks}", file=str(file), bytes=size, **done
     )
+    if done["lost"]:
+        raise typer.Exit(INCOMPLETE)
 
 
 @app.command()
@@ -63,12 +77,12 @@ def inspect(file: File) -> None:
     with closing(Reader(file)) as archive:
         about = snapshot.about(archive)
         sizes: Counter[str] = Counter()
-        for name in archive.names(snapshot.RECORDS):
+        for name in archive.names(partitions.RECORDS):
             sizes[name.split("/")[1]] += archive.size(name)
         topics = archive.document(snapshot.TOPICS)
         groups = archive.document(snapshot.GROUPS)
         schemas = archive.document(snapshot.SCHEMAS)
-        lost = snapshot.lost(archive.names(snapshot.LACKS))
+        lost = partitions.lost(archive.members)
     rows = [
         {"topic": topic["name"], "partitions": topic["partitions"], "bytes": sizes[topic["name"]]}
         for topic in topics
@@ -90,8 +104,7 @@ def inspect(file: File) -> None:
     output.show(rows)
     output.note(f"of {made}, as it was written; {len(schemas)} subjects, {len(groups)} groups")
     for gap in lost:
-        where = f"{gap['topic']}-{gap['partition']}"
-        output.note(f"{where} lacks offsets {gap['from']} to {gap['to']}: they went before they were read")
+        output.note(partitions.explain(gap))
 
 
 @app.command()

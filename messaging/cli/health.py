@@ -39,7 +39,7 @@ LEAST_FREE = 0.1
 _SOON_DAYS = 14
 _ANSWER_SECONDS = 5
 _SHOWN = 5
-_NOTES = ("messaging-replay.", "messaging-restore")
+_NOTES = ("messaging-replay.", "messaging-restore", "messaging-setting.")
 """Groups in which replays and restores note how far they are: nobody reads with them."""
 _UNSEEN = "max_over_time(up[2m]) == 0 and count_over_time(up[2m]) > 6"
 

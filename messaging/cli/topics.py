@@ -287,12 +287,12 @@ def _counted(cluster: KafkaReader, marks: Mapping[Place, Watermarks]) -> int | N
     from messaging.kafka.protocol import NodeError
 
     count = 0
-    with closing(Log(cluster)) as log:
+    with closing(Log(cluster, throttled_seconds=15)) as log:
         for place, one in marks.items():
             at, stable = one.low, one.high
             while at < min(one.high, stable):
                 try:
-                    found, at, stable = log.read(place, at)
+                    found, at, stable, _ = log.read(place, at)
                 except NodeError:
                     return None
                 count += sum(batches.count_before(batch, one.low, one.high) for batch in found)

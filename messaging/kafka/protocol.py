@@ -11,6 +11,7 @@ import importlib
 import socket
 import ssl
 import struct
+import time
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass, field
@@ -146,6 +147,7 @@ class Connection:
     def __init__(self, address: Address, timeout: float = ANSWER_SECONDS) -> None:
         """Connects, or raises a :class:`NodeError`."""
         self._address = address
+        self._throttled_until = 0.0
         with ExitStack() as opened:
             with self._errors_explained():
                 login = address.login.credentials() if address.login else None
@@ -166,6 +168,8 @@ class Connection:
 
     def ask(self, request: Any, response: Any) -> Any:
         """As :func:`ask`."""
+        # A node does not read from a connection that it has throttled.
+        time.sleep(max(0.0, self._throttled_until - time.monotonic()))
         request.with_header(correlation_id=1, client_id=CLIENT_ID)
         with self._errors_explained():
             self._socket.sendall(request.encode(header=True, framed=True))
@@ -175,7 +179,9 @@ class Connection:
                 raise AccessError(f"{self._address} takes encrypted connections only: {way_out}")
             (length,) = struct.unpack(">i", head)
             content = self._receive(length) if 0 < length <= _LARGEST_ANSWER else b""
-            return response.decode(content, version=request.version, header=True)
+            answer = response.decode(content, version=request.version, header=True)
+        self._throttled_until = time.monotonic() + getattr(answer, "throttle_time_ms", 0) / 1000
+        return answer
 
     def versions(self) -> dict[int, int]:
         """The newest version of each request that the node knows, by the request's number."""

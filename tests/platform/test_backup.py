@@ -12,7 +12,7 @@ import pytest
 from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient
 
-from messaging.backup import batches, snapshot
+from messaging.backup import batches, records, snapshot
 from messaging.backup.archive import Reader, Writer
 from messaging.backup.log import Log
 from messaging.backup.restoring import Restore
@@ -69,7 +69,7 @@ def stored(cluster, topic):
         marks = cluster.watermarks([(topic, 0)], Deadline(10))[topic, 0]
         found, at, end = [], marks.low, marks.high
         while at < end:
-            some, at, end = log.read((topic, 0), at)
+            some, at, end, _ = log.read((topic, 0), at)
             found += [
                 (one.timestamp, one.key, one.value, one.headers) for batch in some for one in batch.records()
             ]
@@ -120,11 +120,11 @@ def test_what_retention_took_before_it_was_read_is_named(run, producer, topic, t
     first, second = tmp_path / "first.backup", tmp_path / "second.backup"
     run("backup", "create", str(first), "--records", "-t", topic)
     with closing(Reader(first)) as archive, closing(Writer(second)) as interrupted:
-        for name in ("platform.json", "groups.json", "topics.json"):
+        for name in ("platform.json", "groups.json", "replays.json", "topics.json"):
             interrupted.add(name, archive.document(name))
     run("topic", "trim", topic, "--before", "40", "--yes")
 
-    run("backup", "create", str(second), "--records", "-t", topic)
+    assert "0 to 39" in run("backup", "create", str(second), "--records", "-t", topic, fails=True)
 
     about = json.loads(run("backup", "inspect", str(second), "-o", "json"))
     assert about["lost"] == [{"topic": topic, "partition": 0, "from": 0, "to": 39}]
@@ -136,13 +136,13 @@ def test_what_retention_took_before_it_was_read_is_named(run, producer, topic, t
 def test_a_topic_that_is_deleted_while_its_backup_is_made_is_named(cluster, tmp_path):
     remarks = []
     with closing(Writer(tmp_path / "deleted.backup")) as writer:
-        snapshot._records(cluster, writer, [["deleted", 0, 5, 9]], remarks.append)
+        records.copy(cluster, writer, [["deleted", 0, 5, 9]], remarks.append)
 
-        assert snapshot.lost(writer.names) == [{"topic": "deleted", "partition": 0, "from": 5, "to": 8}]
+        assert records.lost(writer.names) == [{"topic": "deleted", "partition": 0, "from": 5, "to": 8}]
     deleted = Topic(name="deleted", partitions=())
     read = partial(snapshot._topic, cluster)
     assert not [*snapshot._of_each(cluster, [deleted], read, remarks.append)]
-    assert [remark.partition("deleted")[1] for remark in remarks] == ["deleted"] * 2
+    assert "deleted is not in the backup" in remarks[-1]
 
 
 def test_a_batch_whose_answer_was_lost_is_written_once(cluster, topic, monkeypatch):

@@ -1,0 +1,267 @@
+"""Backups of topics that are in use, and restores into topics with limits."""
+
+import json
+import os
+import time
+import uuid
+from contextlib import closing, contextmanager
+
+import pytest
+from confluent_kafka import Producer
+from confluent_kafka.admin import AdminClient, NewTopic
+
+from messaging.backup import batches, quotas, records, replays, snapshot
+from messaging.backup.archive import Reader, Writer
+from messaging.backup.log import Log, watermarks
+from messaging.backup.restoring import Restore
+from messaging.changing import groups, topic_setting
+from messaging.kafka import cluster as nodes
+from messaging.kafka import protocol
+from messaging.reading.cluster import KafkaReader
+from messaging.reading.parts import Deadline
+from messaging.replays import ledger
+from tests import harness
+
+pytestmark = pytest.mark.filterwarnings("ignore:(read|open)_text is deprecated")  # kafka-python's
+SIZE = "max.message.bytes"
+HOUR = 3_600_000
+
+
+class Kafka:
+    """Topics of one test, with one partition each."""
+
+    def __init__(self, bootstrap, folder):
+        self.cluster = KafkaReader(bootstrap, None, call_seconds=20)
+        self.servers = {"bootstrap.servers": bootstrap}
+        self.admin = AdminClient(self.servers)
+        self.folder, self.names = folder, []
+
+    def topic(self, settings=None, suffix=""):
+        name = f"backup-{uuid.uuid4().hex[:8]}{suffix}"
+        self.admin.create_topics([NewTopic(name, 1, 1, config=settings or {})])[name].result()
+        self.names.append(name)
+        harness.wait_for(
+            lambda: name in self.cluster.metadata(Deadline(20), fresh=True).topics, name, 30, pause=0.05
+        )
+        watermarks(self.cluster, [(name, 0)])
+        return name
+
+    def write(self, topic, messages, settings=None):
+        producer, errors = Producer(self.servers | (settings or {})), []
+        for message in messages:
+            producer.produce(topic, **message, on_delivery=lambda error, _: errors.append(error))
+        assert not producer.flush(30)
+        assert not any(errors)
+
+    def stored(self, topic):
+        found, marks = [], watermarks(self.cluster, [(topic, 0)])[topic, 0]
+        with closing(Log(self.cluster)) as log:
+            at = marks.low
+            while at < marks.high:
+                some, at, *_ = log.read((topic, 0), at)
+                found += [(r.timestamp, r.key, r.value, r.headers) for batch in some for r in batch.records()]
+        return found
+
+    def settings(self, topic):
+        (broker, *_) = self.cluster.addresses(Deadline(20))
+        return nodes.configuration(broker, nodes.TOPIC, [topic], dynamic=True, timeout=20)[topic]
+
+    def back_up(self, *topics, registry=None, **options):
+        file = self.folder / f"{uuid.uuid4().hex}.backup"
+        with closing(Writer(file)) as writer:
+            snapshot.take(self.cluster, registry, writer, topics, records=True, **options)
+            writer.complete()
+        return file
+
+    def delete(self, *topics):
+        for future in self.admin.delete_topics([*topics]).values():
+            future.exception()
+        harness.wait_for(
+            lambda: not {*topics} & self.cluster.metadata(Deadline(20), fresh=True).topics.keys(),
+            "deletion",
+            30,
+            pause=0.05,
+        )
+
+    def restore(self, file, registry=None, parts=("topics", "records"), chosen=()):
+        remarks = []
+        with closing(Reader(file)) as archive:
+            work = Restore(
+                archive, self.cluster, self.admin, registry, parts=parts, chosen=chosen, tell=remarks.append
+            )
+            work.plan()
+            work.execute()
+        return remarks
+
+
+@pytest.fixture
+def kafka(platform, tmp_path):
+    made = Kafka(f"localhost:{platform.port(9092)}", tmp_path)
+    yield made
+    if made.names:
+        made.delete(*made.names)
+
+
+def values_in(file):
+    with closing(Reader(file)) as archive:
+        found = (
+            batch for name in archive.names(records.RECORDS) for batch in batches.split(archive.read(name))
+        )
+        return [record.value for batch in found for record in batch.records()], records.lost(archive.members)
+
+
+@contextmanager
+def transaction(kafka, topic):
+    producer = Producer(kafka.servers | {"transactional.id": topic})
+    producer.init_transactions(60)
+    producer.begin_transaction()
+    producer.produce(topic, b"undecided")
+    producer.flush()
+    yield producer
+
+
+@pytest.mark.parametrize(
+    ("end", "first"), [("commit_transaction", [b"undecided"]), ("abort_transaction", [])]
+)
+def test_a_backup_waits_for_an_open_transaction(kafka, end, first):
+    topic = kafka.topic()
+    with transaction(kafka, topic) as producer:
+        kafka.write(topic, [{"value": b"acknowledged"}] * 1000)
+
+        file = kafka.back_up(topic, tell=lambda line: "waiting" in line and getattr(producer, end)(30))
+
+    assert values_in(file) == (first + [b"acknowledged"] * 1000, [])
+
+
+def test_what_a_transaction_still_hides_is_named_and_fails_the_command(platform, kafka, tmp_path):
+    topic, file = kafka.topic(), tmp_path / "open.backup"
+    kafka.write(topic, [{"value": b"before"}])
+    with transaction(kafka, topic) as producer:
+        kafka.write(topic, [{"value": b"behind"}] * 10)
+        words = ("backup", "create", str(file), "--records", "-t", topic, "--wait", "0", "-o", "json")
+
+        done = platform.command("messaging", *words, check=False)
+
+        producer.abort_transaction(30)
+    assert (done.code, json.loads(done.out)["lost"]) == (3, 11)
+    assert "1 to 11" in done.err
+    gap = {"topic": topic, "partition": 0, "from": 1, "to": 11, "openTransaction": True}
+    assert values_in(file) == ([b"before"], [gap])
+    kafka.delete(topic)
+    assert any("1 to 11" in remark for remark in kafka.restore(file))
+
+
+def test_a_quota_slows_a_backup_down_and_takes_nothing_from_it(kafka, monkeypatch):
+    topic = kafka.topic()
+    written = [os.urandom(20_000) for _ in range(52)]
+    kafka.write(topic, [{"value": value} for value in written], {"batch.num.messages": 1})
+    monkeypatch.setattr(protocol, "CLIENT_ID", topic)
+    entity, throttled, fetch = {"client-id": topic}, [], Log._fetch
+    monkeypatch.setattr(
+        Log, "_fetch", lambda *given: throttled.append((answer := fetch(*given)) is None) or answer
+    )
+    quotas.write(kafka.cluster, [{"entity": entity, "limits": {"consumer_byte_rate": 100_000.0}}])
+    try:
+        harness.wait_for(
+            lambda: entity in [q["entity"] for q in quotas.read(kafka.cluster)], "the quota", 30, pause=0.05
+        )
+        file = kafka.back_up(topic)
+    finally:
+        removal = [([*entity.items()], [("consumer_byte_rate", 0.0, True)])]
+        quotas._ask(kafka.cluster, "AlterClientQuotas", entries=removal, validate_only=False)
+
+    assert values_in(file) == (written, [])
+    assert any(throttled)
+
+
+@pytest.mark.parametrize("codec", ["producer", "snappy"])
+def test_a_topic_with_a_small_limit_is_restored_within_it(kafka, codec):
+    topic = kafka.topic({SIZE: "5000", "compression.type": codec})
+    kafka.write(topic, [{"value": os.urandom(300)} for _ in range(300)], {"batch.num.messages": 10})
+    written, file = kafka.stored(topic), kafka.back_up(topic)
+    kafka.delete(topic)
+
+    remarks = kafka.restore(file)
+
+    assert kafka.stored(topic) == written
+    assert not [remark for remark in remarks if SIZE in remark]
+
+
+def test_records_that_their_topic_would_refuse_today_are_restored_and_its_limits_stay(kafka):
+    topic, now = kafka.topic({"message.timestamp.after.max.ms": str(9 * HOUR)}), int(time.time() * 1000)
+    times = (now - 5 * HOUR, now, now + 5 * HOUR)
+    kafka.write(topic, [{"value": os.urandom(50_000), "timestamp": at} for at in times])
+    limits = {
+        SIZE: "1000",
+        "message.timestamp.before.max.ms": str(HOUR),
+        "message.timestamp.after.max.ms": str(HOUR),
+    }
+    nodes.configure(kafka.cluster.addresses(Deadline(20))[0], nodes.TOPIC, {topic: limits})
+    harness.wait_for(lambda: kafka.settings(topic) == limits, "the limits", 30, pause=0.05)
+    written, file = kafka.stored(topic), kafka.back_up(topic)
+    kafka.delete(topic)
+
+    kafka.restore(file)
+
+    assert (kafka.stored(topic), kafka.settings(topic)) == (written, limits)
+
+
+def test_a_restore_continues_one_that_built_other_batches(kafka, monkeypatch):
+    topic = kafka.topic()
+    kafka.write(topic, [{"value": os.urandom(300)} for _ in range(50)])
+    written, file, write = kafka.stored(topic), kafka.back_up(topic), Log.write
+    kafka.delete(topic)
+
+    def is_killed(*arguments):
+        write(*arguments)
+        raise KeyboardInterrupt
+
+    with monkeypatch.context() as patch:
+        patch.setattr(batches, "_MOST", 2000)
+        patch.setattr(Log, "write", is_killed)
+        with pytest.raises(KeyboardInterrupt):
+            kafka.restore(file)
+    kafka.restore(file)
+
+    assert kafka.stored(topic) == written
+
+
+@pytest.mark.parametrize("is_of_earlier_release", [False, True])
+def test_a_setting_that_is_put_back_counts_for_the_next_write(kafka, is_of_earlier_release):
+    topic = kafka.topic()
+    group = f"messaging-setting.{topic}.{SIZE}"
+    if is_of_earlier_release:
+        groups.commit(kafka.cluster, group, {("__consumer_offsets", 0): 0}, "null")
+    topic_setting.change(kafka.cluster, topic, SIZE, "0")
+    noted = kafka.cluster.notes(group, Deadline(20))
+
+    topic_setting.put_back(kafka.cluster, topic, SIZE)
+
+    assert kafka.settings(topic) == {}
+    kafka.write(topic, [{"value": b"1"}], {"retries": 0})
+    assert is_of_earlier_release or [*noted] == [(topic, 0)]
+    assert not kafka.cluster.notes(group, Deadline(20))
+
+
+def replayed(kafka, queue):
+    letters = ledger.read(kafka.cluster, queue, {(queue, 0): 0}, print).partitions[queue, 0]
+    return [letters.went(offset) for offset in range(3)]
+
+
+def test_replays_are_backed_up_without_their_group_and_before_the_ends(kafka, monkeypatch):
+    queue = kafka.topic(suffix=".dlq")
+    kafka.write(queue, [{"value": b"letter"}] * 3)
+    replays.write(kafka.cluster, {(queue, 0): (0, [True, False, False])}, print)
+
+    def replays_after_the_ends(*given):
+        marks = watermarks(*given)
+        replays.write(kafka.cluster, {(queue, 0): (0, [True, True, False])}, print)
+        return marks
+
+    monkeypatch.setattr(snapshot, "watermarks", replays_after_the_ends)
+    file = kafka.back_up(queue)
+    kafka.delete(queue)
+
+    kafka.restore(file)
+
+    assert replayed(kafka, queue) == [True, False, False]
