@@ -8,12 +8,15 @@ import sys
 import tempfile
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 from typing import IO, TypeVar
 
 from messaging.cli.state_files import ProjectError
 from messaging.errors import MessagingError
+from messaging.texts import MIB
 
+MAX_LINE_BYTES = 64 * MIB
 _SHOWN = 10
 """Number of faults that are listed for a file."""
 
@@ -70,16 +73,28 @@ def _record(number: int, line: bytes, make: Callable[[str | bytes], Record], *, 
 
 def _lines(stream: IO[bytes], *, raw: bool) -> Iterator[tuple[int, bytes]]:
     """Non-empty lines with their numbers, as UTF-8 unless `raw`. Only line feeds end a line."""
-    first = stream.readline()
-    lines: Iterable[bytes] = itertools.chain([first], stream)
-    if not raw and first.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        try:
-            lines = io.BytesIO((first + stream.read()).decode("utf-16").encode())
-        except UnicodeDecodeError as error:
-            raise ProjectError(f"this begins like UTF-16, but is none: {error.reason}") from None
-    elif not raw:
-        lines = itertools.chain([first.removeprefix(codecs.BOM_UTF8)], stream)
-    for number, line in enumerate(lines, start=1):
-        content = line.removesuffix(b"\n").removesuffix(b"\r")
-        if content if raw else content.strip():
-            yield number, content
+    pieces: Iterator[bytes] = iter(partial(stream.readline, MIB), b"")
+    if not raw:
+        first = next(pieces, b"")
+        pieces = itertools.chain([first.removeprefix(codecs.BOM_UTF8)], pieces)
+        if first.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+            pieces = _from_utf16(pieces)
+    number, line = 1, bytearray()
+    for piece in itertools.chain(pieces, [b"\n"]):
+        line += piece
+        if len(line) - piece.endswith(b"\n") > MAX_LINE_BYTES:
+            raise ProjectError(f"line {number} is longer than the limit of {MAX_LINE_BYTES // MIB} MiB")
+        if piece.endswith(b"\n"):
+            content = bytes(line[:-1]).removesuffix(b"\r")
+            if content if raw else content.strip():
+                yield number, content
+            number, line = number + 1, bytearray()
+
+
+def _from_utf16(pieces: Iterable[bytes]) -> Iterator[bytes]:
+    """The same text as UTF-8, in pieces that have a line feed only at their end."""
+    try:
+        for text in codecs.iterdecode(pieces, "utf-16"):
+            yield from io.BytesIO(text.encode())
+    except UnicodeDecodeError as error:
+        raise ProjectError(f"this begins like UTF-16, but is none: {error.reason}") from None

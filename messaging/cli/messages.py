@@ -1,7 +1,6 @@
 """``messaging topic consume`` and ``produce``: messages, one a line, as JSON by their schemas."""
 
 import itertools
-import os
 import sys
 import warnings
 from collections.abc import Iterable, Iterator, Mapping
@@ -14,12 +13,13 @@ import typer
 from confluent_kafka import KafkaError, KafkaException, Producer
 
 from messaging.cli import input_lines, kafka, projects
+from messaging.cli.outgoing import Outgoing, encoded
 from messaging.cli.output import Follow, Form, TopicName, note, options, show_result
 from messaging.cli.projects import Platform
 from messaging.cli.state_files import ProjectError
 from messaging.errors import MessagingError
-from messaging.reading import foreign, record
 from messaging.reading.cluster import KafkaReader, words
+from messaging.reading.codec import TopicCodec
 from messaging.reading.messages import newest
 from messaging.reading.model import Offsets
 from messaging.reading.parts import attempt
@@ -28,12 +28,12 @@ from messaging.reading.record import document, line
 from messaging.reading.scan import scan
 from messaging.reading.topics import fits
 from messaging.streams.avro_scalars import FractionWarning
-from messaging.streams.wire import Codec, Schema, WireError
 
 app = typer.Typer(add_completion=False)
 
 SECONDS = 60.0
 """After this time without an acknowledgement, a message counts as not written."""
+_MAX_REASONS = 20
 _WAITING = 10_000
 _WAITING_BYTES = 32 * 1024 * 1024
 _BATCH = 1_000_000
@@ -86,7 +86,10 @@ def consume(
             messages = read(begin, end)
         if follow:
             messages = itertools.chain(messages, read(end, None))
+        explained: set[str] = set()
         for message in itertools.islice(messages, most or None):
+            if options.output is Form.TABLE and not raw:
+                _explain_bytes(message, codec, explained)
             typer.echo(_line_of(message))
 
 
@@ -106,10 +109,22 @@ def is_like(
 
 
 @contextmanager
-def decoder(platform: Platform) -> Iterator[Codec | None]:
+def decoder(platform: Platform) -> Iterator[TopicCodec | None]:
     """Decodes messages by a platform's schemas; None if there is no registry."""
     with projects.registry_of(platform) as registry:
-        yield Codec(registry) if registry else None
+        yield TopicCodec(registry) if registry else None
+
+
+def _explain_bytes(message: Mapping[str, Any], codec: TopicCodec | None, explained: set[str]) -> None:
+    """Says why a key or value is shown as base64, once for each reason."""
+    for part in ("key", "value"):
+        if part in message or len(explained) >= _MAX_REASONS:
+            continue
+        no_schema = "it has no schema" if codec else "no --registry is given"
+        reason = message.get(f"{part}Problem") or f"it is no text, and {no_schema}"
+        if (text := f"the {part} is shown as base64: {reason}") not in explained:
+            explained.add(text)
+            note(f"{message['partition']}:{message['offset']}: {text}")
 
 
 def _line_of(message: Mapping[str, Any]) -> str:
@@ -145,8 +160,11 @@ def produce(
         bool, typer.Option("--records", help="Lines of `consume -o json`, or of kcat, kaf, kafkactl and rpk.")
     ] = False,
     raw: Annotated[bool, typer.Option("--raw", help="Write lines as they are.")] = False,
+    subject: Annotated[str, typer.Option(help="The subject of the values' schema; else TOPIC-value.")] = "",
 ) -> None:
     """Write messages: JSON by the topic's schema, one a line. All replicas in sync acknowledge each."""
+    if subject and (raw or records):
+        raise ProjectError("--subject encodes JSON, so it cannot be used with --raw or --records")
     warnings.simplefilter("error", FractionWarning)
     platform, cluster = kafka.connect()
     kafka.topic(cluster, name)
@@ -155,13 +173,14 @@ def produce(
     extra: dict[str, Any] = {} if partition is None else {"partition": partition}
     if header:
         pairs = (text.partition("=") for text in header)
-        extra["headers"] = [(title, _encoded(text)) for title, _, text in pairs]
-    with decoder(platform) as known:
-        codec = None if raw else known
-        of_value, of_key = (codec.newest(f"{name}-{part}") if codec else None for part in ("value", "key"))
+        extra["headers"] = [(title, encoded(text)) for title, _, text in pairs]
+    with decoder(platform) as codec:
+        outgoing = Outgoing(name, codec, key=key, subject=subject, raw=raw)
+        if not (records or tombstone):
+            outgoing.refuse_plain_among_encoded(cluster)
 
         def message(text: str | bytes | None) -> dict[str, Any]:
-            content = _again(text or "", codec) if records else message_of(text, key, of_value, of_key)
+            content = outgoing.saved(text) if records and text is not None else outgoing.typed(text)
             if settings.needs_keys and content["key"] is None:
                 raise ProjectError(f"{name} is compacted, so each of its messages needs a key: say --key")
             return content | extra
@@ -177,47 +196,6 @@ def produce(
                 texts = input_lines.checked(stream, message, raw=raw)
                 count = send(cluster, name, texts, settings.largest)
     show_result(f"wrote {count} to {name}", topic=name, written=count)
-
-
-def message_of(
-    text: str | bytes | None, key: str | None, of_value: Schema | None, of_key: Schema | None
-) -> dict[str, Any]:
-    """Arguments for a producer, encoded by the schemas, if any. No text is a tombstone."""
-    value: Any = _json(text) if of_value and text is not None else None
-    data = of_value.write_json(value) if of_value and text is not None else _encoded(text)
-    if of_key is None:
-        return {"value": data, "key": _encoded(key)}
-    if key is not None:
-        return {"value": data, "key": _key(key, of_key)}
-    # keys of the catalogue's streams repeat fields of the message
-    fields = of_key.fields
-    is_there = fields and isinstance(value, dict) and value.keys() >= set(fields)
-    of_message = {field: value[field] for field in fields or ()} if is_there else None
-    return {"value": data, "key": of_key.write_json(of_message) if of_message else None}
-
-
-def _key(text: str, schema: Schema) -> bytes:
-    """A key as typed: JSON, or the plain value of its only field."""
-    fields = schema.fields
-    if fields is not None and (len(fields) != 1 or text.lstrip().startswith("{")):
-        return schema.write_json(_json(text))
-    number_or_text: list[Any] = [text]
-    with suppress(ProjectError):
-        number_or_text.append(_json(text))
-    if fields is None:  # "home" with its quotes is JSON, too
-        number_or_text.reverse()
-    problems = []
-    for value in number_or_text:
-        try:
-            return schema.write_json({fields[0]: value} if fields else value)
-        except WireError as error:
-            problems.append(error)
-    raise problems[-1]
-
-
-def _again(text: str | bytes, codec: Codec | None) -> dict[str, Any]:
-    """Arguments for a producer, from a record's document or another tool's line."""
-    return record.arguments(foreign.document(_json(text), codec), codec)
 
 
 class TopicSettings(NamedTuple):
@@ -293,16 +271,3 @@ def producer_of(cluster: KafkaReader, largest: int = _BATCH, **more: Any) -> Pro
         "message.timeout.ms": int(SECONDS * 1000),
     }
     return Producer(cluster.client | settings | more)
-
-
-def _json(text: str | bytes) -> Any:
-    try:
-        return record.parsed(text)
-    except (ValueError, RecursionError) as error:
-        shown = text if isinstance(text, str) else text.decode(errors="backslashreplace")
-        raise ProjectError(f"this is no JSON: {error}: {shown[:80]}") from None
-
-
-def _encoded(text: str | bytes | None) -> bytes | None:
-    """The original bytes, even if a terminal sends invalid UTF-8."""
-    return os.fsencode(text) if isinstance(text, str) else text

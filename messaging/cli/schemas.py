@@ -1,5 +1,6 @@
 """``messaging schema``: ``check`` and ``record`` are about git, all else about the registry; ``docs``."""
 
+import re
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -12,24 +13,29 @@ from messaging.cli.output import Form, Yes, options
 from messaging.cli.projects import text_in, unknown
 from messaging.cli.state_files import ProjectError, find_project
 from messaging.reading import subjects
+from messaging.reading.codec import LANGUAGES
 from messaging.streams import avro, catalogue, schema_history, stream_docs
 from messaging.streams.avro_compatibility import LEVELS
 from messaging.streams.model import Catalogue
 from messaging.streams.registry_check import refusal, registered_references, wanted_of
-from messaging.streams.schema_registry import RegisteredSchema, RegistryClient
+from messaging.streams.schema_registry import AVRO, RegisteredSchema, RegistryClient
 
 app = output.verbs("schema", "Schemas: in the Schema Registry, and in git (check, record).")
 
 _SUBJECT = "pulumi-python:dynamic/messaging:Subject"
+_ONLY_AVRO = (
+    "This command takes only Avro schemas: register and check others with your serializer or the registry's "
+    "REST API"
+)
 
 Name = Annotated[str, typer.Argument(help="The subject; a topic's name means its values.")]
-File = Annotated[Path, typer.Argument(help="An Avro schema.")]
+File = Annotated[Path, typer.Argument(help="An Avro schema; JSON Schema and Protobuf are not taken.")]
 Number = Annotated[int | None, typer.Option("--version", help="Which one; the newest by default.")]
 
 
 @app.command()
 def check() -> None:
-    """Check all schemas against their versions in git; fails if one is not recorded yet."""
+    """Check the catalogue's Avro schemas against their versions in git; fails if one is not recorded yet."""
     folder, read = _catalogue()
     missing = list(_unrecorded(folder, read))
     if options.output is Form.JSON:
@@ -138,7 +144,7 @@ def versions(name: Name) -> None:
 
 @app.command()
 def register(name: Name, file: File) -> None:
-    """Register a schema as a subject's newest version. Declare schemas of streams in the catalogue."""
+    """Register an Avro schema as a subject's newest version. Declare schemas of streams in the catalogue."""
     with _subject(name, new=True) as (registry, subject):
         schema = registry.register_as_newest(subject, _fitting(registry, subject, file))
     line = f"{subject} version {schema.version} has the id {schema.id}"
@@ -147,7 +153,7 @@ def register(name: Name, file: File) -> None:
 
 @app.command("check-compatibility")
 def check_compatibility(name: Name, file: File) -> None:
-    """Check whether a schema is compatible with a subject, and show the reasons if it is not."""
+    """Check whether an Avro schema is compatible with a subject, and show the reasons if it is not."""
     with _subject(name) as (registry, subject):
         _fitting(registry, subject, file)
         level = registry.compatibility(subject)
@@ -252,9 +258,16 @@ def _version(registry: RegistryClient, subject: str, number: int | None) -> Regi
 
 def _fitting(registry: RegistryClient, subject: str, file: Path) -> str:
     """The schema in a file; an error if it is incompatible with the subject."""
+    source, newest = text_in(file), registry.latest(subject)
+    if newest and newest.kind != AVRO:
+        raise ProjectError(f"{subject} is {LANGUAGES.get(newest.kind, newest.kind)}. {_ONLY_AVRO}")
     try:
-        text = avro.parse(text_in(file)).text
+        text = avro.parse(source).text
     except avro.SchemaError as error:
+        if file.suffix == ".proto" or re.search(r"""(?m)^[ \t]*syntax *= *["']proto""", source):
+            raise ProjectError(f"{file} is Protobuf. {_ONLY_AVRO}") from None
+        if re.search(r'"\$schema"\s*:|"type"\s*:\s*"object"', source) and '"fields"' not in source:
+            raise ProjectError(f"{file} is JSON Schema. {_ONLY_AVRO}") from None
         raise ProjectError("\n".join(f"{file}:{line}: {problem}" for line, problem in error.faults)) from None
     level = registry.compatibility(subject) or "NONE"
     if reason := refusal(registry, wanted_of({"subject": subject, "schema": text, "compatibility": level})):

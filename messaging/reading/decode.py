@@ -9,6 +9,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
+from messaging.reading.codec import JsonSchema
 from messaging.reading.record import indented, line, name_of, readable
 from messaging.streams.wire import HEADER, Schema, WireError, id_of
 
@@ -37,8 +38,15 @@ class Decoded:
     """The text on one line; for a key with a single field, that field's value."""
 
 
-SchemaLookup = Callable[[int], tuple[Schema | None, str | None]]
-"""Returns the schema with an id, or the reason why there is none."""
+SchemaLookup = Callable[[int], tuple[Schema | JsonSchema | None, str | None]]
+"""Returns the schema with an id, or the reason why there is none. Neither, if the bytes name no schema."""
+
+
+class Schemas(NamedTuple):
+    """How a topic's keys and values are decoded; None where they have no wire format."""
+
+    of_keys: SchemaLookup | None = None
+    of_values: SchemaLookup | None = None
 
 
 class _Content(NamedTuple):
@@ -58,7 +66,7 @@ def decode(
     if content.format == "hex":
         text, is_cut = data[: most // 8].hex(" "), len(data) > most // 8
     else:
-        text = _text(content.value, most, quoted=content.format == "avro")
+        text = _text(content.value, most, quoted=content.schema_id is not None)
         is_cut = len(text) > most
     short = _text(name_of(content.value), 2 * _MAX_PREVIEW) if is_key and content.value is not None else text
     return Decoded(
@@ -97,11 +105,14 @@ def _content(data: bytes, schemas: SchemaLookup | None) -> _Content:
     """The bytes as Avro, JSON, text or hex."""
     number = id_of(data) if schemas else None
     schema, note = schemas(number) if schemas and number else (None, None)
+    number = number if schema or note else None
     if schema and len(data) > MAX_PARSED_BYTES:
         return _Content("hex", None, number, f"more than {MAX_PARSED_BYTES} bytes are not taken apart here")
     try:
         if schema:
-            return _Content("avro", readable(data, schema), number)
+            return _Content(
+                "json" if isinstance(schema, JsonSchema) else "avro", readable(data, schema), number
+            )
         value = _plain(data[HEADER:] if number else data)
     except (WireError, RecursionError) as error:
         return _Content("hex", None, number, str(error))

@@ -9,14 +9,15 @@ from operator import itemgetter
 from typing import Any
 
 from messaging.reading.cluster import KafkaReader
-from messaging.reading.decode import MAX_TEXT, SchemaLookup, decode
+from messaging.reading.codec import JsonSchema, TopicCodec
+from messaging.reading.decode import MAX_TEXT, Schemas, decode
 from messaging.reading.model import Offsets, Place, Record, Watermarks
 from messaging.reading.parts import Deadline, NotFoundError, ReadError, attempt
 from messaging.reading.scan import LateError
 from messaging.reading.search import Search, Texts
 from messaging.reading.topics import find
 from messaging.streams.schema_registry import RegistryClient
-from messaging.streams.wire import Codec, Schema
+from messaging.streams.wire import Schema
 
 DEFAULT_LIMIT = 50
 MAX_MESSAGES = 500
@@ -74,7 +75,7 @@ def read(
     share = max(1, min(query.limit, MAX_MESSAGES // max(1, len(marks))))
     text = min(MAX_TEXT, MAX_PAGE_TEXT // (share * max(1, len(marks))))
     # without a registry, the wire format has no meaning
-    schemas = _schemas(registry, deadline) if registry else None
+    schemas = _schemas(registry, name, deadline) if registry else Schemas()
     is_newest = query.mode == "newest"
     search = Search(query.texts, schemas, marks, backwards=is_newest) if query.texts else None
 
@@ -201,20 +202,30 @@ def _longer(length: int, started: float, deadline: Deadline | None) -> int:
     return length * _GROWTH if has_time else length
 
 
-def _schemas(registry: RegistryClient, deadline: Deadline) -> SchemaLookup:
-    codec = Codec(registry)
+def _schemas(registry: RegistryClient, topic: str, deadline: Deadline) -> Schemas:
+    codec = TopicCodec(registry)
 
     @cache
-    def look(number: int) -> tuple[Schema | None, str | None]:
+    def look(number: int) -> tuple[Schema | JsonSchema | None, str | None]:
         # A partition that does not answer may use up its time once, not the page's.
         if deadline.left() < REGISTRY_SECONDS:
             return None, f"schema {number} could not be read in time"
-        return attempt(lambda: codec.schema(number))
+        return attempt(lambda: codec.reader(number))
 
-    return look
+    @cache
+    def has_key_schema() -> tuple[bool | None, str | None]:
+        if deadline.left() < REGISTRY_SECONDS:
+            return None, "the schema of keys could not be read in time"
+        return attempt(lambda: codec.has_key_schema(topic))
+
+    def look_for_key(number: int) -> tuple[Schema | JsonSchema | None, str | None]:
+        is_keyed, problem = has_key_schema()
+        return look(number) if is_keyed else (None, problem)
+
+    return Schemas(of_keys=look_for_key, of_values=look)
 
 
-def _message(record: Record, schemas: SchemaLookup | None, most: int) -> _Shown:
+def _message(record: Record, schemas: Schemas, most: int) -> _Shown:
     """`record` for people. Headers never have the registry's wire format; names may repeat."""
     texts = (record.key, record.value, *(value for _, value in record.headers))
     return {
@@ -223,8 +234,8 @@ def _message(record: Record, schemas: SchemaLookup | None, most: int) -> _Shown:
         "offset": record.offset,
         "timestamp": record.timestamp,
         "size": sum(len(text or b"") for text in texts) + sum(len(name) for name, _ in record.headers),
-        "key": decode(record.key, schemas, most=most, is_key=True),
-        "value": decode(record.value, schemas, most=most),
+        "key": decode(record.key, schemas.of_keys, most=most, is_key=True),
+        "value": decode(record.value, schemas.of_values, most=most),
         "headers": [
             {"name": name[:MAX_HEADER_TEXT], "value": decode(value, most=MAX_HEADER_TEXT)}
             for name, value in record.headers[:MAX_HEADERS]

@@ -2,7 +2,8 @@
 
 ``key`` and ``value`` are readable, ``keySchema`` and ``valueSchema`` are the ids of their schemas. Where
 these would not give the same bytes again, the document has the bytes as base64, too: for binary data, for a
-union's value that fits an earlier branch, and for numbers that many JSON parsers round.
+union's value that fits an earlier branch, and for numbers that many JSON parsers round. Messages in JSON
+Schema and Protobuf always have their bytes: they are copied, never encoded.
 """
 
 import base64
@@ -10,15 +11,18 @@ import json
 import math
 import re
 from collections.abc import Mapping
-from decimal import Decimal
+from decimal import Decimal, InvalidOperation
 from typing import Any
 
+from messaging.config.documents import MAX_JSON_DEPTH, load_json
 from messaging.errors import MessagingError
 from messaging.reading import formats
+from messaging.reading.codec import JsonSchema, TopicCodec
 from messaging.reading.model import Record
 from messaging.reading.positions import moment
 from messaging.streams.json_encoder import SavedEncoder
-from messaging.streams.wire import Codec, Schema, WireError, id_of
+from messaging.streams.wire import Schema, WireError, id_of
+from messaging.texts import LimitError
 
 _PARTS = [part + suffix for part in ("key", "value") for suffix in ("", "Schema", "Base64", "Problem")]
 MEMBERS = frozenset(("topic", "partition", "offset", "timestamp", "headers", *_PARTS))
@@ -31,7 +35,7 @@ class DocumentError(MessagingError):
     """The document is not a record, or contradicts itself."""
 
 
-def document(record: Record, codec: Codec | None, *, raw: bool = False) -> dict[str, Any]:
+def document(record: Record, codec: TopicCodec | None, *, raw: bool = False) -> dict[str, Any]:
     """A record as a document; `raw` keeps only the bytes of key and value."""
     members: dict[str, Any] = {
         "topic": record.topic,
@@ -39,14 +43,16 @@ def document(record: Record, codec: Codec | None, *, raw: bool = False) -> dict[
         "offset": record.offset,
         "timestamp": formats.iso(record.timestamp),
     }
-    for name, data in (("key", record.key), ("value", record.value)):
-        members |= _part(name, data, codec, raw=raw)
+    # A key without a schema is bytes, whatever it begins with: a 64-bit number looks like a schema id.
+    is_encoded = codec and not raw and id_of(record.key) and codec.has_key_schema(record.topic)
+    members |= _part("key", record.key, codec if is_encoded else None, raw=raw)
+    members |= _part("value", record.value, codec, raw=raw)
     if record.headers:
         members["headers"] = [_header(name, value) for name, value in record.headers]
     return members
 
 
-def arguments(content: Any, codec: Codec | None) -> dict[str, Any]:
+def arguments(content: Any, codec: TopicCodec | None) -> dict[str, Any]:
     """A document's record as arguments for a producer; without a timestamp, the present time applies."""
     if not isinstance(content, dict) or not content.keys() & {"value", "valueBase64"}:
         raise DocumentError('this is no record: it has no value. A tombstone says "value": null')
@@ -63,19 +69,21 @@ def arguments(content: Any, codec: Codec | None) -> dict[str, Any]:
     }
 
 
-def readable(data: bytes, schema: Schema | None) -> Any:
+def readable(data: bytes, schema: Schema | JsonSchema | None) -> Any:
     """The readable form of a key or value: by its schema, as JSON, or as text.
 
     Raises a WireError if the data does not fit its schema, a UnicodeDecodeError if it has none and is no
     text.
     """
+    if isinstance(schema, JsonSchema):
+        return schema.read(data)
     if schema is not None:
         return schema.read(data, logical=False)
     text = data.decode()
     if text[:1] in ("{", "["):
         try:
-            return json.loads(text)
-        except (ValueError, RecursionError):
+            return load_json(text, depth=MAX_JSON_DEPTH - 1)  # its document has one level more
+        except ValueError:
             pass
     return text
 
@@ -107,29 +115,29 @@ def indented(content: object, most: int) -> str:
 
 
 def parsed(text: str | bytes) -> Any:
-    """Parses JSON without rounding numbers; raises a ValueError or RecursionError."""
-    return json.loads(text, parse_float=_number)
+    """Parses JSON without rounding numbers; raises a ValueError."""
+    return load_json(text, parse_float=_number)
 
 
-def _part(name: str, data: bytes | None, codec: Codec | None, *, raw: bool) -> dict[str, Any]:
+def _part(name: str, data: bytes | None, codec: TopicCodec | None, *, raw: bool) -> dict[str, Any]:
     if data is None:
         return {name: None}
     whole = {f"{name}Base64": base64.b64encode(data).decode()}
-    if raw:
+    if raw or (codec is None and data.startswith(b"\0")):
         return whole
     try:
         shown = _shown(name, data, codec)
         return shown if _gives(shown, name, data, codec) else shown | whole
     except WireError as error:
         return whole | {f"{name}Problem": str(error)}
-    except RecursionError:
+    except (RecursionError, LimitError):
         return whole | {f"{name}Problem": "it is nested too deeply"}
 
 
-def _shown(name: str, data: bytes, codec: Codec | None) -> dict[str, Any]:
+def _shown(name: str, data: bytes, codec: TopicCodec | None) -> dict[str, Any]:
     """The readable members of a key or value; none for binary data."""
     number = id_of(data)
-    schema = codec.schema(number) if codec is not None and number else None
+    schema = codec.reader(number) if codec is not None and number else None
     try:
         value = readable(data, schema)
     except UnicodeDecodeError:
@@ -137,18 +145,20 @@ def _shown(name: str, data: bytes, codec: Codec | None) -> dict[str, Any]:
     return {name: value, f"{name}Schema": schema.id} if schema else {name: value}
 
 
-def _gives(shown: Mapping[str, Any], name: str, data: bytes, codec: Codec | None) -> bool:
+def _gives(shown: Mapping[str, Any], name: str, data: bytes, codec: TopicCodec | None) -> bool:
     """Whether the members give the same bytes after an ordinary JSON parser has read them."""
     if not shown:
         return False
     text = line(shown)
     try:
-        return _bytes(json.loads(text, parse_int=_rounded), name, codec) == data
+        return _bytes(load_json(text, parse_int=_rounded), name, codec) == data
+    except LimitError:
+        raise
     except (MessagingError, ValueError, OverflowError):
         return False
 
 
-def _bytes(content: Mapping[str, Any], name: str, codec: Codec | None) -> bytes | None:
+def _bytes(content: Mapping[str, Any], name: str, codec: TopicCodec | None) -> bytes | None:
     schema = content.get(f"{name}Schema")
     if f"{name}Base64" in content:
         try:
@@ -156,16 +166,22 @@ def _bytes(content: Mapping[str, Any], name: str, codec: Codec | None) -> bytes 
         except (ValueError, TypeError):
             raise DocumentError(f"{name}Base64 is no base64") from None
         can_compare = name in content and (codec is not None or schema is None)
-        if can_compare and _compared(content[name]) != _compared(_shown(name, data, codec).get(name)):
+        shown = _shown(name, data, None if schema is None else codec) if can_compare else {}
+        if can_compare and _compared(content[name]) != _compared(shown.get(name)):
             raise DocumentError(f"{name} and {name}Base64 are not the same: take out the one that is wrong")
         return data
     value = content.get(name)
     if schema is not None:
         if codec is None:
             raise DocumentError(f"{name}Schema needs a Schema Registry")
-        if not str(schema).isdecimal():
+        if not re.fullmatch(r"[0-9]{1,10}", str(schema)):
             raise DocumentError(f"{name}Schema is {line(schema)}, and takes the id of a schema")
-        return codec.schema(int(schema)).write_json(value, SavedEncoder)
+        writer = codec.reader(int(schema))
+        if isinstance(writer, JsonSchema):
+            raise DocumentError(
+                f"schema {schema} is a JSON Schema, whose messages can only be copied: keep {name}Base64"
+            )
+        return writer.write_json(value, SavedEncoder)
     if value is None:
         return None
     try:
@@ -198,7 +214,10 @@ def _rounded(text: str) -> int:
 def _number(text: str) -> float | Decimal:
     """A float if that is exact, otherwise a Decimal."""
     number = float(text)
-    return number if math.isinf(number) or Decimal(repr(number)) == Decimal(text) else Decimal(text)
+    try:
+        return number if math.isinf(number) or Decimal(repr(number)) == Decimal(text) else Decimal(text)
+    except InvalidOperation:
+        raise ValueError("the exponent of a number is too large") from None
 
 
 def _plain(value: bytes | Decimal) -> str | float:

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from messaging.reading.decode import SchemaLookup, has
+from messaging.reading.decode import Schemas, has
 from messaging.reading.model import Offsets, Place, Record, Watermarks
 
 
@@ -17,12 +17,12 @@ class Texts:
     header: str = ""
     """As ``name=value``."""
 
-    def are_in(self, record: Record, schemas: SchemaLookup | None, problems: set[str]) -> bool:
+    def are_in(self, record: Record, schemas: Schemas, problems: set[str]) -> bool:
         """Whether a record contains all texts; `problems` gets the reason if it could not be decoded."""
         headers = (f"{name}={(value or b'').decode(errors='replace')}" for name, value in record.headers)
         return (
-            (not self.key or has(record.key, self.key, schemas, problems))
-            and (not self.value or has(record.value, self.value, schemas, problems))
+            (not self.key or has(record.key, self.key, schemas.of_keys, problems))
+            and (not self.value or has(record.value, self.value, schemas.of_values, problems))
             and (not self.header or any(self.header in header for header in headers))
         )
 
@@ -33,7 +33,7 @@ class Search:
     def __init__(
         self,
         texts: Texts,
-        schemas: SchemaLookup | None,
+        schemas: Schemas,
         marks: Mapping[Place, Watermarks],
         *,
         backwards: bool,

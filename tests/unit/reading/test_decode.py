@@ -154,8 +154,8 @@ def test_json_is_shown_and_other_kinds_and_schemas_that_are_not_there_are_named(
         "ä".encode() * 1_000_000,
         b"x" + "ä".encode() * 1_000_000,
         b"\xff" * 9_000,
-        b"[" * 900 + b"1" + b"]" * 900,
-        b"[1e999, " + b"[" * 900 + b"1" + b"]" * 901,
+        b"[" * 400 + b"1" + b"]" * 400,
+        b"[1e999, " + b"[" * 400 + b"1" + b"]" * 401,
     ],
 )
 def test_what_is_long_is_cut_and_said_to_be(data):
