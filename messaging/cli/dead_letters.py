@@ -17,6 +17,7 @@ from messaging.cli.output import Form, options
 from messaging.cli.state_files import ProjectError
 from messaging.reading import dead_letters, formats
 from messaging.reading.cluster import KafkaReader
+from messaging.reading.codec import TopicCodec
 from messaging.reading.messages import newest
 from messaging.reading.model import Offsets, Place, Record, Topic, Watermarks
 from messaging.reading.record import document
@@ -24,7 +25,6 @@ from messaging.reading.scan import scan
 from messaging.replays import ledger
 from messaging.replays import replay as replaying
 from messaging.replays.ledger import QueueLedger
-from messaging.streams.wire import Codec
 
 app = output.verbs("dlq", "Dead letters: show, replay or delete them.")
 
@@ -202,7 +202,7 @@ def _reason(where: str) -> list[str]:
 
 
 def _newest(
-    cluster: KafkaReader, queue: Topic, codec: Codec | None, most: int, chosen: Callable[..., bool]
+    cluster: KafkaReader, queue: Topic, codec: TopicCodec | None, most: int, chosen: Callable[..., bool]
 ) -> list[dict[str, Any]]:
     """The newest letters of a queue that are `chosen`, the last one last."""
 

@@ -1,0 +1,204 @@
+"""What `produce` writes into topics with key schemas, other schema languages and other subject names."""
+
+import json
+import struct
+from types import SimpleNamespace
+
+import pytest
+
+from messaging.cli import messages
+from messaging.cli.outgoing import Outgoing
+from messaging.errors import MessagingError
+from messaging.reading import messages as pages
+from messaging.reading import record
+from messaging.reading.codec import TopicCodec
+from messaging.reading.model import Record
+from messaging.reading.parts import Deadline
+from messaging.reading.search import Texts
+from tests.unit.console.conftest import FakeKafka
+from tests.unit.reading.known import Registry
+
+ORDER = {"type": "record", "name": "shop.Order", "fields": [{"name": "total", "type": "int"}]}
+CUSTOMER = {"type": "record", "name": "shop.Customer", "fields": [{"name": "id", "type": "int"}]}
+PROTO = 'syntax = "proto3"; message Order { int32 id = 1; }'
+
+
+@pytest.fixture
+def registry():
+    return Registry()
+
+
+def consumed(registry, value=b"v", key=None, topic="t"):
+    message = Record(topic=topic, partition=0, offset=0, key=key, value=value)
+    return json.loads(record.line(record.document(message, TopicCodec(registry))))
+
+
+def copied(registry, document, **options):
+    message = Outgoing("t", TopicCodec(registry), **options).saved(json.dumps(document))
+    return message["key"], message["value"]
+
+
+def on_page(registry, value=b"v", key=None, texts=None):
+    kafka = FakeKafka()
+    kafka.add_record("t", value, key=key)
+    shown = pages.read(kafka, registry, "t", pages.Query(texts=texts), Deadline())["messages"]
+    return SimpleNamespace(**shown[0]) if shown else None
+
+
+@pytest.mark.parametrize("number", [7, 2**24, 2**24 + 0x020202, 20_000_000, 1_760_000_000_000])
+def test_a_key_without_a_schema_is_bytes_whatever_it_begins_with(registry, number):
+    fields = [{"name": name, "type": "int"} for name in "abc"]
+    value = registry.add("t-value", {"type": "record", "name": "R", "fields": fields}) + b"\0\0\0"
+    key = struct.pack(">q", number)  # from 2^24 on, it begins like a message with the schema 1
+
+    document, shown = consumed(registry, value, key), on_page(registry, value, key).key
+
+    assert [name for name in document if name.startswith("key")] == ["keyBase64"]
+    assert copied(registry, document) == (key, value)
+    assert (shown.format, shown.text, shown.schema_id, shown.note) == ("hex", key.hex(" "), None, None)
+    assert on_page(registry, value, key, Texts(key='"a"')) is None
+
+
+@pytest.mark.parametrize("topic", ["t", "t.dlq", "t.dlq.poison"])
+def test_a_key_is_decoded_if_its_stream_has_a_key_schema(registry, topic):
+    key = registry.add("t-key", CUSTOMER) + b"\x0a"
+
+    assert consumed(registry, key=key, topic=topic)["key"] == {"id": 5}
+    assert on_page(registry, key=key).key.preview == "5"
+
+
+def test_a_windowed_key_is_bytes_with_a_reason_and_is_copied(registry):
+    key = registry.add("t-key", CUSTOMER) + b"\x0a" + struct.pack(">q", 1_760_000_000_000)
+    document = consumed(registry, key=key)
+
+    assert "8 bytes" in document["keyProblem"]
+    assert copied(registry, document) == (key, b"v")
+
+
+@pytest.mark.parametrize(("schema", "kind"), [(CUSTOMER, "AVRO"), ('"string"', "AVRO"), (PROTO, "PROTOBUF")])
+@pytest.mark.parametrize("raw", [False, True])
+def test_no_message_is_written_without_the_key_that_has_a_schema(registry, schema, kind, raw):
+    registry.add("t-value", ORDER)
+    registry.add("t-key", schema, kind)
+    outgoing = Outgoing("t", TopicCodec(registry), raw=raw)
+
+    with pytest.raises(MessagingError, match="key"):
+        outgoing.typed('{"total": 1}')
+    with pytest.raises(MessagingError, match="key"):
+        outgoing.saved('{"key": null, "valueBase64": "AAAAAAEC"}')
+
+
+def test_a_record_without_a_key_gets_the_given_one(registry):
+    header = registry.add("t-key", CUSTOMER)
+
+    assert copied(registry, {"value": "v"}, key="5") == (header + b"\x0a", b"v")
+
+
+def test_a_key_schema_that_takes_null_needs_no_key(registry):
+    registry.add("t-key", ["null", "string"])
+
+    assert Outgoing("t", TopicCodec(registry)).typed("v")["key"] is None
+
+
+@pytest.mark.parametrize("text", ['{"id": 1}', '{"id":9007199254740993}', "[1]", '"text"', "7", "null"])
+def test_a_message_in_json_schema_is_shown_as_json_and_copied(registry, text):
+    value = registry.add("t-value", {}, "JSON") + text.encode()
+    key = registry.add("t-key", {}, "JSON") + text.encode()
+
+    document, shown = consumed(registry, value, key), on_page(registry, value, key).value
+
+    assert (document["key"], document["value"]) == (json.loads(text), json.loads(text))
+    assert (shown.format, json.loads(shown.text), shown.schema_id) == ("json", json.loads(text), 1)
+    assert copied(registry, document) == (key, value)
+
+
+def test_no_unchecked_json_is_written_under_a_json_schema(registry):
+    document = consumed(registry, registry.add("t-value", {}, "JSON") + b'{"id":1}')
+
+    for edited in (document | {"value": {"id": "x"}}, {"value": {"id": "x"}, "valueSchema": 1}):
+        with pytest.raises(MessagingError, match="valueBase64"):
+            copied(registry, edited)
+    with pytest.raises(MessagingError, match="JSON Schema"):
+        Outgoing("t", TopicCodec(registry)).typed('{"id": 2}')
+
+
+def test_a_message_in_protobuf_is_copied_and_its_key_can_be_deleted(registry):
+    value = registry.add("t-value", PROTO, "PROTOBUF") + b"\0\x08\x01"
+
+    assert copied(registry, consumed(registry, value, b"k")) == (b"k", value)
+    assert Outgoing("t", TopicCodec(registry), key="k").typed(None) == {"key": b"k", "value": None}
+
+
+def test_a_plain_record_among_avro_messages_is_written_with_one_warning(registry, capsys):
+    registry.add("t-value", ORDER)
+    outgoing = Outgoing("t", TopicCodec(registry))
+
+    assert [outgoing.saved('{"value": {"total": 1}}')["value"] for _ in range(2)] == [b'{"total":1}'] * 2
+    assert capsys.readouterr().err.count("warning") == 1
+
+
+def holding(*values):
+    kafka = FakeKafka()
+    kafka.add_topic("t")
+    for value in values:
+        kafka.add_record("t", value)
+    return kafka
+
+
+@pytest.mark.parametrize(("subject", "count"), [("t-shop.Order", 0), ("t-shop.Order", 1), ("shop.Order", 1)])
+def test_a_topic_with_subjects_by_record_name_takes_no_plain_json(registry, subject, count):
+    value = registry.add(subject, ORDER) + b"\x02"
+    kafka = holding(*[value] * count)
+
+    with pytest.raises(MessagingError, match="--subject"):
+        Outgoing("t", TopicCodec(registry)).refuse_plain_among_encoded(kafka)
+
+    Outgoing("t", TopicCodec(registry), raw=True).refuse_plain_among_encoded(kafka)
+    named = Outgoing("t", TopicCodec(registry), subject=subject)
+    named.refuse_plain_among_encoded(kafka)
+    assert named.typed('{"total": 1}')["value"] == value
+
+
+def test_plain_text_gets_a_warning_where_the_topic_may_be_avro(registry, capsys):
+    value = registry.add("shop.Order", ORDER) + b"\x02"
+
+    Outgoing("t", None).refuse_plain_among_encoded(holding(value))
+    Outgoing("t", TopicCodec(registry)).refuse_plain_among_encoded(holding(value, b"{}"))
+
+    assert capsys.readouterr().err.count("warning") == 2
+
+
+def test_subjects_of_other_topics_do_not_stop_plain_text(registry, capsys):
+    for subject in ("t-eu-value", "t-eu-shop.Order", "t-archive", "shop.Order"):
+        registry.add(subject, ORDER)
+
+    Outgoing("t", TopicCodec(registry)).refuse_plain_among_encoded(holding(b"{}", struct.pack(">q", 2**40)))
+
+    assert not capsys.readouterr().err
+
+
+def test_consume_says_once_why_values_are_base64(registry, capsys):
+    value, explained = registry.add("t-value", PROTO, "PROTOBUF") + b"\0\x08\x01", set()
+
+    for data in (value, value, b"\0\0\0\0\x09x", b"\xff", b"text"):
+        messages._explain_bytes(consumed(registry, data), TopicCodec(registry), explained)
+
+    reasons = capsys.readouterr().err.splitlines()
+    assert len(reasons) == 3
+    assert "PROTOBUF" in reasons[0].upper()
+    assert "id 9" in reasons[1]
+
+
+@pytest.mark.parametrize(
+    "text", ["[" * 501 + "]" * 501, "[" * 100_000, "1e-99999999999999999999", "9" * 5000]
+)
+def test_json_past_a_limit_is_refused(registry, text):
+    with pytest.raises(MessagingError):
+        Outgoing("t", TopicCodec(registry)).saved(f'{{"value": {text}}}')
+
+
+@pytest.mark.parametrize("depth", [498, 499, 500, 501, 5000])
+def test_json_of_any_depth_is_copied(registry, depth):
+    text = b"[" * depth + b"]" * depth
+    for value in (text, registry.add("other-value", {}, "JSON") + text):
+        assert copied(registry, consumed(registry, value)) == (None, value)
