@@ -3,13 +3,17 @@
  * the first step is the registry's affair and says nothing about the message; what fails in the second is the message's.
  */
 
-import { type Schema, type Type, types } from "avsc";
+import { isUtf8 } from "node:buffer";
+import { types } from "node:util";
 
+import { Input } from "./binary";
+import { Decoders, Mismatch } from "./decoder";
+import { encode } from "./encoder";
 import { InvalidMessage, RegistryError, Unreadable } from "./errors";
-import { guard } from "./guard";
 import { streamOf } from "./letters";
 import { type Registered, Registry, type RegistrySettings } from "./registry";
-import { logical, stored, text, typeOf, whole } from "./values";
+import { parse, type Type } from "./schema";
+import { fieldOf, isObject, snapshot, text } from "./values";
 
 const HEADER = 5;
 /** Milliseconds in which a schema that is not there yet may appear: registries of several nodes lag. */
@@ -17,32 +21,13 @@ export const PATIENCE = 2_000;
 /** Milliseconds for which it is then taken for absent. */
 export const MEMORY = 60_000;
 
-/** Numbers beyond 2^53, which avsc refuses, are BigInts. */
-const largeLong = (): Type =>
-  types.LongType.__with({
-    fromBuffer: (bytes: Buffer) => whole(bytes.readBigInt64LE()),
-    toBuffer: (value: number | bigint) => {
-      const bytes = Buffer.alloc(8);
-      bytes.writeBigInt64LE(BigInt(value));
-      return bytes;
-    },
-    fromJSON: (value: number) => value,
-    toJSON: (value: number | bigint) => Number(value),
-    isValid: (value: unknown) =>
-      typeof value === "bigint" ? BigInt.asIntN(64, value) === value : Number.isSafeInteger(value),
-    compare: (one: number | bigint, other: number | bigint) => (one === other ? 0 : one < other ? -1 : 1),
-  });
-
-/** A schema as it is applied: once for numbers as they are, once for large ones. */
+/** A parsed schema of the registry. */
 interface Applied {
   id: number;
-  plain: Type;
-  large: Type;
-  check: (bytes: Buffer, start: number) => boolean;
-  readers: Map<Type, Reader>;
+  type: Type;
+  /** What its messages begin with. */
+  header: Buffer;
 }
-/** Reads a value of the wire format. */
-type Reader = (bytes: Buffer) => unknown;
 
 /** The newest schema of a subject; one without any is asked for again. */
 interface Newest {
@@ -62,6 +47,9 @@ export class Codec {
   readonly #schemas = new Map<number, Applied>();
   readonly #newest = new Map<string, Newest>();
   readonly #readers = new Map<string, Applied | undefined>();
+  /** The subjects of the topics' keys. */
+  readonly #keySubjects = new Map<string, string>();
+  readonly #decoders: Decoders;
   readonly #absent = new Map<number, string>();
   #absentSince = -Infinity;
 
@@ -69,9 +57,12 @@ export class Codec {
     registry: RegistrySettings,
     private readonly now: () => number = () => performance.now(),
     /** Whether decimals are read as text, and dates and times as Dates. */
-    private readonly isLogical = false,
+    isLogical = false,
+    /** Ends the wait for a registry that limits its clients. */
+    stopped?: AbortSignal,
   ) {
-    this.#registry = new Registry(registry);
+    this.#registry = new Registry(registry, stopped);
+    this.#decoders = new Decoders(isLogical);
   }
 
   /** The schema that a subject had when it was first seen; undefined if there is none yet. */
@@ -95,8 +86,20 @@ export class Codec {
 
   /** Fetches the schemas of a record, so that `value` and `key` can read it; undefined if they are known. */
   fetch(topic: string, value: Buffer | null, key: Buffer | null): Promise<void> | undefined {
-    const isKnown = this.#knows(idOf(value)) && this.#knows(idOf(key)) && this.#readers.has(topic);
-    return isKnown ? undefined : this.#fetchAll(topic, [idOf(value), idOf(key)]);
+    const isKnown = this.#knows(idOf(value)) && this.#readers.has(topic) && this.#knowsKey(topic, idOf(key));
+    return isKnown ? undefined : this.#fetchAll(topic, idOf(value), idOf(key));
+  }
+
+  #knowsKey(topic: string, id: number): boolean {
+    if (!id) return true;
+    const newest = this.#newest.get(this.#keySubject(topic));
+    if (!newest || !("found" in newest)) return false;
+    return newest.found ? this.#schemas.has(id) : this.now() < newest.until;
+  }
+
+  #keySubject(topic: string): string {
+    if (!this.#keySubjects.has(topic)) this.#keySubjects.set(topic, `${streamOf(topic)}-key`);
+    return this.#keySubjects.get(topic)!;
   }
 
   #knows(id: number): boolean {
@@ -107,18 +110,20 @@ export class Codec {
   value(topic: string, bytes: Buffer): unknown {
     const id = idOf(bytes);
     if (!id) throw new Unreadable(`${bytes.length} bytes that name no schema: ${bytes.toString("hex", 0, 20)}`);
-    return read(bytes, this.#known(id), this.#readers.get(topic), this.isLogical);
+    return this.#read(bytes, this.#known(id), this.#readers.get(topic));
   }
 
-  /** A key by its own schema; text or bytes if it names none. */
-  key(bytes: Buffer | null): unknown {
-    const id = idOf(bytes);
+  /** A key by its own schema, if its stream has one for keys and it fits. Else text, or bytes if it is no UTF-8. */
+  key(topic: string, bytes: Buffer | null): unknown {
     if (bytes === null) return null;
-    if (!id) {
-      const text = bytes.toString();
-      return Buffer.from(text).equals(bytes) ? text : bytes;
+    const id = idOf(bytes);
+    // Other keys may begin with a zero byte, too: Java's numbers do.
+    if (!id || !this.#newest.get(this.#keySubject(topic))?.found) return isUtf8(bytes) ? bytes.toString() : Buffer.from(bytes);
+    try {
+      return this.#read(bytes, this.#known(id));
+    } catch {
+      return Buffer.from(bytes);
     }
-    return read(bytes, this.#known(id), undefined, this.isLogical);
   }
 
   /** A value in the wire format, by the newest schema of a subject. */
@@ -126,17 +131,31 @@ export class Codec {
     return written(subject, await this.newest(subject), value);
   }
 
-  /** A message of a topic by its newest schemas; at once if they are known. */
+  /** A message of a topic by its newest schemas; at once if they are known, else from a copy of what it is now. */
   message(topic: string, value: unknown, key: unknown): Encoded | Promise<Encoded> {
     const subjects = [`${topic}-value`, `${topic}-key`] as const;
-    const encoded = (schemas: (Applied | undefined)[]): Encoded => ({
-      value: value === null ? null : written(subjects[0], schemas[0], value),
-      key: writtenKey(subjects[1], schemas[1], key, value),
-    });
     const asked = subjects.map((subject) => this.newest(subject));
     const known = subjects.map((subject) => this.#newest.get(subject)!);
     const isKnown = known.every((newest) => "found" in newest);
+    if (!isKnown) [value, key] = [snapshot(value), snapshot(key)];
+    const encoded = (schemas: (Applied | undefined)[]): Encoded => ({
+      value: value === null ? null : written(subjects[0], schemas[0], value),
+      key: schemas[1] ? keyBySchema(schemas[1], key, value) : plainKey(key),
+    });
     return isKnown ? encoded(known.map(({ found }) => found)) : Promise.all(asked).then(encoded);
+  }
+
+  #read(bytes: Buffer, writer: Applied, reader = writer): unknown {
+    try {
+      const input = new Input(bytes, HEADER);
+      const value = this.#decoders.of(writer.type, reader.type)(input);
+      if (input.at < bytes.length) throw new Error(`${bytes.length - input.at} bytes are left over`);
+      return value;
+    } catch (error) {
+      if (!(error instanceof Mismatch)) throw new Unreadable(`no data of schema ${writer.id}: ${String(error)}`);
+      this.#read(bytes, writer); // broken data is poison, whatever its type
+      throw new InvalidMessage(`it was written with schema ${writer.id}, which the stream's schema cannot read: ${error.message}`);
+    }
   }
 
   #known(id: number): Applied {
@@ -145,9 +164,10 @@ export class Codec {
     return schema;
   }
 
-  async #fetchAll(topic: string, ids: number[]): Promise<void> {
+  async #fetchAll(topic: string, valueId: number, keyId: number): Promise<void> {
     this.#readers.set(topic, await this.newest(`${streamOf(topic)}-value`));
-    for (const id of ids.filter((id) => !this.#knows(id))) {
+    const hasKeySchema = keyId !== 0 && (await this.newest(this.#keySubject(topic)));
+    for (const id of [valueId, hasKeySchema ? keyId : 0].filter((id) => !this.#knows(id))) {
       await this.#fetch(id).catch((error: unknown) => {
         // Whoever reads it is told; what is the registry's fault is nobody's to read.
         if (!(error instanceof Unreadable)) throw error;
@@ -175,24 +195,26 @@ export class Codec {
   }
 
   async #applied(found: Registered): Promise<Applied> {
-    const plain = {};
-    const large = {};
-    const add = async (one: Registered): Promise<Pick<Applied, "plain" | "large">> => {
-      for (const inner of one.references ?? []) {
-        const other = await this.#registry.version(inner.subject, inner.version);
-        if (!other) throw new Unreadable(`schema ${found.id} builds on ${inner.subject}, which is gone`);
-        if (!(inner.name in plain)) await add(other);
+    const named = new Map<string, Type>();
+    const added = new Set<string>();
+    const add = async ({ schema, references }: Registered): Promise<Type> => {
+      for (const { subject, version } of references ?? []) {
+        if (added.has(`${subject}/${version}`)) continue;
+        added.add(`${subject}/${version}`);
+        const other = await this.#registry.version(subject, version);
+        if (!other) throw new Unreadable(`schema ${found.id} builds on ${subject}, which is gone`);
+        await add(other);
       }
-      const schema = JSON.parse(one.schema) as Schema;
-      return { plain: typeOf(schema, plain), large: typeOf(schema, large, largeLong) };
+      return parse(schema, named);
     };
     if ((found.schemaType ?? "AVRO") !== "AVRO") throw new Unreadable(`schema ${found.id} is ${found.schemaType}`);
     try {
-      const made = await add(found);
-      return { id: found.id, readers: new Map(), check: guard(made.plain), ...made };
+      const header = Buffer.alloc(HEADER);
+      header.writeUInt32BE(found.id, 1);
+      return { id: found.id, header, type: await add(found) };
     } catch (error) {
       if (error instanceof RegistryError) throw error;
-      throw new Unreadable(`schema ${found.id} is none: ${String(error)}`);
+      throw new Unreadable(`schema ${found.id} is not valid Avro: ${String(error)}`);
     }
   }
 }
@@ -202,70 +224,37 @@ function idOf(bytes: Buffer | null): number {
   return bytes && bytes.length >= HEADER && bytes[0] === 0 ? bytes.readUInt32BE(1) : 0;
 }
 
-/** A key by its schema; without one it is text or bytes. One that is a record is taken from the value's fields. */
-function writtenKey(subject: string, schema: Applied | undefined, key: unknown, value: unknown): Buffer | null {
-  const fields = schema && fieldsOf(schema.plain);
-  const isMissing = key === undefined || key === null;
-  if (!fields && isMissing) return null;
-  if (!schema) return Buffer.isBuffer(key) ? key : Buffer.from(String(key));
-  if (!fields) return written(subject, schema, key);
-  if (!isMissing) {
-    return written(subject, schema, fields.length === 1 && typeof key !== "object" ? { [fields[0]!]: key } : key);
+/** A key of a stream that has no schema for keys. */
+function plainKey(key: unknown): Buffer | null {
+  if (key === undefined || key === null) return null;
+  if (types.isUint8Array(key)) return Buffer.from(key);
+  const name = String(key);
+  const bytes = Buffer.from(name);
+  // All objects without a text of their own would be one key, and so would texts that differ in half a surrogate pair.
+  const hasNoText = typeof key === "object" && name.startsWith("[object ");
+  if (!hasNoText && bytes.toString() === name) return bytes;
+  throw new InvalidMessage(`the key is ${text(key)}, and takes text or a Buffer: the stream has no schema for keys`);
+}
+
+/** A key by its schema. A record that is not given is taken from the value's fields. */
+function keyBySchema({ type, header }: Applied, key: unknown, value: unknown): Buffer {
+  const names = type.kind === "record" ? type.fields.map(({ name }) => name) : undefined;
+  const takesNull = (type.kind === "union" ? type.branches : [type]).some(({ kind }) => kind === "null");
+  if (takesNull) {
+    key ??= null;
+  } else if (key === undefined || key === null) {
+    if (!names) throw new InvalidMessage("the key is missing, and the stream has a schema for keys: give it as { key }");
+    const fields = names.map((name) => [name, isObject(value) ? fieldOf(value, name) : undefined] as const);
+    const missing = fields.flatMap(([name, field]) => (field === undefined ? [name] : []));
+    if (missing.length) throw new InvalidMessage(`the key needs ${missing.join(", ")}: neither key nor value has it`);
+    key = Object.fromEntries(fields);
+  } else if (names?.length === 1 && !isObject(key)) {
+    key = { [names[0]!]: key };
   }
-  const given = Object(value) as Record<string, unknown>;
-  const missing = fields.filter((name) => !(name in given));
-  if (missing.length) throw new InvalidMessage(`the key needs ${missing.join(", ")}: neither key nor value has it`);
-  return written(subject, schema, Object.fromEntries(fields.map((name) => [name, given[name]])));
+  return encode(type, key, header, "key");
 }
 
 function written(subject: string, schema: Applied | undefined, value: unknown): Buffer {
   if (!schema) throw new InvalidMessage(`there is no schema ${subject} to write it by`);
-  const { id, plain, large } = schema;
-  const fields = fieldsOf(plain);
-  const strange = fields && typeof value === "object" && Object.keys(value ?? {}).find((name) => !fields.includes(name));
-  if (strange) throw new InvalidMessage(`there is no field ${strange}. There are: ${fields.join(", ")}`);
-  const content = plain.isValid(value) ? value : stored(large, value);
-  let wrong = "";
-  const type = plain.isValid(content) ? plain : large;
-  type.isValid(content, {
-    errorHook: (path, found, wanted) => {
-      wrong ||= `${path.join(".") || "the message"} is ${text(found)}, and takes ${wanted.toString()}`;
-    },
-  });
-  if (wrong) throw new InvalidMessage(wrong);
-  const header = Buffer.alloc(HEADER);
-  header.writeUInt32BE(id, 1);
-  return Buffer.concat([header, type.toBuffer(content)]);
-}
-
-function read(bytes: Buffer, writer: Applied, reader: Applied | undefined, isLogical: boolean): unknown {
-  try {
-    const large = writer.check(bytes, HEADER);
-    const from = large ? writer.large : writer.plain;
-    const to = large ? reader?.large : reader?.plain;
-    const value = (writer.readers.get(to ?? from) ?? readerOf(writer, from, to))(bytes);
-    return isLogical ? logical(to ?? from, value) : value;
-  } catch (error) {
-    if (error instanceof InvalidMessage) throw error;
-    throw new Unreadable(`no data of schema ${writer.id}: ${String(error)}`);
-  }
-}
-
-function readerOf(writer: Applied, from: Type, to: Type | undefined): Reader {
-  // The guard has seen that the bytes end with the value.
-  let apply: Reader = (bytes) => from.decode(bytes, HEADER).value;
-  if (to && to !== from) {
-    try {
-      const resolver = to.createResolver(from);
-      apply = (bytes) => to.decode(bytes, HEADER, resolver).value;
-    } catch {
-      throw new InvalidMessage(`it was written with schema ${writer.id}, which the stream's schema cannot read`);
-    }
-  }
-  writer.readers.set(to ?? from, apply);
-  return apply;
-}
-
-export function fieldsOf(type: Type): string[] | undefined {
-  return type instanceof types.RecordType ? type.fields.map((field) => field.name) : undefined;
+  return encode(schema.type, value, schema.header);
 }

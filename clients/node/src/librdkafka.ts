@@ -24,13 +24,19 @@ export interface Consumed extends Required<Place> {
   value: Buffer | null;
   headers?: RawHeaders;
 }
+export interface Report {
+  partition: number;
+  offset: number;
+  opaque: unknown;
+}
 type Done<Result = unknown> = (error: KafkaError | null | undefined, result: Result) => void;
 
 export interface Client {
   on(event: "event.log", listener: (line: { severity: number; fac: string; message: string }) => void): this;
   on(event: "event.error" | "error", listener: (error: Error) => void): this;
   on(event: "partition.eof", listener: (end: Required<Place>) => void): this;
-  on(event: "delivery-report", listener: Done<{ offset: number; opaque: unknown }>): this;
+  on(event: "delivery-report", listener: Done<Report>): this;
+  on(event: "event.stats", listener: (statistics: { message: string }) => void): this;
   connect(options: object, done: Done): void;
   disconnect(done: Done): void;
   getMetadata(options: object, done: Done<{ topics: { name: string }[] }>): void;
@@ -48,6 +54,8 @@ export interface Producer extends Client {
     headers: RawHeaders,
   ): void;
   setPollInBackground(on: boolean): void;
+  disconnect(done: Done): void;
+  disconnect(flushMilliseconds: number, done: Done): void;
 }
 export interface KafkaConsumer extends Client {
   subscribe(topics: string[]): void;
@@ -72,8 +80,11 @@ interface Binding {
   };
 }
 
-/** One set of settings serves producers and consumers, and connections change while a client gets to know the brokers. */
-const HARMLESS = /will be ignored by this|Broker handle destroyed without termination/;
+/**
+ * One set of settings serves producers and consumers, connections change while a client gets to know the brokers, and
+ * a producer that stops at a refused batch is replaced.
+ */
+const HARMLESS = /will be ignored by this|Broker handle destroyed without termination|gap-?less.guarantee/;
 const QUIET_MS = 30_000;
 const MOST_LINES = 100;
 
@@ -131,10 +142,20 @@ export async function start(client: Client, settings: Settings, log: Log, fail: 
   Reflect.deleteProperty(client, "getMetadata");
 }
 
-export async function stop(client: Client): Promise<void> {
+export async function stop(client: Producer | KafkaConsumer): Promise<void> {
   // What it has not delivered is refused already.
   client.removeAllListeners("event.log");
-  if (client.isConnected()) await new Promise<void>((resolve) => client.disconnect(() => resolve()));
+  if (!client.isConnected()) return;
+  await new Promise<void>((resolve) => {
+    if ("produce" in client) client.disconnect(0, () => resolve());
+    else client.disconnect(() => resolve());
+  });
+}
+
+/** Whether statistics say that a client has failed for good, and that none of its requests awaits an answer. */
+export function hasEnded(statistics: string): boolean {
+  // They are not always valid JSON: librdkafka does not escape the texts in them.
+  return statistics.includes('"fatal":') && !/"(?:outbuf|waitresp)_msg_cnt": ?[1-9]/.test(statistics);
 }
 
 /** The topics that a client may see. */

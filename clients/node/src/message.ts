@@ -6,7 +6,10 @@ import { grouped, type Headers, type Rec } from "./transport";
 export class Message<Value = any> {
   readonly topic: string;
   readonly partition: number;
-  /** Its place in the partition: with topic and partition, what tells a repetition. */
+  /**
+   * Its position in the partition. After a restore or a failover, new messages may get offsets that were used before:
+   * to detect repetitions, use an id in the message.
+   */
   readonly offset: string;
   /** Milliseconds since 1970. */
   readonly timestamp: number;
@@ -31,8 +34,8 @@ export class Message<Value = any> {
     this.#codec = codec;
   }
 
-  /** By its schema, else text or bytes; null if there is none. */
+  /** By its schema if the stream has one for keys, else text or bytes; null if there is none. */
   get key(): any {
-    return this.#codec.key(this.#key);
+    return this.#codec.key(this.topic, this.#key);
   }
 }

@@ -43,6 +43,8 @@ export class Partition {
 
   /** Goes on from here once all that waits is done: behind the last record, the end of a transaction takes an offset. */
   reachEnd(offset: number): void {
+    // `add` has dropped the records before this end.
+    if (this.#gone.signal.aborted) return;
     this.#end = offset;
     if (!this.#working) this.#goToEnd();
   }

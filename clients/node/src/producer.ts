@@ -6,7 +6,8 @@ import { Codec, type Encoded } from "./codec";
 import type { Settings } from "./librdkafka";
 import type { RegistrySettings } from "./registry";
 import { type Connection, connection, ofProducer, type RegistryAddress } from "./settings";
-import { type Headers, listed, type Outgoing } from "./transport";
+import { type Header, type Headers, listed, type Outgoing } from "./transport";
+import { snapshot } from "./values";
 import { LibrdkafkaWriter } from "./writer";
 
 interface Parts {
@@ -15,7 +16,7 @@ interface Parts {
 }
 
 export class Producer {
-  readonly #parts: Parts | Promise<Parts>;
+  #parts: Parts | Promise<Parts>;
   readonly #inject: ((carrier: Record<string, string>) => void) | undefined;
   /** The last message of each topic that has to wait, for instance for a schema: the next one follows it. */
   readonly #last = new Map<string, Promise<unknown>>();
@@ -40,7 +41,7 @@ export class Producer {
     const found = connection(kafka, options.schemaRegistry);
     this.#parts = found instanceof Promise ? found.then(parts) : parts(found);
     // Who sends hears of it.
-    if (this.#parts instanceof Promise) this.#parts.catch(() => undefined);
+    if (this.#parts instanceof Promise) this.#parts.then((ready) => (this.#parts = ready), ignore);
   }
 
   /**
@@ -50,12 +51,20 @@ export class Producer {
   send(topic: string, value: unknown, more: { key?: unknown; headers?: Headers } = {}): Promise<string> {
     const carrier: Record<string, string> = {};
     this.#inject?.(carrier);
-    return this.#write(topic, { ...more.headers, ...carrier }, (codec) => codec.message(topic, value, more.key));
+    let { key } = more;
+    try {
+      // The caller may change its objects before the message is encoded.
+      if (this.#parts instanceof Promise) [value, key] = [snapshot(value), snapshot(key)];
+    } catch (error) {
+      return Promise.reject(error as Error);
+    }
+    return this.#write(topic, { ...more.headers, ...carrier }, (codec) => codec.message(topic, value, key));
   }
 
   /** Writes a message as it is. */
   sendBytes(topic: string, value: Buffer | null, key: Buffer | null = null, headers: Headers = {}): Promise<string> {
-    return this.#write(topic, headers, () => ({ value, key }));
+    const encoded = { value: copied(value), key: copied(key) };
+    return this.#write(topic, headers, () => encoded);
   }
 
   /** Ends when everything is delivered or refused. */
@@ -66,8 +75,9 @@ export class Producer {
   }
 
   #write(topic: string, headers: Headers, encode: (codec: Codec) => Encoded | Promise<Encoded>): Promise<string> {
-    const record = (encoded: Encoded): Outgoing => ({ topic, headers: listed(headers), ...encoded });
     try {
+      const pairs = listed(headers).map(([name, content]): Header => [name, copied(content)]);
+      const record = (encoded: Encoded): Outgoing => ({ topic, headers: pairs, ...encoded });
       if (this.#parts instanceof Promise) return this.#follow(topic, this.#parts.then(({ codec }) => encode(codec)).then(record));
       const encoded = encode(this.#parts.codec);
       const mustWait = encoded instanceof Promise || this.#last.has(topic);
@@ -93,6 +103,11 @@ export class Producer {
     this.#last.set(topic, last);
     return (await handed).offset;
   }
+}
+
+/** A message may wait for its turn, or be sent again, after the caller has filled its Buffer anew. */
+function copied<Content>(content: Content): Content | Buffer {
+  return content instanceof Uint8Array ? Buffer.from(content) : content;
 }
 
 function ignore(): void {}

@@ -8,10 +8,12 @@ import type { Outgoing } from "./transport";
 const TIMED_OUT = -192;
 /** A topic or partition that is not there, by librdkafka's codes and Kafka's. */
 const MISSING = new Set([-190, -188, 3]);
-const MESSAGE_TOO_LARGE = 10;
-const INVALID_RECORD = 87;
-/** Refusals of a batch, in which other messages may be right; -138 is librdkafka's own for those. */
-export const OF_BATCH = new Set([MESSAGE_TOO_LARGE, INVALID_RECORD, -138]);
+export const MESSAGE_TOO_LARGE = 10;
+export const INVALID_RECORD = 87;
+/** librdkafka's code for the valid records in a batch that has an invalid one. */
+export const OTHER_RECORD = -138;
+/** Refusals of a batch, in which other messages may be right. */
+export const OF_BATCH = new Set([MESSAGE_TOO_LARGE, INVALID_RECORD, OTHER_RECORD]);
 const INVALID_TOPIC = 17;
 const INVALID_GROUP = 24;
 const INVALID_SESSION_TIMEOUT = 26;

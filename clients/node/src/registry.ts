@@ -1,13 +1,20 @@
 /** Asks a Schema Registry, and tells what is not there from a registry that is out of order. */
 
+import { setMaxListeners } from "node:events";
 import http from "node:http";
 import https from "node:https";
 import { text as read } from "node:stream/consumers";
+import { setTimeout as sleep } from "node:timers/promises";
 
 import { authorities } from "./authorities";
 import { RegistryError } from "./errors";
 
 const ANSWER_MS = 5_000;
+const TOO_MANY_REQUESTS = 429;
+/** How long a request waits in all while the registry limits its clients. */
+const LONGEST_WAIT_MS = 120_000;
+/** The first wait where the registry names none; it doubles each time. */
+const FIRST_WAIT_MS = 250;
 const OUT_OF_ORDER = new Set([502, 503, 504]);
 
 /** As `messaging client-config --for nodejs` prints it. */
@@ -26,14 +33,28 @@ export interface Registered {
   references?: { name: string; subject: string; version: number }[];
 }
 
+interface Answer {
+  url: string;
+  status: number;
+  text: string;
+  retryAfter: string | undefined;
+}
+
 export class Registry {
+  /** When the registry takes requests again, after it has answered with 429. */
+  #limitedUntil = 0;
   /** The one that answered last comes first. */
   #urls: string[];
   readonly #headers: Record<string, string> = { accept: "application/vnd.schemaregistry.v1+json" };
 
   readonly #ssl: https.RequestOptions;
 
-  constructor(settings: RegistrySettings) {
+  /** `stopped` ends all waiting. */
+  constructor(
+    settings: RegistrySettings,
+    private readonly stopped = new AbortController().signal,
+  ) {
+    setMaxListeners(0, stopped); // each partition may wait
     const { ca, ...shown } = settings.ssl ?? {};
     this.#ssl = ca ? { ...shown, ca: [...authorities(), ca] } : shown;
     this.#urls = settings.host.split(",").map((url) => url.trim().replace(/\/+$/, ""));
@@ -52,7 +73,7 @@ export class Registry {
   }
 
   async #ask(path: string, known: { id?: number } = {}): Promise<Registered | undefined> {
-    const [url, status, text] = await this.#get(path);
+    const { url, status, text } = await this.#getInTurn(path);
     const said = parsed(text);
     const code = typeof said["error_code"] === "number" ? said["error_code"] : undefined;
     // A 404 without such a code comes from something else, a proxy say.
@@ -64,18 +85,38 @@ export class Registry {
     return found as unknown as Registered;
   }
 
-  async #get(path: string): Promise<[string, number, string]> {
+  /** Waits for as long as a registry that limits its clients says, and asks again. */
+  async #getInTurn(path: string): Promise<Answer> {
+    const end = Date.now() + LONGEST_WAIT_MS;
+    for (let wait = FIRST_WAIT_MS; ; wait *= 2) {
+      while (Date.now() < this.#limitedUntil) {
+        if (this.#limitedUntil > end) {
+          const seconds = Math.ceil((this.#limitedUntil - Date.now()) / 1000);
+          const reason = `${this.#urls[0]} limits its clients (429), and takes the next request in ${seconds} s`;
+          throw new RegistryError(reason, undefined, TOO_MANY_REQUESTS);
+        }
+        await sleep(this.#limitedUntil - Date.now(), undefined, { signal: this.stopped }).catch(() => {
+          throw new RegistryError("the consumer was stopped while it waited for the registry");
+        });
+      }
+      const answer = await this.#get(path);
+      if (answer.status !== TOO_MANY_REQUESTS) return answer;
+      this.#limitedUntil = Math.max(this.#limitedUntil, Date.now() + (milliseconds(answer.retryAfter) || wait));
+    }
+  }
+
+  async #get(path: string): Promise<Answer> {
     const refusals: string[] = [];
     for (const url of this.#urls) {
       try {
         const answer = await this.#getFrom(url, path);
         // What stands before a registry that is gone says so.
-        if (OUT_OF_ORDER.has(answer[0]) && refusals.length < this.#urls.length - 1) {
-          refusals.push(`${url} answers with ${answer[0]}`);
+        if (OUT_OF_ORDER.has(answer.status) && refusals.length < this.#urls.length - 1) {
+          refusals.push(`${url} answers with ${answer.status}`);
           continue;
         }
         this.#urls = [url, ...this.#urls.filter((other) => other !== url)];
-        return [url, ...answer];
+        return answer;
       } catch (error) {
         refusals.push(`${url} does not answer: ${String(error)}`);
       }
@@ -83,15 +124,22 @@ export class Registry {
     throw new RegistryError(refusals.join("; "));
   }
 
-  #getFrom(url: string, path: string): Promise<[number, string]> {
+  #getFrom(url: string, path: string): Promise<Answer> {
     const { get } = url.startsWith("https:") ? https : http;
     const options = { ...this.#ssl, headers: this.#headers, signal: AbortSignal.timeout(ANSWER_MS) };
     return new Promise((resolve, reject) => {
       get(url + path, options, (answer) => {
-        read(answer).then((text) => resolve([answer.statusCode ?? 0, text]), reject);
+        const { statusCode: status = 0, headers } = answer;
+        read(answer).then((text) => resolve({ url, status, text, retryAfter: headers["retry-after"] }), reject);
       }).on("error", reject);
     });
   }
+}
+
+/** How long a Retry-After header says to wait, as seconds or as a date; 0 if it says nothing. */
+function milliseconds(retryAfter = ""): number {
+  const wait = Number.isNaN(Number(retryAfter)) ? Date.parse(retryAfter) - Date.now() : Number(retryAfter) * 1000;
+  return wait > 0 && Number.isFinite(wait) ? wait : 0;
 }
 
 function parsed(text: string): Record<string, unknown> {

@@ -48,7 +48,7 @@ export class ErrorHandlingService {
   #connection!: Connection | Promise<Connection>;
   readonly #breaker: Breaker;
   #reader: LibrdkafkaReader | undefined;
-  #isStopped = false;
+  readonly #stopped = new AbortController();
 
   /**
    * Connects with a Kafka of kafkajs, or with librdkafka's settings; without them, where the environment says, else
@@ -84,7 +84,7 @@ export class ErrorHandlingService {
     const names = [topics].flat();
     const { kafka, registry, log } = await this.#connection;
     const { enableDLQ, enableRetries, attempts, service, tombstones, logicalTypes, consumer = {}, watch } = this.#options;
-    const codec = new Codec(registry, undefined, logicalTypes);
+    const codec = new Codec(registry, undefined, logicalTypes, this.#stopped.signal);
     const letters = enableDLQ ? new LibrdkafkaWriter(ofLetters(kafka), log) : undefined;
     const reader = new LibrdkafkaReader(ofConsumer({ ...kafka, ...translated(consumer) }, groupId), log);
     const absent = new Set<string>();
@@ -99,7 +99,7 @@ export class ErrorHandlingService {
     process.once("SIGTERM", stop).once("SIGINT", stop);
     try {
       await this.#look(reader, codec, names, groupId, absent);
-      if (!this.#isStopped) await reader.run(names, (record, gone) => processor.take(record, gone));
+      if (!this.#stopped.signal.aborted) await reader.run(names, (record, gone) => processor.take(record, gone));
     } finally {
       process.off("SIGTERM", stop).off("SIGINT", stop);
       await reader.stop();
@@ -109,7 +109,7 @@ export class ErrorHandlingService {
 
   /** Lets `consume` end after the messages at hand. A handler that awaits it waits for itself. */
   async stop(): Promise<void> {
-    this.#isStopped = true;
+    this.#stopped.abort();
     await this.#reader?.stop();
   }
 

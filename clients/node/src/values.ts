@@ -1,185 +1,143 @@
-/** Values as programs have them, and as Avro stores them: decimals, dates and times, branches of unions. */
+/** The objects that programs get for records and unions, and what counts as an object when they write. */
 
-import { type ForSchemaOptions, type Schema, Type, types } from "avsc";
+import { types } from "node:util";
 
-import { InvalidMessage } from "./errors";
+import type { Schema, Type as AvscType } from "avsc";
 
-interface Logical {
-  logicalType: string;
-  scale?: number;
-  precision?: number;
-}
+import { copyOfDate } from "./logical";
+import { nameOf, type RecordType, shortName, type Type, type Union } from "./schema";
 
-const DAY_MS = 86_400_000;
-const DECIMAL = /^([+-]?)(\d*)\.?(\d*)(?:e([+-]?\d+))?$/i;
-const TIMESTAMP = /^(?:local-)?timestamp-(millis|micros|nanos)$/;
-/** How many units of a time a millisecond has. */
-const UNITS: Record<string, bigint> = { millis: 1n, micros: 1_000n, nanos: 1_000_000n };
+/** What JavaScript cannot tell apart by a value alone. */
+const FAMILIES: Partial<Record<Type["kind"], string>> = {
+  int: "number",
+  long: "number",
+  float: "number",
+  double: "number",
+  fixed: "bytes",
+  enum: "string",
+  record: "map",
+};
+/** The methods of avsc's records. */
+const METHODS = ["clone", "compare", "isValid", "toBuffer", "toString", "wrap"] as const;
+/** Getters may make new objects without end. */
+const DEEPEST_GETTER = 4;
 
-/** avsc forgets what the numbers and bytes of a type stand for. */
-const logicals = new WeakMap<Type, Logical>();
-/** The whole number behind a Date, which ends at milliseconds. */
-const precise = new WeakMap<Date, number | bigint>();
+type RecordClass = new (...fields: unknown[]) => object;
+const classes = new WeakMap<RecordType, RecordClass>();
 
-/** The type of a schema; `long` makes those of its 64-bit numbers. */
-export function typeOf(schema: Schema, registry: Record<string, Type>, long?: () => Type): Type {
-  const typeHook = (inner: Schema, options: ForSchemaOptions): Type | undefined => {
-    if (typeof inner !== "object" || Array.isArray(inner)) return undefined;
-    const { logicalType, ...plain } = inner as unknown as Partial<Logical> & { type: string };
-    const isLong = plain.type === "long" && long !== undefined;
-    if (!isLong && logicalType === undefined) return undefined;
-    const type = isLong ? long() : Type.forSchema(plain as Schema, options);
-    if (logicalType !== undefined) logicals.set(type, { logicalType, ...plain });
-    return type;
-  };
-  return Type.forSchema(schema, { registry: long ? Object.assign(registry, { long: long() }) : registry, typeHook });
-}
-
-/** A value as avsc takes it. What fits nowhere stays as it is. */
-export function stored(type: Type, value: unknown, path: string[] = []): unknown {
-  if (value === undefined) return undefined;
-  const logical = logicals.get(type);
-  if (logical) return storedLogical(type, logical, value, path);
-  if (type instanceof types.RecordType && isObject(value)) {
-    const fields = type.fields.map(({ name, type: inner }) => [name, stored(inner, value[name], [...path, name])]);
-    return { ...value, ...Object.fromEntries(fields) };
+/** A value of a union with the name of its branch as the only property. */
+export class Branch {
+  constructor(name: string, value: unknown) {
+    setOwn(this, name, value);
   }
-  if (type instanceof types.ArrayType && Array.isArray(value)) {
-    return value.map((item, place) => stored(type.itemsType, item, [...path, String(place)]));
+
+  unwrap(): unknown {
+    return Object.values(this)[0];
   }
-  if (type instanceof types.MapType && isObject(value)) {
-    return mapped(value, (item, name) => stored(type.valuesType, item, [...path, name]));
+}
+
+/** Whether values of a union are read with the name of their branch, because two branches look alike. */
+export function isWrapped({ branches }: Union): boolean {
+  return new Set(branches.map(({ kind }) => FAMILIES[kind] ?? kind)).size < branches.length;
+}
+
+/** The class of a record's values, which is named after it. Its constructor takes the fields in their order. */
+export function classOf(type: RecordType): RecordClass {
+  const known = classes.get(type);
+  if (known) return known;
+  const assignments = type.fields.map(({ name }, place) =>
+    name === "__proto__" ? `setOwn(this, "__proto__", v${place});` : `this[${JSON.stringify(name)}] = v${place};`,
+  );
+  const source = `return function (${type.fields.map((_, place) => `v${place}`).join()}) { ${assignments.join(" ")} }`;
+  const made = new Function("setOwn", source)(setOwn) as RecordClass;
+  const name = shortName(type.name).replace(/^./, (first) => first.toUpperCase());
+  Object.defineProperty(made, "name", { value: name });
+  if (type.isError) Object.setPrototypeOf(made.prototype, Object.assign(Object.create(Error.prototype), { name }));
+  addAvscMethods(made, type);
+  classes.set(type, made);
+  return made;
+}
+
+/** Gives records what those of avsc have, such as `clone` and a `toString` that returns JSON. */
+function addAvscMethods(made: RecordClass, type: RecordType): void {
+  let avscType: AvscType | undefined;
+  const getType = (): AvscType =>
+    (avscType ??= (require("avsc") as typeof import("avsc")).Type.forSchema(plainSchema(type, new Set()) as Schema));
+  Object.defineProperties(made, { type: { get: getType }, getType: { value: getType } });
+  for (const method of METHODS) {
+    function value(this: object, ...more: unknown[]): unknown {
+      return Reflect.apply(getType()[method], getType(), [this, ...more]);
+    }
+    Object.defineProperty(made.prototype, method, { value, writable: true, configurable: true });
   }
-  return isUnion(type) ? storedBranch(type, value, path) : value;
 }
 
-/** A value that was read, with text for decimals and Dates for dates and times. */
-export function logical(type: Type, value: unknown): unknown {
-  const kind = logicals.get(type);
-  if (kind) return fromStored(kind, value);
-  if (type instanceof types.RecordType) {
-    const record = value as Record<string, unknown>;
-    for (const { name, type: inner } of type.fields) record[name] = logical(inner, record[name]);
-    return record;
+/** A schema without defaults and logical types. */
+function plainSchema(type: Type, defined: Set<Type>): unknown {
+  if (type.kind === "union") return type.branches.map((branch) => plainSchema(branch, defined));
+  if ("items" in type) return { type: type.kind, [type.kind === "map" ? "values" : "items"]: plainSchema(type.items, defined) };
+  if (!("name" in type) || defined.has(type)) return "name" in type ? `.${type.name}` : nameOf(type);
+  defined.add(type);
+  const fields = type.kind === "record" && type.fields.map(({ name, type }) => ({ name, type: plainSchema(type, defined) }));
+  return { ...type, type: type.kind, namespace: "", ...(fields && { fields }) };
+}
+
+/** Sets a property, also one that is called `__proto__`. */
+export function setOwn(object: object, name: string, value: unknown): void {
+  if (name === "__proto__") Object.defineProperty(object, name, { value, enumerable: true, writable: true, configurable: true });
+  else (object as Record<string, unknown>)[name] = value;
+}
+
+/** Whether a value has its content in properties, unlike a Date, a Set or a promise. */
+export function isObject(value: unknown): value is Record<string, unknown> {
+  if (typeof value !== "object" || value === null) return false;
+  if (Object.getPrototypeOf(value) === Object.prototype) return true;
+  return !(Symbol.iterator in value || types.isDate(value) || types.isPromise(value) || types.isAnyArrayBuffer(value));
+}
+
+/** A field of an object, which may be a getter of its class. What all objects inherit is no field. */
+export function fieldOf(object: Record<string, unknown>, name: string): unknown {
+  const value = object[name];
+  return (typeof value === "function" || name === "__proto__") && !Object.hasOwn(object, name) ? undefined : value;
+}
+
+/** A copy that is written like the value, and that later changes to the value do not reach. */
+export function snapshot(value: unknown, copies = new Map<unknown, unknown>(), getters = 0): unknown {
+  if (typeof value !== "object" || value === null) return value;
+  if (copies.has(value)) return copies.get(value);
+  if (types.isUint8Array(value)) return Buffer.from(value);
+  if (types.isDate(value)) return copyOfDate(value);
+  const copied = (part: unknown): unknown => snapshot(part, copies, getters);
+  if (Array.isArray(value)) return value.map(copied);
+  if (types.isMap(value)) return new Map([...value].map(([name, item]) => [name, copied(item)]));
+  if (!isObject(value) || getters > DEEPEST_GETTER) return value;
+  const copy: object = value instanceof Branch ? Object.create(Branch.prototype) : {};
+  copies.set(value, copy);
+  for (const name of Object.keys(value)) setOwn(copy, name, copied(value[name]));
+  // What its class has, and what it does not list, may be fields as well.
+  for (let owner = value; Object.getPrototypeOf(owner ?? Object.prototype); owner = Object.getPrototypeOf(owner)) {
+    for (const name of Object.getOwnPropertyNames(owner)) {
+      if (Object.hasOwn(copy, name)) continue;
+      try {
+        const part = fieldOf(value, name);
+        if (part !== undefined) Object.defineProperty(copy, name, { value: snapshot(part, copies, getters + 1) });
+      } catch {
+        // A getter that fails matters only if the schema has its field.
+        Object.defineProperty(copy, name, { get: () => value[name] });
+      }
+    }
   }
-  if (type instanceof types.ArrayType) return (value as unknown[]).map((item) => logical(type.itemsType, item));
-  if (type instanceof types.MapType) {
-    return mapped(value as Record<string, unknown>, (item) => logical(type.valuesType, item));
-  }
-  if (!isUnion(type) || value === null) return value;
-  if (type instanceof types.WrappedUnionType) {
-    return mapped(value as Record<string, unknown>, (item, name) => logical(branchOf(type, name)!, item));
-  }
-  return logical(type.types.find((branch) => branch.isValid(value))!, value);
-}
-
-type Union = types.UnwrappedUnionType | types.WrappedUnionType;
-
-function isUnion(type: Type): type is Union {
-  return type instanceof types.UnwrappedUnionType || type instanceof types.WrappedUnionType;
-}
-
-function branchOf(type: Union, name: string): Type | undefined {
-  return type.types.find(({ branchName }) => branchName === name);
-}
-
-/** The branch that the value names, as in `{ "full.Name": {...} }`; else the first one that it fits. */
-function storedBranch(type: Union, value: unknown, path: string[]): unknown {
-  if (value === null) return null;
-  const isWrapped = type instanceof types.WrappedUnionType;
-  const wrapped = (branch: Type, content: unknown): unknown =>
-    isWrapped ? { [branch.branchName!]: content } : content;
-  const branches = type.types.filter(({ typeName }) => typeName !== "null");
-  const [only] = branches;
-  const names = isObject(value) ? Object.keys(value) : [];
-  const named = names.length === 1 ? branchOf(type, names[0]!) : undefined;
-  const inside = named && (value as Record<string, unknown>)[names[0]!];
-  if (named && isWrapped) return wrapped(named, stored(named, inside, path));
-  if (only && branches.length === 1 && !named) return wrapped(only, stored(only, value, path));
-  for (const branch of branches) {
-    const content = attempted(() => stored(branch, value, path));
-    if (branch.isValid(content, { noUndeclaredFields: true })) return wrapped(branch, content);
-  }
-  return named ? stored(named, inside, path) : value;
-}
-
-function storedLogical(type: Type, kind: Logical, value: unknown, path: string[]): unknown {
-  const refuse = (wanted: string): never => {
-    throw new InvalidMessage(`${path.join(".") || "the message"} is ${text(value)}, and takes ${wanted}`);
-  };
-  const unit = UNITS[TIMESTAMP.exec(kind.logicalType)?.[1] ?? ""];
-  if (value instanceof Date && (unit || kind.logicalType === "date")) {
-    const time = value.getTime();
-    if (Number.isNaN(time)) return refuse("a valid date");
-    return unit ? (precise.get(value) ?? whole(BigInt(time) * unit)) : Math.floor(time / DAY_MS);
-  }
-  const isDecimal = kind.logicalType === "decimal" && ["string", "number", "bigint"].includes(typeof value);
-  if (!isDecimal || (type.typeName !== "bytes" && type.typeName !== "fixed")) return value;
-  const { scale = 0, precision = 0 } = kind;
-  const digits = unscaled(String(value), scale, precision);
-  if (digits === undefined) return refuse(`a number of ${precision} digits at most, ${scale} of them after the point`);
-  return numberToBytes(digits, type instanceof types.FixedType ? type.size : undefined);
-}
-
-/** The digits of a decimal as a whole number; undefined if it has more than the schema allows. */
-function unscaled(decimal: string, scale: number, precision: number): bigint | undefined {
-  const [, sign = "", whole = "", fraction = "", exponent = "0"] = DECIMAL.exec(decimal.trim()) ?? [];
-  const digits = (whole + fraction).replace(/^0+(?=.)/, "");
-  const zeros = Number(exponent) - fraction.length + scale;
-  if (!digits) return undefined;
-  if (digits === "0") return 0n;
-  if (zeros > precision || !/^0*$/.test(zeros < 0 ? digits.slice(zeros) : "")) return undefined;
-  const moved = zeros < 0 ? digits.slice(0, zeros) : digits + "0".repeat(zeros);
-  return moved && moved.length <= precision ? BigInt(sign + moved) : undefined;
-}
-
-function numberToBytes(number: bigint, size?: number): Buffer {
-  let length = size ?? 1;
-  while (BigInt.asIntN(8 * length, number) !== number) length++;
-  return Buffer.from(BigInt.asUintN(8 * length, number).toString(16).padStart(2 * length, "0"), "hex");
-}
-
-function fromStored({ logicalType, scale = 0 }: Logical, value: unknown): unknown {
-  if (logicalType === "date") return new Date((value as number) * DAY_MS);
-  if (logicalType === "decimal" && Buffer.isBuffer(value)) {
-    const number = value.length ? BigInt.asIntN(8 * value.length, BigInt(`0x${value.toString("hex")}`)) : 0n;
-    const digits = String(number < 0n ? -number : number).padStart(scale + 1, "0");
-    const point = digits.length - scale;
-    return (number < 0n ? "-" : "") + digits.slice(0, point) + (scale ? `.${digits.slice(point)}` : "");
-  }
-  const unit = UNITS[TIMESTAMP.exec(logicalType)?.[1] ?? ""];
-  if (!unit) return value;
-  const time = BigInt(value as number | bigint);
-  const milliseconds = (time - (((time % unit) + unit) % unit)) / unit;
-  const date = new Date(Number(milliseconds));
-  if (milliseconds * unit !== time) precise.set(date, value as number | bigint);
-  return date;
-}
-
-/** A BigInt only beyond 2^53. */
-export function whole(number: bigint): number | bigint {
-  return Number.isSafeInteger(Number(number)) ? Number(number) : number;
+  return copy;
 }
 
 /** A value as people read it in a message. */
 export function text(value: unknown): string {
   const plain = (_: string, part: unknown): unknown =>
     typeof part === "bigint" || (typeof part === "number" && !Number.isFinite(part)) ? String(part) : part;
-  return String(JSON.stringify(value, plain)).slice(0, 200);
-}
-
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === "object" && value !== null && !Array.isArray(value) && !Buffer.isBuffer(value);
-}
-
-function mapped(object: Record<string, unknown>, change: (value: unknown, name: string) => unknown): unknown {
-  return Object.fromEntries(Object.entries(object).map(([name, value]) => [name, change(value, name)]));
-}
-
-function attempted(make: () => unknown): unknown {
+  const isOpaque = typeof value === "object" && value !== null && !isObject(value) && !Array.isArray(value) && !("toJSON" in value);
   try {
-    return make();
+    return isOpaque ? `a ${value.constructor.name}` : String(JSON.stringify(value, plain)).slice(0, 200);
   } catch {
-    return undefined;
+    return "an object that contains itself";
   }
 }

@@ -1,8 +1,12 @@
-/** Writes with librdkafka, which makes batches, sends them again where that is safe, and keeps their order. */
+/**
+ * Writes with librdkafka, which makes batches, sends them again where that is safe, and keeps their order. At a batch
+ * that Kafka refuses, its producer stops; another one goes on with all that is left, in the order in which it was sent.
+ */
 
+import { judge, keyOf, type Refused, WarmUp } from "./batches";
 import { SettingsError } from "./errors";
 import * as librdkafka from "./librdkafka";
-import type { KafkaError, Log, Producer, Settings } from "./librdkafka";
+import type { KafkaError, Log, Producer, Report, Settings } from "./librdkafka";
 import { OF_BATCH, refusedMessage } from "./refusals";
 import type { Outgoing, Writer } from "./transport";
 
@@ -13,185 +17,275 @@ const FATAL = -150;
 
 /** How often a writer without work looks whether the process has any other. */
 const LOOK_MS = 100;
+/** How often librdkafka says which requests are under way. */
+const STATISTICS_MS = 500;
+/** librdkafka's default. */
+const BATCH_SIZE = 1_000_000;
 /** What Node.js lists although it keeps no process alive. */
 const STANDARD_STREAMS = new Set(["TTYWrap", "PipeWrap"]);
 /** librdkafka takes a buffer without memory for null. */
 const NULL = Buffer.alloc(0);
 const EMPTY = Buffer.from(" ").subarray(0, 0);
-const SINGLE = { "batch.num.messages": 1 };
 
 interface Message {
+  /** Its place in the order of sending. */
+  number: number;
   record: Outgoing;
   resolve: (offset: string) => void;
   reject: (error: unknown) => void;
 }
 
-export class LibrdkafkaWriter implements Writer {
-  #producer: Producer;
-  #state: "new" | "starting" | "ready" | "failed" = "new";
-  /** Messages that librdkafka has not taken yet. */
-  #waiting = new Set<Message>();
+/** One of librdkafka's producers, from its start until it is replaced. */
+class Run {
+  state: "new" | "starting" | "ready" | "failed" = "new";
   /** Messages that it has taken and not reported on, by number: V8 looks after each object that librdkafka holds. */
-  readonly #underWay = new Map<number, Message>();
+  readonly underWay = new Map<number, Message>();
+  /** Messages that the next producer must send. */
+  readonly returned = new Set<Message>();
+  /** The lowest number of a returned message, by key. */
+  readonly firstReturned = new Map<string, number>();
+  /** The messages of refused batches, by topic and partition. */
+  readonly refused = new Map<string, (Refused & { message: Message })[]>();
+  readonly #warmUps = new Map<string, WarmUp>();
+  /** Whether Kafka has taken or refused a message: then another producer gets further. */
+  hasWorked = false;
+  failure: unknown;
+  /** Whether the last statistics said that it has ended. */
+  hasEnded = false;
+  /** It gets no more while it has more than this. */
+  most = Infinity;
+  look: NodeJS.Timeout | undefined;
+
+  constructor(readonly producer: Producer) {}
+
+  warmUp(topic: string): WarmUp {
+    return entry(this.#warmUps, topic, () => new WarmUp());
+  }
+
+  giveBack(message: Message): void {
+    this.returned.add(message);
+    const key = keyOf(message.record);
+    if (key) this.firstReturned.set(key, Math.min(message.number, this.firstReturned.get(key) ?? Infinity));
+  }
+
+  /** Whether an earlier message of the same key must be sent again. */
+  hasPassedAnother({ record, number }: Message): boolean {
+    return this.returned.size > 0 && (this.firstReturned.get(keyOf(record) ?? "") ?? Infinity) < number;
+  }
+}
+
+export class LibrdkafkaWriter implements Writer {
+  #run: Run;
+  /** Messages that librdkafka has not taken yet, by topic. */
+  readonly #waiting = new Map<string, Set<Message>>();
   #number = 0;
-  /** Whether the producer has delivered anything. */
-  #hasWorked = false;
-  #failure: unknown;
-  /** Messages that a failed producer has given back unsent. */
-  #returned: Message[] = [];
-  /** librdkafka gets no more while it has more than this. */
-  #most = Infinity;
-  /** Sends each message on its own. */
-  #single: LibrdkafkaWriter | undefined;
-  #look: NodeJS.Timeout | undefined;
-  #emptied: () => void = () => undefined;
+  /** Topics that take only smaller batches have writers of their own. */
+  readonly #apart = new Map<string, LibrdkafkaWriter>();
+  #emptied: (() => void)[] = [];
 
   /** A SettingsError if librdkafka does not take the settings. Connects when it is first used. */
   constructor(
-    private readonly settings: Settings,
+    private settings: Settings,
     private readonly log: Log,
+    private readonly isApart = false,
   ) {
-    this.#producer = this.#made();
+    this.#run = this.#made();
   }
 
   send(record: Outgoing): Promise<string> {
     return new Promise((resolve, reject) => {
-      this.#waiting.add({ record, resolve, reject });
+      this.#add({ number: 0, record, resolve, reject });
       this.#fill();
     });
   }
 
   async close(): Promise<void> {
-    while (!this.#isEmpty) await new Promise<void>((resolve) => (this.#emptied = resolve));
-    await Promise.all([this.#single?.close(), this.#renew()]);
+    while (!this.#isEmpty) await new Promise<void>((resolve) => this.#emptied.push(resolve));
+    await Promise.all([...[...this.#apart.values()].map((writer) => writer.close()), this.#renew()]);
   }
 
-  #made(): Producer {
-    const producer = librdkafka.made("Producer", { ...this.settings, dr_cb: true });
-    return producer.on("delivery-report", (error, { offset, opaque }) => this.#settle(opaque as number, error, offset));
-  }
-
-  async #start(): Promise<void> {
-    this.#state = "starting";
-    const producer = this.#producer;
-    const fail = (error: unknown): void => {
-      if (producer === this.#producer) this.#fail(error);
-    };
-    try {
-      await librdkafka.start(producer, this.settings, this.log, fail);
-    } catch (error) {
-      fail(error);
+  #add(message: Message): void {
+    const { topic } = message.record;
+    const apart = this.#apart.get(topic);
+    if (apart) {
+      apart.send(message.record).then(message.resolve, message.reject);
+      return;
     }
-    if (producer !== this.#producer || this.#state !== "starting") return;
-    producer.setPollInBackground(true);
-    this.#state = "ready";
-    this.#look = setInterval(() => this.#rest(), LOOK_MS).unref();
+    message.number = ++this.#number;
+    entry(this.#waiting, topic, () => new Set()).add(message);
+  }
+
+  #made(): Run {
+    const isIdempotent = /^(true|t|1)$/i.test(String(this.settings["enable.idempotence"]));
+    // Without it, librdkafka sends later batches before it reports a refused one.
+    const gapless = isIdempotent && { "enable.gapless.guarantee": true, "statistics.interval.ms": STATISTICS_MS };
+    const run = new Run(librdkafka.made("Producer", { ...this.settings, ...gapless, dr_cb: true }));
+    run.producer.on("delivery-report", (error, report) => this.#settle(run, error, report));
+    run.producer.on("event.stats", ({ message }) => this.#abandon(run, message));
+    return run;
+  }
+
+  async #start(run: Run): Promise<void> {
+    run.state = "starting";
+    const fail = (error: unknown): void => this.#fail(run, error);
+    await librdkafka.start(run.producer, this.settings, this.log, fail).catch(fail);
+    if (run !== this.#run || run.state !== "starting") return;
+    run.producer.setPollInBackground(true);
+    run.state = "ready";
+    run.look = setInterval(() => this.#look(), LOOK_MS).unref();
     this.#fill();
   }
 
   /** Gives librdkafka as much as it takes. */
   #fill(): void {
-    if (this.#state === "new" && this.#waiting.size) void this.#start();
-    if (this.#state !== "ready" || this.#underWay.size > this.#most) return;
-    this.#most = Infinity;
-    for (const message of this.#waiting) {
-      const { topic, key, value, headers } = message.record;
-      const sent = headers.map(([name, content]) => ({ [name]: content === null ? NULL : solid(content) }));
-      try {
-        this.#producer.produce(topic, null, value && solid(value), key && solid(key), null, ++this.#number, sent);
-        this.#underWay.set(this.#number, message);
-      } catch (error) {
-        const { code } = error as KafkaError;
-        if (code === QUEUE_FULL) {
-          this.#most = this.#underWay.size / 2;
-          return;
-        }
-        if (code === FATAL) {
-          this.#fail(error);
-          return;
-        }
-        message.reject(refusedMessage(error as KafkaError, message.record, this.settings));
+    const run = this.#run;
+    if (run.state === "new" && this.#waiting.size) void this.#start(run);
+    if (run.state !== "ready" || run.underWay.size > run.most) return;
+    run.most = Infinity;
+    for (const [topic, messages] of this.#waiting) {
+      const warmUp = run.warmUp(topic);
+      for (const message of messages) {
+        if (warmUp.mustWait(message.record)) break;
+        if (!this.#hand(run, message, warmUp)) return;
+        messages.delete(message);
       }
-      this.#waiting.delete(message);
+      if (!messages.size) this.#waiting.delete(topic);
     }
   }
 
-  #settle(number: number, error: KafkaError | null | undefined, offset: number): void {
-    const message = this.#underWay.get(number);
-    if (!message) return;
-    if (error && OF_BATCH.has(error.code) && !this.#isSingle) {
-      this.#single ??= new LibrdkafkaWriter({ ...this.settings, ...SINGLE }, this.log);
-      const alone = this.#single.send(message.record);
-      void alone.then(message.resolve, message.reject).then(() => this.#leave(number));
-      return;
+  /** Whether librdkafka has taken or refused the message; else it has to wait. */
+  #hand(run: Run, message: Message, warmUp: WarmUp): boolean {
+    const { topic, key, value, headers } = message.record;
+    try {
+      const sent = headers.map(([name, content]) => ({ [name]: content === null ? NULL : solid(content) }));
+      run.producer.produce(topic, null, value && solid(value), key && solid(key), null, message.number, sent);
+      run.underWay.set(message.number, message);
+      warmUp.sent(message.record);
+    } catch (error) {
+      const { code } = error as KafkaError;
+      if (code === QUEUE_FULL) run.most = run.underWay.size / 2;
+      else if (code === FATAL) this.#fail(run, error);
+      else message.reject(refusedMessage(error as KafkaError, message.record, this.settings));
+      return code !== QUEUE_FULL && code !== FATAL;
     }
-    // A producer that fails says of what it has not sent that its time is over.
-    if (error?.code === PURGED || (error?.code === TIMED_OUT && this.#state === "failed")) {
-      this.#returned.push(message);
+    return true;
+  }
+
+  #settle(run: Run, error: KafkaError | null | undefined, { opaque, partition, offset }: Report): void {
+    const message = run.underWay.get(opaque as number);
+    if (!message) return;
+    const { record } = message;
+    run.underWay.delete(message.number);
+    if (error && OF_BATCH.has(error.code)) {
+      entry(run.refused, `${record.topic} ${partition}`, () => []).push({ record, error, message });
+      run.giveBack(message);
+      run.hasWorked = true;
+      this.#fail(run, error);
+    } else if (error?.code === PURGED || (error?.code === TIMED_OUT && run.state === "failed")) {
+      // A producer that fails says of what it has not sent that its time is over.
+      run.giveBack(message);
+      this.#fail(run, error);
     } else if (error) {
-      message.reject(refusedMessage(error, message.record, this.settings));
+      run.hasWorked ||= error.code > 0;
+      run.warmUp(record.topic).end();
+      message.reject(refusedMessage(error, record, this.settings));
+    } else if (run.hasPassedAnother(message)) {
+      // It is written once more behind the other, so that the key ends with its newest value.
+      run.giveBack(message);
     } else {
-      this.#hasWorked = true;
+      run.hasWorked = true;
+      run.warmUp(record.topic).written(record, partition);
       message.resolve(String(offset));
     }
-    this.#leave(number);
-  }
-
-  #leave(number: number): void {
-    this.#underWay.delete(number);
     this.#goOn();
   }
 
-  #fail(error: unknown): void {
-    this.#state = "failed";
-    this.#failure = error;
+  /** A failed producer neither sends nor reports the messages that it meant to send again. */
+  #abandon(run: Run, statistics: string): void {
+    if (run.state !== "failed" || !run.underWay.size) return;
+    const hadEnded = run.hasEnded;
+    run.hasEnded = librdkafka.hasEnded(statistics);
+    // By the second time, all of its reports have arrived.
+    if (!hadEnded || !run.hasEnded) return;
+    for (const message of run.underWay.values()) run.giveBack(message);
+    run.underWay.clear();
+    this.#goOn();
+  }
+
+  #fail(run: Run, error: unknown): void {
+    if (run !== this.#run) return;
+    run.state = "failed";
+    if (!(run.failure instanceof SettingsError)) run.failure = error;
     // Without a login there will be no reports either.
     if (error instanceof SettingsError) {
-      for (const message of this.#underWay.values()) message.reject(error);
-      this.#underWay.clear();
+      for (const message of run.underWay.values()) message.reject(error);
+      run.underWay.clear();
     }
     this.#goOn();
   }
 
   #goOn(): void {
-    if (this.#state === "failed" && !this.#underWay.size) this.#takeOver();
+    if (this.#run.state === "failed" && !this.#run.underWay.size) this.#takeOver(this.#run);
     this.#fill();
-    if (this.#isEmpty) this.#emptied();
+    if (this.#emptied.length && this.#isEmpty) for (const resolve of this.#emptied.splice(0)) resolve();
   }
 
   /** Another producer goes on with what is left, unless it would fail like this one. */
-  #takeOver(): void {
-    const left = [...this.#returned, ...this.#waiting];
-    const mayWork = this.#hasWorked && !(this.#failure instanceof SettingsError);
-    if (!mayWork) for (const message of left) message.reject(this.#failure);
-    this.#waiting = new Set(mayWork ? left : []);
-    this.#returned = [];
+  #takeOver(run: Run): void {
+    this.#refuseGuilty(run);
+    const left = [...run.returned, ...[...this.#waiting.values()].flatMap((messages) => [...messages])];
+    const mayWork = run.hasWorked && !(run.failure instanceof SettingsError);
+    this.#waiting.clear();
     void this.#renew();
+    for (const message of left.sort((one, other) => one.number - other.number)) {
+      if (mayWork) this.#add(message);
+      else message.reject(run.failure);
+    }
+  }
+
+  /** Rejects the messages for which batches were refused, and makes the batches smaller that were too large. */
+  #refuseGuilty(run: Run): void {
+    const before = Number(this.settings["batch.size"] ?? BATCH_SIZE);
+    const sizes = new Map<string, number>();
+    for (const refused of run.refused.values()) {
+      const { guilty, batchSize } = judge(refused, before);
+      const { topic } = refused[0]!.record;
+      if (batchSize < (sizes.get(topic) ?? before)) sizes.set(topic, batchSize);
+      for (const { message, record, error } of guilty) {
+        run.returned.delete(message);
+        message.reject(refusedMessage(error, record, this.settings));
+      }
+    }
+    for (const [topic, size] of sizes) {
+      const settings = { ...this.settings, "batch.size": size };
+      if (this.isApart) this.settings = settings;
+      else this.#apart.set(topic, new LibrdkafkaWriter(settings, this.log, true));
+    }
   }
 
   /** Disconnects; the next message connects again. */
   #renew(): Promise<void> {
-    clearInterval(this.#look);
-    const before = this.#producer;
-    this.#producer = this.#made();
-    this.#state = "new";
-    this.#hasWorked = false;
-    return librdkafka.stop(before);
+    const { look, producer } = this.#run;
+    clearInterval(look);
+    this.#run = this.#made();
+    return librdkafka.stop(producer);
   }
 
   /** A connected producer would keep a process alive that has nothing else to do. */
-  #rest(): void {
+  #look(): void {
+    this.#goOn(); // a message may have been held back for long enough
     const others = process.getActiveResourcesInfo().filter((resource) => !STANDARD_STREAMS.has(resource));
     if (this.#isEmpty && !others.length) void this.#renew();
   }
 
   get #isEmpty(): boolean {
-    return !this.#waiting.size && !this.#underWay.size;
+    return !this.#waiting.size && !this.#run.underWay.size && !this.#run.returned.size;
   }
+}
 
-  get #isSingle(): boolean {
-    return this.settings["batch.num.messages"] === SINGLE["batch.num.messages"];
-  }
+function entry<Value>(map: Map<string, Value>, name: string, make: () => NoInfer<Value>): Value {
+  if (!map.has(name)) map.set(name, make());
+  return map.get(name)!;
 }
 
 function solid(content: Buffer | string): Buffer | string {

@@ -31,6 +31,11 @@ async function read(data, topic = "sensor-data") {
   return codec.value(topic, data);
 }
 
+async function keyOf(topic, data) {
+  await codec.fetch(topic, null, data);
+  return codec.key(topic, data);
+}
+
 /** What is thrown once it is clear that no schema will come. */
 async function refusal(data) {
   for (;;) {
@@ -69,7 +74,7 @@ for (const { what, data, to } of broken.records.slice(1)) {
 }
 
 for (const answer of [
-  [500, "{}"], [503, ""], [429, ""], [401, '{"error_code": 401}'],
+  [500, "{}"], [503, ""], [401, '{"error_code": 401}'],
   [404, "<html>a proxy</html>"], [200, "<html>log in</html>"], [200, "{}"], [200, "[]"],
 ]) {
   test(`a registry that answers ${answer} is no message's fault`, async () => {
@@ -101,6 +106,7 @@ const field = (type) => JSON.stringify({ type: "record", name: "SensorData", fie
 for (const [what, schema, data] of [
   ["nulls", field({ type: "array", items: "null" }), "808080808040"],
   ["empty records", field({ type: "array", items: { type: "record", name: "E", fields: [] } }), "808080808040"],
+  ["nulls, in an int's range,", field({ type: "array", items: "null" }), "feffffff0f"],
   ["nested records", field({ type: "record", name: "T", fields: [{ name: "more", type: ["null", "T"] }] }), `${"02".repeat(500_000)}00`],
 ]) {
   test(`a few bytes that stand for more ${what} than fit are refused`, async () => {
@@ -129,11 +135,50 @@ test("what does not fit is refused by its field", async () => {
 });
 
 test("a key is read by its own schema, or as it is", async () => {
-  const key = record("00 KEY 06732d31");
-  await codec.fetch("sensor-data", null, key);
+  assert.deepEqual(plain(await keyOf("sensor-data", record("00 KEY 06732d31"))), { sensor_id: "s-1" });
+  assert.equal(await keyOf("sensor-data", Buffer.from("s-1")), "s-1");
+  assert.deepEqual(await keyOf("sensor-data", Buffer.from([255])), Buffer.from([255]));
+  assert.equal(await keyOf("sensor-data", null), null);
+});
 
-  assert.deepEqual(plain(codec.key(key)), { sensor_id: "s-1" });
-  assert.equal(codec.key(Buffer.from("s-1")), "s-1");
-  assert.deepEqual(codec.key(Buffer.from([255])), Buffer.from([255]));
-  assert.equal(codec.key(null), null);
+test("without a schema for keys, a key is never decoded, whatever it begins with", async () => {
+  for (const number of [7n, 16_777_216n, 20_000_000n, 4_000_000_123n, 1_760_000_000_000n]) {
+    const bytes = Buffer.alloc(8);
+    bytes.writeBigInt64BE(number);
+
+    assert.deepEqual(Buffer.from(await keyOf("orders", bytes)), bytes);
+  }
+  assert.equal(await keyOf("orders", record("00 KEY 06732d31")), "\0\0\0\0\b\x06s-1");
+  assert.equal(schemas.asked, 2, "one request for each subject, none for an id");
+});
+
+test("a key that does not fit the schema that it names is bytes", async () => {
+  const windowed = record("00 KEY 06732d31 00000199c82cc000");
+
+  assert.deepEqual(await keyOf("sensor-data", windowed), windowed);
+});
+
+test("a registry that limits its clients is asked again when it says, and not before", async () => {
+  schemas.first = [[429, "", { "retry-after": "1" }], [429, ""]];
+  const began = Date.now();
+
+  assert.deepEqual(plain(await read(record(broken.good))), GOOD);
+  assert.ok(Date.now() - began >= 1000);
+  assert.equal(schemas.asked, 4);
+});
+
+for (const later of ["3600", new Date(Date.now() + 3_600_000).toUTCString()]) {
+  test(`a registry that says to wait until ${/^\d+$/.test(later) ? "seconds have passed" : "a date"} is no message's fault, and is left alone`, async () => {
+    schemas.first = [[429, "", { "retry-after": later }]];
+
+    for (let time = 0; time < 2; time++) await assert.rejects(read(record(broken.good)), RegistryError);
+    assert.equal(schemas.asked, 1);
+  });
+}
+
+test("a consumer that stops does not wait for such a registry", async () => {
+  schemas.first = [[429, "", { "retry-after": "100" }]];
+  codec = new Codec({ host: schemas.host }, undefined, false, AbortSignal.timeout(50));
+
+  await assert.rejects(read(record(broken.good)), RegistryError);
 });

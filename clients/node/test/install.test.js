@@ -116,3 +116,20 @@ test("installed without scripts, the first use says which command installs the l
   assert.equal(await start(folder).code, 0);
   assert.ok(library().features);
 });
+
+function libraryIn(folder) {
+  for (const file of ["library.js", "errors.js"]) fs.cpSync(join(__dirname, "..", "dist", file), join(folder, "dist", file));
+  return require(join(folder, "dist", "library.js")).library;
+}
+
+test("in a bundle, the first use says that the package must stay outside", () => {
+  assert.throws(libraryIn(machine), /--external:iot-platform-messaging/);
+});
+
+test("a library that is installed and cannot be loaded says why", () => {
+  const binding = join(place("librdkafka"), "node_modules", "@confluentinc", "kafka-javascript");
+  fs.mkdirSync(binding, { recursive: true });
+  fs.writeFileSync(join(binding, "index.node"), "for another system");
+
+  assert.throws(libraryIn(machine), /is installed, but .* cannot load it: .*index\.node/);
+});

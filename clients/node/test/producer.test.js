@@ -3,13 +3,14 @@ const assert = require("node:assert/strict");
 const { spawn } = require("node:child_process");
 const { once } = require("node:events");
 const { after, before, describe, test } = require("node:test");
+const { Worker } = require("node:worker_threads");
 
 const { InvalidMessage, Kafka, Producer, SettingsError, Unavailable } = require("../dist");
 const { library } = require("../dist/library");
 const { cluster, records } = require("./cluster");
 const { registry } = require("./registry");
 
-const TOPICS = ["awaited", "many", "refused", "fatal", "exact", "order", "unclosed", "kafkajs"];
+const TOPICS = ["awaited", "many", "refused", "fatal", "exact", "order", "unclosed", "kafkajs", "reused", "reused-later"];
 const KEY = Buffer.from("k");
 
 let kafka, schemas;
@@ -119,6 +120,35 @@ describe("a producer", { concurrency: true }, () => {
 
     assert.deepEqual(await Promise.all(sent), ["0", "1", "2"]);
     await one.close();
+  });
+
+  for (const topic of ["reused", "reused-later"]) {
+    test(`objects and Buffers may be used again at once: ${topic}`, async () => {
+      schemas.schemas[30] = JSON.stringify({ type: "record", name: "R", fields: [{ name: "n", type: "int" }] });
+      schemas.subjects[`${topic}-value`] = 30;
+      // The brokers of a function are known only later.
+      const later = new Kafka({ brokers: async () => kafka.brokers.split(",") });
+      const one = topic === "reused" ? producer() : new Producer(later, { schemaRegistry: { host: schemas.host } });
+      const [reading, buffer] = [{ n: 0 }, Buffer.alloc(1)];
+
+      for (const n of [1, 2, 3]) {
+        reading.n = n;
+        one.send(topic, reading, { key: KEY, headers: { n: buffer.fill(n) } });
+        one.sendBytes(topic, buffer.fill(2 * n), KEY, { n: buffer });
+      }
+      await one.close();
+
+      const written = (await records(kafka.brokers, topic)).map(({ value, headers }) => [value.at(-1) / 2, headers[0].n[0]]);
+      assert.deepEqual(written, [[1, 1], [1, 2], [2, 2], [2, 4], [3, 3], [3, 6]]);
+    });
+  }
+
+  test("in a worker thread it says that it needs the main thread", async () => {
+    const worker = new Worker(`new (require(${JSON.stringify(require.resolve("../dist"))}).Producer)()`, { eval: true });
+
+    const [error] = await once(worker, "error");
+
+    assert.match(error.message, /only in the main thread/);
   });
 
   test("a process ends by itself, after its messages are written", async () => {

@@ -20,6 +20,8 @@ exports.registry = async () => {
   const schema = (name) => readFileSync(join(ROOT, "schemas", name), "utf8");
   const made = {
     instead: undefined,
+    /** Answers to the next requests, one each. */
+    first: [],
     asked: 0,
     schemas: { 7: schema("sensor-data.avsc"), 8: schema("sensor-data-key.avsc") },
     subjects: { "sensor-data-value": 7, "sensor-data-key": 8 },
@@ -31,8 +33,8 @@ exports.registry = async () => {
     const found = made.schemas[id]
       ? [200, JSON.stringify({ id, schema: made.schemas[id] })]
       : [404, JSON.stringify({ error_code: 40403, message: `no ${request.url}` })];
-    const [status, body] = made.instead ?? found;
-    response.writeHead(status).end(body);
+    const [status, body, headers] = made.first.shift() ?? made.instead ?? found;
+    response.writeHead(status, headers).end(body);
   }).listen(0, "127.0.0.1");
   await once(server, "listening");
   made.host = `http://127.0.0.1:${server.address().port}`;

@@ -1,6 +1,7 @@
 /** What programs write and read of Avro's types, and that it is the same bytes again. */
 const assert = require("node:assert/strict");
 const { afterEach, beforeEach, test } = require("node:test");
+const { inspect } = require("node:util");
 
 const { Codec } = require("../dist/codec");
 const { InvalidMessage } = require("../dist/errors");
@@ -122,8 +123,8 @@ for (const [schema, key, read] of [["string", "home", "home"], ["long", 7, 7], [
     const { key: bytes } = await codec.message("shop", null, key);
     await codec.fetch("shop", null, bytes);
 
-    assert.equal(codec.key(bytes), read);
-    assert.equal((await codec.message("shop", null, undefined)).key, null);
+    assert.equal(codec.key("shop", bytes), read);
+    assert.throws(() => codec.message("shop", null, undefined), /key is missing/);
   });
 }
 
@@ -150,4 +151,175 @@ test("a schema that comes later is found, and one that is known outlives the reg
 
   assert.equal(await codec.newest("never-key"), undefined);
   assert.ok(await codec.newest("late-value"));
+});
+
+for (const number of [-5000000000000001, -(2 ** 52) - 1, 2 ** 52 + 1, -(2 ** 53) + 2, -(2n ** 53n), -(2n ** 53n) - 1n]) {
+  test(`the long ${number} keeps its sign and digits`, async () => {
+    const { encode, decode } = codecFor("long");
+
+    assert.equal(await decode(await encode(number)), number);
+  });
+}
+
+const place = { type: "record", name: "Place", fields: [{ name: "floor", type: "int", default: 0 }] };
+const names = { type: "map", values: "string" };
+
+for (const [what, type, given] of [
+  ["a wrong name in an inner record", place, { flor: 7 }],
+  ["a wrong name in an optional record", ["null", place], { flor: 7 }],
+  ["a wrong name in a list", { type: "array", items: place }, [{ flor: 7 }]],
+  ["a Date for a record", place, new Date()],
+  ["a Set for a map", names, new Set(["a"])],
+  ["a promise for a map", names, Promise.resolve({})],
+  ["a number that no float holds", "float", 1e39],
+  ["a number beyond 2^53, which may be rounded already", "long", 2 ** 60],
+  ["half a surrogate pair", "string", "😀".slice(0, 1)],
+  ["a time that no long holds", time("nanos"), new Date("2300-01-01")],
+  ...["£12.34", "12,34", "1\x002", "١٢"].map((text) => [`the amount ${JSON.stringify(text)}`, decimal, text]),
+]) {
+  test(`${what} is refused`, async () => {
+    const { encode } = codecFor(record("Order", { part: type }));
+
+    await assert.rejects(encode({ part: given }), (error) => error instanceof InvalidMessage && /^part/.test(error.message));
+  });
+}
+
+test("all that does not fit is told at once", async () => {
+  const { encode } = codecFor(record("Order", { a: "int", b: place }));
+
+  await assert.rejects(encode({ a: "1", b: { floor: 0.5 }, c: 1 }), /no field c.*a is "1".*b\.floor is 0\.5/);
+});
+
+const day = { type: "int", logicalType: "date" };
+
+for (const [union, given, branch] of [
+  [["float", "double"], 0.1, 1], [["float", "double"], 0.5, 0], [["float", "long"], 2 ** 24 + 1, 1], [["long", "double"], 21.5, 1],
+  [["int", "long"], 2 ** 31, 1], [["double", "long"], 2n ** 53n + 1n, 1], [["null", "float"], 0.1, 1],
+  [[decimal, "string"], "007", 1], [[decimal, "double"], 1.5, 1], [[decimal, "float"], 0.1, 0], [[decimal, "string"], { bytes: "7" }, 0],
+  [[day, time("millis")], new Date(1), 1], [[names, time("millis")], new Date(1), 1], [["string", names], { string: "a" }, 1],
+  [[record("A", { x: decimal }), record("B", { x: "string" })], { x: "007" }, 1],
+  [[record("A", { x: "float" }), record("B", { x: "double" })], { x: 0.1 }, 1],
+]) {
+  test(`${inspect(given)} takes the branch that changes it least: ${inspect(union[branch], { breakLength: Infinity, depth: 0 })}`, async () => {
+    const bytes = await codecFor(union).encode(given);
+
+    assert.equal(bytes[5] / 2, branch);
+  });
+}
+
+/** What a consumer with the second schema reads of a value that was written with the first. */
+async function readLater(before, value, after, isLogical) {
+  const bytes = await codecFor(before).encode(value);
+  schemas.schemas[22] = typeof after === "string" ? after : JSON.stringify(after);
+  schemas.subjects["shop-value"] = 22;
+  const codec = new Codec({ host: schemas.host }, undefined, isLogical);
+  await codec.fetch("shop", bytes, null);
+  return structuredClone(codec.value("shop", bytes));
+}
+
+for (const [union, value] of [[["double", "long"], { long: 2n ** 53n + 1n }], [["bytes", "string"], "text"], [["double", "int"], { int: 1 }]]) {
+  test(`a new version leaves a value of ${union} in its branch`, async () => {
+    const schema = record("Order", { value: union });
+
+    assert.deepEqual(await readLater(schema, { value }, { ...schema, doc: "new", namespace: "other" }), { value });
+  });
+}
+
+for (const [type, json, read] of [
+  ['["null", "string"]', '"C"', "C"], ['["float", "null"]', "null", null], ['["long", "int"]', "1", { long: 1 }],
+  ['["long", "double"]', "1.0", { double: 1 }], ['"long"', "9223372036854775807", 2n ** 63n - 1n], ['"double"', '"NaN"', NaN],
+  ['"float"', "0.1", Math.fround(0.1)], [JSON.stringify(decimal), '"12"', "125.94"], [JSON.stringify(place), "{}", { floor: 0 }],
+]) {
+  test(`a new field of ${type} has its default ${json}`, async () => {
+    const after = `{"type": "record", "name": "Order", /* a comment */ "fields": [{"name": "a", "type": ${type}, "default": ${json}}]}`;
+
+    assert.deepEqual(await readLater(record("Order", {}), {}, after, true), { a: read });
+  });
+}
+
+test("a symbol that the stream's schema lacks stops only the messages that have it", async () => {
+  const units = (...symbols) => ({ type: "enum", name: "Unit", symbols });
+
+  assert.equal(await readLater(units("C", "F"), "C", units("C")), "C");
+  await assert.rejects(readLater(units("C", "F"), "F", units("C")), InvalidMessage);
+});
+
+for (const [what, type, value] of [
+  ["an unknown logical type", { type: "string", logicalType: "varchar" }, "a"],
+  ["a decimal whose scale exceeds its precision", { ...decimal, precision: 64, scale: 127 }, Buffer.from([1])],
+  ["a decimal with a negative scale", { ...decimal, scale: -2 }, Buffer.from([1])],
+  ["a decimal that its fixed cannot hold", { ...decimal, type: "fixed", name: "F", size: 1 }, Buffer.from([1])],
+  ["a logical type on the wrong type", { type: "string", logicalType: "date" }, "today"],
+  ["a time that no Date holds", time("millis"), 2n ** 63n - 1n],
+  ["a day that no Date holds", day, -(2 ** 31)],
+]) {
+  test(`${what} is read as it is stored`, async () => {
+    const { encode, decode } = codecFor(type, true);
+
+    assert.deepEqual(await decode(await encode(value)), value);
+  });
+}
+
+test("a Date that was read is written as what it says now, in the unit of its field", async () => {
+  const micros = codecFor(time("micros"), true);
+  const date = await micros.decode(await micros.encode(1_001));
+  const millis = codecFor(time("millis"));
+
+  assert.equal(await millis.decode(await millis.encode(date)), 1);
+  date.setTime(5);
+  assert.deepEqual(await micros.encode(date), await micros.encode(5_000));
+});
+
+test("names that JavaScript's objects have are names like others", async () => {
+  const fields = ["__proto__", "constructor", "toString"].map((name) => ({ name, type: names, default: {} }));
+  const { encode, decode } = codecFor({ type: "error", name: "constructor", fields });
+  const given = JSON.parse('{"__proto__": {"__proto__": "a"}, "constructor": {}, "toString": {}}');
+
+  assert.deepEqual(Object.entries(await decode(await encode(given))), Object.entries(given));
+  assert.deepEqual(await encode({}), await encode(JSON.parse('{"__proto__": {}}')));
+});
+
+test("a Map is written as a map", async () => {
+  const { encode, decode } = codecFor(names);
+
+  assert.deepEqual(await decode(await encode(new Map([["a", "b"]]))), { a: "b" });
+});
+
+test("records have the class and the methods that avsc gives them", async () => {
+  const { encode, decode } = codecFor(record("Order", { to: place, from: ["Place", names] }));
+
+  const order = await decode(await encode({ to: {}, from: { floor: 1 } }));
+
+  assert.equal(order.constructor.name, "Order");
+  assert.equal(String(order), '{"to":{"floor":0},"from":{"shop.Place":{"floor":1}}}');
+  assert.deepEqual(plain(order.clone()), plain(order));
+  assert.equal(order.from.unwrap().floor, 1);
+});
+
+test("a message is what its objects were when it was sent, also before the schema is known", async () => {
+  const { encode } = codecFor(record("Order", { n: "int", data: "bytes", at: time("millis"), list: { type: "array", items: place } }));
+  class Order {
+    #n = 1;
+    data = Buffer.from([1]);
+    at = new Date(1);
+    list = [{ floor: 1 }];
+    get n() {
+      return this.#n;
+    }
+    change() {
+      this.#n = this.data[0] = this.list[0].floor = this.at.setTime(2);
+    }
+  }
+  const order = new Order();
+  const key = Buffer.from("a");
+
+  const message = new Codec({ host: schemas.host }).message("shop", order, key);
+  order.change();
+  key.fill("b");
+
+  assert.deepEqual(await message, { value: await encode(new Order()), key: Buffer.from("a") });
+});
+
+test("without a schema for keys, an object is no key", async () => {
+  await assert.rejects(new Codec({ host: schemas.host }).message("shop", null, { id: 1 }), InvalidMessage);
 });
