@@ -24,7 +24,7 @@ class Message:
         self.topic: str = record.topic()
         self.partition: int = record.partition()
         self.offset: int = record.offset()
-        """Identifies the message together with topic and partition, to detect repetitions."""
+        """Position in the partition. It is no id: a restored or recreated topic uses offsets again."""
         self.timestamp: int = record.timestamp()[1]
         """Milliseconds since 1970."""
         self.headers: Headers = record.headers() or []

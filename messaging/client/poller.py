@@ -2,23 +2,29 @@
 
 Reports are received in a separate thread: the application's thread may be interrupted, and an event loop must
 not block.
+
+Kafka refuses a whole batch if it is too large or has one invalid message. librdkafka then stops, so that no
+later message overtakes it. New messages wait until the refused ones, then those behind them, are sent again.
 """
 
 from __future__ import annotations
 
 import logging
+import re
 import threading
 import time
-from collections import Counter
+from collections import Counter, deque
+from concurrent.futures import Future
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import confluent_kafka
 from confluent_kafka import KafkaError, KafkaException
 
-from messaging.client import refusals, settings
+from messaging.client import refusals, resending, settings
 from messaging.client.login import Login
 from messaging.client.refusals import RefusedClient
+from messaging.client.resending import PURGED, Report
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -32,8 +38,16 @@ POLL_SECONDS = 0.1
 REST_SECONDS = 1.0
 """Pause between failures of librdkafka."""
 _FATAL = KafkaError._FATAL  # noqa: SLF001 - librdkafka's own codes begin like this
-_PURGED = (KafkaError._PURGE_QUEUE, KafkaError._PURGE_INFLIGHT)  # noqa: SLF001
-_ONE_BY_ONE = {"batch.num.messages": 1}
+_REFUSED_BATCH = KafkaError._GAPLESS_GUARANTEE  # noqa: SLF001
+_GAPLESS = "enable.gapless.guarantee"
+_ONE_BY_ONE = {"batch.num.messages": 1, _GAPLESS: False}
+_BATCH_SIZE = 1_000_000
+"""librdkafka's default."""
+_BRIEF_SECONDS = 0.01
+_EXPECTED = re.compile(r"gap-less guarantee|gapless\.guarantee is experimental")
+"""librdkafka logs its stop at a refused batch as a fatal error, though this producer continues."""
+
+logging.getLogger("messaging.client.kafka").addFilter(lambda line: not _EXPECTED.search(line.getMessage()))
 
 
 class Poller(threading.Thread):
@@ -42,9 +56,16 @@ class Poller(threading.Thread):
     def __init__(self, kafka: Mapping[str, Any]) -> None:
         """Connects in the background. Raises a SettingsError if librdkafka rejects the settings."""
         super().__init__(name="messaging-deliveries", daemon=True)
-        self._kafka = dict(kafka)
+        is_idempotent = str(kafka.get("enable.idempotence")).lower() in ("true", "t", "1")
+        self._kafka = {_GAPLESS: is_idempotent, **kafka}
         self._login = Login(self._kafka)
         self._producer = self._made()
+        self._entrance = self._producer
+        """The producer for new messages. It stays the stopped one, which takes none, during a backlog."""
+        self._backlog: deque[Report | None] = deque()
+        """Messages to send again. None waits for the reports on those before it."""
+        self._reports: dict[Delivery, Report] | None = None
+        """Collects the reports of a producer that stopped at a refused batch."""
         self._began = time.monotonic()
         self._replaced: list[Any] = []
         """Producers after a fatal error: they accept no messages, but still report on earlier ones."""
@@ -52,7 +73,8 @@ class Poller(threading.Thread):
         """The last error that made all waiting messages fail."""
         self._single: Poller | None = None
         """Sends each message in its own batch."""
-        self._under_way: set[Delivery] = set()
+        self._under_way: dict[Delivery, None] = {}
+        """In the order in which they were sent."""
         self._room = threading.Event()
         self._closing = threading.Event()
         self.start()
@@ -77,11 +99,11 @@ class Poller(threading.Thread):
         headers: Headers | None = None,
     ) -> bool:
         """Writes a message unless that would block."""
-        self._under_way.add(delivery)
+        self._under_way[delivery] = None
         is_taken = False
         try:
             report = partial(self._report, delivery, headers)
-            self._producer.produce(delivery.topic, value, key, headers=headers, on_delivery=report)
+            self._entrance.produce(delivery.topic, value, key, headers=headers, on_delivery=report)
             is_taken = True
         except BufferError:
             return False
@@ -91,7 +113,7 @@ class Poller(threading.Thread):
             self._refuse(delivery, refusal.args[0], value, key)
         finally:
             if not is_taken:
-                self._under_way.discard(delivery)
+                self._under_way.pop(delivery, None)
         return True
 
     def left(self) -> Counter[str]:
@@ -115,8 +137,9 @@ class Poller(threading.Thread):
                 except Exception:  # callbacks of the application may raise anything
                     log.exception("a callback for librdkafka failed")
             self._replaced = [producer for producer in self._replaced if len(producer)]
+            self._send_backlog()
             self._room.set()
-        self._producer = None
+        self._producer = self._entrance = None
 
     def _made(self) -> Any:
         return settings.made(confluent_kafka.Producer, self._login.settings())
@@ -130,6 +153,9 @@ class Poller(threading.Thread):
         except KafkaException as error:
             if not error.args[0].fatal():
                 raise
+            if error.args[0].code() == _REFUSED_BATCH:
+                self._recover()
+                return
             self._failure = error.args[0]
             log.error("librdkafka gave up, and another producer takes over: %s", self._failure.str())  # noqa: TRY400
             if time.monotonic() - self._began < REST_SECONDS:
@@ -141,23 +167,91 @@ class Poller(threading.Thread):
             self._failure, self._login.refusal = self._login.refusal, None
             producer.purge(blocking=False)
 
+    def _recover(self) -> None:
+        """Writes the messages of refused batches one by one, and makes a backlog of those behind them."""
+        reports = self._last_reports()
+        singles = resending.one_by_one(resending.to_repeat(reports))
+        for report in singles:
+            self._write_single(report)
+            del self._under_way[report.delivery]
+        # Future's own method waits for the result, and does not count it as seen by the application.
+        refused = {report.delivery for report in singles if Future.exception(report.delivery)}
+        repeated = resending.to_repeat([report for report in reports if report.delivery not in refused])
+        backlog = {report.delivery: report for report in repeated if not report.delivery.done()}
+        for report in reports:
+            if report.delivery not in backlog and not report.delivery.done():
+                self._report(*report)
+        too_large = [report for report in singles if report.code == KafkaError.MSG_SIZE_TOO_LARGE]
+        if too_large and refused.isdisjoint(report.delivery for report in too_large):
+            size = resending.batch_size(int(self._kafka.get("batch.size", _BATCH_SIZE)), too_large)
+            log.warning("a batch was too large for %s: batch.size is now %d", too_large[0].place[0], size)
+            self._kafka["batch.size"] = size
+        firsts, rest = resending.firsts_and_rest([*backlog.values()])
+        self._backlog = deque([*firsts, None, *rest] if firsts else ())
+        self._producer = self._made()
+
+    def _last_reports(self) -> list[Report]:
+        """The reports on all messages that the stopped producer has, and the backlog, in sending order."""
+        reports = self._reports = {report.delivery: report for report in self._backlog if report}
+        while len(self._under_way) > len(reports):
+            try:
+                self._producer.purge(in_flight=False, blocking=False)
+                for producer in (*self._replaced, self._producer):
+                    producer.poll(_BRIEF_SECONDS)
+            except Exception:  # callbacks of the application may raise anything
+                log.exception("a callback for librdkafka failed")
+        self._reports = None
+        return [reports[delivery] for delivery in tuple(self._under_way) if delivery in reports]
+
+    def _send_backlog(self) -> None:
+        """Sends as much of the backlog as the producer takes; after the last, it takes new messages."""
+        while self._backlog:
+            report = self._backlog[0]
+            if len(self._producer) if report is None else not self._send_again(report):
+                return
+            self._backlog.popleft()
+        self._entrance = self._producer
+
+    def _send_again(self, report: Report) -> bool:
+        """False if the producer is full or has stopped."""
+        delivery, headers, _, record = report
+        on_delivery = partial(self._report, delivery, headers)
+        try:
+            self._producer.produce(
+                delivery.topic, record.value(), record.key(), headers=headers, on_delivery=on_delivery
+            )
+        except BufferError:
+            return False
+        except KafkaException as refusal:
+            if refusal.args[0].code() == _FATAL:
+                return False
+            on_delivery(refusal.args[0], record)
+        return True
+
+    def _write_single(self, report: Report) -> None:
+        self._single = self._single or Poller(self._kafka | _ONE_BY_ONE)
+        self._single.write(report.delivery, report.record.value(), report.record.key(), report.headers)
+
     def _report(self, delivery: Delivery, headers: Headers | None, error: Any, record: Any) -> None:
         """Must not raise, because an exception ends librdkafka's poll."""
+        if self._reports is not None:
+            self._reports[delivery] = Report(delivery, headers, error, record)
+            return
         try:
             if error is None:
                 delivery.set_result(record.offset())
             elif error.code() in refusals.OF_BATCH and not self._kafka.items() >= _ONE_BY_ONE.items():
-                self._single = self._single or Poller(self._kafka | _ONE_BY_ONE)
-                self._single.write(delivery, record.value(), record.key(), headers)
+                # without idempotence, librdkafka does not stop and keeps no order
+                self._write_single(Report(delivery, headers, error, record))
             else:
                 self._refuse(delivery, error, record.value(), record.key())
         except BaseException:
             log.exception("the report on a message for %s failed", delivery.topic)
         finally:
-            self._under_way.discard(delivery)
+            self._under_way.pop(delivery, None)
 
     def _refuse(self, delivery: Delivery, error: Any, value: bytes | None, key: bytes | None) -> None:
-        reason = self._failure if error.code() in _PURGED and self._failure else error
+        reason = self._failure if error.code() in PURGED and self._failure else error
         if isinstance(reason, RefusedClient):
             delivery.refuse(RefusedClient(reason.args[0], str(reason)))
         else:

@@ -184,7 +184,8 @@ class Producer:
     def _write(self, topic: str, message: _Encoded) -> Delivery:
         delivery = Delivery(topic, self._unseen)
         if self._postponed or not self._poller.offer(delivery, *message):
-            if in_event_loop():
+            # a delivery's callback runs in the thread that makes room
+            if in_event_loop() or isinstance(threading.current_thread(), Poller):
                 return self._postpone(topic, lambda: message)
             self._poller.write(delivery, *message)
         return delivery

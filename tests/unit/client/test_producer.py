@@ -184,6 +184,36 @@ def test_a_batch_that_is_refused_does_not_harm_its_messages(broker, topic, reaso
         assert len({delivery.result(10) for delivery in deliveries}) == 3
 
 
+@pytest.mark.parametrize("reason", [TOO_LARGE, INVALID_RECORD])
+@pytest.mark.parametrize("is_first", [False, True], ids=["a later batch", "the first batch"])
+def test_a_key_keeps_its_order_after_a_refused_batch(broker, topic, reason, is_first, caplog):
+    values = [b"%d" % number for number in range(200)]
+    with Producer(broker.kafka | {"batch.num.messages": 50}) as producer:
+        if not is_first:
+            producer.send_bytes(topic, b"first", b"key").result(10)
+        broker.refuse(PRODUCE, reason)
+        deliveries = [producer.send_bytes(topic, value, b"key") for value in values]
+
+    offsets = [delivery.result(0) for delivery in deliveries]
+    assert offsets == sorted(offsets)
+    assert broker.values(topic, offsets[-1] + 1)[-200:] == values
+    assert not [
+        line for line in caplog.records if line.name == "messaging.client.kafka" and "gap" in line.message
+    ]
+
+
+def test_a_callback_may_send_while_a_refused_batch_is_sent_again(broker, topic):
+    later = []
+    broker.refuse(PRODUCE, TOO_LARGE)
+    with Producer(broker.kafka | {"linger.ms": 100}) as producer:
+        first = producer.send_bytes(topic, b"1")
+        first.add_done_callback(lambda _: later.append(producer.send_bytes(topic, b"3")))
+        producer.send_bytes(topic, b"2")
+        soon(lambda: later)
+
+    assert broker.values(topic, 3) == [b"1", b"2", b"3"]
+
+
 def test_a_message_that_is_too_large_is_invalid(broker, topic):
     broker.refuse(PRODUCE, TOO_LARGE, TOO_LARGE)
     with Producer(broker.kafka) as producer, pytest.raises(InvalidMessage, match=topic):
