@@ -1,7 +1,7 @@
 """``messaging dlq``: messages that could not be processed: look at them, bring them back, let them go."""
 
 import time
-from collections import Counter, deque
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import ExitStack
 from functools import partial
@@ -20,10 +20,12 @@ from messaging.reading.cluster import KafkaReader
 from messaging.reading.codec import TopicCodec
 from messaging.reading.messages import newest
 from messaging.reading.model import Offsets, Place, Record, Topic, Watermarks
+from messaging.reading.parts import ReadError
 from messaging.reading.record import document
 from messaging.reading.scan import scan
 from messaging.replays import ledger
 from messaging.replays import replay as replaying
+from messaging.replays.compacted import CompactedStream
 from messaging.replays.ledger import QueueLedger
 
 app = output.verbs("dlq", "Dead letters: show, replay or delete them.")
@@ -102,12 +104,14 @@ def replay(
     """Bring dead letters back to their stream, each once; interrupted, the next one goes on.
 
     They stay in their queue until `purge` or their retention takes them, and are not brought back again.
+    A compacted stream gets only letters that are still the newest record of their key, for all groups.
     """
     platform, cluster = kafka.connect()
     queues = _queues(cluster, stream, error_class)
     target, _ = dead_letters.stream_of(stream) or (stream, "")
-    partitions = len(kafka.topic(cluster, target).partitions)
-    readers = [] if all_groups else _readers(cluster, target)
+    topic = kafka.topic(cluster, target)
+    is_compacted = _is_compacted(cluster, target)
+    readers = [] if all_groups or is_compacted else _readers(cluster, target)
     kafka.own(platform, cluster)
     put_back = partial(topic_setting.put_back, cluster, target, _LIMIT)
     if execute:
@@ -124,30 +128,32 @@ def replay(
                 limit = needed
                 topic_setting.change(cluster, target, _LIMIT, str(limit))
 
+        def count_fate(record: Record, fate: str) -> None:
+            group = replaying.group_of(record, readers) or "all"
+            fates[record.topic, fate, group if fate == replaying.GOES else ""] += 1
+
         bring_back = partial(
             replaying.replay,
             stream=target,
-            partitions=partitions,
+            partitions=len(topic.partitions),
             readers=readers,
             rate=rate,
             make_room=make_room,
+            settled=count_fate,
             tell=output.note,
         )
 
-        def judged(found: Iterable[Record], book: QueueLedger) -> Iterator[tuple[Record, bool]]:
-            """Each letter, and whether it goes; counts why."""
-            for record in found:
-                if book.partitions[record.topic, record.partition].went(record.offset):
-                    yield record, False
-                    continue
-                fate, often = "goes", replaying.replays(record)
+        def judged(
+            letters: Iterable[Record], compacted: CompactedStream | None
+        ) -> Iterator[tuple[Record, str]]:
+            """Each letter with its fate."""
+            for record in letters:
                 if not is_like(document(record, codec), key=key, headers=_reason(where)):
-                    fate = "stays: not chosen"
-                elif often >= max_replays:
-                    fate = f"skipped: replayed {often} times already"
-                group = replaying.group_of(record, readers) or "all"
-                fates[record.topic, fate, group if fate == "goes" else ""] += 1
-                yield record, fate == "goes"
+                    yield record, "stays: not chosen"
+                elif (often := replaying.replays(record)) >= max_replays:
+                    yield record, f"skipped: replayed {often} times already"
+                else:
+                    yield record, compacted.fate(record) if compacted else replaying.GOES
 
         for queue in queues:
             if execute:
@@ -156,15 +162,17 @@ def replay(
                 producer = producer_of(cluster, limit, **{"transactional.id": name})
                 replaying.begin(producer)
             marks, book = _book(cluster, queue)
-            first = {place: one.first for place, one in book.partitions.items()}
-            found = scan(cluster.client, first, {place: one.high for place, one in marks.items()})
+            keys = (record.key for record in _waiting(cluster, marks, book))
+            compacted = CompactedStream(cluster.client, topic, set(keys)) if is_compacted else None
+            letters = judged(_waiting(cluster, marks, book), compacted)
             if execute:
-                bring_back(producer, queue.name, judged(found, book), book)
+                bring_back(producer, queue.name, letters, book, compacted=compacted)
                 # A backup keeps where groups stand, so that a restored queue does not begin anew.
                 standing = {place: one.first for place, one in book.partitions.items()}
                 groups.commit(cluster, ledger.group_of(queue.name), standing)
             else:
-                deque(judged(found, book), maxlen=0)  # they are only counted
+                for record, fate in letters:
+                    count_fate(record, fate)
     rows = [
         {"queue": queue, "messages": count, "what": fate, "group": group}
         for (queue, fate, group), count in fates.most_common()
@@ -212,6 +220,26 @@ def _newest(
     marks = cluster.watermarks(queue.places, kafka.deadline())
     letters, _ = newest(read, marks, most, at_once=most)
     return sorted(letters, key=lambda one: str(one["timestamp"]))[-most:]
+
+
+def _is_compacted(cluster: KafkaReader, stream: str) -> bool:
+    """Whether Kafka keeps only the last record of each key."""
+    try:
+        settings = cluster.topic_config(stream, kafka.deadline())
+    except ReadError as error:
+        raise ProjectError(
+            f"nothing was replayed: cannot read whether {stream} is compacted: {error}. "
+            "Try again, as a user who may describe the topic's configuration"
+        ) from None
+    return any(entry.name == "cleanup.policy" and "compact" in (entry.value or "") for entry in settings)
+
+
+def _waiting(cluster: KafkaReader, marks: Mapping[Place, Watermarks], book: QueueLedger) -> Iterator[Record]:
+    """The letters of a queue that were not replayed."""
+    first = {place: partition.first for place, partition in book.partitions.items()}
+    for record in scan(cluster.client, first, {place: mark.high for place, mark in marks.items()}):
+        if not book.partitions[record.topic, record.partition].went(record.offset):
+            yield record
 
 
 def _readers(cluster: KafkaReader, stream: str) -> list[str]:

@@ -30,18 +30,21 @@ from messaging.reading.parts import Deadline
 from messaging.reading.scan import scan
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable, Iterable, Mapping
 
     from messaging.reading.cluster import KafkaReader
     from messaging.reading.model import Place, Topic
 
 TOPIC = "_messaging-replays"
-LARGEST_RECORD = 10 * 1024 * 1024
-"""Bytes. Ten million letters of which every second one was replayed take less than two million."""
+LARGEST_RECORD = 8 * 1024 * 1024
+"""Bytes, the most that MSK Serverless allows. Ten million letters, half of them replayed, take under 2 MB."""
 _SECONDS = 20.0
 _STABLE_SECONDS = 90.0
 """Longer than the timeout of a transaction that a killed replay left open."""
 _PAUSE_SECONDS = 0.2
+_IN_SYNC, _LIMIT = "min.insync.replicas", "max.message.bytes"
+_OF_TOPIC = "dynamic topic config"
+_REFUSED_SETTING = (KafkaError.INVALID_CONFIG, KafkaError.POLICY_VIOLATION, KafkaError.INVALID_REQUEST)
 
 
 class ReplayError(MessagingError):
@@ -115,7 +118,7 @@ def read(
     try:
         (described,) = admin.describe_topics(TopicCollection([queue]), request_timeout=_SECONDS).values()
         queue_id = str(described.result().topic_id)
-        records = _records(cluster, admin, tell)
+        records = _records(cluster, tell)
         ledgers = {}
         for place in starts:
             content = records.get(_key(place), {})
@@ -131,25 +134,39 @@ def read(
 
 
 def make_topic(cluster: KafkaReader, queue: Topic) -> None:
-    """Creates the topic of ledgers with as many replicas as the queue has, unless it exists."""
+    """Creates the topic of ledgers with as many replicas as the queue has, unless it exists.
+
+    It gets only settings that the queue has of its own, so none that `kafka.without` names. A setting that
+    the service refuses is left to the service.
+    """
     deadline = Deadline(_SECONDS)
     if TOPIC in cluster.metadata(deadline, fresh=True).topics:
         return
-    in_sync = {entry.name: entry.value for entry in cluster.topic_config(queue.name, deadline)}[
-        "min.insync.replicas"
+    entries = [
+        entry for entry in cluster.topic_config(queue.name, deadline) if entry.name in (_IN_SYNC, _LIMIT)
     ]
-    config = {
-        "cleanup.policy": "compact",
-        "min.insync.replicas": str(in_sync),
-        "max.message.bytes": str(LARGEST_RECORD),
-    }
-    new = NewTopic(TOPIC, 1, queue.replication, config=config)
+    own = {entry.name: str(entry.value) for entry in entries if entry.source == _OF_TOPIC}
+    in_sync = {_IN_SYNC: own[_IN_SYNC]} if _IN_SYNC in own else {}
+    limit = {_LIMIT: str(LARGEST_RECORD)} if _LIMIT in own else {}
     admin = AdminClient(cluster.client)
-    try:
-        admin.create_topics([new], request_timeout=_SECONDS)[TOPIC].result()
-    except KafkaException as error:
-        if error.args[0].code() != KafkaError.TOPIC_ALREADY_EXISTS:
-            raise ReplayError(f"nothing was replayed, for {TOPIC} cannot be made: {words(error)}") from None
+    for settings in (in_sync | limit, in_sync, limit, {}):
+        new = NewTopic(TOPIC, 1, queue.replication, config={"cleanup.policy": "compact", **settings})
+        try:
+            admin.create_topics([new], request_timeout=_SECONDS)[TOPIC].result()
+        except KafkaException as error:
+            if settings and error.args[0].code() in _REFUSED_SETTING:
+                continue
+            if error.args[0].code() != KafkaError.TOPIC_ALREADY_EXISTS:
+                raise ReplayError(f"nothing was replayed: cannot create {TOPIC}: {words(error)}") from None
+        return
+
+
+def ends(client: Mapping[str, Any], places: Iterable[Place], isolation: IsolationLevel) -> dict[Place, int]:
+    """The end offsets of partitions; for READ_COMMITTED, where the first open transaction begins."""
+    admin = AdminClient(client)
+    query = {TopicPartition(*place): OffsetSpec.latest() for place in places}
+    answers = admin.list_offsets(query, isolation_level=isolation, request_timeout=_SECONDS)
+    return {(at.topic, at.partition): int(answer.result().offset) for at, answer in answers.items()}
 
 
 def _key(place: Place) -> bytes:
@@ -157,18 +174,16 @@ def _key(place: Place) -> bytes:
     return f"{queue}/{partition}".encode()
 
 
-def _records(
-    cluster: KafkaReader, admin: AdminClient, tell: Callable[[str], None]
-) -> dict[bytes | None, dict[str, Any]]:
+def _records(cluster: KafkaReader, tell: Callable[[str], None]) -> dict[bytes | None, dict[str, Any]]:
     """The topic's latest records, by key."""
     if TOPIC not in cluster.metadata(Deadline(_SECONDS), fresh=True).topics:
         return {}
     place = (TOPIC, 0)
-    end = _end(admin, IsolationLevel.READ_UNCOMMITTED)
+    end = ends(cluster.client, [place], IsolationLevel.READ_UNCOMMITTED)[place]
     # An open transaction, even one of another queue's replay, hides all records after its beginning.
     deadline = Deadline(_STABLE_SECONDS)
     is_told = False
-    while _end(admin, IsolationLevel.READ_COMMITTED) < end:
+    while ends(cluster.client, [place], IsolationLevel.READ_COMMITTED)[place] < end:
         if not is_told:
             tell("another replay runs or was interrupted: Kafka ends what that left open within a minute")
             is_told = True
@@ -177,12 +192,6 @@ def _records(
         time.sleep(_PAUSE_SECONDS)
     records = scan(cluster.client, {place: 0}, {place: end})
     return {record.key: json.loads(record.value or b"{}") for record in records}
-
-
-def _end(admin: AdminClient, isolation: IsolationLevel) -> int:
-    query = {TopicPartition(TOPIC, 0): OffsetSpec.latest()}
-    (answer,) = admin.list_offsets(query, isolation_level=isolation, request_timeout=_SECONDS).values()
-    return int(answer.result().offset)
 
 
 def _of_group(cluster: KafkaReader, queue: str, places: list[Place]) -> dict[Place, Ledger]:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import time
 from contextlib import suppress
+from itertools import chain, islice
 from typing import TYPE_CHECKING, Any
 
 from confluent_kafka import KafkaException
@@ -16,11 +17,12 @@ from messaging.replays import ledger
 from messaging.replays.ledger import ReplayError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterable, Mapping
+    from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 
     from confluent_kafka import Producer
 
     from messaging.reading.model import Place, Record
+    from messaging.replays.compacted import CompactedStream
     from messaging.replays.ledger import QueueLedger
 
 COUNT_HEADER = "dlq.replays"
@@ -28,6 +30,11 @@ COUNT_HEADER = "dlq.replays"
 OWN_HEADERS = "dlq."
 TARGET_HEADERS = ("dlq.group", "dlq.source.topic")
 """Kept on a message for a single consumer group: the platform's clients of other groups skip it."""
+GOES = "goes"
+WENT_FOR_ALL = "done: replayed for all groups with another letter"
+UNDECIDED = "stays: its key was just written"
+DONE = (GOES, WENT_FOR_ALL)
+"""The fates with which a letter counts as replayed."""
 BATCH = 500
 BATCH_BYTES = 32 * 1024 * 1024
 TRANSACTION_SECONDS = 60.0
@@ -35,16 +42,20 @@ _FRAME, _HEADER_FRAME = 100, 10
 """Bytes that Kafka's format adds at most to a batch with one record, and to each of its headers."""
 
 
+def header(record: Record, name: str) -> bytes | None:
+    """The value of the last header with this name."""
+    return dict(record.headers).get(name)
+
+
 def replays(record: Record) -> int:
     """How often a message was replayed."""
-    counts = [value for name, value in record.headers if name == COUNT_HEADER]
-    return int(counts[-1]) if counts and counts[-1] and counts[-1].isdigit() else 0
+    count = header(record, COUNT_HEADER) or b""
+    return int(count) if count.isdigit() else 0
 
 
 def group_of(record: Record, readers: Collection[str]) -> str:
     """The consumer group that gave a letter up, if it still reads the stream; only that one gets it again."""
-    groups = [value for name, value in record.headers if name == "dlq.group"]
-    group = (groups[-1] or b"").decode(errors="replace") if groups else ""
+    group = (header(record, "dlq.group") or b"").decode(errors="replace")
     return group if group in readers else ""
 
 
@@ -54,8 +65,8 @@ def message(record: Record, partitions: int, readers: Collection[str] = ()) -> d
     kept = [
         (name, value) for name, value in record.headers if name in target or not name.startswith(OWN_HEADERS)
     ]
-    source = [value for name, value in record.headers if name == "dlq.source.partition"]
-    number = int(source[-1]) if source and source[-1] and source[-1].isdigit() else partitions
+    source = header(record, "dlq.source.partition") or b""
+    number = int(source) if source.isdigit() else partitions
     return {
         "key": record.key,
         "value": record.value,
@@ -70,7 +81,7 @@ def room_for(message: Mapping[str, Any], limit: int) -> int:
     A replayed message has one header more than the original, and may be compressed differently.
     """
     headers = message["headers"]
-    parts = [message["key"], message["value"], *(part for header in headers for part in header)]
+    parts = [message["key"], message["value"], *(part for pair in headers for part in pair)]
     content = b"".join(part.encode() if isinstance(part, str) else part or b"" for part in parts)
     frame = _FRAME + _HEADER_FRAME * len(headers)
     if len(content) + frame <= limit:
@@ -98,66 +109,102 @@ def begin(producer: Producer) -> None:
 def replay(
     producer: Producer,
     queue: str,
-    letters: Iterable[tuple[Record, bool]],
+    letters: Iterable[tuple[Record, str]],
     book: QueueLedger,
     *,
     stream: str,
     partitions: int,
     readers: Collection[str] = (),
+    compacted: CompactedStream | None = None,
     rate: float = 0,
     make_room: Callable[[Mapping[str, Any]], None] = lambda _: None,
+    settled: Callable[[Record, str], None] = lambda *_: None,
     tell: Callable[[str], None] = lambda _: None,
 ) -> int:
     """Writes letters to their stream; returns how many.
 
-    ``letters`` has all letters of one queue in order, each with whether to replay it. The producer is used
-    for this queue only, after :func:`begin`. ``rate`` is in messages a second, 0 for no limit. A letter that
-    one of the ``readers`` gave up is replayed for that group only. ``make_room`` raises the stream's size
-    limit if necessary.
+    ``letters`` has the letters of one queue that were not replayed yet, in order, each with its fate;
+    ``settled`` gets the final one. The producer is used for this queue only, after :func:`begin`. ``rate`` is
+    in messages a second, 0 for no limit. A letter that one of the ``readers`` gave up is replayed for that
+    group only, unless the stream is ``compacted``. ``make_room`` raises the stream's size limit if necessary.
     """
-    count, sure, size, began = 0, 0, 0, time.monotonic()
-    open_since: float | None = None
+    count, sure, began = 0, 0, time.monotonic()
     # Every partition is written at first: the earlier releases' ledger is deleted after a week.
     touched: set[Place] = set(book.partitions)
+    waiting, is_open = iter(letters), False
 
-    def finish() -> None:
-        nonlocal open_since, sure, size
-        for place in touched:
-            producer.produce(ledger.TOPIC, **book.record(place))
-        producer.commit_transaction(TRANSACTION_SECONDS)
-        open_since, sure, size = None, count, 0
-        touched.clear()
-        if count:
-            tell(f"{queue}: {count} went")
+    def write(record: Record) -> None:
+        back = compacted.message(record) if compacted else message(record, partitions, readers)
+        make_room(back)
+        producer.produce(stream, **back)
 
     try:
-        for record, goes in letters:
-            if open_since is None:
-                producer.begin_transaction()
-                open_since = time.monotonic()
-            place = (record.topic, record.partition)
-            partition = book.partitions[place]
-            partition.mark(record.offset, done=goes or partition.went(record.offset))
-            touched.add(place)
-            if goes:
-                if rate:
-                    time.sleep(max(0.0, began + count / rate - time.monotonic()))
-                back = message(record, partitions, readers)
-                make_room(back)
-                producer.produce(stream, **back)
-                count += 1
-                size += len(record.value or b"")
-            if count - sure >= BATCH or size >= BATCH_BYTES or time.monotonic() - open_since > 1:
-                finish()
-        if touched and open_since is None:  # there were no letters
+        while (first := list(islice(waiting, 1))) or touched:
             producer.begin_transaction()
-            open_since = time.monotonic()
-        if open_since is not None:
-            finish()
+            is_open, batch = True, []
+            for record, fate in _batch(chain(first, waiting)):
+                batch.append((record, fate))
+                if fate == GOES:
+                    time.sleep(max(0.0, began + count / rate - time.monotonic()) if rate else 0)
+                    write(record)
+                    count += 1
+            batch = _without_overtaken(producer, compacted, batch, write) if compacted else batch
+            for record, fate in batch:
+                book.partitions[record.topic, record.partition].mark(record.offset, done=fate in DONE)
+                touched.add((record.topic, record.partition))
+            while touched:
+                producer.produce(ledger.TOPIC, **book.record(touched.pop()))
+            producer.commit_transaction(TRANSACTION_SECONDS)
+            is_open = False
+            for record, fate in batch:
+                sure += fate == GOES
+                settled(record, fate)
+            if sure:
+                tell(f"{queue}: {sure} went")
     except KafkaException as error:
         raise ReplayError(f"{sure} went to {stream}, then: {words(error)}") from None
     finally:
-        if open_since is not None:
+        if is_open:
             with suppress(KafkaException):  # the next replay aborts it
                 producer.abort_transaction(TRANSACTION_SECONDS)
-    return count
+    return sure
+
+
+def _batch(letters: Iterable[tuple[Record, str]]) -> Iterator[tuple[Record, str]]:
+    """The next letters for one transaction, which lasts about a second at most."""
+    count, size, began = 0, 0, time.monotonic()
+    for record, fate in letters:
+        yield record, fate
+        count += fate == GOES
+        size += len(record.value or b"")
+        if count >= BATCH or size >= BATCH_BYTES or time.monotonic() - began > 1:
+            return
+
+
+def _without_overtaken(
+    producer: Producer,
+    stream: CompactedStream,
+    letters: list[tuple[Record, str]],
+    write: Callable[[Record], None],
+) -> list[tuple[Record, str]]:
+    """Repeats the open transaction without letters whose key somebody else has written; returns all fates.
+
+    Compaction ignores aborted records, and a record that arrives after the check follows the letter.
+    """
+    left = [(record, fate) for record, fate in letters if fate in DONE]
+    while left:
+        if producer.flush(TRANSACTION_SECONDS):
+            raise ReplayError("Kafka did not acknowledge replayed messages in time. Run the command again")
+        stream.catch_up()
+        if stream.written.isdisjoint(record.key for record, _ in left):
+            break
+        producer.abort_transaction(TRANSACTION_SECONDS)
+        producer.begin_transaction()
+        left = [(record, fate) for record, fate in left if record.key not in stream.written]
+        for record, fate in left:
+            if fate == GOES:
+                write(record)
+    return [
+        (record, UNDECIDED if fate in DONE and record.key in stream.written else fate)
+        for record, fate in letters
+    ]
