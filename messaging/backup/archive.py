@@ -13,14 +13,42 @@ from collections.abc import Collection, Iterator
 from pathlib import Path
 from typing import Any
 
+from messaging.config.documents import DocumentLimitError, load_json
 from messaging.errors import MessagingError
 
 CHECKSUMS = "checksums.json"
+MAX_DOCUMENT_BYTES = 128 * 1024 * 1024
+"""Limit of a JSON member."""
+MAX_DOCUMENT_VALUES = 10_000_000
+"""Limit of the commas and brackets in a JSON member: each value takes far more memory than its text."""
+MAX_MEMBER_BYTES = 512 * 1024 * 1024
+_DEPTH = 16
 _BLOCK = 512
 
 
 class ArchiveError(MessagingError):
     """The file is not a backup, or has changed since it was written."""
+
+
+def _check_size(name: str, size: int) -> None:
+    limit = MAX_DOCUMENT_BYTES if name.endswith(".json") else MAX_MEMBER_BYTES
+    if size > limit:
+        raise ArchiveError(f"{name} of the backup has {size:,} bytes, above the limit of {limit >> 20} MiB")
+
+
+def _check_values(name: str, data: bytes) -> None:
+    if sum(map(data.count, (b",", b"[", b"{"))) > MAX_DOCUMENT_VALUES:
+        raise ArchiveError(f"{name} of the backup is above the limit of {MAX_DOCUMENT_VALUES:,} values")
+
+
+def _document(name: str, data: bytes) -> Any:
+    _check_values(name, data)
+    try:
+        return load_json(data, depth=_DEPTH)
+    except DocumentLimitError as error:
+        raise ArchiveError(f"{name} of the backup: {error}") from None
+    except ValueError as error:
+        raise ArchiveError(f"{name} of the backup is not JSON: {error}") from None
 
 
 class Writer:
@@ -47,6 +75,9 @@ class Writer:
     def add(self, name: str, content: bytes | dict[str, Any] | list[Any]) -> None:
         """Adds a member."""
         data = content if isinstance(content, bytes) else json.dumps(content, indent=1).encode()
+        _check_size(name, len(data))  # a backup that no restore reads is none
+        if not isinstance(content, bytes):
+            _check_values(name, data)
         member = tarfile.TarInfo(name)
         member.size, member.mode = len(data), 0o600
         self._tar.addfile(member, io.BytesIO(data))
@@ -77,11 +108,12 @@ class Writer:
                     behind = member.offset_data + -(-member.size // _BLOCK) * _BLOCK
                     if behind > size or member.name == CHECKSUMS:
                         break
+                    _check_size(member.name, member.size)
                     stream = tar.extractfile(member)
                     data = stream.read() if stream else b""
                     self._checksums[member.name] = hashlib.sha256(data).hexdigest()
                     if member.name.endswith(".json"):
-                        self.documents[member.name] = json.loads(data)
+                        self.documents[member.name] = _document(member.name, data)
                     end = behind
         except (tarfile.TarError, ValueError):
             return end  # The last member is cut off; those before it are complete.
@@ -101,7 +133,11 @@ class Reader:
             self._tar = tarfile.open(file, "r:")  # noqa: SIM115 - closed by who reads it
         except (OSError, tarfile.TarError) as error:
             raise ArchiveError(f"{file} is no backup that can be read: {error}") from None
-        if fault := self._fault():
+        try:
+            fault = self._fault()
+        except ArchiveError as error:
+            fault = f"cannot be read: {error}"
+        if fault:
             self._tar.close()
             raise ArchiveError(f"{file} {fault}")
 
@@ -112,21 +148,28 @@ class Reader:
             checksums = self.document(CHECKSUMS)
         except (tarfile.TarError, KeyError, ValueError):
             return "is no complete backup: it was cut, or is something else"
-        if checksums.keys() != self._members.keys() - {CHECKSUMS}:
+        if not isinstance(checksums, dict) or checksums.keys() != self._members.keys() - {CHECKSUMS}:
             return "is not as it was written: members are missing, or were added"
         for name, checksum in checksums.items():
+            if not self._members[name].isreg() or self._members[name].issparse():
+                return f"is not as it was written: {name} is not a plain file"
             if hashlib.sha256(self.read(name)).hexdigest() != checksum:
                 return f"is not as it was written: {name} has changed"
         return ""
 
     def read(self, name: str) -> bytes:
         """The content of a member."""
+        _check_size(name, self._members[name].size)
         stream = self._tar.extractfile(self._members[name])
         return stream.read() if stream else b""
 
     def document(self, name: str, default: Any = None) -> Any:
         """The content of a JSON member, or the default if an earlier release did not write it."""
-        return json.loads(self.read(name)) if default is None or name in self._members else default
+        if name in self._members:
+            return _document(name, self.read(name))
+        if default is None:
+            raise ArchiveError(f"the backup has no {name}: it was cut, or is something else")
+        return default
 
     @property
     def members(self) -> Collection[str]:

@@ -18,6 +18,8 @@ from crc32c import crc32c
 from kafka.record import MemoryRecords
 from kafka.record.default_records import DefaultRecordBatch, DefaultRecordBatchBuilder
 
+Headers = Sequence[tuple[str, bytes | None]]
+
 _HEAD = DefaultRecordBatch.HEADER_STRUCT
 _CODEC_AT = DefaultRecordBatch.ATTRIBUTES_OFFSET + 1
 _LENGTH_AT, _PRODUCER_AT = 8, 43
@@ -32,6 +34,12 @@ _FRAME = 64
 """Bytes that a codec puts around its blocks."""
 _XERIAL = b"\x82SNAPPY\x00"
 _WIRE_HEADER = 5
+_ID_HEADERS = ("__key_schema_id", "__value_schema_id")
+"""Confluent's headers, with a zero byte and an id, or with a 1 and a GUID that follows from the schema."""
+_SCHEMA_HEADERS = tuple(
+    {name, *(f"apicurio.{side}.{kind}" for kind in ("globalId", "contentId", "contentHash", "artifactId"))}
+    for name, side in zip(_ID_HEADERS, ("key", "value"), strict=True)
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,8 +59,11 @@ class Batch:
         """Its records, as kafka-python reads them."""
         plain = bytearray(self.data[: _HEAD.size])
         plain[_CODEC_AT] &= ~DefaultRecordBatch.CODEC_MASK
-        unpack = _UNPACK[self.head.compression_type]
-        yield from DefaultRecordBatch(plain + bytes(unpack(self.data[_HEAD.size :])))
+        yield from DefaultRecordBatch(plain + self.content())
+
+    def content(self) -> bytes:
+        """The bytes of its records, uncompressed."""
+        return bytes(_UNPACK[self.head.compression_type](self.data[_HEAD.size :]))
 
 
 def split(data: bytes) -> Iterator[Batch]:
@@ -168,11 +179,12 @@ def _joined(
 ) -> Iterator[tuple[bytes, int]]:
     builder, count = _new(most), 0
     for record in (record for batch in batches for record in batch.records() if record.offset >= start):
-        key, value = _renamed(record.key, keys), _renamed(record.value, values)
-        if builder.append(count, record.timestamp, key, value, record.headers) is None:  # the batch is full
+        key, headers = _with_new_id(record.key, record.headers, 0, keys)
+        value, headers = _with_new_id(record.value, headers, 1, values)
+        if builder.append(count, record.timestamp, key, value, headers) is None:  # the batch is full
             yield _built(builder, most), count
             builder, count = _new(most), 0
-            builder.append(count, record.timestamp, key, value, record.headers)
+            builder.append(count, record.timestamp, key, value, headers)
         count += 1
     if count:
         yield _built(builder, most), count
@@ -190,22 +202,31 @@ def _new(most: int = _MOST) -> Any:
     )
 
 
+def schema_header(headers: Headers, side: int) -> tuple[str, bytes | None] | None:
+    """The header that names the schema of the key (0) or the value (1), with an id if it has one of ours."""
+    for name, value in reversed(headers):
+        if name in _SCHEMA_HEADERS[side]:
+            return name, value if name == _ID_HEADERS[side] else None
+    return None
+
+
+def _with_new_id(
+    data: bytes | None, headers: Headers, side: int, ids: Mapping[int, int]
+) -> tuple[bytes | None, Headers]:
+    """A key or value and the record's headers. If a header names the schema, the data has no id."""
+    if not ids or not (headers and schema_header(headers, side)):
+        return _renamed(data, ids), headers
+    return data, [
+        (name, _renamed(value, ids) if name == _ID_HEADERS[side] else value) for name, value in headers
+    ]
+
+
 def _renamed(data: bytes | None, ids: Mapping[int, int]) -> bytes | None:
-    """A key or value with the new id of its schema, if it has a schema."""
+    """Bytes with the new id of their schema, if they begin with one of these."""
     if not ids or data is None or len(data) < _WIRE_HEADER or data[0]:
         return data
     old = int.from_bytes(data[1:_WIRE_HEADER], "big")
-    return b"\0" + ids[old].to_bytes(4, "big") + data[_WIRE_HEADER:]
-
-
-def schema_ids(batches: Iterable[Batch]) -> set[int]:
-    """The ids of the schemas of all keys and values."""
-    parts = (part for batch in batches for record in batch.records() for part in (record.key, record.value))
-    return {
-        int.from_bytes(part[1:_WIRE_HEADER], "big")
-        for part in parts
-        if part is not None and len(part) >= _WIRE_HEADER and not part[0]
-    }
+    return b"\0" + ids.get(old, old).to_bytes(4, "big") + data[_WIRE_HEADER:]
 
 
 def _snappy(content: bytes) -> bytes:

@@ -8,25 +8,26 @@ from __future__ import annotations
 
 import time
 from contextlib import closing
+from functools import cache
 from itertools import groupby
 from typing import TYPE_CHECKING, Any
 
-from confluent_kafka.admin import AdminClient, NewTopic
-
-from messaging.backup import batches, quotas, records, replays, retention, snapshot
+from messaging.backup import batches, new_topics, quotas, records, replays, retention, snapshot
 from messaging.backup.filling import Filling
 from messaging.backup.log import Log, watermarks
+from messaging.backup.schema_ids import SchemaIds, subjects_of
 from messaging.backup.schemas import NewIds, Schemas, needed
 from messaging.changing import groups
-from messaging.changing.answers import SECONDS, answer
+from messaging.changing.answers import SECONDS
 from messaging.errors import MessagingError
 from messaging.kafka.availability import is_internal
 from messaging.reading.parts import Deadline
 from messaging.replays.ledger import Ledger
-from messaging.streams.dead_letters import SUFFIX
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping
+
+    from confluent_kafka.admin import AdminClient
 
     from messaging.backup.archive import Reader
     from messaging.backup.batches import Batch
@@ -37,7 +38,6 @@ if TYPE_CHECKING:
 PARTS = ("topics", "quotas", "schemas", "records", "offsets")
 GROUP = snapshot.RESTORE_GROUP
 _PAUSE_SECONDS = 0.2
-_LEAST = "min.insync.replicas"
 
 
 class Restore:
@@ -71,13 +71,13 @@ class Restore:
         self._topics = {name: topic for name, topic in topics.items() if not chosen or name in chosen}
         self._quotas = archive.document(snapshot.QUOTAS)
         subjects, deleted = archive.document(snapshot.SCHEMAS), archive.document(snapshot.DELETED, [])
-        self._subjects = {subject["subject"] for subject in subjects}
+        self._ids = SchemaIds(subjects, deleted)
+        self._used = cache(self._used_by)
         self._schemas = None
         if registry and {"schemas", "records"} & set(parts):
             if chosen:
-                places = [(topic, number) for topic, number, *_ in about["partitions"] if topic in chosen]
-                ids = batches.schema_ids(batch for place in places for batch in self._members(place))
-                names = {subject for topic in chosen for subject in _subjects_of(topic)}
+                ids = {number for topic in chosen for some in self._used(topic) for number in some}
+                names = {subject for topic in chosen for subject in subjects_of(topic)}
                 subjects, deleted = needed(subjects, deleted, names, ids)
             self._schemas = Schemas(registry, subjects, deleted, tell)
         self._starts: dict[Place, int] = {}
@@ -101,18 +101,13 @@ class Restore:
     def plan(self) -> list[dict[str, Any]]:
         """The steps of the restore, by part; an error if it is impossible."""
         there = self._cluster.metadata(Deadline(SECONDS)).topics
-        steps = [
-            *(
-                ("topics", f"create {name}", self._topics[name]["partitions"])
-                for name in self._missing(there)
-            ),
-            ("quotas", "set", len(self._quotas)),
-        ]
+        planned, faults = self._new_topics() if "topics" in self._parts else ([], [])
+        steps = [("topics", topic.step, topic.partitions) for topic in planned]
+        steps.append(("quotas", "set", len(self._quotas)))
         if self._schemas:
             missing, levels = self._schemas.missing, self._schemas.open_levels
             steps += [("schemas", f"register {subject}", count) for subject, count in missing.items()]
             steps += [("schemas", f"set {subject} to {level}", 1) for subject, level in levels.items()]
-        faults: list[str] = []
         if "records" in self._parts:
             for gap in records.lost(self._archive.members):
                 if gap["topic"] in self._topics:
@@ -150,17 +145,30 @@ class Restore:
             return f"set retention.ms=-1 of {topic}, which keeps its old records"
         return f"lose from {topic}, as Kafka deletes what is older than its retention: --keep-old keeps it"
 
-    def _missing(self, there: Mapping[str, Topic]) -> list[str]:
-        return [name for name in self._topics if name not in there]
+    def _new_topics(self) -> tuple[list[new_topics.Planned], list[str]]:
+        """The topics that the cluster lacks, and why it refuses some."""
+        metadata = self._cluster.metadata(Deadline(SECONDS))
+        planned, faults = [], []
+        for name, topic in self._topics.items():
+            try:
+                if name not in metadata.topics:
+                    planned.append(new_topics.plan(self._admin, topic, len(metadata.brokers)))
+            except MessagingError as error:
+                faults.append(str(error))
+        return planned, faults
 
     def _unfit_topics(self, there: Mapping[str, Topic]) -> Iterator[str]:
         if not self._asked["records"]:
             yield "the backup has no records: it was made without --records"
         missing = self._schemas.missing if self._schemas and "schemas" not in self._parts else {}
-        needs = {subject for name in self._topics for subject in _subjects_of(name)}
+        needs = {subject for name in self._topics for subject in subjects_of(name)}
         for subject in sorted(needs & missing.keys()):
             yield f"the registry lacks schemas of {subject}: restore schemas, too"
         for name, topic in self._topics.items():
+            if missing and self._schemas and not {*subjects_of(name)} & missing.keys():
+                keys, values, _ = self._used(name)
+                if (keys | values) - self._schemas.ids.keys():
+                    yield f"the registry lacks schemas of the messages in {name}: restore schemas, too"
             count = len(there[name].partitions) if name in there else 0
             if not count and "topics" not in self._parts:
                 yield f"there is no topic {name}: restore topics, too"
@@ -197,18 +205,14 @@ class Restore:
             groups.forget(self._cluster, GROUP)
 
     def _make_topics(self) -> None:
-        metadata = self._cluster.metadata(Deadline(SECONDS))
-        missing = self._missing(metadata.topics)
-        for name in missing:
-            topic = self._topics[name]
-            replicas, config = min(topic["replicas"], len(metadata.brokers)), dict(topic["config"])
-            if int(config.get(_LEAST, 1)) > replicas:
-                config[_LEAST] = str(replicas)  # a smaller cluster could never write to it
-            new = NewTopic(name, topic["partitions"], replicas, config=config)
-            answer(self._admin.create_topics([new])[name], f"{name} was not created")
-            self._tell(f"created {name}")
+        planned, faults = self._new_topics()
+        if faults:
+            raise MessagingError("\n".join(faults))
+        for topic in planned:
+            topic.create(self._admin)
+            self._tell(f"created {topic.name}")
         began = time.monotonic()
-        while not all(map(self._is_led, missing)):
+        while not all(self._is_led(topic.name) for topic in planned):
             if time.monotonic() - began > SECONDS:
                 raise MessagingError("the new topics have no leaders yet. Run the same command again")
             time.sleep(_PAUSE_SECONDS)
@@ -217,13 +221,20 @@ class Restore:
         topic = self._cluster.metadata(Deadline(SECONDS), fresh=True).topics.get(name)
         return topic is not None and len(topic.places) == self._topics[name]["partitions"]
 
-    def _new_ids(self, subject: str) -> Mapping[int, int]:
-        """New schema ids for records. Without a subject, what looks like an id is part of the data."""
-        if self._schemas is None or subject not in self._subjects:
-            return {}
-        ids = self._schemas.ids
+    def _used_by(self, topic: str) -> tuple[set[int], set[int], set[int]]:
+        places = ((topic, number) for number in range(self._topics[topic]["partitions"]))
+        return self._ids.used(topic, (batch for place in places for batch in self._members(place)))
+
+    def _new_ids(self, topic: str, side: int) -> Mapping[int, int]:
+        """New schema ids for the keys (0) or values (1) of a topic, by the old ones."""
+        ids = self._schemas.ids if self._schemas else {}
         is_same = self._asked["clusterId"] == self._cluster.metadata(Deadline(SECONDS)).cluster_id
-        return {} if is_same and all(old == new for old, new in ids.items()) else NewIds(ids)
+        if not self._schemas or (is_same and all(old == new for old, new in ids.items())):
+            return {}
+        new = NewIds(ids)
+        if self._ids.has_subject(subjects_of(topic)[side]):
+            return new
+        return {old: new[old] for old in self._used(topic)[side] if new[old] != old}
 
     def _members(self, place: Place) -> Iterator[Batch]:
         for name in self._archive.names(f"{records.RECORDS}/{place[0]}/{place[1]}"):
@@ -273,7 +284,7 @@ class Restore:
         sends it with the same producer id and sequence number.
         """
         done, fault = self._done(place, begun)
-        keys, values = (self._new_ids(subject) for subject in _subjects_of(place[0]))
+        keys, values = (self._new_ids(place[0], side) for side in (0, 1))
         if not fault and done < self._totals[place]:
             start = batches.offset_after(self._members(place), self._starts[place], done)
             for data, count in batches.pieces(self._members(place), start, keys, values, filling.limit):
@@ -310,9 +321,3 @@ class Restore:
         start = self._starts[place]
         read = sum(batches.count_before(batch, start, offset) for batch in self._members(place))
         return begun[place] + read
-
-
-def _subjects_of(topic: str) -> tuple[str, str]:
-    """The subjects of a topic's keys and values; dead letter queues use those of their stream."""
-    stream = topic.partition(SUFFIX)[0]
-    return f"{stream}-key", f"{stream}-value"

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, ResourceType
 
 from messaging.changing.answers import SECONDS, answer
-from messaging.reading.parts import Deadline
+from messaging.reading.parts import Deadline, attempt
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -31,7 +31,10 @@ def of_topic(cluster: KafkaReader, name: str, config: Mapping[str, str]) -> int:
 
 def _of_brokers(cluster: KafkaReader) -> int:
     brokers = [broker.id for broker in cluster.metadata(Deadline(SECONDS)).brokers]
-    for settings in cluster.broker_configs(brokers, Deadline(SECONDS)).values():
+    configs, _ = attempt(
+        lambda: cluster.broker_configs(brokers, Deadline(SECONDS))
+    )  # hosted services hide them
+    for settings in (configs or {}).values():
         values = {entry.name: entry.value for entry in settings}
         for name, unit in _UNITS.items():
             if value := values.get(name):

@@ -74,7 +74,7 @@ def needed(
     return [subject for subject in subjects if subject["subject"] in chosen], gone
 
 
-def _kind(version: dict[str, Any]) -> str:
+def kind_of(version: dict[str, Any]) -> str:
     """The language of a schema, which early backups do not name."""
     text = version["schema"]
     guessed = AVRO if text.lstrip()[:1] in {"{", "[", '"'} else PROTOBUF
@@ -145,7 +145,7 @@ class Schemas:
     def _register(self, subject: str, version: dict[str, Any]) -> None:
         place, references = self._place(subject), self._references(version)
         try:
-            new = self._registry.register(place, version["schema"], references, kind=_kind(version))
+            new = self._registry.register(place, version["schema"], references, kind=kind_of(version))
         except UnreachableError:
             raise
         except RegistryError as error:
@@ -182,7 +182,7 @@ class Schemas:
         registered = [self._registry.version(name, number) for number in self._registry.versions(name)]
         kept = subject["versions"]
         return len(registered) > len(kept) or any(
-            registered is None or not same(registered.text, version["schema"], _kind(version))
+            registered is None or not same(registered.text, version["schema"], kind_of(version))
             for registered, version in zip(registered, kept, strict=False)
         )
 
@@ -191,7 +191,7 @@ class Schemas:
 
     def _find(self, subject: str, version: dict[str, Any]) -> tuple[str, RegisteredSchema] | None:
         """The subject that has the schema in the registry, and its entry there."""
-        text, references, kind = version["schema"], self._references(version), _kind(version)
+        text, references, kind = version["schema"], self._references(version), kind_of(version)
         if subject in self._known and (schema := self._registry.find(subject, text, references, kind=kind)):
             return subject, schema
         if self._place(subject) != DELETED:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from functools import partial
 from itertools import chain
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -11,6 +12,7 @@ from messaging.backup import records as partitions
 from messaging.backup.log import watermarks
 from messaging.changing import topic_setting
 from messaging.errors import MessagingError
+from messaging.kafka.protocol import call, first
 from messaging.reading import groups, topics
 from messaging.reading.parts import Deadline
 
@@ -74,6 +76,7 @@ def take(
     places = [place for topic in wanted for place in topic.places]
     if begun is None or not {GROUPS, REPLAYS} <= {*writer.names}:
         # Groups and replays come before the ends, so that the backup has all that they count as done.
+        ids = _topic_ids(cluster)
         standing = _groups(cluster, {topic.name for topic in wanted})
         went = _of_each(cluster, wanted, lambda topic: replays.read(cluster, topic, standing, tell), tell)
         writer.add(GROUPS, standing)
@@ -84,9 +87,15 @@ def take(
             [*place, starts.get(place, mark.low), mark.high] for place, mark in sorted(marks.items())
         ]
         begun = {"format": FORMAT, "madeAt": int(time.time() * 1000), "asked": asked, "partitions": stretches}
+        begun["topicIds"] = {topic.name: ids[topic.name] for topic in wanted if topic.name in ids}
         writer.add(PLATFORM, begun)
+
+    def described() -> list[dict[str, Any]]:
+        known = [group.id for group in cluster.groups(Deadline(_SECONDS))[0]]
+        return [*_of_each(cluster, wanted, lambda topic: _topic(cluster, topic, known), tell)]
+
     contents: dict[str, Callable[[], list[Any]]] = {
-        TOPICS: lambda: [*_of_each(cluster, wanted, lambda topic: _topic(cluster, topic), tell)],
+        TOPICS: described,
         QUOTAS: lambda: quotas.read(cluster, tell),
         SCHEMAS: lambda: _schemas(registry) if registry else [],
         DELETED: lambda: _deleted(registry, writer.documents[SCHEMAS]) if registry else [],
@@ -96,6 +105,12 @@ def take(
             writer.add(name, content())
     if records:
         partitions.copy(cluster, writer, begun["partitions"], tell, wait)
+        today = _topic_ids(cluster)
+        if anew := [name for name, old in begun.get("topicIds", {}).items() if today.get(name, old) != old]:
+            raise MessagingError(
+                f"{', '.join(anew)}: deleted and created again since the backup began, so its records may be "
+                "of either topic. Remove the .partial file and begin again"
+            )
     gaps = partitions.lost(writer.names)
     for gap in gaps:
         tell(partitions.explain(gap))
@@ -119,14 +134,25 @@ def _of_each(
             tell(f"{topic.name} is not in the backup: it was deleted before it was read")
 
 
-def _topic(cluster: KafkaReader, topic: Topic) -> dict[str, Any]:
+def _topic_ids(cluster: KafkaReader) -> dict[str, str]:
+    """The id of each topic, if the cluster gives them ids."""
+    ask = partial(
+        call, name="Metadata", topics=None, allow_auto_topic_creation=False, version=10, timeout=_SECONDS / 6
+    )
+    answer = first(cluster.addresses(Deadline(_SECONDS)), ask)
+    return {topic.name: str(topic.topic_id) for topic in answer.topics if topic.topic_id}
+
+
+def _topic(cluster: KafkaReader, topic: Topic, known_groups: Sequence[str] = ()) -> dict[str, Any]:
     settings = topics.configuration(cluster, topic.name, Deadline(_SECONDS))
+    # Settings that come from the brokers' defaults are left to the new cluster.
+    own = {entry.name: entry.value for entry in settings if entry.source == "dynamic topic config"}
+    own |= topic_setting.previous(cluster, topic.name, known_groups)
     return {
         "name": topic.name,
         "partitions": len(topic.partitions),
         "replicas": topic.replication,
-        # Settings that come from the brokers' defaults are left to the new cluster.
-        "config": {entry.name: entry.value for entry in settings if entry.source == "dynamic topic config"},
+        "config": {name: value for name, value in own.items() if value is not None},
     }
 
 

@@ -19,6 +19,8 @@ from messaging.kafka.protocol import Address, NodeError, first
 from messaging.reading.parts import Deadline, ReadError
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
+
     from messaging.reading.cluster import KafkaReader
 
 GROUPS = "messaging-setting."
@@ -43,6 +45,17 @@ def put_back(cluster: KafkaReader, topic: str, name: str) -> None:
     if noted := _noted(cluster, topic, name):
         _set(cluster, topic, name, json.loads(noted))
         groups.forget(cluster, _group(topic, name))
+
+
+def previous(cluster: KafkaReader, topic: str, known: Iterable[str]) -> dict[str, str | None]:
+    """The values that `put_back` would restore, by setting; `known` are the names of the cluster's groups."""
+    prefix = _group(topic, "")
+    notes = {
+        group.removeprefix(prefix): cluster.notes(group, Deadline(SECONDS))
+        for group in known
+        if group.startswith(prefix)
+    }
+    return {name: json.loads(note[topic, 0]) for name, note in notes.items() if (topic, 0) in note}
 
 
 def _group(topic: str, name: str) -> str:

@@ -309,14 +309,14 @@ def _raise(address: Address, problem: str, result: Any) -> None:
 class _Unregister:
     """Kafka-python does not have this request, so it is encoded here."""
 
-    version = 0
+    name, API_KEY, version = "UnregisterBrokerRequest", 64, 0
 
     def __init__(self, broker: int) -> None:
         self._broker = broker
 
     def with_header(self, *, correlation_id: int, client_id: str) -> None:
         name = client_id.encode()
-        self._header = struct.pack(">hhih", 64, 0, correlation_id, len(name)) + name
+        self._header = struct.pack(">hhih", self.API_KEY, self.version, correlation_id, len(name)) + name
 
     def encode(self, **_: bool) -> bytes:
         content = self._header + b"\0" + struct.pack(">i", self._broker) + b"\0"

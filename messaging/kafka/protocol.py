@@ -2,7 +2,7 @@
 
 confluent-kafka chooses a broker by itself, and has no API for quorums, reassignments, log sizes and features;
 a rolling restart must ask a certain node. The requests are made of kafka-python's message classes, and listed
-in :mod:`messaging.kafka.cluster`.
+in :mod:`messaging.kafka.cluster`. Each connection asks the node which versions it offers, and keeps to them.
 """
 
 from __future__ import annotations
@@ -15,9 +15,11 @@ import time
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass, field
+from functools import cached_property, partial
 from typing import Any, TypeVar
 
 from messaging.errors import MessagingError
+from messaging.kafka import versions
 from messaging.security.credentials import Account, Credentials, Login, NoCredentialsError
 
 Answer = TypeVar("Answer")
@@ -44,7 +46,7 @@ class AccessError(NodeError):
 
 
 class UnknownRequestError(NodeError):
-    """The node's release of Kafka does not know this request."""
+    """The node does not offer this request, or in no version that can be used."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -77,23 +79,13 @@ def call(address: Address, name: str, *, timeout: float = ANSWER_SECONDS, **fiel
     return ask(address, classes[f"{name}Request"](**fields), classes[f"{name}Response"], timeout=timeout)
 
 
-def ask(
-    address: Address,
-    request: Any,
-    response: Any,
-    *,
-    timeout: float = ANSWER_SECONDS,
-    is_recent: bool = False,
-) -> Any:
-    """The response to a request of kafka-python's with its ``version``; ``response`` is the response's class.
+def ask(address: Address, request: Any, response: Any, *, timeout: float = ANSWER_SECONDS) -> Any:
+    """The response to a request of kafka-python's; ``response`` is the response's class.
 
-    The timeout applies to connecting, and again to each part of the answer. A request that older releases of
-    Kafka do not know ``is_recent``: it raises an :class:`UnknownRequestError` there.
+    The request's ``version`` is the newest that may be sent. The timeout applies to connecting, and again to
+    each part of the answer.
     """
     with closing(Connection(address, timeout)) as connection:
-        # A node closes the connection when it does not know a request.
-        if is_recent and request.API_KEY not in connection.versions():
-            raise UnknownRequestError(f"{address} runs a release of Kafka that has no {request.name}")
         return connection.ask(request, response)
 
 
@@ -105,7 +97,7 @@ def enter(address: Address, *, timeout: float = ANSWER_SECONDS) -> None:
     login = address.login.credentials() if address.login else None
     try:
         with closing(Connection(address, timeout)) as connection:
-            connection.versions()  # which a node answers without a login
+            _ = connection.offered  # which a node says without a login
             try:
                 connection.ask(MetadataRequest(topics=[], version=4), MetadataResponse)
             except ClosedError:
@@ -168,6 +160,18 @@ class Connection:
 
     def ask(self, request: Any, response: Any) -> Any:
         """As :func:`ask`."""
+        version = versions.choose(request, self.offered)
+        if version is None:  # the node would close the connection
+            offered, usable = self.offered.get(request.API_KEY), versions.usable(request)
+            detail = (
+                f" in versions {usable[0]} to {usable[-1]}, only in {offered[0]} to {offered[-1]}"
+                if offered
+                else ""
+            )
+            raise UnknownRequestError(f"{self._address} does not offer {request.name}{detail}")
+        return versions.exchange(request, response, version, partial(self._send, response=response))
+
+    def _send(self, request: Any, response: Any) -> Any:
         # A node does not read from a connection that it has throttled.
         time.sleep(max(0.0, self._throttled_until - time.monotonic()))
         request.with_header(correlation_id=1, client_id=CLIENT_ID)
@@ -183,12 +187,13 @@ class Connection:
         self._throttled_until = time.monotonic() + getattr(answer, "throttle_time_ms", 0) / 1000
         return answer
 
-    def versions(self) -> dict[int, int]:
-        """The newest version of each request that the node knows, by the request's number."""
+    @cached_property
+    def offered(self) -> versions.Offered:
+        """The versions of each request that the node takes, by the request's number."""
         from kafka.protocol.metadata import ApiVersionsRequest, ApiVersionsResponse
 
-        answer = self.ask(ApiVersionsRequest(version=0), ApiVersionsResponse)
-        return {key.api_key: key.max_version for key in answer.api_keys}
+        answer = self._send(ApiVersionsRequest(version=0), ApiVersionsResponse)
+        return {key.api_key: range(key.min_version, key.max_version + 1) for key in answer.api_keys}
 
     def _log_in(self, account: Account) -> None:
         from kafka.net.sasl import get_sasl_mechanism
@@ -259,13 +264,14 @@ def _refused_handshake(address: Address, error: ssl.SSLError) -> NodeError:
 
 def first(addresses: Iterable[Address], ask: Callable[[Address], Answer]) -> Answer:
     """The first node's answer that is no error; a :class:`NodeError` with all reasons if there is none."""
-    reasons = []
+    errors = []
     for address in addresses:
         try:
             return ask(address)
         except NodeError as error:
-            reasons.append(str(error))
-    raise NodeError("; ".join(reasons))
+            errors.append(error)
+    is_unknown = {type(error) for error in errors} == {UnknownRequestError}
+    raise (UnknownRequestError if is_unknown else NodeError)("; ".join(map(str, errors)))
 
 
 def error_name(code: int) -> str:

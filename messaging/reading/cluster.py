@@ -8,12 +8,13 @@ import threading
 import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import Future
+from contextlib import closing
 from typing import Any
 
 from confluent_kafka import KafkaError, KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource, ConfigSource, OffsetSpec, ResourceType
 
-from messaging.kafka.protocol import Address
+from messaging.kafka.protocol import Address, Connection, NodeError, first, load
 from messaging.reading import model
 from messaging.reading.model import Described, Offsets, Place, Settings, Watermarks
 from messaging.reading.parts import Deadline, ReadError
@@ -22,6 +23,9 @@ from messaging.security.credentials import Credentials
 CALL_SECONDS = 2.5
 METADATA_SECONDS = 1.0
 SLACK_SECONDS = 0.2
+_LIST_OFFSETS, _WITH_MAX_TIMESTAMP = 2, 7
+_TAIL = 20
+"""Offsets at the end of a partition that are read for its latest timestamp."""
 
 _PAGE_READS = {
     "isolation.level": "read_uncommitted",  # show records of open transactions, too
@@ -57,6 +61,7 @@ class KafkaReader:
         self._call_seconds = call_seconds
         self._lock = threading.Lock()
         self._admin: AdminClient | None = None
+        self._has_max_timestamp: bool | None = None
         self._known: tuple[float, model.Metadata | None] = (0.0, None)
 
     def metadata(self, deadline: Deadline, *, fresh: bool = False) -> model.Metadata:
@@ -89,8 +94,17 @@ class KafkaReader:
 
     def newest(self, places: Sequence[Place], deadline: Deadline) -> dict[Place, int]:
         """Latest timestamp (ms since 1970) of each partition that has records."""
-        answers = self._offsets(places, OffsetSpec.max_timestamp(), deadline)
-        return {place: answer.timestamp for place, answer in answers.items()}
+        if not places or self._offers_max_timestamp(deadline):
+            answers = self._offsets(places, OffsetSpec.max_timestamp(), deadline)
+            return {place: answer.timestamp for place, answer in answers.items()}
+        marks = self.watermarks(places, deadline)
+        begin = {place: max(mark.low, mark.high - _TAIL) for place, mark in marks.items()}
+        end = {place: mark.high for place, mark in marks.items()}
+        records = sorted(
+            (record.timestamp or 0, (record.topic, record.partition))
+            for record in self.scan(begin, end, deadline, float("inf"))
+        )
+        return {place: timestamp for timestamp, place in records}
 
     def offsets_at(self, places: Sequence[Place], timestamp: int, deadline: Deadline) -> dict[Place, int]:
         """First offset at or after `timestamp` (ms since 1970) of each partition that has one."""
@@ -133,6 +147,19 @@ class KafkaReader:
         from messaging.reading.scan import scan  # most commands read no messages
 
         return scan(self.client | _PAGE_READS, begin, end, deadline, most)
+
+    def _offers_max_timestamp(self, deadline: Deadline) -> bool:
+        def ask(broker: Address) -> bool:
+            with closing(Connection(broker, max(0.1, deadline.left() / 4))) as connection:
+                return _WITH_MAX_TIMESTAMP in connection.offered.get(_LIST_OFFSETS, ())
+
+        if self._has_max_timestamp is None:
+            load()
+            try:
+                self._has_max_timestamp = first(self.addresses(deadline), ask)
+            except NodeError as error:
+                raise ReadError(str(error)) from None
+        return self._has_max_timestamp
 
     def _read_metadata(self, deadline: Deadline) -> model.Metadata:
         # Always all topics: a request for a single name may create the topic.

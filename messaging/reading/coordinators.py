@@ -56,7 +56,7 @@ def _committed(
     return {
         group.group_id: {
             (topic.name, partition.partition_index): partition
-            for topic in group.topics
+            for topic in group.topics or ()
             for partition in topic.partitions
             if partition.committed_offset >= 0
         }
@@ -108,14 +108,13 @@ def _ask(
         except NodeError as error:
             problems.add(f"Kafka did not tell of its groups: {error}")
         for (broker, place), names in of_broker.items():
-            is_recent = response is DescribeGroupsResponse
             try:
-                answer = ask(place, request(names), response, timeout=limit, is_recent=is_recent).groups
-            except UnknownRequestError:
-                answer = [response.Group(group_id=name, error_code=_NO_SUCH_KIND) for name in names]
+                answer = ask(place, request(names), response, timeout=limit).groups
             except NodeError as error:
-                problems.add(f"Broker {broker} did not tell of its groups: {error}")
-                continue
+                if not (isinstance(error, UnknownRequestError) and response is DescribeGroupsResponse):
+                    problems.add(f"Broker {broker} did not tell of its groups: {error}")
+                    continue
+                answer = [response.Group(group_id=name, error_code=_NO_SUCH_KIND) for name in names]
             answers += [(broker, result) for result in answer if result.error_code in (0, *_ELSEWHERE)]
             faults = {result.error_code for result in answer} - {0, *_ELSEWHERE}
             problems |= {f"Broker {broker} did not tell of all: {error_name(fault)}" for fault in faults}

@@ -14,12 +14,14 @@ import pytest
 from confluent_kafka import Producer
 
 from messaging import client
+from messaging.backup import records as partitions
 from messaging.reading.cluster import KafkaReader
 from messaging.reading.parts import Deadline
 from messaging.reading.scan import scan
 from messaging.streams.schema_registry import RegistryClient, SchemaReference
 from tests import cluster, harness
 from tests.platform import letters
+from tests.platform.test_backup_in_use import Kafka
 
 pytestmark = pytest.mark.filterwarnings("ignore:(read|open)_text is deprecated")  # kafka-python's
 PLACE = """{"type": "record", "name": "Place", "namespace": "kinds", "fields": [
@@ -229,3 +231,28 @@ def test_a_platform_that_is_made_anew_from_its_backup_is_the_same(production, tm
         assert [one[1:] for one in restored[place]] == [one[1:] for one in there], place
     assert platform.unread(restored) == unread
     assert platform.letters() == dead
+
+
+def test_a_key_that_compaction_removes_during_a_backup_is_in_it(production, tmp_path, monkeypatch):
+    kafka, copy = Kafka(cluster.bootstrap(production), tmp_path), partitions.copy
+    eager = {"cleanup.policy": "compact", "segment.ms": "1000", "min.cleanable.dirty.ratio": "0.001"}
+    topic = kafka.topic(eager)
+    kafka.write(topic, [{"key": b"a", "value": b"old"}, {"key": b"b", "value": b"only"}])
+
+    def is_compacted():
+        kafka.write(topic, [{"key": b"other", "value": b"closes a segment"}])
+        return b"old" not in [record[2] for record in kafka.stored(topic)]
+
+    def copies_late(*given):
+        kafka.write(topic, [{"key": b"a", "value": b"new"}])
+        harness.wait_for(is_compacted, "the compaction", 180, pause=2)
+        copy(*given)
+
+    monkeypatch.setattr(partitions, "copy", copies_late)
+    file = kafka.back_up(topic)
+    kafka.delete(topic)
+    kafka.restore(file)
+
+    restored = {key: value for _, key, value, _ in kafka.stored(topic)}
+    kafka.delete(topic)
+    assert (restored[b"a"], restored[b"b"]) == (b"new", b"only")

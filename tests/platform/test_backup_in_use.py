@@ -15,12 +15,15 @@ from messaging.backup.archive import Reader, Writer
 from messaging.backup.log import Log, watermarks
 from messaging.backup.restoring import Restore
 from messaging.changing import groups, topic_setting
+from messaging.errors import MessagingError
 from messaging.kafka import cluster as nodes
 from messaging.kafka import protocol
 from messaging.reading.cluster import KafkaReader
 from messaging.reading.parts import Deadline
 from messaging.replays import ledger
+from messaging.streams.schema_registry import RegistryClient
 from tests import harness
+from tests.older_broker import REDPANDA_24_3, OlderBroker
 
 pytestmark = pytest.mark.filterwarnings("ignore:(read|open)_text is deprecated")  # kafka-python's
 SIZE = "max.message.bytes"
@@ -36,8 +39,8 @@ class Kafka:
         self.admin = AdminClient(self.servers)
         self.folder, self.names = folder, []
 
-    def topic(self, settings=None, suffix=""):
-        name = f"backup-{uuid.uuid4().hex[:8]}{suffix}"
+    def topic(self, settings=None, suffix="", name=""):
+        name = name or f"backup-{uuid.uuid4().hex[:8]}{suffix}"
         self.admin.create_topics([NewTopic(name, 1, 1, config=settings or {})])[name].result()
         self.names.append(name)
         harness.wait_for(
@@ -74,7 +77,7 @@ class Kafka:
         return file
 
     def delete(self, *topics):
-        for future in self.admin.delete_topics([*topics]).values():
+        for future in self.admin.delete_topics([*{*topics}]).values():
             future.exception()
         harness.wait_for(
             lambda: not {*topics} & self.cluster.metadata(Deadline(20), fresh=True).topics.keys(),
@@ -243,6 +246,32 @@ def test_a_setting_that_is_put_back_counts_for_the_next_write(kafka, is_of_earli
     assert not kafka.cluster.notes(group, Deadline(20))
 
 
+def test_a_backup_has_the_value_that_a_killed_command_did_not_put_back(kafka):
+    topic = kafka.topic({SIZE: "5000"})
+    topic_setting.change(kafka.cluster, topic, SIZE, "9000")
+
+    file = kafka.back_up(topic)
+
+    topic_setting.put_back(kafka.cluster, topic, SIZE)
+    with closing(Reader(file)) as archive:
+        assert archive.document(snapshot.TOPICS)[0]["config"] == {SIZE: "5000"}
+
+
+def test_a_topic_that_is_created_again_during_its_backup_is_not_taken_for_the_old_one(kafka, monkeypatch):
+    topic, copy = kafka.topic(), records.copy
+    kafka.write(topic, [{"value": b"old"}])
+
+    def copies_the_new_one(*given):
+        kafka.delete(topic)
+        kafka.topic(name=topic)
+        kafka.write(topic, [{"value": b"new"}] * 2)
+        copy(*given)
+
+    monkeypatch.setattr(records, "copy", copies_the_new_one)
+    with pytest.raises(MessagingError, match="created again"):
+        kafka.back_up(topic)
+
+
 def replayed(kafka, queue):
     letters = ledger.read(kafka.cluster, queue, {(queue, 0): 0}, print).partitions[queue, 0]
     return [letters.went(offset) for offset in range(3)]
@@ -265,3 +294,84 @@ def test_replays_are_backed_up_without_their_group_and_before_the_ends(kafka, mo
     kafka.restore(file)
 
     assert replayed(kafka, queue) == [True, False, False]
+
+
+def rewritten(file, name, change):
+    """A copy of a backup, with one document changed."""
+    copy = file.with_suffix(".changed")
+    with closing(Reader(file)) as archive, closing(Writer(copy)) as writer:
+        for member in [member for member in archive.members if member != "checksums.json"]:
+            writer.add(member, change(archive.document(member)) if member == name else archive.read(member))
+        writer.complete()
+    return copy
+
+
+def test_messages_of_a_subject_by_record_name_get_its_new_id_and_number_keys_stay(platform, kafka):
+    topic, old = kafka.topic(), 200
+    subject = f"{topic}-shop.Order"
+    schema = json.dumps(
+        {"type": "record", "name": "Order", "doc": topic, "fields": [{"name": "n", "type": "int"}]}
+    )
+    version = {"version": 1, "id": old, "type": "AVRO", "schema": schema, "references": []}
+    key = ((old << 24) + 5).to_bytes(8, "big")
+    kafka.write(topic, [{"key": key, "value": b"\0" + old.to_bytes(4, "big") + b"\2"}] * 150)
+    schemas = [{"subject": subject, "compatibility": "BACKWARD", "versions": [version]}]
+    file = rewritten(kafka.back_up(topic), snapshot.SCHEMAS, lambda _: schemas)
+    kafka.delete(topic)
+
+    with closing(RegistryClient(f"http://localhost:{platform.port(8081)}")) as registry:
+        with pytest.raises(MessagingError, match="restore schemas"):
+            kafka.restore(file, registry)
+        kafka.restore(file, registry, ("topics", "schemas", "records"), [topic])
+        new = registry.latest(subject).id
+        registry.delete(subject)
+
+    assert [record[1:3] for record in kafka.stored(topic)] == [
+        (key, b"\0" + new.to_bytes(4, "big") + b"\2")
+    ] * 150
+
+
+def test_a_setting_that_the_cluster_refuses_is_left_out_unless_it_keeps_records(kafka):
+    topic = kafka.topic({"retention.ms": "-1"})
+    file = kafka.back_up(topic)
+    kafka.delete(topic)
+
+    def with_setting(setting):
+        return rewritten(
+            file, snapshot.TOPICS, lambda topics: [topics[0] | {"config": topics[0]["config"] | setting}]
+        )
+
+    with pytest.raises(MessagingError, match="nothing was restored"):
+        kafka.restore(with_setting({"cleanup.policy": "keep"}))
+    kafka.restore(with_setting({"redpanda.remote.write": "true"}))
+
+    assert kafka.settings(topic) == {"retention.ms": "-1"}
+
+
+@pytest.mark.parametrize("lacks", [(), (48, 49)], ids=["with quotas", "without quotas"])
+def test_a_broker_with_older_requests_is_backed_up_and_restored(platform, tmp_path, lacks):
+    newest = {key: version for key, version in REDPANDA_24_3.items() if key not in lacks}
+    with closing(OlderBroker(platform.port(9092), newest)) as broker:
+        kafka = Kafka(broker.bootstrap, tmp_path)
+        queue = kafka.topic({"message.timestamp.type": "LogAppendTime"}, ".dlq")
+        readers = [f"{queue}-{number}" for number in range(2)]
+        for _ in range(3):
+            kafka.write(queue, [{"value": b"letter"}])
+        replays.write(kafka.cluster, {(queue, 0): (0, [True, False, True])}, print)
+        for offset, group in enumerate(readers, 1):
+            groups.commit(kafka.cluster, group, {(queue, 0): offset})
+        written, file = kafka.stored(queue), kafka.back_up(queue)
+        kafka.delete(queue)
+
+        kafka.restore(file, parts=("topics", "records", "offsets"))
+
+        assert (kafka.stored(queue), replayed(kafka, queue)) == (written, [True, False, True])
+        assert kafka.settings(queue) == {"message.timestamp.type": "LogAppendTime"}
+        offsets = kafka.cluster.committed(readers, Deadline(20))
+        assert [offsets[group][queue, 0] for group in readers] == [1, 2]
+        assert kafka.cluster.newest([(queue, 0)], Deadline(20)) == {(queue, 0): written[-1][0]}
+        for group in readers:
+            groups.forget(kafka.cluster, group)
+        kafka.delete(queue)
+    assert not broker.refused
+    assert {(0, 7), (9, 7), (10, 3)} <= broker.asked

@@ -61,3 +61,25 @@ def test_one_that_was_cut_or_changed_is_refused(file, spoil):
 
     with pytest.raises(ArchiveError, match=r"platform\.backup"):
         Reader(file)
+
+
+@pytest.mark.parametrize(
+    ("content", "limit"),
+    [(b"[" * 100_000, "16"), (b"[" + b"[]," * 5_000_001 + b"1]", "10,000,000"), (b"{", "not JSON")],
+    ids=["deep", "many values", "broken"],
+)
+def test_a_document_past_a_limit_is_refused_by_name(file, content, limit):
+    write(file, ("topics.json", content))
+
+    with closing(Reader(file)) as archive, pytest.raises(ArchiveError, match=f"topics.json.*{limit}"):
+        archive.document("topics.json")
+
+
+def test_what_is_too_large_to_be_read_is_not_written_either(file, monkeypatch):
+    write(file, ("topics.json", ["x" * 2000]))
+    monkeypatch.setattr("messaging.backup.archive.MAX_DOCUMENT_BYTES", 1000)
+
+    with pytest.raises(ArchiveError, match="limit"):
+        Reader(file)
+    with pytest.raises(ArchiveError, match="limit"):
+        write(file.with_name("other"), ("topics.json", ["x" * 2000]))

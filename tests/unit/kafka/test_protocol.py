@@ -138,7 +138,15 @@ def test_a_request_that_a_release_lacks_is_not_sent(broker):
         group_ids=["billing"], include_authorized_operations=False, version=0
     )
     with pytest.raises(UnknownRequestError):
-        ask(broker.address(), request, coordinators.DescribeGroupsResponse, is_recent=True)
+        ask(broker.address(), request, coordinators.DescribeGroupsResponse)
+    assert broker.asked == [18]
+
+
+def test_a_request_is_never_lowered_to_a_version_that_means_something_else(broker, monkeypatch):
+    monkeypatch.setitem(KAFKA_3_6, 57, 0)  # has no validate_only: a dry run would upgrade
+    request = admin.UpdateFeaturesRequest(timeout_ms=1, feature_updates=[], validate_only=True, version=1)
+    with pytest.raises(UnknownRequestError, match="UpdateFeatures"):
+        ask(broker.address(), request, admin.UpdateFeaturesResponse)
     assert broker.asked == [18]
 
 

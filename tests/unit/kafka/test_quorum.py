@@ -51,9 +51,10 @@ class Node:
     def _serve(self):
         connection, _ = self._socket.accept()
         with connection:
-            (length,) = struct.unpack(">i", connection.recv(4, socket.MSG_WAITALL))
-            self.asked = connection.recv(length, socket.MSG_WAITALL)
-            connection.sendall(self.prepared)
+            for content in (struct.pack(">iihihhh", 16, 1, 0, 1, 55, 0, 2), None):  # first ApiVersions
+                (length,) = struct.unpack(">i", connection.recv(4, socket.MSG_WAITALL))
+                self.asked = connection.recv(length, socket.MSG_WAITALL)
+                connection.sendall(content or self.prepared)
 
     def close(self):
         self._thread.join()
