@@ -6,7 +6,6 @@ exceptions and a project's own policies are the same with every CLI.
 """
 
 import atexit
-import json
 import os
 import subprocess
 import sys
@@ -22,7 +21,9 @@ from pulumi.runtime import settings
 from pulumi.runtime.proto import analyzer_pb2, analyzer_pb2_grpc
 
 from components.sdk_tuning import is_mocked
+from messaging.config.documents import load_json
 from messaging.config.settings import Settings
+from messaging.texts import read_text
 
 ERROR_WAS_SHOWN = 32
 """The exit code that tells Pulumi's language host that the user knows why the program ended."""
@@ -57,7 +58,7 @@ def enforce(project: Path, stack: Settings) -> None:
     pack = _start(folder)
     levels = folder / f"{stack.environment}.json"
     try:
-        given = json.loads(levels.read_bytes()) if levels.is_file() else {}
+        given = load_json(read_text(levels)) if levels.is_file() else {}
         configured = _configuration(pack.GetAnalyzerInfo(empty_pb2.Empty()), given)
     except (OSError, ValueError, KeyError, TypeError, AttributeError) as error:
         raise pulumi.RunError(

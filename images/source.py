@@ -22,6 +22,7 @@ from host import context, packages
 from host.errors import HostError
 from images import daemon
 from images.catalogue import IMAGES, PROJECT, ROOT
+from messaging.config.documents import read_yaml_file
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -135,10 +136,10 @@ def _why_unreachable(reference: str) -> str:
 def noted(path: Path = SITE) -> dict[str, Any]:
     """The content of the file, with its images, if any."""
     try:
-        content = (yaml.safe_load(path.read_text()) if path.exists() else None) or {}
+        content: Any = (read_yaml_file(path) if path.exists() else None) or {}
         images = content.get("images") or {}
         return {**content, "images": dict(images)}
-    except (OSError, ValueError, yaml.YAMLError, AttributeError) as error:
+    except (OSError, ValueError, TypeError, AttributeError) as error:
         raise HostError(
             f"{path} cannot be read: {error}\nCorrect it, or remove it to decide again."
         ) from None

@@ -14,6 +14,7 @@ from typing import Any
 from urllib.parse import unquote
 
 from messaging.stack_files import short_name
+from messaging.texts import read_bytes
 
 FOLDER = "file://"
 CLOUD = ("https://", "http://")
@@ -99,6 +100,6 @@ def folder_of(address: str) -> Path:
 def _login(environment: Mapping[str, str]) -> str:
     file = Path(environment.get("PULUMI_CREDENTIALS_PATH") or home(environment)) / "credentials.json"
     try:
-        return str(json.loads(file.read_bytes()).get("current") or "")
-    except (OSError, ValueError, AttributeError):
+        return str(json.loads(read_bytes(file)).get("current") or "")
+    except (OSError, ValueError, AttributeError, RecursionError):
         return ""

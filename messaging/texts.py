@@ -7,12 +7,16 @@ import codecs
 from pathlib import Path
 from typing import IO
 
+from messaging.errors import MessagingError
+
 MIB = 1024 * 1024
 MAX_FILE_BYTES = 16 * MIB
 """The size limit of files that people write: the catalogue, schemas, settings, certificates."""
+MAX_GENERATED_BYTES = 256 * MIB
+"""The size limit of files that Pulumi writes: states and the events of a preview."""
 
 
-class LimitError(ValueError):
+class LimitError(MessagingError, ValueError):
     """A file is past a limit of size, depth or aliases; the message names the limit."""
 
 

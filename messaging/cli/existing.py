@@ -13,21 +13,30 @@ from messaging.config.fields import Fault, Fields
 from messaging.security import client_settings
 
 _SECTION = next(key for key in keys.TREE if key.path == "kafka")
+_REGISTRY_URL = next(key for key in keys.KEYS if key.path == "schemaRegistry.url")
 
 
 def platform(stack: str, outputs: Mapping[str, Any]) -> Platform:
     """How to connect to it, and the stack's topics there."""
     cluster = read(stack)
-    registry = mapping(configured(stack, "schemaRegistry")[1])
     return Platform(
         name=f"the cluster that the stack {stack} works on",
         brokers=cluster.brokers,
         login=cluster.credentials,
-        registry=str(registry.get("url", "")),
+        registry=_registry_url(stack),
         is_existing=True,
         cluster_id=str(outputs.get("clusterId", cluster.cluster_id)),
         topics=tuple(outputs.get("topics", ())),
     )
+
+
+def _registry_url(stack: str) -> str:
+    """The address of a stack's external registry; empty if it names none."""
+    faults: list[Fault] = []
+    section = Fields(configured(stack, "schemaRegistry")[1], faults, ("schemaRegistry",))
+    url = str(_REGISTRY_URL.rule.read(section, "url", ""))
+    _raise(stack, faults)
+    return url
 
 
 def registry_trust(stack: str) -> str:

@@ -15,6 +15,7 @@ from messaging.report.changes import Case, Caution
 from messaging.report.preview import EventsError, Message, Preview, read
 from messaging.report.redact import Redactor
 from messaging.stack_files import file_name
+from messaging.texts import MAX_GENERATED_BYTES, read_stream, read_text, text_of
 
 BLOCKED, DRIFTED = 1, 7
 """Exit codes: the change must not be made; the stack is not as it should be (the CLI's own number)."""
@@ -76,8 +77,12 @@ def preview_report(
 
 def _read(events: str) -> Preview:
     try:
-        text = sys.stdin.read() if events == "-" else Path(events).read_text(encoding="utf-8")
-    except (OSError, UnicodeDecodeError) as error:
+        text = (
+            text_of(read_stream(sys.stdin.buffer, MAX_GENERATED_BYTES))
+            if events == "-"
+            else read_text(Path(events), MAX_GENERATED_BYTES)
+        )
+    except (OSError, ValueError) as error:
         raise EventsError(f"{events} cannot be read: {error}") from None
     return read(text.splitlines(), "stdin" if events == "-" else events)
 

@@ -18,7 +18,7 @@ from messaging.naming import Owner
 from messaging.security import client_settings
 from messaging.security.credentials import Credentials, Login
 from messaging.stack_files import PROJECT_FILE, configuration, file_name, short_name
-from messaging.texts import text_of
+from messaging.texts import read_text
 
 if TYPE_CHECKING:
     from messaging.streams.schema_registry import RegistryClient
@@ -76,7 +76,7 @@ def document(file: Path) -> Mapping[str, Any]:
 def text_in(file: Path) -> str:
     """The content of a user's text file."""
     try:
-        return text_of(file.read_bytes())
+        return read_text(file)
     except (OSError, ValueError) as error:
         raise ProjectError(f"{file} cannot be read: {error}") from None
 
@@ -152,7 +152,7 @@ def existing_cluster(stack: str) -> Platform | None:
 
 def runs_elsewhere(stack: str) -> bool:
     """Whether a stack uses an existing cluster."""
-    return bool(mapping(configuration_of(stack).get("kafka")).get("brokers"))
+    return bool(mapping(configuration_of(stack).get("kafka")).get("brokers", "") != "")
 
 
 def _client_settings() -> Mapping[str, str]:
@@ -223,7 +223,7 @@ def _registry_user(stack: str) -> tuple[str, str] | None:
         return None
     from messaging.cli import pulumi
 
-    user = mapping(config.get("schemaRegistry")).get("user", "")
+    user = mapping(config.get("schemaRegistry")).get("user") or ""
     return str(user), pulumi.configuration(stack).get(_REGISTRY_PASSWORD, "")
 
 

@@ -11,7 +11,7 @@ from typing import Any
 from messaging import backends
 from messaging.errors import MessagingError
 from messaging.stack_files import PROJECT_FILE
-from messaging.texts import text_of
+from messaging.texts import MAX_GENERATED_BYTES, read_bytes, read_text
 
 STACK = "pulumi:pulumi:Stack"
 
@@ -31,9 +31,12 @@ def find_project(folder: Path | None = None) -> Path:
 
 def read_file(folder: Path, stack: str) -> Sequence[Mapping[str, Any]] | None:
     """The content of an ordinary state file; None if only Pulumi can read the state."""
-    with suppress(OSError, ValueError, KeyError):
+    with suppress(OSError, ValueError, KeyError, RecursionError):
         if file := _file(folder, stack):
-            return json.loads(file.read_bytes())["checkpoint"]["latest"].get("resources") or ()
+            return (
+                json.loads(read_bytes(file, MAX_GENERATED_BYTES))["checkpoint"]["latest"].get("resources")
+                or ()
+            )
     return None
 
 
@@ -51,7 +54,7 @@ def _file(folder: Path, stack: str) -> Path | None:
 
 def _settings(folder: Path) -> Mapping[str, Any]:
     """The project's name and backend. Most files name no backend, and need no YAML parser."""
-    text = text_of((folder / PROJECT_FILE).read_bytes())
+    text = read_text(folder / PROJECT_FILE)
     if "backend" not in text and (name := re.search(r"""(?m)^name: *["']?([^"'\s]+)""", text)):
         return {"name": name[1]}
     from messaging.config.documents import read_yaml_file

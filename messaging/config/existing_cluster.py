@@ -11,8 +11,9 @@ from typing import TYPE_CHECKING, Any
 from messaging.config.fields import Fields
 from messaging.config.keys import AWS_IAM, CERTIFICATE, CONSOLE, KAFKA_UI, NO_LOGIN
 from messaging.security import aws
+from messaging.security.client_settings import servers
 from messaging.security.credentials import Account, Credentials, PasswordAccount, TokenAccount
-from messaging.texts import text_of
+from messaging.texts import read_text
 
 if TYPE_CHECKING:
     from messaging.config.settings import Settings
@@ -69,7 +70,8 @@ def read(
     given: Mapping[str, Any], config: Fields, root: Path, *, password: str, key: str
 ) -> ExistingCluster | None:
     """What the section says, with its secrets; None for a stack that has brokers of its own."""
-    if not given["brokers"]:
+    # An invalid address has its own fault, and still means a cluster that runs already.
+    if not given["brokers"] and not config.section("kafka").has_value("brokers"):
         for name in config.section("kafka").names():
             config.fault(f"kafka.{name}", "is about a cluster that runs already. Name it in kafka.brokers")
         for name in (PASSWORD, KEY):
@@ -83,7 +85,7 @@ def read(
         )
         config.fault("kafka.rights", problem)
     return ExistingCluster(
-        brokers=given["brokers"],
+        brokers=",".join(servers(given["brokers"])),
         cluster_id=given["clusterId"],
         credentials=_credentials(given, config, root, password, key),
         adopted=given["adopt"],
@@ -156,9 +158,9 @@ def _credentials(
     if not is_encrypted and not has_password:
         return None
     account: Account | None = None
-    if login == AWS_IAM:
+    if login == AWS_IAM and given["brokers"]:
         faults: list[str] = []
-        account = aws.account(given["brokers"], faults)
+        account = aws.account(",".join(servers(given["brokers"])), faults)
         for fault in faults:
             config.fault("kafka.login", f"cannot be used: {fault}")
     elif has_password:
@@ -175,7 +177,7 @@ def certificate_file(name: str, place: str, config: Fields, root: Path) -> str:
     if not name:
         return ""
     try:
-        text = text_of((root / name).read_bytes())
+        text = read_text(root / name)
     except (OSError, ValueError) as error:
         config.fault(place, f"cannot be read: {error}")
         return ""

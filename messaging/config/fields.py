@@ -50,6 +50,10 @@ class Fields:
         self._known.add(key)
         return key in self._values
 
+    def has_value(self, key: str) -> bool:
+        """Whether a key was given as anything but the empty string, which stands for its default."""
+        return self.has(key) and self._values[key] != ""
+
     def names(self) -> tuple[str, ...]:
         """All keys that were given, for mappings whose keys are names."""
         self._known.update(self._values)

@@ -42,6 +42,7 @@ IMAGE = text(
 )
 _PORT = r"(6553[0-5]|655[0-2]\d|65[0-4]\d\d|6[0-4]\d{3}|[1-5]\d{4}|[1-9]\d{0,3})"
 _MACHINE = r"(\w[\w.-]*|\[[\da-fA-F:]+\])"
+_BROKER = rf" *(\w+://)?{_MACHINE}:{_PORT} *"
 _ENGINE = text(
     "ssh://USER@HOST, tcp://HOST:PORT or a socket, such as unix:///var/run/docker.sock",
     rf"unix:///\S+|npipe://\S+|(tcp|https?)://{_MACHINE}:{_PORT}(/\S*)?"
@@ -112,7 +113,7 @@ KEYS = (  # a table reads better than a call a key over five lines
     Key("cluster.controllerNodes.memory", _SIZE, "memory limit of their containers", "1g"),
     Key("kafka.brokers",
         text("host:port, several with commas, such as b-1.example.org:9096,b-2.example.org:9096",
-             rf"{_MACHINE}:{_PORT}(,{_MACHINE}:{_PORT})*"),
+             rf"{_BROKER}(,{_BROKER})*(, *)?"),
         "a [cluster that runs already](existing-kafka.md): no broker is made"),
     Key("kafka.clusterId", text("an id", r"[\w-]+"), "the only cluster that the stack may change",
         follows="dev: the one found first; prod: required"),

@@ -7,7 +7,7 @@ from typing import Any
 
 from messaging.config.fields import Fields
 from messaging.security.own_users import reserved
-from messaging.texts import text_of
+from messaging.texts import read_text
 
 NONE, TLS, SCRAM, MTLS = "none", "tls", "tls+scram", "mtls"
 PREPARE, SWITCH, DONE = "prepare", "switch", "done"
@@ -85,7 +85,7 @@ def read_security(said: Mapping[str, Any], config: Fields, root: Path, *, is_sec
 
 def _file(config: Fields, name: str, path: Path) -> str:
     try:
-        return text_of(path.read_bytes())
+        return read_text(path)
     except (OSError, ValueError) as error:
         config.fault(f"security.{name}", f"cannot be read: {error}")
         return ""

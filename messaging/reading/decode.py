@@ -9,8 +9,9 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from messaging.reading.codec import JsonSchema
-from messaging.reading.record import indented, line, name_of, readable
+from messaging.reading.codec import JsonSchema, readable
+from messaging.reading.model import Record
+from messaging.reading.record import indented, line, name_of
 from messaging.streams.wire import HEADER, Schema, WireError, id_of
 
 MAX_TEXT = 16 * 1024
@@ -39,13 +40,13 @@ class Decoded:
 
 
 SchemaLookup = Callable[[int], tuple[Schema | JsonSchema | None, str | None]]
-"""Returns the schema with an id, or the reason why there is none. Neither, if the bytes name no schema."""
+"""Returns the schema with an id, or the reason why there is none."""
 
 
 class Schemas(NamedTuple):
     """How a topic's keys and values are decoded; None where they have no wire format."""
 
-    of_keys: SchemaLookup | None = None
+    of_key: Callable[[Record], SchemaLookup | None] = lambda _: None
     of_values: SchemaLookup | None = None
 
 
@@ -105,7 +106,6 @@ def _content(data: bytes, schemas: SchemaLookup | None) -> _Content:
     """The bytes as Avro, JSON, text or hex."""
     number = id_of(data) if schemas else None
     schema, note = schemas(number) if schemas and number else (None, None)
-    number = number if schema or note else None
     if schema and len(data) > MAX_PARSED_BYTES:
         return _Content("hex", None, number, f"more than {MAX_PARSED_BYTES} bytes are not taken apart here")
     try:

@@ -10,14 +10,14 @@ from typing import Any
 
 from messaging.reading.cluster import KafkaReader
 from messaging.reading.codec import JsonSchema, TopicCodec
-from messaging.reading.decode import MAX_TEXT, Schemas, decode
+from messaging.reading.decode import MAX_TEXT, SchemaLookup, Schemas, decode
 from messaging.reading.model import Offsets, Place, Record, Watermarks
 from messaging.reading.parts import Deadline, NotFoundError, ReadError, attempt
 from messaging.reading.scan import LateError
 from messaging.reading.search import Search, Texts
 from messaging.reading.topics import find
 from messaging.streams.schema_registry import RegistryClient
-from messaging.streams.wire import Schema
+from messaging.streams.wire import HEADER, Schema, id_of
 
 DEFAULT_LIMIT = 50
 MAX_MESSAGES = 500
@@ -75,7 +75,7 @@ def read(
     share = max(1, min(query.limit, MAX_MESSAGES // max(1, len(marks))))
     text = min(MAX_TEXT, MAX_PAGE_TEXT // (share * max(1, len(marks))))
     # without a registry, the wire format has no meaning
-    schemas = _schemas(registry, name, deadline) if registry else Schemas()
+    schemas = _schemas(registry, deadline) if registry else Schemas()
     is_newest = query.mode == "newest"
     search = Search(query.texts, schemas, marks, backwards=is_newest) if query.texts else None
 
@@ -202,7 +202,7 @@ def _longer(length: int, started: float, deadline: Deadline | None) -> int:
     return length * _GROWTH if has_time else length
 
 
-def _schemas(registry: RegistryClient, topic: str, deadline: Deadline) -> Schemas:
+def _schemas(registry: RegistryClient, deadline: Deadline) -> Schemas:
     codec = TopicCodec(registry)
 
     @cache
@@ -212,17 +212,23 @@ def _schemas(registry: RegistryClient, topic: str, deadline: Deadline) -> Schema
             return None, f"schema {number} could not be read in time"
         return attempt(lambda: codec.reader(number))
 
-    @cache
-    def has_key_schema() -> tuple[bool | None, str | None]:
-        if deadline.left() < REGISTRY_SECONDS:
-            return None, "the schema of keys could not be read in time"
-        return attempt(lambda: codec.has_key_schema(topic))
+    asked: set[bytes] = set()
+    problem = None
 
-    def look_for_key(number: int) -> tuple[Schema | JsonSchema | None, str | None]:
-        is_keyed, problem = has_key_schema()
-        return look(number) if is_keyed else (None, problem)
+    def of_key(record: Record) -> SchemaLookup | None:
+        nonlocal problem
+        if not (record.key and id_of(record.key)):
+            return None
+        if problem is None and deadline.left() < REGISTRY_SECONDS and record.key[:HEADER] not in asked:
+            problem = "the schema of the key could not be read in time"
+        asked.add(record.key[:HEADER])
+        if problem is None:  # after a failure, further requests would only take time
+            has_schema, problem = attempt(lambda: codec.has_key_schema(record))
+            if problem is None:
+                return look if has_schema else None
+        return lambda _: (None, problem)
 
-    return Schemas(of_keys=look_for_key, of_values=look)
+    return Schemas(of_key=of_key, of_values=look)
 
 
 def _message(record: Record, schemas: Schemas, most: int) -> _Shown:
@@ -234,7 +240,7 @@ def _message(record: Record, schemas: Schemas, most: int) -> _Shown:
         "offset": record.offset,
         "timestamp": record.timestamp,
         "size": sum(len(text or b"") for text in texts) + sum(len(name) for name, _ in record.headers),
-        "key": decode(record.key, schemas.of_keys, most=most, is_key=True),
+        "key": decode(record.key, schemas.of_key(record), most=most, is_key=True),
         "value": decode(record.value, schemas.of_values, most=most),
         "headers": [
             {"name": name[:MAX_HEADER_TEXT], "value": decode(value, most=MAX_HEADER_TEXT)}

@@ -14,14 +14,14 @@ from collections.abc import Mapping
 from decimal import Decimal, InvalidOperation
 from typing import Any
 
-from messaging.config.documents import MAX_JSON_DEPTH, load_json
+from messaging.config.documents import load_json
 from messaging.errors import MessagingError
 from messaging.reading import formats
-from messaging.reading.codec import JsonSchema, TopicCodec
+from messaging.reading.codec import JsonSchema, TopicCodec, readable
 from messaging.reading.model import Record
 from messaging.reading.positions import moment
 from messaging.streams.json_encoder import SavedEncoder
-from messaging.streams.wire import Schema, WireError, id_of
+from messaging.streams.wire import WireError, id_of
 from messaging.texts import LimitError
 
 _PARTS = [part + suffix for part in ("key", "value") for suffix in ("", "Schema", "Base64", "Problem")]
@@ -44,7 +44,7 @@ def document(record: Record, codec: TopicCodec | None, *, raw: bool = False) -> 
         "timestamp": formats.iso(record.timestamp),
     }
     # A key without a schema is bytes, whatever it begins with: a 64-bit number looks like a schema id.
-    is_encoded = codec and not raw and id_of(record.key) and codec.has_key_schema(record.topic)
+    is_encoded = codec and not raw and codec.has_key_schema(record)
     members |= _part("key", record.key, codec if is_encoded else None, raw=raw)
     members |= _part("value", record.value, codec, raw=raw)
     if record.headers:
@@ -67,25 +67,6 @@ def arguments(content: Any, codec: TopicCodec | None) -> dict[str, Any]:
         "headers": [(str(header["name"]), _bytes(header, "value", None)) for header in headers],
         "timestamp": moment(str(content["timestamp"])) if content.get("timestamp") else 0,
     }
-
-
-def readable(data: bytes, schema: Schema | JsonSchema | None) -> Any:
-    """The readable form of a key or value: by its schema, as JSON, or as text.
-
-    Raises a WireError if the data does not fit its schema, a UnicodeDecodeError if it has none and is no
-    text.
-    """
-    if isinstance(schema, JsonSchema):
-        return schema.read(data)
-    if schema is not None:
-        return schema.read(data, logical=False)
-    text = data.decode()
-    if text[:1] in ("{", "["):
-        try:
-            return load_json(text, depth=MAX_JSON_DEPTH - 1)  # its document has one level more
-        except ValueError:
-            pass
-    return text
 
 
 def name_of(key: Any) -> Any:

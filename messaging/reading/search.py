@@ -21,7 +21,7 @@ class Texts:
         """Whether a record contains all texts; `problems` gets the reason if it could not be decoded."""
         headers = (f"{name}={(value or b'').decode(errors='replace')}" for name, value in record.headers)
         return (
-            (not self.key or has(record.key, self.key, schemas.of_keys, problems))
+            (not self.key or has(record.key, self.key, schemas.of_key(record), problems))
             and (not self.value or has(record.value, self.value, schemas.of_values, problems))
             and (not self.header or any(self.header in header for header in headers))
         )

@@ -1,11 +1,11 @@
 """What a change does to a running platform: classes of steps, differences, a verdict. Pure."""
 
-import json
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from typing import Any, Self
 
+from messaging.config.documents import load_json
 from messaging.engine_ping import STAND_IN
 from messaging.report import retention
 from messaging.report.preview import (
@@ -263,7 +263,7 @@ def _members(value: Any) -> Mapping[str, Any] | None:
     """What a value consists of; None for one that is whole."""
     if isinstance(value, str) and value[:1] in {"{", "["}:
         try:
-            value = json.loads(value)
+            value = load_json(value)
         except ValueError:
             return None
     if isinstance(value, dict):

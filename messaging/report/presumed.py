@@ -10,6 +10,8 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
+from messaging.texts import MAX_GENERATED_BYTES, read_text
+
 _ID = "presumed"
 _UNKNOWN = "04da6b54-80e4-46f7-96ec-b56ff0331ba9"
 """Pulumi's placeholder for values that only a deployment provides, such as a new provider's id."""
@@ -44,7 +46,7 @@ def main(events: str, state: str) -> None:
     """Writes the resources from the events into a new stack's state."""
     file = Path(state)
     document = json.loads(file.read_text(encoding="utf-8"))
-    lines = Path(events).read_text(encoding="utf-8").splitlines()
+    lines = read_text(Path(events), MAX_GENERATED_BYTES).splitlines()
     document["checkpoint"]["latest"]["resources"] = resources(lines)
     file.write_text(json.dumps(document), encoding="utf-8")
 

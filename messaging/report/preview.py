@@ -4,12 +4,12 @@
 violations are missing.
 """
 
-import json
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from messaging.config.documents import load_json
 from messaging.errors import MessagingError
 
 CONTAINER = "docker:index/container:Container"
@@ -119,7 +119,7 @@ def read(lines: Iterable[str], where: str) -> Preview:
         if not line.lstrip().startswith("{"):
             continue
         try:
-            event = json.loads(line)
+            event = load_json(line)
             if body := event.get("resourcePreEvent") or event.get("resOutputsEvent"):
                 step = _step(body["metadata"])
                 steps[step.urn, step.operation] = step  # the later event has the real values

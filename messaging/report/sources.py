@@ -5,6 +5,7 @@ from one file, and ``… judges BEFORE AFTER`` how the policies of two folders d
 STACK_FILE`` is for the copy of a stack's file that a temporary stack uses.
 """
 
+import hashlib
 import json
 import re
 import sys
@@ -12,10 +13,10 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
-import yaml
-
 from messaging import stack_files
+from messaging.config.documents import read_yaml_strings
 from messaging.report.changes import differences
+from messaging.texts import LimitError, read_bytes, read_text
 
 EXCEPTIONS = "policies/exceptions.json"
 """Its changes are allowed: the report lists exceptions."""
@@ -35,9 +36,9 @@ def policies(before: Path, after: Path) -> list[str]:
 
 def environment(file: Path) -> str:
     """The environment in a stack's file; empty if there is none."""
-    project = {"name": "messaging", **_document(file.with_name(stack_files.PROJECT_FILE))}
+    project = {"name": "messaging", **read_yaml_strings(file.with_name(stack_files.PROJECT_FILE))}
     return (
-        str(stack_files.configuration(project, _document(file)).get("environment", ""))
+        str(stack_files.configuration(project, read_yaml_strings(file)).get("environment", ""))
         if file.exists()
         else ""
     )
@@ -59,7 +60,7 @@ def _encrypted(path: str, value: object) -> Iterator[tuple[str, str]]:
 def forget_key(file: Path) -> None:
     """Removes the passphrase's salt or the key service from a stack's file, and leaves the rest as it is."""
     entry = rb"(?m)^(\xef\xbb\xbf)?(encryptionsalt|secretsprovider|encryptedkey):.*\n?([ \t]+\S.*\n?)*"
-    file.write_bytes(re.sub(entry, b"", file.read_bytes()))
+    file.write_bytes(re.sub(entry, b"", read_bytes(file)))
 
 
 def changed_secrets(before: Path, after: Path) -> list[str]:
@@ -69,23 +70,23 @@ def changed_secrets(before: Path, after: Path) -> list[str]:
 
 
 def _config(file: Path) -> Mapping[str, Any]:
-    config = _document(file).get("config")
+    config = read_yaml_strings(file).get("config")
     return config if isinstance(config, dict) else {}
-
-
-def _document(file: Path) -> Mapping[str, Any]:
-    try:
-        # Kept as texts: the engine reports errors in the file.
-        document = yaml.load(file.read_bytes(), Loader=yaml.BaseLoader)  # noqa: S506 - texts
-    except (OSError, ValueError, yaml.YAMLError):
-        return {}
-    return document if isinstance(document, dict) else {}
 
 
 def _pack(project: Path) -> dict[str, str]:
     """The contents of all files of the policies, by name."""
     files = [file for kind in ("*.py", "*.json", "*.yaml") for file in (project / "policies").rglob(kind)]
-    return {str(file.relative_to(project)): file.read_text(encoding="utf-8") for file in files}
+    return {str(file.relative_to(project)): _content(file) for file in files}
+
+
+def _content(file: Path) -> str:
+    """A file's text; its digest if it is too large or no text, so that its changes still count."""
+    try:
+        return read_text(file).replace("\r\n", "\n")
+    except ValueError:
+        with file.open("rb") as stream:
+            return hashlib.file_digest(stream, "sha256").hexdigest()
 
 
 def main(question: str, *files: str) -> None:
@@ -102,4 +103,7 @@ def main(question: str, *files: str) -> None:
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    try:
+        main(*sys.argv[1:])
+    except LimitError as refusal:
+        sys.exit(f"error: {refusal}")

@@ -12,6 +12,7 @@ from urllib.parse import unquote, urlsplit
 from messaging.errors import MessagingError
 from messaging.security import aws
 from messaging.security.credentials import MECHANISMS, Account, Credentials, PasswordAccount
+from messaging.texts import read_bytes, text_of
 
 CONNECTION = (
     *("bootstrap.servers", "security.protocol", "sasl.mechanism", "sasl.username", "sasl.password"),
@@ -32,9 +33,9 @@ _SAME = {
     "basic.auth.user.info": f"{REGISTRY}basic.auth.user.info",
 }
 """Other names, most of them Java's, of what is read here."""
-_JAVA = re.compile(r"(?m)^\s*(sasl\.jaas|ssl\.(truststore|keystore\.(type|key|certificate)))")
+_JAVA = re.compile(r"(?m)^[ \t\f]*(sasl\.jaas|ssl\.(truststore|keystore\.(type|key|certificate)))")
 _ESCAPE = re.compile(r"\\(u[0-9A-Fa-f]{4}|.)", re.DOTALL)
-_OPTION = re.compile(r"""(\w+)\s*=\s*("(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|[^\s;]+)""")
+_OPTION = re.compile(r"""\b(\w++)\s*+=\s*+("(?:[^"\\]|\\.)*+"|'(?:[^'\\]|\\.)*+'|[^\s;]+)""")
 _OLD_STORE = b"\xfe\xed\xfe\xed"
 
 
@@ -57,7 +58,7 @@ def parse(text: str) -> dict[str, str]:
     """The settings in a file, as kcat's `-F` takes it or as Java's properties."""
     is_java = bool(_JAVA.search(text))
     if is_java:
-        text = re.sub(r"(?<!\\)((?:\\\\)*)\\\n[ \t]*", r"\1", text)
+        text = re.sub(r"(?<!\\)((?:\\\\)*+)\\\r?\n[ \t]*", r"\1", text)
     found = {}
     for line in text.splitlines():
         name, _, value = line.strip().partition("=")
@@ -105,10 +106,11 @@ def in_environment(variables: Mapping[str, str]) -> dict[str, str]:
 
 def joined(given: Mapping[str, str], environment: Mapping[str, str]) -> dict[str, str]:
     """Both, of which what is given counts more. Variables that are about other brokers count for nothing."""
-    servers = [set(_servers(one.get("bootstrap.servers", ""))) for one in (given, environment)]
-    if all(servers) and not servers[0] & servers[1]:
+    named = [set(servers(one.get("bootstrap.servers", ""))) for one in (given, environment)]
+    if all(named) and not named[0] & named[1]:
         return dict(given)
-    kept = {name: value for name, value in environment.items() if _subject(name) not in map(_subject, given)}
+    subjects = set(map(_subject, given))
+    kept = {name: value for name, value in environment.items() if _subject(name) not in subjects}
     url = f"{REGISTRY}url"
     if url in given and url in environment and given[url].rstrip("/") != environment[url].rstrip("/"):
         kept.pop(f"{REGISTRY}basic.auth.user.info", None)
@@ -118,7 +120,7 @@ def joined(given: Mapping[str, str], environment: Mapping[str, str]) -> dict[str
 def access(settings: Mapping[str, str]) -> Access:
     """What the settings mean; a :class:`ClientSettingsError` with all their faults."""
     faults: list[str] = []
-    brokers = ",".join(_servers(settings.get("bootstrap.servers", "")))
+    brokers = ",".join(servers(settings.get("bootstrap.servers", "")))
     if not brokers:
         faults.append("bootstrap.servers is missing: the brokers' addresses, such as kafka.example.org:9092")
     faults += [
@@ -221,21 +223,26 @@ def _certificates(settings: Mapping[str, str], faults: list[str]) -> tuple[str, 
 
 
 def _blocks(kind: str, text: str) -> Iterator[re.Match[str]]:
-    return re.finditer(rf"-----BEGIN ({kind})-----.*?-----END \1-----", text, re.DOTALL)
+    return re.finditer(rf"-----BEGIN ({kind})-----(?:[^-]|-(?!----))*+-----END \1-----", text, re.DOTALL)
 
 
 def _text(name: str, settings: Mapping[str, str], faults: list[str]) -> str:
     file = settings.get(f"{name}.location", "")
     if settings.get(f"{name}.pem"):
         return settings[f"{name}.pem"]
-    return (
-        _read(f"{name}.location", file, faults).decode(errors="replace") if file not in {"", "probe"} else ""
-    )
+    data = b"" if file in {"", "probe"} else _read(f"{name}.location", file, faults)
+    try:
+        return text_of(data)
+    except ValueError:  # the text between the certificates may have any encoding
+        return data.decode(errors="replace")
 
 
 def _read(name: str, file: str, faults: list[str]) -> bytes:
     try:
-        return Path(file).expanduser().read_bytes()
+        return read_bytes(Path(file).expanduser())
+    except ValueError as error:
+        faults.append(f"{name} is {file}, which cannot be read: {error}")
+        return b""
     except OSError as error:
         faults.append(f"{name} is {file}, which cannot be read: {error.strerror}")
         return b""
@@ -304,10 +311,10 @@ def _unescaped(found: re.Match[str]) -> str:
     return {"n": "\n", "t": "\t", "r": "\r", "f": "\f"}.get(code, code)
 
 
-def _servers(text: str) -> list[str]:
+def servers(text: str) -> list[str]:
     """Each with its port; Kafka's own is what librdkafka takes where none is named."""
     found = [one.strip().rpartition("://")[2] for one in text.split(",") if one.strip()]
-    return [one if re.search(r":[^\]]*$", one) else f"{one}:9092" for one in found]
+    return [one if ":" in one.rpartition("]")[2] else f"{one}:9092" for one in found]
 
 
 def _subject(name: str) -> str:

@@ -20,6 +20,7 @@ from threading import Thread
 from typing import Any, Protocol
 
 from messaging.errors import MessagingError
+from messaging.texts import read_text
 
 FOLDER = "/etc/kafka/secrets"
 """Where a node finds its files. None of the images' own."""
@@ -150,8 +151,7 @@ class Files:
         """As they are now; a NoCredentialsError if a file cannot be read."""
         try:
             trust, *pair = (
-                Path(name).read_text(encoding="ascii") if name else ""
-                for name in (self.trust, self.key, self.certificate)
+                read_text(Path(name)) if name else "" for name in (self.trust, self.key, self.certificate)
             )
         except (OSError, ValueError) as error:
             raise NoCredentialsError(f"a file with a certificate cannot be read: {error}") from None

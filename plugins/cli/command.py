@@ -13,9 +13,11 @@ from typing import NoReturn
 
 from host import context
 from messaging import backends
+from messaging.config.documents import read_yaml_strings
 from messaging.stack_files import PROJECT_FILE, configuration, file_name, short_name
+from messaging.texts import LimitError
 from plugins.cli import engine, find, passphrase
-from plugins.cli.request import mapping_in, read
+from plugins.cli.request import read
 from plugins.cli.routing import Router
 
 _PACK, _LEVELS = "PULUMI_OPTION_POLICY_PACK", "PULUMI_OPTION_POLICY_PACK_CONFIG"
@@ -33,7 +35,7 @@ def main() -> NoReturn:
         set_defaults(cli, sys.argv[1:], os.environ)
         engine.refuse_another(cli, sys.argv[1:], os.environ)
         os.execv(cli, ["pulumi", *sys.argv[1:]])  # noqa: S606 - replaces this process on purpose
-    except find.NoCliError as error:
+    except (find.NoCliError, LimitError) as error:
         sys.exit(f"error: {error}")
     except OSError as error:
         sys.exit(f"error: the Pulumi CLI cannot be run: {error}")
@@ -50,12 +52,12 @@ def set_defaults(cli: Path, arguments: Sequence[str], environment: MutableMappin
     # The CLI serializes the whole state for each step, and Go would collect garbage after nearly every one.
     environment.setdefault("GOGC", "400")
 
-    settings = mapping_in(project / PROJECT_FILE)
+    settings = read_yaml_strings(project / PROJECT_FILE)
     places = backends.find(project, settings, environment)
     backend, stack = Router(places=places, folder=project, cli=cli, environment=environment).route(request)
     if (places.is_default and not request.logs_in) or backend != places.chosen:
         environment["PULUMI_BACKEND_URL"] = backend
-    stack_file = mapping_in(project / file_name(stack))
+    stack_file = read_yaml_strings(project / file_name(stack))
     kind = configuration(settings, stack_file).get("environment") if stack else None
     levels = project / "policies" / f"{kind}.json"
     own_pack = (levels.parent / "PulumiPolicy.yaml").is_file()

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from messaging.backends import CLOUD
+from messaging.texts import read_bytes
 from plugins.cli import find
 
 _PASSPHRASE, _PASSPHRASE_FILE = "PULUMI_CONFIG_PASSPHRASE", "PULUMI_CONFIG_PASSPHRASE_FILE"
@@ -50,7 +51,7 @@ def _given(environment: Mapping[str, str]) -> str | None:
     if _PASSPHRASE in environment or not file:
         return environment.get(_PASSPHRASE)
     with suppress(OSError, ValueError):
-        return Path(file).read_text(encoding="utf-8").strip()
+        return read_bytes(Path(file)).decode().strip()
     return file
 
 

@@ -4,11 +4,6 @@ import argparse
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
-
-import yaml
-
-from messaging.texts import text_of
 
 _CREATING = ("init", "new", "create")
 _NAMING = (*_CREATING, "select", "rm", "remove", "delete")
@@ -56,13 +51,3 @@ def read(arguments: Sequence[str], environment: Mapping[str, str]) -> Request:
         logs_in=command == "login",
         is_about_backends=command in {"login", "logout"} or verb == "migrate",
     )
-
-
-def mapping_in(file: Path) -> dict[str, Any]:
-    """The mapping in a YAML or JSON file; empty if it cannot be read, which the CLI reports."""
-    try:
-        # All values stay strings, so that none, such as an invalid date, fails to parse.
-        content = yaml.load(text_of(file.read_bytes()), Loader=yaml.BaseLoader)  # noqa: S506 - texts
-    except (OSError, ValueError, yaml.YAMLError):
-        return {}
-    return content if isinstance(content, dict) else {}

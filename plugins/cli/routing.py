@@ -10,10 +10,11 @@ from pathlib import Path
 
 from messaging import backends
 from messaging.backends import Backends
+from messaging.config.documents import read_yaml_strings
 from messaging.report.redact import Redactor
 from messaging.stack_files import PROJECT_FILE, short_name
 from plugins.cli import find
-from plugins.cli.request import Request, mapping_in
+from plugins.cli.request import Request
 
 _NO_SUCH_STACK = 6
 _SECONDS = 30
@@ -112,7 +113,7 @@ class Router:
 
     def _selected(self, backend: str) -> str:
         """The stack that `pulumi stack select` has chosen in a backend, from the CLI's own file."""
-        noted = mapping_in(self._note("workspace.json"))
+        noted = read_yaml_strings(self._note("workspace.json"))
         return str((noted.get("stacks") or {}).get(backend) or noted.get("stack") or "")
 
     def _note(self, name: str) -> Path:

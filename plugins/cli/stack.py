@@ -5,11 +5,12 @@ an empty one.
 """
 
 import os
-import re
 import subprocess
 import sys
 from getpass import getpass
 from pathlib import Path
+
+from messaging.config.documents import read_yaml_strings
 
 _PULUMI = str(Path(sys.executable).with_name("pulumi"))
 _PASSPHRASE = "PULUMI_CONFIG_PASSPHRASE"  # noqa: S105 - a variable's name
@@ -37,7 +38,7 @@ def _select(stack: str) -> subprocess.CompletedProcess[str]:
 def _ask(stack: str) -> str:
     """Asks for the passphrase that the stack's file has been given, or twice for a new one."""
     file = Path(f"Pulumi.{stack.rpartition('/')[2]}.yaml")
-    if file.is_file() and re.search(rb"(?m)^(\xef\xbb\xbf)?encryptionsalt:", file.read_bytes()):
+    if file.is_file() and "encryptionsalt" in read_yaml_strings(file):
         return getpass(f"Enter the passphrase of the stack {stack}: ")
     while True:
         passphrase = getpass(f"Choose a passphrase for the secrets of the stack {stack}: ")

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 KEYS = ("policy", "stack", "resource", "reason", "approvedBy", "until")
+MAX_MIB = 16
 LONGEST_DAYS = 92
 """Days from today; after that, an exception must be approved again."""
 
@@ -57,7 +58,7 @@ def _stack(urn: str) -> str:
 def load(file: Path, policies: Collection[str], today: date) -> Exceptions:
     """Reads the exceptions in a file."""
     try:
-        entries = json.loads(file.read_text(encoding="utf-8"))
+        entries = _entries(file)
         faults = [
             f"  exception {number}: {fault}"
             for number, entry in enumerate(entries, 1)
@@ -70,10 +71,21 @@ def load(file: Path, policies: Collection[str], today: date) -> Exceptions:
     return Exceptions(granted=entries, today=today)
 
 
+def _entries(file: Path) -> Any:
+    with file.open("rb") as stream:
+        data = stream.read(MAX_MIB * 2**20 + 1)
+    if len(data) > MAX_MIB * 2**20:
+        raise ValueError(f"it is larger than the limit of {MAX_MIB} MiB")
+    try:
+        return json.loads(data)
+    except RecursionError:
+        raise ValueError("it is nested too deeply: the limit is 2 levels") from None
+
+
 def _faults(entry: Any, policies: Collection[str], today: date) -> Iterable[str]:
     texts = entry if isinstance(entry, dict) else {}
     if {*texts} != {*KEYS} or not all(isinstance(text, str) and text.strip() for text in texts.values()):
-        yield f"{entry!r} does not have a text for each of {', '.join(KEYS)}, and no more"
+        yield f"{entry!r:.300} does not have a text for each of {', '.join(KEYS)}, and no more"
         return
     if entry["policy"] not in policies:
         yield f"policy is {entry['policy']!r}; one that policies/README.md lists is allowed"

@@ -13,7 +13,7 @@ OURS = {"benchmarks", "components", "host", "images", "messaging", "plugins", "p
 ALLOWED = {
     "components": {"messaging"},
     "host": set(),
-    "images": {"host"},
+    "images": {"host", "messaging"},  # .site.yaml has one reader, with its limits
     "messaging": {"host"},
     "plugins": {"host", "messaging"},
     # A guardrail that shares code with the program shares its faults.

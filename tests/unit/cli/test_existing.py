@@ -48,6 +48,21 @@ def test_the_stacks_file_says_how_to_log_in_before_the_first_update(stack, monke
     assert projects.platform_of("dev").login.account.password == "of pulumi"
 
 
+@pytest.mark.parametrize("url", [None, 8081, "registry:8081"])
+def test_a_registry_without_an_address_is_refused(stack, url):
+    stack({"url": url})
+
+    with pytest.raises(ProjectError, match=r"schemaRegistry\.url is"):
+        projects.platform_of("dev")
+
+
+def test_empty_brokers_are_refused_by_their_key(stack):
+    stack(brokers=None)
+
+    with pytest.raises(ProjectError, match=r"kafka\.brokers is empty"):
+        projects.platform_of("dev")
+
+
 def test_all_mistakes_in_the_section_are_told(stack):
     stack(authority="missing.pem", login="kerberos")
 

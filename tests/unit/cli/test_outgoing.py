@@ -67,6 +67,15 @@ def test_a_key_is_decoded_if_its_stream_has_a_key_schema(registry, topic):
     assert on_page(registry, key=key).key.preview == "5"
 
 
+def test_a_key_in_a_copy_of_a_stream_is_decoded_if_it_fits(registry):
+    key, value = registry.add("other-key", CUSTOMER) + b"\x0a", registry.add("other-value", ORDER) + b"\x02"
+
+    assert consumed(registry, value, key)["key"] == {"id": 5}
+    assert on_page(registry, value, key).key.preview == "5"
+    for document in (consumed(registry, value, key + b"\0\0"), consumed(registry, b"plain", key)):
+        assert [name for name in document if name.startswith("key")] == ["keyBase64"]
+
+
 def test_a_windowed_key_is_bytes_with_a_reason_and_is_copied(registry):
     key = registry.add("t-key", CUSTOMER) + b"\x0a" + struct.pack(">q", 1_760_000_000_000)
     document = consumed(registry, key=key)

@@ -8,6 +8,10 @@ from pathlib import Path
 
 import pytest
 
+from messaging.cli import schemas
+from messaging.errors import MessagingError
+from tests.unit.reading.known import Registry
+
 ROOT = Path(__file__).resolve().parents[3]
 
 
@@ -65,3 +69,20 @@ def test_stale_and_left_over_pages_are_told_and_put_right(project):
     assert "docs/streams/gone.md" in told
     messaging(project, "docs", "--check")
     assert not left.exists()
+
+
+@pytest.mark.parametrize(
+    ("text", "kind", "language"),
+    [
+        ('syntax = "proto3";', "AVRO", "Protobuf"),
+        ('{"type": "object", "properties": {}}', "AVRO", "JSON Schema"),
+        ('"string"', "JSON", "JSON Schema"),
+    ],
+)
+def test_other_schema_languages_are_refused_by_their_name(tmp_path, text, kind, language):
+    registry, file = Registry(), tmp_path / "order"
+    registry.add("orders-value", '"string"', kind)
+    file.write_text(text)
+
+    with pytest.raises(MessagingError, match=f"is {language}.*only Avro"):
+        schemas._fitting(registry, "orders-value", file)

@@ -74,6 +74,22 @@ def test_a_mistake_is_told_with_its_key(load: Load, values: dict[str, Any], key:
     assert f"\n  - messaging:{key} " in refusal(load, **values)
 
 
+@pytest.mark.parametrize("brokers", ["PLAINTEXT://a:1,SASL_SSL://b:2", "a:1, b:2", " a:1 ,b:2,"])
+def test_brokers_may_be_written_as_for_the_command_line(load: Load, brokers: str) -> None:
+    cluster = load(kafka={"brokers": brokers}, **REGISTRY).existing
+
+    assert cluster
+    assert cluster.brokers == "a:1,b:2"
+
+
+@pytest.mark.parametrize("brokers", ["a:1 b:2", "a", ["a:1"], None, 9092])
+def test_a_wrong_address_is_the_only_fault(load: Load, brokers: Any) -> None:
+    told = refusal(load, kafka=USER | {"brokers": brokers}, kafkaPassword="word", **REGISTRY)
+
+    assert told.count("\n  - ") == 1
+    assert "\n  - messaging:kafka.brokers is " in told
+
+
 def test_everything_about_own_brokers_is_refused_at_once(load: Load) -> None:
     own = {"cluster": {"brokers": 3, "replicationFactor": 3}, "loadBalancer": {"mode": "proxy"}}
 

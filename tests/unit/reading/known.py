@@ -15,7 +15,7 @@ class Known(TopicCodec):
     def schema(self, number):
         return self._schema
 
-    def has_key_schema(self, topic):
+    def has_key_schema(self, record):
         return True
 
 

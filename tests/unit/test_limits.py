@@ -1,0 +1,202 @@
+"""Each file that is parsed has limits: past them it is refused quickly, by a message that names the limit."""
+
+import io
+import json
+import resource
+import shutil
+import subprocess
+import sys
+from datetime import date
+from pathlib import Path
+
+import pytest
+
+from messaging.cli import input_lines, projects
+from messaging.config import documents, existing_cluster
+from messaging.config.documents import load_json, read_json, read_placed_yaml
+from messaging.config.fields import Fields, shown
+from messaging.errors import MessagingError
+from messaging.report import sources
+from messaging.security import client_settings
+from messaging.security.credentials import Files
+from messaging.texts import MAX_FILE_BYTES, MAX_GENERATED_BYTES, MIB, LimitError, read_bytes
+from policies.guardrails import exceptions
+
+ROOT = Path(__file__).resolve().parents[2]
+BIN = Path(sys.executable).parent
+ENDLESS = Path("/dev/zero")
+
+
+def repeated(first, later):
+    """Nine anchors, each of which repeats the one before ten times."""
+    lines = [f"a{n}: &a{n} {later % ', '.join([f'*a{n - 1}'] * 10)}" for n in range(1, 9)]
+    return "\n".join([f"a0: &a0 {first}", *lines, ""])
+
+
+PAST_A_LIMIT = {
+    "aliases": repeated("[x, x, x]", "[%s]"),
+    "merges": repeated("{x: 1}", "{<<: [%s]}"),
+    "long aliases": repeated("x" * 100_000, "[%s]"),
+    "depth": f"a: {'[' * 100_000}{']' * 100_000}\n",
+    "depth by aliases": "a0: &a0 []\n" + "".join(f"a{n + 1}: &a{n + 1} [*a{n}]\n" for n in range(70)),
+    "number": f"a: 1{':1' * 100_000}\n",
+}
+
+
+@pytest.mark.parametrize("kind", PAST_A_LIMIT)
+def test_yaml_past_a_limit_is_refused_with_its_line(kind):
+    with pytest.raises(LimitError, match=r"line \d+.* limit"):
+        read_placed_yaml(PAST_A_LIMIT[kind])
+
+
+def test_an_alias_inside_its_own_anchor_is_refused():
+    with pytest.raises(LimitError, match="itself"):
+        read_placed_yaml("a: &a [*a]")
+
+
+def test_the_deepest_documents_are_read():
+    yaml_depth, json_depth = documents.MAX_YAML_DEPTH, documents.MAX_JSON_DEPTH
+    for read, depth in ((read_placed_yaml, yaml_depth), (read_json, json_depth), (load_json, json_depth)):
+        assert read("[" * depth + "]" * depth)
+        with pytest.raises(LimitError, match=str(depth)):
+            read("[" * (depth + 1) + "]" * (depth + 1))
+
+
+def test_merged_keys_may_be_overridden_at_any_level():
+    document, _ = read_placed_yaml("a: &a {x: 1}\nin: {b: &b {<<: *a, x: 2}}\nc: {<<: *b}\n")
+
+    assert document["c"] == document["in"]["b"] == {"x": 2}
+
+
+def test_only_the_beginning_of_a_large_value_is_built_for_a_message():
+    value = ["x"]
+    for _ in range(30):
+        value = [value, {"k": value}]
+
+    assert len(shown(value)) < 100
+    assert shown({"a": [1, "b", None]}) == repr({"a": [1, "b", None]})
+
+
+def test_a_file_of_exactly_the_limit_is_read(tmp_path):
+    (tmp_path / "file").write_bytes(b"ab")
+
+    assert read_bytes(tmp_path / "file", 2) == b"ab"
+    with pytest.raises(LimitError):
+        read_bytes(tmp_path / "file", 1)
+
+
+def two_gigabytes():
+    if sys.platform == "linux":
+        resource.setrlimit(resource.RLIMIT_AS, (2 * 10**9, 2 * 10**9))
+
+
+@pytest.mark.parametrize(
+    ("file", "kind", "command"),
+    [
+        ("schemas/streams.yaml", "aliases", "messaging schema check"),
+        ("Pulumi.dev.yaml", "merges", "messaging topic list"),
+        ("Pulumi.yaml", "depth", "messaging topic list"),
+        ("Pulumi.dev.yaml", "aliases", "python -m messaging.report.sources secrets Pulumi.dev.yaml"),
+        ("client.properties", "endless", "messaging --client-config client.properties topic list"),
+        ("events", "deep event", "messaging preview-report events"),
+    ],
+)
+def test_a_command_refuses_a_file_past_a_limit(tmp_path, file, kind, command):
+    shutil.copy(ROOT / "Pulumi.yaml", tmp_path)
+    shutil.copytree(ROOT / "schemas", tmp_path / "schemas")
+    (tmp_path / file).unlink(missing_ok=True)
+    if kind == "endless":
+        (tmp_path / file).symlink_to(ENDLESS)
+    else:
+        others = {"large": '"int"' + " " * MAX_FILE_BYTES, "deep event": '{"a":' * 100_000}
+        (tmp_path / file).write_text((PAST_A_LIMIT | others)[kind])
+    program, *arguments = command.split()
+
+    done = subprocess.run(
+        [BIN / program, *arguments],
+        cwd=tmp_path,
+        capture_output=True,
+        text=True,
+        timeout=60,
+        check=False,
+        preexec_fn=two_gigabytes,
+    )
+
+    assert done.returncode == 1
+    assert "Traceback" not in done.stderr
+    assert "limit" in done.stderr
+    assert Path(file).name in done.stderr
+
+
+def test_the_pulumi_command_refuses_its_files_past_a_limit(tmp_path):
+    from plugins.cli.command import set_defaults
+
+    (tmp_path / "Pulumi.yaml").write_text(PAST_A_LIMIT["depth"])
+
+    with pytest.raises(LimitError, match=r"Pulumi\.yaml"):
+        set_defaults(Path("pulumi"), ["preview", "--cwd", str(tmp_path)], {})
+
+
+def test_endless_certificates_and_settings_are_refused():
+    faults = []
+    existing_cluster.certificate_file(str(ENDLESS), "kafka.authority", Fields({}, faults), ROOT)
+    assert "limit" in faults[0].problem
+
+    for read in (
+        Files(trust=str(ENDLESS)).credentials,
+        lambda: projects.text_in(ENDLESS),
+        lambda: client_settings.login({"ssl.ca.location": str(ENDLESS)}),
+        lambda: client_settings.login({"ssl.keystore.location": str(ENDLESS)}),
+    ):
+        with pytest.raises(MessagingError, match="limit"):
+            read()
+
+
+@pytest.mark.parametrize(
+    "text",
+    ["\n" * MIB, f"sasl.jaas.config={'a' * MIB}", f"ssl.certificate.pem={'-----BEGIN CERTIFICATE-----' * 50_000}"],
+    ids=["empty lines", "one word", "open blocks"],
+)
+@pytest.mark.timeout(30)
+def test_long_client_settings_take_no_quadratic_time(text):
+    with pytest.raises(MessagingError, match=r"bootstrap\.servers"):
+        client_settings.access(client_settings.parse(text))
+
+
+def test_exceptions_past_a_limit_are_refused(tmp_path):
+    (tmp_path / "deep").write_text("[" * 100_000)
+
+    for file in (ENDLESS, tmp_path / "deep"):
+        with pytest.raises(exceptions.ExceptionsError, match="limit"):
+            exceptions.load(file, (), date(2026, 1, 1))
+
+
+def test_a_change_of_a_policy_file_past_the_limit_still_counts(tmp_path):
+    for side in "ab":
+        (tmp_path / side / "policies").mkdir(parents=True)
+        (tmp_path / side / "policies" / "prod.json").write_text(" " * MAX_FILE_BYTES + json.dumps({side: 1}))
+
+    assert sources.policies(tmp_path / "a", tmp_path / "b")
+
+
+@pytest.mark.parametrize("raw", [False, True])
+def test_an_endless_line_is_refused(raw):
+    with ENDLESS.open("rb") as stream, pytest.raises(MessagingError, match=r"line 1 .* limit"):
+        input_lines.checked(stream, str, raw=raw)
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
+def test_long_lines_below_the_limit_stay_whole(encoding):
+    lines = ["\U0001f600ä" * MIB, "b"]
+
+    assert list(input_lines.checked(io.BytesIO("\n".join(lines).encode(encoding)), str, raw=False)) == lines
+
+
+def test_the_manual_states_the_limits():
+    table = (ROOT / "docs" / "configuration.md").read_text().partition("## Limits of files")[2]
+    sizes = (MAX_FILE_BYTES, MAX_GENERATED_BYTES, input_lines.MAX_LINE_BYTES, exceptions.MAX_MIB * MIB)
+    depths = (documents.MAX_YAML_DEPTH, documents.MAX_JSON_DEPTH)
+
+    assert all(f"{size // MIB} MiB" in table for size in sizes)
+    assert all(f"{depth} levels" in table for depth in depths)
+    assert f"{documents.MAX_YAML_VALUES:,}" in table
