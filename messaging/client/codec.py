@@ -10,12 +10,11 @@ import time
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
-from fastavro.read import SchemaResolutionError
-
 from messaging.client.errors import InvalidMessage, SettingsError, Unreadable
 from messaging.client.letters import stream_of
 from messaging.client.refusals import schema_missing
 from messaging.streams import wire
+from messaging.streams.avro_decoder import ResolutionError
 from messaging.streams.schema_registry import RegistryError, UnreachableError
 
 if TYPE_CHECKING:
@@ -102,14 +101,26 @@ class Codec:
         """
         return self._read(data, self.newest(f"{stream_of(topic)}-value"))
 
-    def key(self, data: bytes | None) -> Any:
-        """A key, decoded by its own schema; text or bytes if it has none."""
-        if data is None or wire.id_of(data):
-            return data and self._read(data, None)
+    def key(self, data: bytes | None, topic: str | None = None) -> Any:
+        """A key, decoded by the schema that it names if its stream has a schema for keys; else text or bytes.
+
+        Numbers and the windows of Kafka Streams begin with a zero byte, too: they stay bytes. Without a
+        `topic`, nobody waits for a schema that the registry does not have.
+        """
+        if not data or data[0]:
+            try:
+                return None if data is None else data.decode()
+            except UnicodeDecodeError:
+                return data
+        number = wire.id_of(data)
         try:
-            return data.decode()
-        except UnicodeDecodeError:
-            return data
+            if number and topic is None:
+                return wire.Codec(self._registry).schema(number).read(data)
+            if number and topic and self.newest(f"{stream_of(topic)}-key"):
+                return self._read(data, None)
+        except (Unreadable, wire.WireError):
+            pass
+        return data
 
     def _read(self, data: bytes, reader: wire.Schema | None) -> Any:
         number = wire.id_of(data)
@@ -118,7 +129,7 @@ class Codec:
         writer = self._schemas.get(number) or self._fetched(number)
         try:
             return writer.read(data, None if reader is None or reader.id == number else reader)
-        except SchemaResolutionError:
+        except ResolutionError:
             raise InvalidMessage(
                 f"it was written with schema {number}, which the stream's schema cannot read"
             ) from None
@@ -149,7 +160,7 @@ def _key(schema: wire.Schema | None, key: Any, value: Any) -> bytes | None:
             return data
         raise InvalidMessage(f"the key is {key!r}, and takes text or bytes: it has no schema")
     if schema.fields is None:
-        return None if key is None else _written(schema, key, "the key: ")
+        return _written(schema, key, "the key is missing: " if key is None else "the key: ")
     if key is None:
         fields = value if isinstance(value, Mapping) else {}
         key = {name: fields[name] for name in schema.fields if name in fields}

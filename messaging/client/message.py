@@ -35,4 +35,4 @@ class Message:
     @property
     def key(self) -> Any:
         """Decoded by its schema, otherwise text or bytes; None if there is none."""
-        return self._codec.key(self._key)
+        return self._codec.key(self._key, self.topic)

@@ -1,29 +1,37 @@
 """Parses, checks and normalizes Avro schemas. Pure.
 
-A schema is valid if both libraries that applications use, ``avro`` and ``fastavro``, accept it. They are
-loaded only for new schemas: versions in git were checked before.
+A schema is valid if Avro's specification allows it. As in Java, it may have comments; the text that is
+registered has none. Only new schemas are checked completely: versions in git were checked before.
 """
 
 import hashlib
 import json
 import re
-import warnings
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
 from messaging.config.documents import DocumentError, read_json
 from messaging.config.fields import shown
+from messaging.streams import avro_rules
+from messaging.streams.avro_defaults import Defaults
+from messaging.streams.avro_logical import logical_type
+from messaging.streams.avro_scalars import name_of
 
 PRIMITIVES = ("null", "boolean", "int", "long", "float", "double", "bytes", "string")
 NAMED = ("record", "enum", "fixed")
 INSIDE = {"array": "items", "map": "values"}
 MARK = "wordingId"
 """An attribute that makes some registries accept a schema as new; see :func:`marked`."""
+MAX_SIZE = 8 * 2**20
+"""Characters of a schema."""
+MAX_DEPTH = 150
+"""Records, arrays, maps and unions inside each other."""
 
+_TOO_DEEP = f"not usable: its records, arrays, maps and unions are nested more than {MAX_DEPTH} deep"
+_MOST_FAULTS = 100
 _NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_]*(\.[A-Za-z_][A-Za-z0-9_]*)*")
-_NEWER = r"Unknown (timestamp-nanos|local-timestamp-\w+|duration|big-decimal),|.*uuid requires .*not fixed"
-"""The library's warning about logical types that are newer than the library."""
+_STRING_OR_COMMENT = re.compile(r'("(?:[^"\\]++|\\.)*+"?)|//[^\r\n]*+|/\*.*?\*/|(/\*.*)', re.DOTALL)
 
 
 class SchemaError(ValueError):
@@ -59,7 +67,7 @@ class AvroSchema:
 
 
 def read(text: str, known: Mapping[str, AvroSchema] | None = None) -> AvroSchema:
-    """Parses a schema without the libraries; raises a SchemaError.
+    """Parses a schema without checking all of Avro's rules; raises a SchemaError.
 
     It may use the ``known`` types, or any type if that is None.
     """
@@ -67,10 +75,10 @@ def read(text: str, known: Mapping[str, AvroSchema] | None = None) -> AvroSchema
 
 
 def parse(text: str, known: Mapping[str, AvroSchema] | None = None) -> AvroSchema:
-    """Parses a schema and checks it with the libraries; raises a SchemaError."""
+    """Parses a schema and checks all of Avro's rules; raises a SchemaError."""
     reader = _Reader(text)
     schema = reader.schema(known or {})
-    if faults := reader.refused(whole(schema, known or {})):
+    if faults := reader.refused(schema.type, whole(schema, known or {}).types):
         raise SchemaError(faults)
     return schema
 
@@ -102,7 +110,7 @@ def placed(type_: Any, types: Mapping[str, dict[str, Any]]) -> Any:
         placed.add(node)
         # without a namespace it would take that of the type around it
         record = types[node] if "." in node else {"namespace": "", **types[node]}
-        if "fields" not in record:
+        if record["type"] != "record":
             return record
         return {**record, "fields": [{**field, "type": put(field["type"])} for field in record["fields"]]}
 
@@ -143,36 +151,9 @@ def describe(type_: Any) -> str:
         return str(type_)
     if inner := INSIDE.get(type_["type"]):
         return f"{type_['type']} of {describe(type_[inner])}"
-    if type_.get("logicalType") == "decimal":
+    if logical_type(type_) == "decimal":
         return f"decimal({type_.get('precision')}, {type_.get('scale', 0)})"
-    return str(type_.get("logicalType") or type_.get("name") or type_["type"])
-
-
-def with_bytes(type_: Any, value: Any, named: Mapping[str, Any]) -> Any:
-    """A JSON value with bytes instead of strings where its type requires them.
-
-    ``named`` has the named types by full name, as fastavro parsed them.
-    """
-    if isinstance(type_, list):
-        branches = [branch for branch in type_ if branch != "null"]
-        inner = [named.get(branch, branch) if isinstance(branch, str) else branch for branch in branches]
-        if isinstance(value, str):
-            kinds = [branch["type"] if isinstance(branch, dict) else branch for branch in inner]
-            binary = [branch for branch, kind in zip(inner, kinds, strict=True) if kind in {"bytes", "fixed"}]
-            inner = [] if "string" in kinds else binary[:1]
-        return with_bytes(inner[0], value, named) if value is not None and len(inner) == 1 else value
-    type_ = named.get(type_, type_) if isinstance(type_, str) else type_
-    kind = type_["type"] if isinstance(type_, dict) else type_
-    if kind in {"bytes", "fixed"} and isinstance(value, str):
-        return value.encode("latin-1", errors="replace")
-    if kind == "record" and isinstance(value, dict):
-        types = {field["name"]: field["type"] for field in type_["fields"]}
-        return {key: with_bytes(types.get(key, "null"), member, named) for key, member in value.items()}
-    if kind == "array" and isinstance(value, list):
-        return [with_bytes(type_["items"], item, named) for item in value]
-    if kind == "map" and isinstance(value, dict):
-        return {key: with_bytes(type_["values"], item, named) for key, item in value.items()}
-    return value
+    return logical_type(type_) or name_of(type_)
 
 
 def one_line(document: object) -> str:
@@ -187,11 +168,16 @@ class _Reader:
     """
 
     def __init__(self, text: str) -> None:
+        if len(text) > MAX_SIZE:
+            raise SchemaError(
+                [(1, f"not usable: it has {len(text):,} characters, and may have {MAX_SIZE:,}")]
+            )
         try:
-            self._document = read_json(text)
+            self._document = read_json(_without_comments(text))
         except DocumentError as error:
             raise SchemaError([(1, str(error))]) from None
         self._text = text
+        self._depth = 0
         self._faults: list[tuple[int, str]] = []
         self._types: dict[str, dict[str, Any]] = {}
         self._used: dict[str, tuple[str, str]] = {}
@@ -207,19 +193,32 @@ class _Reader:
             raise SchemaError(self._faults)
         return AvroSchema(one_line(self._document), type_, self._types, references)
 
-    def refused(self, schema: AvroSchema) -> list[tuple[int, str]]:
-        """What the libraries reject. Inner types come first, because the types around them fail, too."""
-        for name in reversed(self._types):
-            for part in self._types[name].get("fields", [{"name": "", "type": name}]):
-                if problem := _refusal(part, schema.types):
-                    self._fault((name, part["name"]) if part["name"] else self._used[name], problem)
-            if self._faults:
-                return self._faults
-        if problem := _refusal({"name": "", "type": schema.type}, schema.types):
+    def refused(self, type_: Any, types: Mapping[str, dict[str, Any]]) -> list[tuple[int, str]]:
+        """What breaks Avro's rules; ``types`` includes those of other schemas."""
+        for problem in avro_rules.of_type(type_):
             self._fault(("", ""), problem)
+        fields = []
+        for name, definition in self._types.items():
+            for problem in avro_rules.of_definition(definition):
+                self._fault(self._used[name], problem)
+            fields += (
+                [(name, part) for part in definition["fields"]] if definition["type"] == "record" else []
+            )
+        for name, part in fields:
+            for problem in avro_rules.of_field(part):
+                self._fault((name, part["name"]), problem)
+        if any(problem for definition in types.values() for problem in avro_rules.of_definition(definition)):
+            return self._faults  # defaults can only be checked against valid types
+        defaults = Defaults(types)
+        for name, part in fields:
+            if "default" in part and defaults.of(part) is None:
+                problem = f"has the default {shown(part['default'])}, which does not fit its type"
+                self._fault((name, part["name"]), problem)
         return self._faults
 
     def _fault(self, place: tuple[str, str], problem: str) -> None:
+        if len(self._faults) >= _MOST_FAULTS:  # finding a line takes a search through the text
+            return
         at = 0
         for name in filter(None, place):
             written = re.compile(rf'"name"\s*:\s*"([\w.]+\.)?{re.escape(name.rpartition(".")[2])}"')
@@ -229,27 +228,40 @@ class _Reader:
         self._faults.append((self._text.count("\n", 0, at) + 1, f"not Avro: {part} {problem}"))
 
     def _type(self, node: Any, space: str, place: tuple[str, str]) -> Any:
-        if isinstance(node, list):
-            return [self._type(branch, space, place) for branch in node]
         if isinstance(node, str):
             name = _full(node, space)
             if name not in PRIMITIVES:
                 self._used.setdefault(name, place)
             return name
         kind = node.get("type") if isinstance(node, dict) else None
-        if not isinstance(kind, str):
+        if not isinstance(kind, str) and not isinstance(node, list):
             self._fault(place, "has no type")
             return "null"
-        if kind in NAMED:
-            return self._definition(node, space, place)
-        content = {key: value for key, value in node.items() if key != MARK}
-        if inner := INSIDE.get(kind):
-            return {**content, inner: self._type(node.get(inner), space, place)}
-        content["type"] = self._type(kind, space, place)
-        return content["type"] if len(content) == 1 else content
+        inner = INSIDE.get(kind or "")
+        if kind in PRIMITIVES:
+            return kind if node.keys() <= {"type", MARK} else {k: v for k, v in node.items() if k != MARK}
+        if self._depth >= MAX_DEPTH and kind not in {"enum", "fixed"}:
+            raise SchemaError([(1, _TOO_DEEP)])
+        self._depth += 1
+        type_: Any
+        if isinstance(node, list):
+            type_ = [self._type(branch, space, place) for branch in node]
+        elif inner:
+            type_ = {key: value for key, value in node.items() if key != MARK}
+            type_[inner] = self._type(node.get(inner), space, place)
+        elif kind in {*NAMED, "error"}:
+            type_ = self._definition(node, space, place)
+        else:
+            type_ = self._type(kind, space, place)
+        self._depth -= 1
+        return type_
 
     def _definition(self, node: dict[str, Any], space: str, place: tuple[str, str]) -> str:
-        name = _full(str(node.get("name")), str(node.get("namespace", space)))
+        if node["type"] == "error":  # a record that a protocol can throw
+            node = node | {"type": "record"}
+        name = _full(
+            str(node.get("name")), space if node.get("namespace") is None else str(node["namespace"])
+        )
         if "name" not in node or not _NAME.fullmatch(name):
             self._fault(place, f"is named {name!r}. Names have letters, digits and _, no digit first")
         elif name in self._types:
@@ -289,26 +301,8 @@ def _without_defaults(node: dict[str, Any], space: str) -> dict[str, Any]:
     return kept
 
 
-def _refusal(node: dict[str, Any], types: Mapping[str, dict[str, Any]]) -> str:
-    """Why a library rejects a field, as the end of a sentence; empty if both accept it."""
-    import avro.schema  # each library takes a tenth of a second to load
-    import fastavro
-    from fastavro.validation import validate
-
-    name = node["name"] or "it"
-    alone = {**node, "name": name, "type": placed(node["type"], types)}
-    record = {"type": "record", "name": "_probe", "fields": [alone]}
-    named: dict[str, Any] = {}
-    try:
-        with warnings.catch_warnings():
-            warnings.simplefilter("error")
-            warnings.filterwarnings("ignore", _NEWER)
-            avro.schema.make_avsc_object(record)
-        parsed = fastavro.parse_schema(record, named_schemas=named)
-        value = with_bytes(parsed["fields"][0]["type"], node.get("default"), named)
-        if "default" not in node or validate({name: value}, parsed, raise_errors=False):
-            return ""
-    except Exception as error:  # noqa: BLE001 - broken schemas raise whatever they lead to
-        if "Default value" not in str(error):
-            return f"is refused: {str(error).rpartition('valid Avro schema: ')[2] or type(error).__name__}"
-    return f"has the default {shown(node['default'])}, which does not fit its type"
+def _without_comments(text: str) -> str:
+    """The text with blanks in place of its comments, so that lines and columns stay."""
+    if "//" not in text and "/*" not in text:
+        return text
+    return _STRING_OR_COMMENT.sub(lambda part: part[1] or part[2] or re.sub(r"[^\r\n]", " ", part[0]), text)

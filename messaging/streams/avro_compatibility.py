@@ -4,13 +4,24 @@ The rules are those of Avro's own checker, ``avro.compatibility``, and two more 
 misread: the scale of a decimal and the unit of a time.
 """
 
+import sys
 import warnings
 from collections.abc import Sequence
 from dataclasses import dataclass
 from enum import Enum
 from typing import Any
 
-from messaging.streams.avro import INSIDE, NAMED, AvroSchema, SchemaError, describe, placed
+from messaging.streams.avro import (
+    INSIDE,
+    MAX_DEPTH,
+    NAMED,
+    PRIMITIVES,
+    AvroSchema,
+    SchemaError,
+    describe,
+    placed,
+)
+from messaging.streams.avro_logical import logical_type
 
 LEVELS = (
     "BACKWARD",
@@ -22,6 +33,10 @@ LEVELS = (
     "NONE",
 )
 """Compatibility levels. Without TRANSITIVE, only the newest version counts."""
+_FRAMES = 1000 + 8 * MAX_DEPTH
+"""The library takes several calls for each level of a schema."""
+_NO_SPACE = "_no_namespace_."
+"""Inside a namespace, the library cannot find types that have none."""
 
 
 class Rule(Enum):
@@ -75,9 +90,11 @@ def unreadable(reader: AvroSchema, writer: AvroSchema) -> list[str]:
     from avro.errors import AvroException, AvroWarning
 
     warnings.simplefilter("ignore", AvroWarning)
+    sys.setrecursionlimit(max(sys.getrecursionlimit(), _FRAMES))
     try:
         types: list[Any] = [
-            avro.schema.make_avsc_object(placed(schema.type, schema.types)) for schema in (reader, writer)
+            avro.schema.make_avsc_object(_essence(placed(schema.type, schema.types)))
+            for schema in (reader, writer)
         ]
     except AvroException as error:
         raise SchemaError([(1, str(error))]) from None
@@ -126,6 +143,33 @@ def unreadable(reader: AvroSchema, writer: AvroSchema) -> list[str]:
     return list(dict.fromkeys(reasons)) if not whole else [_reason(whole, types[0], types[1], "the schema")]
 
 
+def _essence(node: Any) -> Any:
+    """A type with only what counts for compatibility; the library refuses more than Avro does."""
+    if isinstance(node, list):
+        return [_essence(branch) for branch in node]
+    if isinstance(node, str):
+        return node if node in PRIMITIVES or "." in node else _NO_SPACE + node
+    kept = (
+        "type",
+        "symbols",
+        "size",
+        "default",
+        *(("logicalType", "precision", "scale") if logical_type(node) else ()),
+    )
+    essence = {key: node[key] for key in kept if key in node}
+    if inner := INSIDE.get(node["type"]):
+        essence[inner] = _essence(node[inner])
+    if node["type"] in NAMED:
+        essence |= {"name": _essence(node["name"]), "aliases": _essence(node.get("aliases", []))}
+    if node["type"] == "record":
+        essence["fields"] = [
+            {key: field[key] for key in ("name", "aliases", "default") if key in field}
+            | {"type": _essence(field["type"])}
+            for field in node["fields"]
+        ]
+    return essence
+
+
 def _reason(rule: Rule, reader: Any, writer: Any, place: str) -> str:
     lost = rule is Rule.MISSING_ENUM_SYMBOLS and [
         symbol for symbol in writer.symbols if symbol not in reader.symbols
@@ -136,7 +180,7 @@ def _reason(rule: Rule, reader: Any, writer: Any, place: str) -> str:
     problem = rule.value.format(
         reader=names[0], writer=names[1], record=_name(writer), lost=", ".join(lost or ())
     )
-    return f"{place} {problem} ({rule.name})"
+    return f"{place} {problem} ({rule.name})".replace(_NO_SPACE, "")
 
 
 def _name(schema: Any) -> str:
@@ -156,4 +200,4 @@ def _counts(schema: Any) -> str:
     logical = str(schema.props.get("logicalType", ""))
     if logical == "decimal":
         return f"{schema.props.get('precision')}, {schema.props.get('scale') or 0}"
-    return logical.rpartition("-")[2] if "time" in logical else ""
+    return logical.rpartition("-")[2] if "time" in logical or logical == "date" else ""

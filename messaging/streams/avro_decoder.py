@@ -1,131 +1,341 @@
-"""Decodes Avro data exactly; fastavro alone would round decimals and lose the branches of unions."""
+"""Decodes Avro data exactly, and converts it to a reader's schema by the rules of Java's Avro.
+
+Each pair of types becomes a function once. Fastavro would round decimals, take the first branch of a union
+that a value can be promoted to, ignore the reader's logical types, and fail at the year 10000.
+"""
 
 from __future__ import annotations
 
-import io
-import json
-from copy import deepcopy
-from decimal import Decimal
-from typing import TYPE_CHECKING, Any
+import struct
+import threading
+from collections.abc import Callable, Mapping
+from typing import TYPE_CHECKING, Any, TypeAlias
 
-import fastavro
-from fastavro import _read_py  # the same reader in Python, which reports endlessly nested data as an error
-from fastavro.read import LOGICAL_READERS
-
-from messaging.streams.avro_encoder import Encoder, Record, name_of
-from messaging.streams.avro_guard import holds_itself
-from messaging.streams.avro_scalars import is_decimal
+from messaging.streams import avro_logical
+from messaging.streams.avro_defaults import Defaults
+from messaging.streams.avro_encoder import Record
+from messaging.streams.avro_scalars import definition, name_of, takes
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from messaging.streams.avro import AvroSchema
 
-_EXACT = "exact-decimal"
-_TEXT = "decimal-text"
+Decode: TypeAlias = Callable[[bytes, int], tuple[Any, int]]
+"""Returns the value at a position, and where it ends. That may be past the end of the data."""
+Type: TypeAlias = Mapping[str, Any]
+
+MOST_EMPTY = 100_000
+"""How many values that take no bytes a message may have, beyond one for each of its bytes."""
+_PROMOTIONS = {
+    "int": ("long", "float", "double"),
+    "long": ("float", "double"),
+    "float": ("double",),
+    "string": ("bytes",),
+    "bytes": ("string",),
+}
+_FLOAT_BITS = 24
 
 
-def _decimal(data: bytes, type_: Mapping[str, Any], _: Any = None) -> Decimal:
-    return Decimal(f"{int.from_bytes(data, 'big', signed=True)}E-{type_.get('scale', 0)}")
-
-
-def _decimal_text(data: bytes, type_: Mapping[str, Any], _: Any = None) -> str:
-    return format(_decimal(data, type_), "f")
-
-
-for _readers in (LOGICAL_READERS, _read_py.LOGICAL_READERS):
-    for _kind in ("bytes", "fixed"):
-        _readers[f"{_kind}-{_EXACT}"] = _decimal
-        _readers[f"{_kind}-{_TEXT}"] = _decimal_text
+class ResolutionError(Exception):
+    """The reader's schema cannot read a value of the writer's."""
 
 
 class Decoder:
-    """Decodes data of one schema."""
+    """Decodes data of a writer's schema into values of a reader's. Thread-safe."""
 
-    def __init__(self, text: str, *, logical: bool) -> None:
-        """Takes a schema with all its types. Unless `logical`, times and dates stay numbers."""
-        document = json.loads(text, object_hook=_with_own_decimals if logical else _without_logical_type)
-        named: dict[str, Any] = {}
-        self.type = fastavro.parse_schema(document, named_schemas=named)
-        # in C, some ten thousand nested levels of a few bytes each crash the process
-        self._read = (_read_py if holds_itself(self.type, named) else fastavro).schemaless_reader
-        parts = list(_parts(self.type))
-        lists = (part for part in parts if isinstance(part, list))
-        unions = [[named.get(name_of(branch), branch) for branch in branches] for branches in lists]
-        self.has_branches = any(sum(map(_is_record, union)) > 1 for union in unions)
-        """Whether a union has several records."""
-        self.is_free = any(map(_is_free, parts)) or any(
-            len(union) - ("null" in union) > 1 for union in unions
-        )
+    def __init__(self, writer: AvroSchema, reader: AvroSchema, *, logical: bool) -> None:
+        """Takes schemas with all their types. Unless `logical`, times stay numbers and decimals are text."""
+        self._conversion = avro_logical.to_python if logical else avro_logical.to_json
+        self._defaults = Defaults(reader.types)
+        self._schemas = (writer, reader)
+        self._records: dict[tuple[int, int], Decode] = {}
+        self._empty: dict[int, bool] = {}
+        self._message = threading.local()
+        self._counts_empty = False
+        self.has_empty_lists = False
+        """Whether an array's items take no bytes, so that one number stands for any amount of them."""
+        self._is_free = False
         """Whether a value can be encoded in several ways."""
-        self.has_shared_defaults = _is_record(self.type) and self._set_defaults(named)
+        self._decode = self._of(writer.type, reader.type, (writer, reader))
 
-    def read(self, data: bytes, start: int, reader: Decoder | None = None) -> tuple[Any, int]:
-        """The value at a position, converted to the schema of a `reader`, if any, and where it ends."""
-        stream = io.BytesIO(data)
-        stream.seek(start)
-        target, type_ = (reader, reader.type) if reader else (self, None)
-        if target.has_branches:
-            named = {"return_record_name": True, "return_record_name_override": True}
-            value = _with_branches(self._read(stream, self.type, type_, **named))
-        else:
-            value = self._read(stream, self.type, type_)
-        if reader and reader.has_shared_defaults:
-            value = deepcopy(value)
-        if target.is_free and isinstance(value, dict):
-            value = Record(value, data=data)
-        return value, stream.tell()
+    def read(self, data: bytes, start: int) -> tuple[Any, int]:
+        """The value at a position and where it ends; broken data raises whatever it leads to."""
+        if self._counts_empty:
+            self._message.empty_left = MOST_EMPTY + len(data)
+        value, end = self._decode(data, start)
+        if self._is_free and isinstance(value, dict):
+            value = Record(value, branch=getattr(value, "branch", ""), data=data)
+        return value, end
 
-    def _set_defaults(self, named: Mapping[str, Any]) -> bool:
-        """Gives missing fields their defaults in the same form as other values; fastavro leaves them as JSON.
+    def _of(self, written: Any, read: Any, schemas: tuple[AvroSchema, AvroSchema]) -> Decode:
+        writer, reader = schemas
+        if isinstance(written, list):
+            return _union([self._of(branch, read, schemas) for branch in written])
+        written = definition(written, writer.types)
+        if isinstance(read, list):
+            return self._into_union(written, [definition(branch, reader.types) for branch in read], schemas)
+        read = definition(read, reader.types)
+        kind = written["type"]
+        if _distance(written, read) is None:
+            return _failing(f"{takes(written)} cannot be read as {takes(read)}")
+        if kind == "record":
+            return self._records.get((id(written), id(read))) or self._record(written, read, schemas)
+        if kind == "array":
+            item = self._of(written["items"], read["items"], schemas)
+            return self._array(item, definition(written["items"], writer.types), writer)
+        if kind == "map":
+            return _map(self._of(written["values"], read["values"], schemas))
+        return _enum(written, read) if kind == "enum" else self._scalar(written, read)
 
-        Returns whether some are lists or maps, which fastavro shares between messages.
-        """
-        encoder, values = Encoder(named), []
-        for field in (field for type_ in named.values() for field in type_.get("fields", ())):
-            if data := encoder.default(field):
-                alone = {"type": "record", "name": "_", "fields": [{"name": "value", "type": field["type"]}]}
-                type_ = fastavro.parse_schema(alone, named_schemas=dict(named))
-                values.append((field, self._read(io.BytesIO(data), type_)["value"]))
-        for field, value in values:
-            field["default"] = value
-        return any(isinstance(value, dict | list) for _, value in values)
+    def _scalar(self, written: Type, read: Type) -> Decode:
+        kinds = written["type"], read["type"]
+        decode = _fixed(written["size"]) if kinds[0] == "fixed" else _PROMOTED.get(kinds) or _PLAIN[kinds[0]]
+        family = avro_logical.family(read)
+        self._is_free |= family in {"decimal", "uuid"}  # leading zeros, capital letters
+        # the data keeps its own scale or unit
+        convert = self._conversion(written if family == avro_logical.family(written) else read)
+        return _converted(decode, convert) if convert else decode
+
+    def _into_union(
+        self, written: Type, branches: list[Type], schemas: tuple[AvroSchema, AvroSchema]
+    ) -> Decode:
+        fitting = [branch for branch in branches if _distance(written, branch) is not None]
+        if not fitting:
+            return _failing(f"{takes(written)} is none of {takes(branches)}")
+        branch = min(fitting, key=lambda branch: _distance(written, branch) or 0)
+        decode, kinds = self._of(written, branch, schemas), [branch["type"] for branch in branches]
+        self._is_free |= len(kinds) - ("null" in kinds) > 1
+        if branch["type"] in {"record", "map"} and kinds.count("record") + kinds.count("map") > 1:
+            name = name_of(branch)
+            return _converted(decode, lambda values: Record(values, branch=name))
+        return decode
+
+    def _record(self, written: Type, read: Type, schemas: tuple[AvroSchema, AvroSchema]) -> Decode:
+        parts: list[tuple[str | None, Decode]] = []
+        blank = dict.fromkeys(field["name"] for field in read["fields"])
+        has_dropped = False
+
+        def decode(data: bytes, at: int) -> tuple[Any, int]:
+            values = blank.copy()
+            for name, decode_part in parts:
+                values[name], at = decode_part(data, at)
+            if has_dropped:
+                del values[None]
+            return values, at
+
+        is_empty = self._takes_no_bytes(written, schemas[0])
+        # known before its fields are, since they may hold the record itself
+        whole = self._records[id(written), id(read)] = self._counted(decode) if is_empty else decode
+        targets = _targets(written["fields"], read["fields"])
+        for field in written["fields"]:
+            if target := targets.get(field["name"]):
+                parts.append((target["name"], self._of(field["type"], target["type"], schemas)))
+            else:
+                parts.append((None, self._of(field["type"], field["type"], (schemas[0], schemas[0]))))
+                has_dropped = True
+        filled = {name for name, _ in parts}
+        parts += [
+            (field["name"], self._default(field)) for field in read["fields"] if field["name"] not in filled
+        ]
+        return whole
+
+    def _default(self, field: Type) -> Decode:
+        """Decodes the default anew for each message, so that messages share no lists."""
+        default, reader = self._defaults.of(field), self._schemas[1]
+        if default is None:
+            return _failing(f"the field {field['name']} is missing and has no default")
+        decode = self._of(field["type"], field["type"], (reader, reader))
+        return lambda _, at: (decode(default, 0)[0], at)
+
+    def _array(self, decode_item: Decode, item: Any, writer: AvroSchema) -> Decode:
+        is_empty = self._takes_no_bytes(item, writer)
+        self.has_empty_lists |= is_empty
+        if is_empty and item["type"] != "record":
+            decode_item = self._counted(decode_item)
+
+        def decode(data: bytes, at: int) -> tuple[Any, int]:
+            items = []
+            count, at = _block(data, at)
+            while count:
+                if count > len(data) - at and not is_empty:
+                    raise EOFError
+                for _ in range(count):
+                    value, at = decode_item(data, at)
+                    items.append(value)
+                count, at = _block(data, at)
+            return items, at
+
+        return decode
+
+    def _takes_no_bytes(self, type_: Any, schema: AvroSchema) -> bool:
+        type_ = definition(type_, schema.types)
+        if isinstance(type_, list):
+            return False
+        if type_["type"] != "record":
+            return bool(type_["type"] == "null" or (type_["type"] == "fixed" and not type_["size"]))
+        if id(type_) not in self._empty:
+            self._empty[id(type_)] = False
+            self._empty[id(type_)] = all(self._takes_no_bytes(f["type"], schema) for f in type_["fields"])
+        return self._empty[id(type_)]
+
+    def _counted(self, decode_empty: Decode) -> Decode:
+        message, self._counts_empty = self._message, True
+
+        def decode(data: bytes, at: int) -> tuple[Any, int]:
+            message.empty_left -= 1
+            if message.empty_left < 0:
+                raise ValueError(f"over {MOST_EMPTY:,} values that take no bytes would fill the memory")
+            return decode_empty(data, at)
+
+        return decode
 
 
-def _with_branches(value: Any) -> Any:
-    """The value with the branch of each record in a union, which fastavro returns as a tuple."""
-    if isinstance(value, tuple):
-        name, inner = value[0], _with_branches(value[1])
-        return Record(inner, branch=name) if isinstance(inner, dict) else inner
-    if isinstance(value, dict):
-        return {name: _with_branches(item) for name, item in value.items()}
-    if isinstance(value, list):
-        return [_with_branches(item) for item in value]
-    return value
+def _distance(written: Type, read: Type) -> int | None:
+    """How well a reader's type matches a writer's, 0 being best; None if it cannot read it."""
+    if written["type"] != read["type"]:
+        return 3 if read["type"] in _PROMOTIONS.get(written["type"], ()) else None
+    if written["type"] not in {"record", "enum", "fixed"}:
+        return 0
+    if written["type"] == "fixed" and written["size"] != read["size"]:
+        return None
+    names = [read["name"], *read.get("aliases", ())]
+    if written["name"] in names:
+        return int(written["name"] != read["name"])
+    return 2 if written["name"].rpartition(".")[2] in (name.rpartition(".")[2] for name in names) else None
 
 
-def _with_own_decimals(node: dict[str, Any]) -> dict[str, Any]:
-    return {**node, "logicalType": _EXACT} if is_decimal(node) else node
+def _targets(written: list[Type], read: list[Type]) -> dict[str, Type]:
+    """The reader's field for each name of the writer's: that of the same name, else by an alias."""
+    names = {field["name"] for field in written}
+    targets = {field["name"]: field for field in read if field["name"] in names}
+    for field in read:
+        aliases = [name for name in field.get("aliases", ()) if name in names and name not in targets]
+        if aliases and field["name"] not in names:
+            targets[aliases[0]] = field
+    return targets
 
 
-def _without_logical_type(node: dict[str, Any]) -> dict[str, Any]:
-    plain = {key: value for key, value in node.items() if key != "logicalType"}
-    return {**plain, "logicalType": _TEXT} if is_decimal(node) else plain
+def _failing(reason: str) -> Decode:
+    """Types that do not match fail only for the messages that have such a value."""
+
+    def decode(_data: bytes, _at: int) -> tuple[Any, int]:
+        raise ResolutionError(reason)
+
+    return decode
 
 
-def _parts(type_: Any) -> Iterator[Any]:
-    """A type and all types inside it."""
-    yield type_
-    inside = type_ if isinstance(type_, list) else []
-    if isinstance(type_, dict):
-        inside = [type_[key] for key in ("items", "values") if key in type_]
-        inside += [field["type"] for field in type_.get("fields", ())]
-    for part in inside:
-        yield from _parts(part)
+def _converted(decode_plain: Decode, convert: Callable[[Any], Any]) -> Decode:
+    def decode(data: bytes, at: int) -> tuple[Any, int]:
+        value, at = decode_plain(data, at)
+        return convert(value), at
+
+    return decode
 
 
-def _is_record(type_: Any) -> bool:
-    return isinstance(type_, dict) and type_["type"] == "record"
+def _union(branches: list[Decode]) -> Decode:
+    def decode(data: bytes, at: int) -> tuple[Any, int]:
+        number, at = _integer(data, at)
+        if not 0 <= number < len(branches):
+            raise ValueError(f"a union has no branch {number}")
+        return branches[number](data, at)
+
+    return decode
 
 
-def _is_free(type_: Any) -> bool:
-    """Whether a value of the type may have several encodings: decimals may begin with zeros."""
-    return isinstance(type_, dict) and type_.get("logicalType") in (_EXACT, _TEXT, "uuid")
+def _map(decode_value: Decode) -> Decode:
+    def decode(data: bytes, at: int) -> tuple[Any, int]:
+        values = {}
+        count, at = _block(data, at)
+        while count:
+            for _ in range(count):
+                name, at = _string(data, at)
+                values[name], at = decode_value(data, at)
+            count, at = _block(data, at)
+        return values, at
+
+    return decode
+
+
+def _enum(written: Type, read: Type) -> Decode:
+    known = set(read["symbols"])
+    symbols = [symbol if symbol in known else read.get("default") for symbol in written["symbols"]]
+
+    def decode(data: bytes, at: int) -> tuple[Any, int]:
+        number, at = _integer(data, at)
+        if not 0 <= number < len(symbols):
+            raise ValueError(f"the enum {written['name']} has no symbol {number}")
+        if symbols[number] is None:
+            raise ResolutionError(f"the enum {read['name']} has no symbol {written['symbols'][number]}")
+        return symbols[number], at
+
+    return decode
+
+
+def _block(data: bytes, at: int) -> tuple[int, int]:
+    """The number of items in the next block of an array or a map; a negative one is followed by a size."""
+    count, at = _integer(data, at)
+    return (count, at) if count >= 0 else (-count, _integer(data, at)[1])
+
+
+def _integer(data: bytes, at: int) -> tuple[int, int]:
+    rest = data[at]
+    if rest > 0x7F:  # noqa: PLR2004 - seven bits in each byte, and one that says whether more follow
+        rest &= 0x7F
+        for shift in (7, 14, 21, 28, 35, 42, 49, 56, 63):
+            at += 1
+            byte = data[at]
+            rest |= (byte & 0x7F) << shift
+            if byte < 0x80:  # noqa: PLR2004
+                break
+        if byte > 0x7F or rest >> 64:  # noqa: PLR2004
+            raise ValueError("a number has more than 64 bits")
+    return (rest >> 1) ^ -(rest & 1), at + 1
+
+
+def _bytes(data: bytes, at: int) -> tuple[bytes, int]:
+    size, at = _integer(data, at)
+    if not 0 <= size <= len(data) - at:
+        raise EOFError
+    return data[at : at + size], at + size
+
+
+def _string(data: bytes, at: int) -> tuple[str, int]:
+    size = data[at]
+    if size & 0x81:
+        text, at = _bytes(data, at)
+        return text.decode(), at
+    end = at + 1 + (size >> 1)  # most strings are short: their length takes one byte
+    return data[at + 1 : end].decode(), end
+
+
+def _fixed(size: int) -> Decode:
+    return lambda data, at: (data[at : at + size], at + size)
+
+
+def _floating(layout: str) -> Decode:
+    unpack, size = struct.Struct(layout).unpack_from, struct.calcsize(layout)
+    return lambda data, at: (unpack(data, at)[0], at + size)
+
+
+def _as_float(number: int) -> float:
+    """The nearest float of 32 bits. By way of a double, a long would be rounded twice."""
+    step = 1 << max(abs(number).bit_length() - _FLOAT_BITS, 0)
+    steps, rest = divmod(number, step)
+    return float((steps + (2 * rest + steps % 2 > step)) * step)
+
+
+_PLAIN: Mapping[str, Decode] = {
+    "null": lambda _, at: (None, at),
+    "boolean": lambda data, at: (data[at] != 0, at + 1),
+    "int": _integer,
+    "long": _integer,
+    "float": _floating("<f"),
+    "double": _floating("<d"),
+    "bytes": _bytes,
+    "string": _string,
+}
+_PROMOTED: Mapping[tuple[str, str], Decode] = {
+    **{(kind, "float"): _converted(_integer, _as_float) for kind in ("int", "long")},
+    **{(kind, "double"): _converted(_integer, float) for kind in ("int", "long")},
+    ("string", "bytes"): _bytes,
+    ("bytes", "string"): _converted(_bytes, lambda data: data.decode(errors="replace")),
+}

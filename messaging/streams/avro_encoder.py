@@ -6,59 +6,24 @@ Each type becomes a function once, which is also faster than fastavro's writer. 
 
 from __future__ import annotations
 
+import copy
 import difflib
 from collections.abc import Collection, Mapping
-from datetime import date, datetime, time
-from decimal import Decimal
 from typing import TYPE_CHECKING, Any
-from uuid import UUID
 
-from fastavro.write import LOGICAL_WRITERS
-
+from messaging.streams import avro_logical
 from messaging.streams import avro_scalars as scalars
-from messaging.streams.avro_scalars import MisfitError, misfit, varint, write_integer
+from messaging.streams.avro_defaults import Defaults
+from messaging.streams.avro_fit import Fit, fit_of, python_type
+from messaging.streams.avro_scalars import MisfitError, definition, misfit, name_of, varint, write_integer
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Container
 
     from messaging.streams.avro_scalars import Encode
 
-_SCALARS = {
-    "null": scalars.constant,
-    "boolean": scalars.constant,
-    "int": scalars.integer,
-    "long": scalars.integer,
-    "float": scalars.floating,
-    "double": scalars.floating,
-    "string": scalars.string,
-    "bytes": scalars.binary,
-    "fixed": scalars.binary,
-    "enum": scalars.symbol,
-}
-_PYTHON: Mapping[str, type] = {
-    "boolean": bool,
-    "int": int,
-    "long": int,
-    "float": float,
-    "double": float,
-    "string": str,
-    "enum": str,
-    "bytes": bytes,
-    "fixed": bytes,
-    "array": list,
-    "map": dict,
-    "record": dict,
-    "decimal": Decimal,
-    "uuid": UUID,
-    "date": date,
-    "time-millis": time,
-    "time-micros": time,
-    "timestamp-millis": datetime,
-    "timestamp-micros": datetime,
-    "local-timestamp-millis": datetime,
-    "local-timestamp-micros": datetime,
-}
-"""The Python type of each Avro type's values, by which the branch of a union is chosen."""
+
+_NO_LISTS = (str, bytes, bytearray, memoryview, Mapping)
 
 
 class Record(dict[str, Any]):
@@ -74,43 +39,52 @@ class Record(dict[str, Any]):
 
 
 class Encoder:
-    """Creates functions that encode values of types as fastavro parsed them."""
+    """Creates functions that encode values of the types of a schema."""
 
     def __init__(self, named: Mapping[str, Any]) -> None:
         """``named`` are the named types by full name."""
         self._named = named
-        self._known: dict[str, Encode] = {}
+        self._defaults = Defaults(named)
+        self._known: dict[tuple[str, Fit], Encode] = {}
+        self._fit = Fit.ANY
+        """How well values must fit; stricter only while a union looks for its best branch."""
 
     def of(self, type_: Any) -> Encode:
         """The function that encodes values of a type."""
         if isinstance(type_, list):
             return self._union(type_)
-        name = name_of(type_)
-        if name not in self._named:
-            return self._defined(type_ if isinstance(type_, dict) else {"type": type_})
-        if name not in self._known:
-            # a recursive type uses this function, too
-            self._known[name] = lambda out, value: self._known[name](out, value)  # noqa: PLW0108
-            self._known[name] = self._defined(self._named[name])
-        return self._known[name]
+        type_ = definition(type_, self._named)
+        if type_["type"] == "record":
+            return self._known.get((type_["name"], self._fit)) or self._record(type_)
+        if type_["type"] in {"array", "map"}:
+            return self._array(type_) if type_["type"] == "array" else self._map(type_)
+        encode = self._defined(type_)
+        return encode if self._fit is Fit.ANY else _strict(fit_of(type_), self._fit, encode)
 
     def _defined(self, type_: Mapping[str, Any]) -> Encode:
-        kind, logical = type_["type"], type_.get("logicalType")
+        """The function for a type that holds no others."""
         if scalars.is_decimal(type_):
             return scalars.decimal(type_)
-        containers = {"record": self._record, "error": self._record, "array": self._array, "map": self._map}
-        encode = (containers.get(kind) or _SCALARS[kind])(type_)
-        prepare = LOGICAL_WRITERS.get(f"{kind}-{logical}") if logical != "decimal" else None
-        if (kind, logical) == ("string", "uuid"):
-            prepare = _uuid
+        encode, prepare = scalars.BY_TYPE[type_["type"]](type_), avro_logical.from_python(type_)
         return _prepared(type_, prepare, encode) if prepare else encode
+
+    def _at(self, fit: Fit) -> Encoder:
+        """This encoder, for values that fit at least so well."""
+        encoder = copy.copy(self)
+        encoder._fit = fit  # noqa: SLF001 - a copy of itself
+        return encoder
 
     def _record(self, type_: Mapping[str, Any]) -> Encode:
         names = [field["name"] for field in type_["fields"]]
-        parts = [(field["name"], self.of(field["type"]), self.default(field)) for field in type_["fields"]]
+        parts: list[tuple[str, Encode, bytes | None]] = []
+        is_trial, known = self._fit is not Fit.ANY, frozenset(names)
+        needed = {f["name"] for f in type_["fields"] if self._fit is Fit.COMPLETE or "default" not in f}
 
         def encode(out: bytearray, value: Any) -> None:
-            if not isinstance(value, Mapping):
+            is_mapping = type(value) is dict or isinstance(value, Mapping)
+            if is_trial and not (is_mapping and needed <= set(value) <= known):
+                raise MisfitError
+            if not is_mapping:
                 raise misfit(value, type_)
             faults: list[tuple[str, str]] = []
             written = 0
@@ -120,6 +94,8 @@ class Encoder:
                     try:
                         encode_part(out, value[name])
                     except MisfitError as error:
+                        if is_trial:
+                            raise
                         faults += error.at(name)
                 elif default is None:
                     faults.append((name, "is missing"))
@@ -130,30 +106,19 @@ class Encoder:
             if faults:
                 raise MisfitError(*faults)
 
+        # known before its fields are, since they may hold the record itself
+        self._known[type_["name"], self._fit] = encode
+        for field in type_["fields"]:
+            parts.append((field["name"], self.of(field["type"]), self._defaults.of(field)))  # noqa: PERF401
         return encode
-
-    def default(self, field: Mapping[str, Any]) -> bytes | None:
-        """The encoded default of a field; None if the field is required."""
-        if "default" not in field:
-            return None
-        type_, value = field["type"], field["default"]
-        # the default of a union belongs to its first branch
-        first = [(b"\0", type_[0])] if isinstance(type_, list) else []
-        for beginning, branch in (*first, (b"", type_)):
-            is_binary = isinstance(branch, dict) and branch["type"] in ("bytes", "fixed")
-            out = bytearray(beginning)
-            try:
-                self.of(branch)(out, value.encode("latin-1") if is_binary else value)
-            except (MisfitError, AttributeError, UnicodeError, RecursionError):
-                continue
-            return bytes(out)
-        return None
 
     def _array(self, type_: Mapping[str, Any]) -> Encode:
         encode_item = self.of(type_["items"])
 
         def encode(out: bytearray, value: Any) -> None:
-            if isinstance(value, str | bytes | Mapping) or not isinstance(value, Collection):
+            if type(value) is not list and (
+                isinstance(value, _NO_LISTS) or not isinstance(value, Collection)
+            ):
                 raise misfit(value, type_)
             if len(value):
                 write_integer(out, len(value))
@@ -170,7 +135,7 @@ class Encoder:
         encode_name, encode_value = self.of("string"), self.of(type_["values"])
 
         def encode(out: bytearray, value: Any) -> None:
-            if not isinstance(value, Mapping):
+            if type(value) is not dict and not isinstance(value, Mapping):
                 raise misfit(value, type_)
             if len(value):
                 write_integer(out, len(value))
@@ -185,43 +150,53 @@ class Encoder:
         return encode
 
     def _union(self, types: list[Any]) -> Encode:
-        branches = [(varint(number), self.of(branch)) for number, branch in enumerate(types)]
+        """Takes the branch that a value names, else the first of those that it fits best."""
         names = {name_of(branch): number for number, branch in enumerate(types)}
         null = varint(names["null"]) if "null" in names else None
-        pythons = [self._python(branch) for branch in types]
-        orders: dict[type, list[int]] = {}
+        indexes = [varint(number) for number in range(len(types))]
+        pythons = [python_type(definition(branch, self._named)) for branch in types]
+        has_choice = len(types) - ("null" in names) > 1
+        fits = [fit for fit in Fit if fit is self._fit or (has_choice and fit < self._fit)]
+        rounds = [list(map(self._at(fit).of, types)) for fit in fits]
+        orders: dict[type, list[tuple[int, Encode]]] = {}
 
-        def order(kind: type) -> list[int]:
-            """The branches in the order to try for a Python type: matching ones first, float after double."""
+        def order(kind: type) -> list[tuple[int, Encode]]:
+            """The attempts for a Python type: in each round its own branches first, float after double."""
             line = kind.__mro__
             distances = [
                 (line.index(python) if python in line else len(line), name_of(branch) == "float")
                 for python, branch in zip(pythons, types, strict=True)
             ]
-            return sorted(range(len(types)), key=distances.__getitem__)
+            numbers = sorted(set(range(len(types))) - {names.get("null")}, key=lambda n: (distances[n], n))
+            return [(number, encoders[number]) for encoders in rounds for number in numbers]
 
         def encode(out: bytearray, value: Any) -> None:
             if value is None and null is not None:
                 out += null
-                return
-            name, value = self._named_branch(value, names)
+                return None
             kind = type(value)
             if kind not in orders:
                 orders[kind] = order(kind)
-            misfits = {}
-            for number in [names[name]] if name else orders[kind]:
-                before = len(out)
-                out += branches[number][0]
+            before, misfits, of_named = len(out), {}, None
+            name, inner = self._named_branch(value, names) if isinstance(value, dict | tuple) else ("", value)
+            if name:
                 try:
-                    branches[number][1](out, value)
+                    out += indexes[names[name]]
+                    return rounds[-1][names[name]](out, inner)
+                except MisfitError as error:
+                    del out[before:]
+                    if kind is not dict:  # only there may the name be a field or the key of a map
+                        raise
+                    of_named = error
+            for number, encode_branch in orders[kind]:
+                try:
+                    out += indexes[number]
+                    return encode_branch(out, value)
                 except MisfitError as error:
                     del out[before:]
                     misfits[number] = error
-                else:
-                    return
-            misfits.pop(names.get("null", -1), None)
             near = [error for number, error in misfits.items() if isinstance(value, pythons[number])]
-            reasons = near or list(misfits.values())
+            reasons = [of_named] if of_named else near or list(misfits.values())
             raise reasons[0] if len(reasons) == 1 else misfit(value, types)
 
         return encode
@@ -241,30 +216,22 @@ class Encoder:
                 return name, inner
         return "", value
 
-    def _python(self, type_: Any) -> type:
-        definition = self._named.get(name_of(type_), type_)
-        if isinstance(definition, str):
-            return _PYTHON.get(definition, object)
-        return _PYTHON.get(definition.get("logicalType", ""), _PYTHON.get(definition["type"], object))
+
+def _strict(fit_of_value: Callable[[Any], Fit], needed: Fit, encode: Encode) -> Encode:
+    def encode_fitting(out: bytearray, value: Any) -> None:
+        if fit_of_value(value) > needed:
+            raise MisfitError
+        encode(out, value)
+
+    return encode_fitting
 
 
-def name_of(type_: Any) -> str:
-    """The name of a union's branch: its full name, or its type."""
-    return str(type_.get("name", type_["type"]) if isinstance(type_, dict) else type_)
-
-
-def _uuid(value: Any, _: Any) -> str:
-    """A UUID is kept as it is written."""
-    UUID(str(value))
-    return str(value)
-
-
-def _prepared(type_: Mapping[str, Any], prepare: Callable[..., Any], encode: Encode) -> Encode:
-    """Accepts numbers and strings for logical types such as times and dates."""
+def _prepared(type_: Mapping[str, Any], prepare: Callable[[Any], Any], encode: Encode) -> Encode:
+    """Accepts Python's times, dates and UUIDs besides the underlying values."""
 
     def encode_logical(out: bytearray, value: Any) -> None:
         try:
-            plain = prepare(value, type_)
+            plain = value if type(value) is int and type_["type"] != "string" else prepare(value)
         except (ValueError, TypeError, OverflowError):
             raise misfit(value, type_) from None
         encode(out, plain)

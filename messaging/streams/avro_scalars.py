@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import math
 import operator
 import re
 import struct
@@ -10,6 +11,8 @@ import warnings
 from collections.abc import Callable, Mapping
 from decimal import Decimal
 from typing import Any, TypeAlias
+
+from messaging.streams.avro_logical import logical_type
 
 Encode: TypeAlias = Callable[[bytearray, Any], None]
 """Appends a value to the data."""
@@ -40,7 +43,10 @@ class MisfitError(ValueError):
 
 def misfit(value: Any, type_: Any) -> MisfitError:
     """The error for a value of the wrong type."""
-    text = json.dumps(value, default=str, ensure_ascii=False)[:_LONGEST_SHOWN]
+    try:
+        text = json.dumps(value, default=str, ensure_ascii=False)[:_LONGEST_SHOWN]
+    except (TypeError, ValueError):  # keys that are no text, or a number with thousands of digits
+        text = f"of the type {type(value).__name__}"
     shown = text.encode(errors="backslashreplace").decode()  # lone surrogates cannot be printed
     return MisfitError(("", f"is {shown}, and takes {takes(type_)}"))
 
@@ -53,18 +59,26 @@ def takes(type_: Any) -> str:
         return str(type_)
     if is_decimal(type_):
         return f"decimal({type_['precision']}, {type_.get('scale', 0)})"
-    if "symbols" in type_:
+    if type_["type"] == "enum":
         return f"one of {', '.join(type_['symbols'])}"
-    return str(type_.get("logicalType") or type_.get("name") or type_["type"])
+    return logical_type(type_) or name_of(type_)
+
+
+def name_of(type_: Any) -> str:
+    """The name of a union's branch: its full name, or its type."""
+    if not isinstance(type_, Mapping):
+        return str(type_)
+    return str(type_["name" if type_["type"] in {"record", "enum", "fixed"} else "type"])
+
+
+def definition(type_: Any, named: Mapping[str, Any]) -> Any:
+    """A type as a dict, or a union as a list; ``named`` are the named types by full name."""
+    return named.get(type_) or {"type": type_} if isinstance(type_, str) else type_
 
 
 def is_decimal(type_: Any) -> bool:
-    """Whether the type's values are decimal numbers; without a precision, they are bytes."""
-    return (
-        isinstance(type_, Mapping)
-        and type_.get("logicalType") == "decimal"
-        and isinstance(type_.get("precision"), int)
-    )
+    """Whether the type's values are decimal numbers; those of an invalid decimal are bytes."""
+    return logical_type(type_) == "decimal"
 
 
 def varint(number: int) -> bytes:
@@ -124,11 +138,19 @@ def floating(type_: Mapping[str, Any]) -> Encode:
 
     def encode(out: bytearray, value: Any) -> None:
         try:
-            out += pack(float(value) if isinstance(value, str) else value)
+            out += pack(value if type(value) is float else _as_float(value))
         except (struct.error, OverflowError, ValueError):
             raise misfit(value, type_) from None
 
     return encode
+
+
+def _as_float(value: Any) -> Any:
+    """Raises an OverflowError for a finite number that would become infinite."""
+    number = float(value) if isinstance(value, str | Decimal) else value
+    if isinstance(value, str | Decimal) and math.isinf(number) and "inf" not in str(value).lower():
+        raise OverflowError
+    return number
 
 
 def string(type_: Mapping[str, Any]) -> Encode:
@@ -147,7 +169,7 @@ def string(type_: Mapping[str, Any]) -> Encode:
 
 def binary(type_: Mapping[str, Any]) -> Encode:
     """Encodes bytes and fixed. In JSON they are strings with one character for each byte."""
-    size = type_.get("size")
+    size = type_["size"] if type_["type"] == "fixed" else None
 
     def encode(out: bytearray, value: Any) -> None:
         try:
@@ -176,17 +198,17 @@ def symbol(type_: Mapping[str, Any]) -> Encode:
 
 
 def decimal(type_: Mapping[str, Any]) -> Encode:
-    """Encodes decimals, from any exact number or from their bytes."""
+    """Encodes decimals, from any exact number or from their bytes. Text is always a number."""
     plain = binary(type_)
+    fixed = type_["size"] if type_["type"] == "fixed" else 0
 
     def encode(out: bytearray, value: Any) -> None:
-        is_text = isinstance(value, str) and value.isascii() and value.isprintable()
-        if is_text or not isinstance(value, str | bytes | bytearray):
+        if not isinstance(value, bytes | bytearray):
             try:
                 number = _unscaled(_exact(value), type_["precision"], type_.get("scale", 0))
-            except ValueError:
+            except (ValueError, ArithmeticError):
                 raise misfit(value, type_) from None
-            size = type_.get("size") or (number if number >= 0 else ~number).bit_length() // 8 + 1
+            size = fixed or (number if number >= 0 else ~number).bit_length() // 8 + 1
             value = number.to_bytes(size, "big", signed=True)
         plain(out, value)
 
@@ -216,5 +238,19 @@ def _unscaled(value: Decimal, precision: int, scale: int) -> int:
     zeros = len(text) - len(significant) + exponent + scale
     if zeros < 0 or len(significant) + zeros > precision:
         raise ValueError("it has too many digits")
-    number = int(significant + "0" * zeros)
-    return -number if sign else number
+    return int(Decimal(f"{'-' * sign}{significant}E{zeros}"))
+
+
+BY_TYPE: Mapping[str, Callable[[Mapping[str, Any]], Encode]] = {
+    "null": constant,
+    "boolean": constant,
+    "int": integer,
+    "long": integer,
+    "float": floating,
+    "double": floating,
+    "string": string,
+    "bytes": binary,
+    "fixed": binary,
+    "enum": symbol,
+}
+"""Creates the function that encodes values of a type, whatever its logical type."""

@@ -7,8 +7,9 @@ from datetime import UTC, datetime, time
 from typing import TYPE_CHECKING, Any
 
 from messaging.streams import avro_scalars as scalars
-from messaging.streams.avro_encoder import Encoder, name_of
-from messaging.streams.avro_scalars import MisfitError, misfit, varint
+from messaging.streams.avro_encoder import Encoder
+from messaging.streams.avro_logical import logical_type
+from messaging.streams.avro_scalars import MisfitError, misfit, name_of, varint
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -23,7 +24,7 @@ class JsonEncoder(Encoder):
 
     def _defined(self, type_: Mapping[str, Any]) -> Encode:
         encode = super()._defined(type_)
-        parse = _TIMES.get(type_.get("logicalType", ""))
+        parse = _TIMES.get(logical_type(type_))
         return _parsed(type_, parse, encode) if parse else encode
 
 
@@ -31,6 +32,8 @@ class SavedEncoder(JsonEncoder):
     """For saved records, whose decimals may be bytes, as in files of an earlier release."""
 
     def _defined(self, type_: Mapping[str, Any]) -> Encode:
+        if logical_type(type_) == "uuid":  # a copy keeps whatever text the original has
+            return scalars.string(type_)
         encode = super()._defined(type_)
         return _saved_decimal(type_, encode) if scalars.is_decimal(type_) else encode
 
@@ -103,7 +106,7 @@ def _saved_decimal(type_: Mapping[str, Any], encode: Encode) -> Encode:
         except UnicodeEncodeError:
             return False
         number = abs(int.from_bytes(data, "big", signed=True))
-        return len(data) == (size or len(data)) and 0 < number < 10 ** type_["precision"]
+        return len(data) == (size or len(data) or 1) and number < 10 ** type_["precision"]
 
     def encode_saved(out: bytearray, value: Any) -> None:
         if not isinstance(value, str) or not may_be_bytes(value) or (scale and saved_today.fullmatch(value)):

@@ -11,7 +11,7 @@ from messaging.errors import MessagingError
 from messaging.streams import avro
 from messaging.streams.avro_compatibility import Version
 from messaging.streams.model import Subject
-from messaging.texts import text_of
+from messaging.texts import read_text
 
 FOLDER = "history"
 
@@ -41,7 +41,7 @@ def versions(folder: Path, subject: str) -> tuple[Version, ...]:
     versions, faults = [], []
     for number, name in enumerate(expected, 1):
         try:
-            versions.append(Version(number, avro.read(text_of((place / name).read_bytes()), {})))
+            versions.append(Version(number, avro.read(read_text(place / name), {})))
         except avro.SchemaError as error:
             faults += [(f"{at}/{name}", line, f"cannot be used: {problem}") for line, problem in error.faults]
         except (OSError, ValueError) as error:
@@ -58,7 +58,7 @@ def is_recorded(subject: Subject, recorded: tuple[Version, ...]) -> bool:
 
 def record(folder: Path, subject: Subject, number: int) -> Path:
     """Records a subject's schema as a new version; returns the new file."""
-    text = text_of((folder / subject.file).read_bytes())
+    text = read_text(folder / subject.file)
     if subject.references:
         text = json.dumps(json.loads(subject.whole().text), indent=2, ensure_ascii=False) + "\n"
     file = folder / FOLDER / subject.name / f"{number}.avsc"

@@ -7,17 +7,15 @@ one character for each byte.
 
 from __future__ import annotations
 
-import json
+import struct
+from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
-import fastavro
-from fastavro.read import SchemaResolutionError
-
 from messaging.errors import MessagingError
+from messaging.streams import avro
 from messaging.streams.avro import SchemaError
-from messaging.streams.avro_decoder import Decoder
+from messaging.streams.avro_decoder import Decoder, ResolutionError
 from messaging.streams.avro_encoder import Encoder, Record
-from messaging.streams.avro_guard import has_endless_lists
 from messaging.streams.avro_scalars import MisfitError
 from messaging.streams.json_encoder import JsonEncoder
 from messaging.streams.registry_check import registered
@@ -40,52 +38,72 @@ class Schema:
     def __init__(self, number: int, text: str) -> None:
         """Takes a schema with all its types; raises a WireError if it is unusable."""
         self.id = number
-        self.named: dict[str, Any] = {}
-        """The named types that it uses, by full name."""
         try:
-            self.parsed: Any = fastavro.parse_schema(json.loads(text), named_schemas=self.named)
-            self._encode = Encoder(self.named).of(self.parsed)
-            self._json_encoders: dict[type[Encoder], Encode] = {}
-            self.decoders = {logical: Decoder(text, logical=logical) for logical in (True, False)}
-        except fastavro.schema.SchemaParseException as error:
+            self._schema = avro.read(text, {})
+            self.named = self._schema.types
+            """The named types that it uses, by full name."""
+            self._encode = Encoder(self.named).of(self._schema.type)
+            self._decoders: dict[tuple[Schema | None, bool], Decoder] = {}
+            self._has_empty_lists = self._decoder(None, logical=True).has_empty_lists
+        except (SchemaError, LookupError, TypeError, RecursionError) as error:  # a registry may hold anything
             raise WireError(f"schema {number} cannot be used: {error}") from None
-        if has_endless_lists(self.parsed, self.named):
-            raise WireError(
-                f"schema {number} has lists whose items take no bytes: a few would fill the memory"
-            )
+        self._json_encoders: dict[type[Encoder], Encode] = {}
 
-    @property
+    @cached_property
+    def parsed(self) -> Any:
+        """The schema as JSON, with full names."""
+        return avro.placed(self._schema.type, self.named)
+
+    @cached_property
     def fields(self) -> list[str] | None:
         """The names of a record's fields; None for other types."""
-        fields = self.parsed.get("fields") if isinstance(self.parsed, dict) else None
-        return None if fields is None else [field["name"] for field in fields]
+        type_ = self.named.get(self._schema.name, {})
+        return [field["name"] for field in type_["fields"]] if type_.get("type") == "record" else None
 
     def read(self, data: bytes, reader: Schema | None = None, *, logical: bool = True) -> Any:
         """Decodes bytes in the wire format; with a `reader`, the value is converted to its schema.
 
-        Raises a WireError if the data does not match this schema, a SchemaResolutionError if the reader
-        cannot read it.
+        Raises a WireError if the data does not match this schema, a ResolutionError if the reader cannot
+        read it.
         """
         try:
-            writer = reader.decoders[logical] if reader else None
-            value, end = self.decoders[logical].read(data, HEADER, writer)
-        except SchemaResolutionError:
+            decoder = self._decoders.get((reader, logical)) or self._decoder(reader, logical=logical)
+            value, end = decoder.read(data, HEADER)
+        except ResolutionError:
             raise
+        except (EOFError, IndexError, struct.error):
+            value, end = None, len(data) + 1
         except Exception as error:  # noqa: BLE001 - broken schemas and bytes raise whatever they lead to
             raise WireError(f"no data of schema {self.id}: {str(error) or type(error).__name__}") from None
+        if end > len(data):
+            raise WireError(f"no data of schema {self.id}: it ends too early")
         if left := len(data) - end:
             raise WireError(f"{left} bytes follow the data of schema {self.id}")
         return value
+
+    def _decoder(self, reader: Schema | None, *, logical: bool) -> Decoder:
+        target = (reader or self)._schema  # noqa: SLF001 - of the same class
+        self._decoders[reader, logical] = Decoder(self._schema, target, logical=logical)
+        return self._decoders[reader, logical]
 
     def write(self, value: Any) -> bytes:
         """Encodes a value in the wire format. An unchanged value that was read gets its original bytes.
 
         The WireError names each field that does not fit, and what it accepts.
         """
-        data = self._written(value)
-        before = value.data if isinstance(value, Record) else data
-        is_same = before == data or id_of(before) != self.id or self._written(self.read(before)) != data
-        return data if is_same else before
+        if not isinstance(value, Record) or id_of(value.data) != self.id:
+            return self._written(value)
+        try:
+            data = self._written(value)
+        except WireError:  # such as a decimal with more digits than its precision
+            if repr(self.read(value.data)) != repr(value):
+                raise
+            return value.data
+        try:
+            is_unchanged = data == value.data or self._written(self.read(value.data)) == data
+        except WireError:
+            return data
+        return value.data if is_unchanged else data
 
     def write_json(self, value: Any, encoder: type[Encoder] = JsonEncoder) -> bytes:
         """Encodes JSON in the wire format; `encoder` determines the kind of JSON.
@@ -93,7 +111,7 @@ class Schema:
         The WireError names each field that does not fit, and what it accepts.
         """
         if encoder not in self._json_encoders:
-            self._json_encoders[encoder] = encoder(self.named).of(self.parsed)
+            self._json_encoders[encoder] = encoder(self.named).of(self._schema.type)
         return self._written(value, self._json_encoders[encoder])
 
     def _written(self, value: Any, encode: Encode | None = None) -> bytes:
@@ -104,6 +122,8 @@ class Schema:
             raise WireError(str(error)) from None
         except RecursionError:
             raise WireError("the message is nested too deeply") from None
+        if self._has_empty_lists:  # readers limit their length
+            self.read(bytes(data))
         return bytes(data)
 
 

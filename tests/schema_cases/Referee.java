@@ -7,6 +7,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.HexFormat;
 import org.apache.avro.Schema;
 import org.apache.avro.SchemaCompatibility;
@@ -54,7 +55,13 @@ public class Referee {
   /** Reads data of the writer's schema with the reader's, and writes it with the reader's. */
   static String copy(String hex, Schema writer, Schema reader) throws IOException {
     BinaryDecoder data = DecoderFactory.get().binaryDecoder(HexFormat.of().parseHex(hex), null);
-    Object value = new GenericDatumReader<Object>(writer, reader).read(null, data);
+    Object value = new GenericDatumReader<Object>(writer, reader) {
+      /** Avro's own array of doubles rounds them to floats. */
+      @Override
+      protected Object newArray(Object old, int size, Schema schema) {
+        return new ArrayList<Object>();
+      }
+    }.read(null, data);
     if (!data.isEnd()) {
       throw new IOException("bytes follow the value");
     }

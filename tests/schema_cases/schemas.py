@@ -1,6 +1,7 @@
 """Draws schemas, and changes to them, from a seeded generator. Shares no code with the platform."""
 
 import json
+from contextlib import suppress
 from copy import deepcopy
 from dataclasses import dataclass
 
@@ -67,6 +68,17 @@ DEFAULTS = {
     "bytes": ["\u0001", "\u0000\u00ff", "5"],
     "string": ["", "é€😀", "// no comment", "null"],
 }
+ILLEGAL = [
+    [{"name": "bad", "type": "int", "default": 2**31}],
+    [{"name": "bad", "type": ["null", "long"], "default": "1"}],
+    [{"name": "bad", "type": {"type": "array", "items": "int"}, "default": [None]}],
+    [{"name": "bad", "type": ["long", {"type": "long", "logicalType": "time-micros"}]}],
+    [{"name": "bad", "type": ["null", ["int"]]}],
+    [{"name": "bad", "type": {"type": "enum", "name": "Bad", "symbols": ["A", "A"]}}],
+    [{"name": "bad", "type": {"type": "fixed", "name": "Bad", "size": -1}}],
+    [{"name": "bad", "type": "int"}] * 2,
+]
+"""Fields that make a schema invalid."""
 
 
 @dataclass
@@ -142,7 +154,15 @@ class Drawer:
             records = [name for name in self._model.types if self._model.kind(name) == "record"]
             if records:
                 self._random.choice((*changes, self._resymbol, self._move))(self._random.choice(records))
+        for name, type_ in self._model.types.items():
+            self._open = [name]  # Java cannot parse a default that holds the record around it
+            for field in type_.get("fields", ()):
+                if field.pop("default", ...) is not ...:  # its type may have changed
+                    with suppress(LookupError):
+                        field["default"] = self._default(field["type"], 6)
         root = self._model.root
+        if self._random.random() < 0.04 and self._model.kind(root) == "record":
+            self._model.types[root]["fields"] += deepcopy(self._random.choice(ILLEGAL))
         if isinstance(root, str) and root in self._model.types:
             self._model.types[root]["doc"] = "Changed."
         elif isinstance(root, list):
@@ -224,14 +244,16 @@ class Drawer:
 
     def _default(self, type_, depth):
         random, kind = self._random, self._model.kind(type_)
-        if depth < 0 or (isinstance(type_, str) and type_ in self._open):
+        if depth < 0 or (isinstance(type_, str) and self._holds_open(type_)):
             raise LookupError
         definition = self._model.types.get(type_, {}) if isinstance(type_, str) else type_
         match kind:
             case "union":
-                # Java takes any text for an enum or a fixed, so only the first of similar branches is safe.
+                # Java takes any text for an enum or a fixed, and anything for a record that needs no field.
+                kinds = [self._model.kind(branch) for branch in type_] + ["record"]
                 groups = {"enum": "string", "fixed": "string", "bytes": "string", "record": "map"}
-                firsts = {groups.get(k := self._model.kind(branch), k): branch for branch in reversed(type_)}
+                safe = list(zip(kinds, type_[: kinds.index("record") + 1], strict=False))
+                firsts = {groups.get(kind, kind): branch for kind, branch in reversed(safe)}
                 return self._default(random.choice((type_[0], *firsts.values())), depth)
             case "record":
                 return {
@@ -246,6 +268,15 @@ class Drawer:
             case "fixed":
                 return "\u0000" * (definition["size"] - 1) + "\u00e9"
         return random.choice(DEFAULTS[kind])
+
+    def _holds_open(self, name):
+        reached = [name]
+        for outer in reached:
+            text = json.dumps(self._model.types.get(outer))
+            reached += [
+                inner for inner in {*self._model.types, *self._open} - {*reached} if f'"{inner}"' in text
+            ]
+        return any(name in self._open for name in reached)
 
     def _retype(self, record):
         if fields := self._model.types[record]["fields"]:
@@ -283,7 +314,7 @@ class Drawer:
         del fields[:1]
 
     def _rename(self, record):
-        for field in self._model.types[record]["fields"][:1]:
+        for field in [] if record.startswith("moved.") else self._model.types[record]["fields"][:1]:
             field |= {"name": f"{field['name']}_2", "aliases": [*field.get("aliases", ()), field["name"]]}
 
     def _resymbol(self, _):
@@ -293,7 +324,8 @@ class Drawer:
 
     def _move(self, _):
         """Gives a type another namespace, or another name and an alias."""
-        if names := [name for name in self._model.types if "." in name]:
+        # Java loses the aliases of fields when their record gets another namespace.
+        if names := [n for n, type_ in self._model.types.items() if "." in n and "aliases" not in str(type_)]:
             old = self._random.choice(names)
             new = self._random.choice((f"moved.{old}", f"{old}b"))
             text = json.dumps([self._model.root, self._model.types])

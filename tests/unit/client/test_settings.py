@@ -123,7 +123,7 @@ def test_a_registry_may_be_signed_by_whom_the_system_trusts_or_by_an_authority_o
         assert trusted >= {"private", "public"}
 
 
-def test_an_application_needs_three_packages():
+def test_an_application_needs_two_packages():
     """Besides what these load themselves."""
     code = "import json, sys, messaging.client as c; c.Producer(); print(json.dumps([*sys.modules]))"
 
@@ -132,5 +132,5 @@ def test_an_application_needs_three_packages():
     loaded = {name.partition(".")[0] for name in json.loads(done.stdout)} - sys.stdlib_module_names
     theirs = {"cramjam", "cython_runtime", "urllib3", "certifi", "idna", "charset_normalizer", "socks"}
     assert {name for name in loaded - theirs if not name.startswith("_")} == {
-        *("messaging", "confluent_kafka", "fastavro", "requests")
+        *("messaging", "confluent_kafka", "requests")
     }

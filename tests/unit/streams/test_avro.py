@@ -9,6 +9,8 @@ import fastavro
 import pytest
 
 from messaging.streams import avro
+from messaging.streams.avro_compatibility import unreadable
+from messaging.streams.wire import Schema
 
 
 def record(**changes: object) -> str:
@@ -68,9 +70,14 @@ def test_parsing_what_was_parsed_changes_nothing() -> None:
         (field({"type": "array"}), ("field a", "type")),
         (field({"type": "enum", "name": "E"}), ("field a", "symbols")),
         (field({**ENUM, "default": "C"}), ("field a", "'C'")),
-        (field({"type": "long", "logicalType": "timestamp-milis"}), ("field a", "timestamp-milis")),
-        (field({"type": "int", "logicalType": "timestamp-millis"}), ("field a", "long")),
-        (field({"type": "bytes", "logicalType": "decimal"}), ("field a", "precision")),
+        (field({**ENUM, "symbols": ["A", "A"]}), ("field a", "twice")),
+        (field({**ENUM, "symbols": ["A-1"]}), ("field a", "A-1")),
+        (field("int", aliases="b"), ("field a", "aliases")),
+        (field("int", default=True), ("field a", "default")),
+        (field("Event", default={}), ("field a", "default")),
+        (field([{"type": "int", "logicalType": "date"}, "int"]), ("field a", "int twice")),
+        ("/* no end " + record(), ("line 1", "JSON")),
+        ("// one\n/* two\n */ {oops}", ("line 3", "column 6")),
     ],
 )
 def test_what_is_no_schema_is_refused_once_with_its_place(text: str, words: tuple[str, ...]) -> None:
@@ -188,3 +195,74 @@ def test_a_type_that_nobody_defines_is_told_with_its_line() -> None:
     ((line, problem),) = refused.value.faults
     assert line == 7
     assert "com.example.Gone" in problem
+
+
+@pytest.mark.parametrize(
+    "type_",
+    [
+        {"type": "string", "logicalType": "varchar", "maxLength": 20},
+        {"type": "bytes", "logicalType": "decimal", "precision": 64, "scale": 127},
+        {"type": "bytes", "logicalType": "decimal", "precision": 5, "scale": -2},
+        {"type": "bytes", "logicalType": "decimal"},
+        {"type": "bytes", "logicalType": ["own"]},
+        {"type": "int", "logicalType": "timestamp-millis"},
+        {"type": "error", "name": "Problem", "fields": [{"name": "text", "type": "string"}]},
+        {"type": "fixed", "name": "F", "namespace": None, "size": 0},
+        {"type": "array", "items": "null"},
+    ],
+    ids=str,
+)
+def test_what_java_takes_is_taken_and_can_change(type_) -> None:
+    schema = avro.parse(field(type_))
+
+    assert json.loads(schema.text)["fields"][0]["type"] == type_
+    assert not unreadable(schema, schema)
+
+
+def test_comments_are_not_registered_and_texts_keep_their_slashes() -> None:
+    plain = record(doc='see "https://example.com/*" */ \\')
+
+    assert avro.parse(f'// it\'s "one\n{plain[:-1]} /* two\n " */ }} // three').text == avro.parse(plain).text
+
+
+def nested(depth, leaf="int"):
+    head = "".join(f'{{"type":"record","name":"R{n}","fields":[{{"name":"a","type":' for n in range(depth))
+    return f'{head}"{leaf}"{"}]}" * depth}'
+
+
+def test_the_deepest_schema_can_be_changed_written_and_read() -> None:
+    old, new = (nested(avro.MAX_DEPTH, leaf) for leaf in ("int", "long"))
+    data = b"\0\0\0\0\1\2"
+
+    assert not unreadable(avro.parse(new), avro.parse(old))
+    assert Schema(1, new).write(Schema(1, old).read(data, Schema(2, new))) == data
+
+
+@pytest.mark.parametrize(
+    ("text", "limit"),
+    [
+        (nested(avro.MAX_DEPTH + 1), "150"),
+        ("[" * 200_000, "deep"),
+        (record(doc="x" * avro.MAX_SIZE), "8,388,608"),
+    ],
+    ids=["records", "brackets", "size"],
+)
+def test_a_schema_past_a_limit_is_refused_with_it(text, limit) -> None:
+    with pytest.raises(avro.SchemaError, match=limit):
+        avro.parse(text)
+
+
+def test_types_that_are_used_many_times_are_looked_at_once() -> None:
+    """Written out, this schema has 2^60 fields, and its defaults as many bytes."""
+
+    def doubling(**default):
+        type_ = {"type": "record", "name": "R0", "fields": [{"name": "a", "type": "int", "default": 0}]}
+        for n in range(1, 61):
+            fields = [{"name": "a", "type": type_, **default}, {"name": "b", "type": f"R{n - 1}", **default}]
+            type_ = {"type": "record", "name": f"R{n}", "fields": fields}
+        return json.dumps(type_)
+
+    assert not unreadable(avro.parse(doubling()), avro.parse(doubling()))
+    assert Schema(1, doubling()).fields == ["a", "b"]
+    with pytest.raises(avro.SchemaError, match="default"):
+        avro.parse(doubling(default={}))
