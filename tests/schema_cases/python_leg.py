@@ -39,7 +39,6 @@ def check_client(case):
     """It reads and writes values and keys as Java does, before and after the change."""
     before = _codec(case, newest=1)
     after = _codec(case, newest=2)
-    is_accepted = not unreadable(avro.parse(case.reader), avro.parse(case.writer))
     for value in case.values:
         message = b"\0\0\0\0\1" + value.data
         read = before.value("s", message)
@@ -50,9 +49,8 @@ def check_client(case):
             original = binary.plain(case.writer, value.data, _Leaf)
             for written in before.write("s", _as_typed(read), read):
                 assert binary.plain(case.writer, written[5:], _Leaf) == original, case.name
-        if is_accepted:
-            wanted = binary.plain(case.reader, value.resolved, _python)
-            assert _text(after.value("s", message)) == _text(wanted), case.name
+        wanted = binary.plain(case.reader, value.resolved, _python)
+        assert _text(after.value("s", message)) == _text(wanted), case.name
 
 
 def _is_own(reason):

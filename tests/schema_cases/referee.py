@@ -5,7 +5,6 @@ import hashlib
 import json
 import shutil
 import subprocess
-import zipfile
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -34,7 +33,15 @@ def verdicts(questions):
         json.dumps({"writer": writer, "reader": reader, "values": [data.hex() for data in values]})
         for writer, reader, values in questions
     ]
-    command = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", f"{_classes()}/*", "Referee"]
+    folder = _classes()
+    command = [
+        "java",
+        "-XX:TieredStopAtLevel=1",
+        "-XX:+UseSerialGC",
+        "-cp",
+        f"{folder}:{folder}/*",
+        "Referee",
+    ]
     return [
         Verdict(
             answer.get("error", ""),
@@ -52,7 +59,7 @@ def _classes():
     folder.parent.mkdir(parents=True, exist_ok=True)
     with (folder.parent / "lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # tests run in several processes
-        if not (folder / "referee.jar").exists():
+        if not (folder / "Referee.class").exists():
             shutil.rmtree(folder, ignore_errors=True)
             _run(
                 *("mvn", "--batch-mode", "--quiet", f"--file={HERE / 'pom.xml'}"),
@@ -63,8 +70,6 @@ def _classes():
             fetched = {jar.name: hashlib.sha256(jar.read_bytes()).hexdigest() for jar in folder.iterdir()}
             assert fetched == locked, "what Maven fetched differs from artifacts.sha256"
             _run("javac", "-cp", f"{folder}/*", "-d", folder, HERE / "Referee.java")
-            with zipfile.ZipFile(folder / "referee.jar", "w") as jar:
-                jar.write(folder / "Referee.class", "Referee.class")
     return folder
 
 

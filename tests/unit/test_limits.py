@@ -154,7 +154,11 @@ def test_endless_certificates_and_settings_are_refused():
 
 @pytest.mark.parametrize(
     "text",
-    ["\n" * MIB, f"sasl.jaas.config={'a' * MIB}", f"ssl.certificate.pem={'-----BEGIN CERTIFICATE-----' * 50_000}"],
+    [
+        "\n" * MIB,
+        f"sasl.jaas.config={'a' * MIB}",
+        f"ssl.certificate.pem={'-----BEGIN CERTIFICATE-----' * 50_000}",
+    ],
     ids=["empty lines", "one word", "open blocks"],
 )
 @pytest.mark.timeout(30)
