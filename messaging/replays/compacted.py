@@ -11,6 +11,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
 from confluent_kafka import IsolationLevel, KafkaException
+from confluent_kafka.admin import AdminClient
 
 from messaging.reading.cluster import words
 from messaging.reading.scan import scan
@@ -81,6 +82,7 @@ class CompactedStream:
     def __init__(self, client: Mapping[str, Any], stream: Topic, keys: Collection[bytes | None]) -> None:
         """Reads the whole stream up to its first open transaction, unless there are no keys."""
         self._client, self._stream, self._keys = client, stream, keys
+        self._admin = AdminClient(client)
         self._position = self._ends(IsolationLevel.READ_COMMITTED)
         records = scan(client, dict.fromkeys(stream.places, 0), self._position) if keys else ()
         self._newest = NewestRecords(keys, records)
@@ -118,7 +120,7 @@ class CompactedStream:
 
     def _ends(self, isolation: IsolationLevel) -> dict[Place, int]:
         try:
-            return ledger.ends(self._client, self._stream.places, isolation)
+            return ledger.ends(self._admin, self._stream.places, isolation)
         except KafkaException as error:
             raise ReplayError(
                 f"cannot read the newest records of {self._stream.name}: {words(error)}. Try again"

@@ -118,7 +118,7 @@ def read(
     try:
         (described,) = admin.describe_topics(TopicCollection([queue]), request_timeout=_SECONDS).values()
         queue_id = str(described.result().topic_id)
-        records = _records(cluster, tell)
+        records = _records(cluster, admin, tell)
         ledgers = {}
         for place in starts:
             content = records.get(_key(place), {})
@@ -161,9 +161,8 @@ def make_topic(cluster: KafkaReader, queue: Topic) -> None:
         return
 
 
-def ends(client: Mapping[str, Any], places: Iterable[Place], isolation: IsolationLevel) -> dict[Place, int]:
+def ends(admin: AdminClient, places: Iterable[Place], isolation: IsolationLevel) -> dict[Place, int]:
     """The end offsets of partitions; for READ_COMMITTED, where the first open transaction begins."""
-    admin = AdminClient(client)
     query = {TopicPartition(*place): OffsetSpec.latest() for place in places}
     answers = admin.list_offsets(query, isolation_level=isolation, request_timeout=_SECONDS)
     return {(at.topic, at.partition): int(answer.result().offset) for at, answer in answers.items()}
@@ -174,16 +173,18 @@ def _key(place: Place) -> bytes:
     return f"{queue}/{partition}".encode()
 
 
-def _records(cluster: KafkaReader, tell: Callable[[str], None]) -> dict[bytes | None, dict[str, Any]]:
+def _records(
+    cluster: KafkaReader, admin: AdminClient, tell: Callable[[str], None]
+) -> dict[bytes | None, dict[str, Any]]:
     """The topic's latest records, by key."""
     if TOPIC not in cluster.metadata(Deadline(_SECONDS), fresh=True).topics:
         return {}
     place = (TOPIC, 0)
-    end = ends(cluster.client, [place], IsolationLevel.READ_UNCOMMITTED)[place]
+    end = ends(admin, [place], IsolationLevel.READ_UNCOMMITTED)[place]
     # An open transaction, even one of another queue's replay, hides all records after its beginning.
     deadline = Deadline(_STABLE_SECONDS)
     is_told = False
-    while ends(cluster.client, [place], IsolationLevel.READ_COMMITTED)[place] < end:
+    while ends(admin, [place], IsolationLevel.READ_COMMITTED)[place] < end:
         if not is_told:
             tell("another replay runs or was interrupted: Kafka ends what that left open within a minute")
             is_told = True

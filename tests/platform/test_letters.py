@@ -7,6 +7,9 @@ import uuid
 import pytest
 from confluent_kafka import Producer
 
+from messaging import client
+from messaging.reading.scan import scan
+
 LIMIT = 100_000
 
 
@@ -66,6 +69,28 @@ def test_small_messages_are_written_whatever_their_topic_takes_at_once(messaging
 
     (about,) = json.loads(messaging("topic", "describe", name, "-o", "json"))
     assert about["messages"] == 50
+
+
+@pytest.mark.parametrize(
+    ("setting", "invalid"),
+    [(f"max.message.bytes={LIMIT}", None), ("cleanup.policy=compact", 100)],
+    ids=["too large", "one without a key"],
+)
+def test_a_key_keeps_its_order_after_a_refused_batch(platform, topic, setting, invalid):
+    name, kafka = topic(setting), {"bootstrap.servers": f"localhost:{platform.port(9092)}"}
+    values = [os.urandom(1000) for _ in range(3000)]
+    with client.Producer(kafka) as producer:
+        producer.send_bytes(name, b"first", b"k").result(30)
+        sent = [
+            producer.send_bytes(name, value, None if at == invalid else b"k")
+            for at, value in enumerate(values)
+        ]
+        if invalid:
+            assert isinstance(sent.pop(invalid).exception(30), client.InvalidMessage)
+            del values[invalid]
+
+    assert [delivery.result(0) for delivery in sent] == list(range(1, len(values) + 1))
+    assert [record.value for record in scan(kafka, {(name, 0): 1}, {(name, 0): 10_000})] == values
 
 
 def test_a_compacted_topic_asks_for_keys(messaging, topic):

@@ -1,0 +1,224 @@
+"""The real side of a history: two streams with their queues, the platform's clients and its commands."""
+
+import json
+import threading
+import time
+import uuid
+from contextlib import contextmanager, suppress
+
+import confluent_kafka
+from confluent_kafka import IsolationLevel, KafkaException
+from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic
+from typer.testing import CliRunner
+
+from messaging import client
+from messaging.backup import quotas
+from messaging.cli.main import app
+from messaging.cli.output import options
+from messaging.kafka.protocol import CLIENT_ID
+from messaging.reading.cluster import KafkaReader
+from messaging.reading.parts import Deadline
+from messaging.reading.scan import scan
+from messaging.replays import ledger
+from messaging.streams.schema_registry import RegistryClient
+from tests.platform.history_model import EVENTS, PARTITIONS, STATES, STREAMS
+
+SECONDS = 60
+LAG, NEVER = "min.compaction.lag.ms", "86400000"
+SETTINGS = {
+    EVENTS: {},
+    STATES: {"cleanup.policy": "compact", "segment.ms": "1", "min.cleanable.dirty.ratio": "0", LAG: NEVER},
+}
+
+
+def until(condition, what):
+    deadline = time.monotonic() + SECONDS
+    while not condition():
+        assert time.monotonic() < deadline, f"waited in vain until {what}"
+        time.sleep(0.02)
+
+
+def number_of(record):
+    """The number that a history gave to a message."""
+    return int(dict(record.headers)["number"])
+
+
+class Member(threading.Thread):
+    """A running consumer of both streams; its handler fails on the messages in `bugs`."""
+
+    def __init__(self, kafka, group, bugs):
+        super().__init__(daemon=True)
+        self.group, self._bugs, self._seen = group, bugs, {}
+        self._streams = {topic: stream for stream, topic in kafka.topics.items()}
+        quick = {"auto.commit.interval.ms": 50, "fetch.wait.max.ms": 50}
+        connection = {"kafka": kafka.settings | quick, "registry": {"url": kafka.registry}}
+        self._consumer = client.Consumer(
+            [*self._streams], kafka.name(group), self._handle, tombstones=True, **connection
+        )
+        self.start()
+
+    def run(self):
+        self._consumer.run()
+
+    def stop(self):
+        self._consumer.stop()
+
+    def take_seen(self):
+        """What the handler got since the last call, by stream and key."""
+        seen, self._seen = self._seen, {}
+        return seen
+
+    def _handle(self, message):
+        place = (self._streams[message.topic], message.key)
+        self._seen.setdefault(place, []).append((number_of(message), message.value))
+        if (self.group, number_of(message)) in self._bugs:
+            raise client.Unprocessable("a bug")
+
+
+class Kafka:
+    """Topics, subjects and groups under a prefix of their own."""
+
+    def __init__(self, brokers, registry):
+        self.settings, self.registry = {"bootstrap.servers": brokers}, registry
+        self._prefix = f"history-{uuid.uuid4().hex[:8]}"
+        self.topics = {stream: self.name(stream) for stream in STREAMS}
+        self.with_queues = [topic + suffix for topic in self.topics.values() for suffix in ("", ".dlq")]
+        self._admin, self._cluster = AdminClient(self.settings), KafkaReader(brokers)
+        self._subjects = RegistryClient(registry)
+        self._producer = client.Producer(self.settings, {"url": registry})
+        self._transactions, self._ids = None, {}
+
+    def name(self, name):
+        return f"{self._prefix}-{name}"
+
+    def create(self):
+        new = []
+        for stream, topic in self.topics.items():
+            self._subjects.register(f"{topic}-value", '"string"')
+            self._ids[stream] = self._subjects.latest(f"{topic}-value").id
+            new.append(NewTopic(topic, PARTITIONS, config=SETTINGS[stream]))
+            new.append(NewTopic(f"{topic}.dlq", 1, config={"message.timestamp.type": "LogAppendTime"}))
+        for answer in self._admin.create_topics(new).values():
+            answer.result()
+        until(lambda: set(self.with_queues) <= self._present(), "the topics exist")
+
+    def remove(self):
+        self._producer.close()
+        self.delete()
+        for topic in self.topics.values():
+            self._subjects.delete(f"{topic}-value")
+        self._subjects.close()
+
+    def delete(self):
+        """Deletes topics and groups; the next writes come from new producers."""
+        topics = sorted(self._present() & set(self.with_queues))
+        groups = [
+            group.id for group in self._cluster.groups(Deadline(SECONDS))[0] if self._prefix in group.id
+        ]
+        if topics:
+            self.command("topic", "delete", *topics, "--yes")
+        for answer in self._admin.delete_consumer_groups(groups).values() if groups else ():
+            with suppress(KafkaException):  # Kafka deletes a group with its last topic
+                answer.result()
+        until(lambda: self._present().isdisjoint(topics), "the topics are gone")
+
+    def restart_producers(self):
+        self._producer.close()
+        self._producer = client.Producer(self.settings, {"url": self.registry})
+        self._transactions = None
+
+    def command(self, *words, may_fail=False):
+        """Runs `messaging` in this process; returns its exit code and JSON."""
+        before = dict(vars(options))
+        where = ["--brokers", self.settings["bootstrap.servers"], "--registry", self.registry]
+        try:
+            done = CliRunner().invoke(app, [*where, "-o", "json", *map(str, words)], catch_exceptions=False)
+        finally:
+            vars(options).update(before)
+        assert may_fail or not done.exit_code, done.output
+        return done.exit_code, json.loads(done.stdout or "null")
+
+    def write(self, stream, entry, padding=b""):
+        headers = [("number", b"%d" % entry.number), ("padding", padding)]
+        self._producer.send(self.topics[stream], entry.value, key=entry.key, headers=headers).result(SECONDS)
+
+    def begin(self, entries):
+        """Writes messages in a transaction that stays open."""
+        if self._transactions is None:
+            own = {"transactional.id": self._prefix, "transaction.timeout.ms": 600_000}
+            self._transactions = confluent_kafka.Producer(self.settings | client.settings.PRODUCER | own)
+            self._transactions.init_transactions(SECONDS)
+        self._transactions.begin_transaction()
+        for stream, entry in entries:
+            text = (entry.value or "").encode()
+            value = b"\0" + self._ids[stream].to_bytes(4) + bytes([2 * len(text)]) + text if text else None
+            headers = [("number", b"%d" % entry.number)]
+            self._transactions.produce(self.topics[stream], value, entry.key, headers=headers)
+        assert not self._transactions.flush(SECONDS)
+
+    def end(self, *, commit):
+        (self._transactions.commit_transaction if commit else self._transactions.abort_transaction)(SECONDS)
+
+    def stable_ends(self, blocked):
+        """The offsets up to which consumers read, once only the `blocked` partitions have a transaction."""
+        places = [(topic, number) for topic in self.topics.values() for number in range(PARTITIONS)]
+        ends = ledger.ends(self._admin, places, IsolationLevel.READ_UNCOMMITTED)
+        stable = {}
+
+        def is_settled():
+            stable.update(ledger.ends(self._admin, places, IsolationLevel.READ_COMMITTED))
+            return {place for place in places if stable[place] < ends[place]} == blocked
+
+        until(is_settled, "transactions have ended")
+        return stable
+
+    def has_read(self, group, ends):
+        name = self.name(group)
+        committed = self._cluster.committed([name], Deadline(SECONDS)).get(name, {})
+        return all(committed.get(place, 0) >= end for place, end in ends.items())
+
+    def records(self, topic, isolation="read_committed"):
+        places = self._cluster.metadata(Deadline(SECONDS), fresh=True).topics[topic].places
+        ends = ledger.ends(self._admin, places, IsolationLevel.READ_UNCOMMITTED)
+        return list(scan(self.settings | {"isolation.level": isolation}, dict.fromkeys(places, 0), ends))
+
+    def compacting(self):
+        """Lets the log cleaner work on the compacted stream."""
+        return self._setting(ConfigResource("topic", self.topics[STATES]), LAG, "0", NEVER)
+
+    def quick_cleaner(self):
+        """Lets the log cleaner look for work all the time, not every 15 seconds."""
+        (broker,) = self._admin.list_topics(timeout=SECONDS).brokers
+        return self._setting(ConfigResource("broker", str(broker)), "log.cleaner.backoff.ms", "100", None)
+
+    @contextmanager
+    def throttled(self, rate):
+        """Limits the bytes a second that the commands fetch."""
+        entity = [("client-id", CLIENT_ID)]
+        quotas.write(self._cluster, [{"entity": dict(entity), "limits": {"consumer_byte_rate": float(rate)}}])
+        try:
+            yield
+        finally:
+            removal = [(entity, [("consumer_byte_rate", 0.0, True)])]
+            quotas._ask(self._cluster, "AlterClientQuotas", entries=removal, validate_only=False)
+
+    @contextmanager
+    def _setting(self, resource, name, value, afterwards):
+        def change(to):
+            operation = AlterConfigOpType.DELETE if to is None else AlterConfigOpType.SET
+            entry = ConfigEntry(name, to, incremental_operation=operation)
+            wanted = ConfigResource(resource.restype, resource.name, incremental_configs=[entry])
+            self._admin.incremental_alter_configs([wanted])[wanted].result()
+            until(
+                lambda: to in (None, self._admin.describe_configs([resource])[resource].result()[name].value),
+                name,
+            )
+
+        change(value)
+        try:
+            yield
+        finally:
+            change(afterwards)
+
+    def _present(self):
+        return set(self._admin.list_topics(timeout=SECONDS).topics)
