@@ -13,6 +13,7 @@ from components.dynamic.catalogue import REGISTRY_MUST_ANSWER, CatalogueCheck
 from components.dynamic.provider import PREVIEWING
 from components.dynamic.subject import Subject, wanted_inputs
 from components.dynamic.topics import TopicCheck
+from messaging.naming import THROTTLES
 from messaging.streams.dead_letters import DeadLetterClass
 
 if TYPE_CHECKING:
@@ -70,7 +71,7 @@ class EventStream(pulumi.ComponentResource):
                     deleted_with=target.identity,
                     protect=target.protect_data,
                     import_=topic.name if topic.name in target.adopted else None,
-                    ignore_changes=[f'config["{name}"]' for name in target.without] or None,
+                    ignore_changes=[f'config["{name}"]' for name in (*target.without, *THROTTLES)],
                 ),
             )
             for topic in args.topics

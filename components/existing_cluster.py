@@ -58,10 +58,14 @@ class ExistingCluster(pulumi.ComponentResource):
         topics: Sequence[Topic],
         quotas: Sequence[Quota],
         *,
+        overruled: Mapping[str, Mapping[str, str]],
         must_be_named: bool,
         depends_on: Sequence[pulumi.Resource],
     ) -> None:
-        """Declares it; ``must_be_named``: the stack's file has to say its id."""
+        """Declares it; ``must_be_named``: the stack's file has to say its id.
+
+        ``overruled`` has, by topic, the values that entries state for settings that they inherit.
+        """
         super().__init__("messaging:index:ExistingCluster", name)
         inputs = {
             "brokers": cluster.brokers,
@@ -70,6 +74,7 @@ class ExistingCluster(pulumi.ComponentResource):
             "adopted": list(cluster.adopted),
             "without": list(cluster.without),
             "topics": {topic.name: _inputs(topic) for topic in topics},
+            "overruled": overruled,
             "quotas": sorted(quota.client for quota in quotas),
             "login": pulumi.Output.secret(login_inputs(cluster.credentials)),
         }
@@ -144,8 +149,17 @@ def declare(settings: Settings, existing: Cluster, catalogue: Catalogue) -> None
     wanted = [topic for group in planned.values() for topic in group]
     quotas = [quota for entry in catalogue.entries for quota in entry.quotas]
     streams = StreamCatalogue("streams", catalogue, access, is_external=True)
+    overruled = {
+        entry.name: values for entry in catalogue.entries if (values := entry.overruled(settings.environment))
+    }
     cluster = ExistingCluster(
-        "kafka", existing, wanted, quotas, must_be_named=settings.level.durable, depends_on=[streams.checked]
+        "kafka",
+        existing,
+        wanted,
+        quotas,
+        overruled=overruled,
+        must_be_named=settings.level.durable,
+        depends_on=[streams.checked],
     )
     target = Target(
         provider=cluster.provider,
@@ -201,6 +215,7 @@ def _plan(settings: Settings, existing: Cluster, catalogue: Catalogue) -> dict[s
         replication_factor=level.replication_factor,
         min_insync_replicas=level.min_insync_replicas,
         is_durable=level.durable,
+        has_other_topics=True,
     )
     planned = {
         stream: tuple(_less(topic, existing.without) for topic in group)

@@ -18,7 +18,8 @@ from components.target import Target
 from messaging.config import settings as configuration
 from messaging.errors import MessagingError
 from messaging.naming import LOAD_BALANCER, MONITORING, SCHEMA_REGISTRY, UI
-from messaging.streams import catalogue, rights
+from messaging.streams import catalogue, overruled, rights
+from messaging.streams.model import Catalogue
 
 _IN_THEIR_PLACE = (LOAD_BALANCER, SCHEMA_REGISTRY, UI)
 """Services that others wait for, or that begin earlier than the rest."""
@@ -33,6 +34,14 @@ def deploy(project: Path) -> None:
         sys.exit(policy_check.ERROR_WAS_SHOWN)
 
 
+def _plan(settings: configuration.Settings, wanted: Catalogue) -> platform.Platform:
+    """Plans the platform, and warns of values in the catalogue that have no effect."""
+    for entry in wanted.entries:
+        for setting, value in entry.overruled(settings.environment).items():
+            pulumi.log.warn(overruled.message(entry.name, setting, value))
+    return platform.plan(settings, wanted)
+
+
 def _declare(project: Path) -> None:
     # Python's own handler would show a traceback when the engine ends the program of a failed deployment.
     signal.signal(signal.SIGINT, signal.SIG_DFL)
@@ -44,7 +53,7 @@ def _declare(project: Path) -> None:
     if settings.existing:
         existing_cluster.declare(settings, settings.existing, wanted)
         return
-    planned = platform.plan(settings, wanted)
+    planned = _plan(settings, wanted)
     users = rights.users(wanted.entries, security.acting) if security.has_users else {}
     if security.is_on:
         # Imported here: cryptography takes long to load, and most platforms are open.

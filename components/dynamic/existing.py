@@ -7,7 +7,7 @@ Topics and subjects are ``deleted_with`` it, and its own removal touches nothing
 of them, and they stay.
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
 from components.dynamic.provider import DynamicResource, EmptyProvider, tell
@@ -17,11 +17,14 @@ from messaging.kafka.protocol import Address, NodeError, enter_first
 from messaging.kafka.wanted_topics import Found, WantedTopic
 from messaging.security import aws
 from messaging.security.credentials import Account, Credentials, PasswordAccount
+from messaging.streams import overruled
+from messaging.streams.catalogue_names import collision_message, collisions
 
 ANSWER_SECONDS = 10.0
 """For each question: hosted clusters may be far."""
 _NOT_KEPT = ("login", "mustBeNamed", "adopted", "without")
 """Inputs that only the check needs."""
+_RECREATE = "`pulumi up --refresh` creates them again, empty"
 _CHECKED = ("cleanup.policy", "min.insync.replicas", "retention.ms")
 """Settings that a topic may inherit, and that policies need."""
 _KEYS = {
@@ -38,6 +41,7 @@ class ExistingIdentityProvider(EmptyProvider):
     """Looks in its check; the other operations only remember."""
 
     called = "{clusterId}"
+    ignoring = ("overruled",)  # only the next check reads it, and a state has new inputs without an update
 
     def faults(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
         """Why the stack must not touch the cluster, or that one would not serve the stack."""
@@ -54,11 +58,14 @@ class ExistingIdentityProvider(EmptyProvider):
             known = {*olds.get("topics", ()), *adopted}
             refused = [
                 *_not_ours(found, wanted, known),
-                *_absent(found, adopted),
+                *_absent(found, adopted, olds.get("topics", ())),
+                *_without_effect(found, olds, news.get("overruled", {})),
                 *_refused(found, wanted),
                 *_ignored(found, wanted),
                 *_limited(found, set(news["quotas"]) - {*olds.get("quotas", ())}),
             ]
+            if gone := sorted(wanted.keys() & {*olds.get("topics", ())} - found.topics.keys() - {*adopted}):
+                tell(f"topics of this stack are missing in the cluster: {', '.join(gone)}. {_RECREATE}")
             news["inForce"] = _in_force(found, wanted, without)
             if inherited := _inherited(found, wanted, without):
                 news["inherited"] = inherited
@@ -157,12 +164,32 @@ def _not_ours(found: Found, wanted: Mapping[str, WantedTopic], known: set[str]) 
             )
 
 
-def _absent(found: Found, adopted: list[str]) -> Iterator[str]:
+def _absent(found: Found, adopted: list[str], deployed: Collection[str]) -> Iterator[str]:
     if missing := [name for name in adopted if name not in found.topics]:
+        then = _RECREATE if any(name in deployed for name in missing) else "`pulumi up` creates them"
         yield (
-            f"messaging:kafka.adopt has topics that the cluster has not: {', '.join(missing)}. Take them out "
-            "of the list, and they are created"
+            f"messaging:kafka.adopt has topics that are not in the cluster: {', '.join(missing)}. "
+            f"Take them out of the list; then {then}"
         )
+
+
+def _without_effect(
+    found: Found, olds: Mapping[str, Any], stated: Mapping[str, Mapping[str, str]]
+) -> Iterator[str]:
+    """Refuses edited values that `inherit` overrules; warns of those that were deployed like this before."""
+    present = stated.keys() & found.topics.keys()
+    defaults = wanted_topics.defaults(found.controller, present, list(_CHECKED), timeout=ANSWER_SECONDS)
+    for topic, values in sorted(defaults.items()):
+        for setting in overruled.differences(stated[topic], values):
+            value, default = stated[topic][setting], values[setting]
+            if "overruled" in olds or topic not in olds.get("topics", ()):
+                is_refused = olds.get("overruled", {}).get(topic, {}).get(setting) != value
+            else:  # an older state does not say what was deployed
+                is_refused = overruled.loses_messages(setting, value, default)
+            if is_refused:
+                yield overruled.message(topic, setting, value, default)
+            else:
+                tell(overruled.message(topic, setting, value, default))
 
 
 def _ignored(found: Found, wanted: Mapping[str, WantedTopic]) -> Iterator[str]:
@@ -232,6 +259,8 @@ def _refused(found: Found, wanted: Mapping[str, WantedTopic]) -> Iterator[str]:
     judge = found.controller
     new = {name: topic for name, topic in wanted.items() if name not in found.topics}
     kept = {name: topic for name, topic in wanted.items() if name in found.topics}
+    # Kafka compares a new name with existing topics only.
+    yield from (collision_message(*pair) for pair in collisions(new))
     for name, reason in wanted_topics.refused_topics(judge, new, timeout=ANSWER_SECONDS):
         yield f"the cluster would not create the topic {name}: {reason}"
     for name, reason in wanted_topics.refused_settings(judge, kept, timeout=ANSWER_SECONDS):

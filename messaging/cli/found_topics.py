@@ -1,31 +1,37 @@
 """Turns a cluster's existing topics into catalogue entries, without changing cluster or registry."""
 
-from collections.abc import Iterable
-from dataclasses import dataclass, field
+import re
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import asdict, dataclass, field
 from functools import partial
 from pathlib import Path
 from typing import Any
 
 from messaging.changing.answers import SECONDS
 from messaging.cli import kafka
+from messaging.cli.found_messages import newest_records, plain_remark, stream_remarks
+from messaging.config.environments import LEVELS
 from messaging.kafka import cluster as nodes
 from messaging.kafka.protocol import first
 from messaging.reading.cluster import KafkaReader
-from messaging.reading.model import Record, Topic
-from messaging.streams.catalogue_keys import INHERITABLE
+from messaging.reading.model import Topic
+from messaging.streams.catalogue_keys import INHERITABLE, SETTING_NAMES
+from messaging.streams.catalogue_names import collisions
 from messaging.streams.dead_letters import stream_of
 from messaging.streams.found_schemas import FoundSchemas, UnfitError
 from messaging.streams.imported import (
     FoundTopic,
-    may_be_stream,
     obstacles,
     policy_remark,
     stream_entry,
     topic_entry,
 )
-from messaging.streams.model import Catalogue, Subject
+from messaging.streams.model import Catalogue, Pin, Subject
 from messaging.streams.schema_registry import RegistryClient
-from messaging.streams.wire import id_of
+
+_NO_SCHEMA = "without its schema"
+_TYPE = re.compile(r"[A-Za-z_][\w.]*")
+"""What follows a topic's name in its subjects: a record's name with TopicRecordNameStrategy, or `key`."""
 
 
 @dataclass(slots=True)
@@ -38,8 +44,15 @@ class Import:
     """Schemas of the streams."""
     types: dict[str, Subject] = field(default_factory=dict)
     """Types that several schemas share, by name, each after those that it references."""
+    pins: dict[str, Pin] = field(default_factory=dict)
+    """Those of the types that stay with their owners in the registry."""
     remarks: dict[str, str] = field(default_factory=dict)
     """Remarks about topics, by name."""
+
+    def remark(self, topic: str, text: str) -> None:
+        """Adds to the remarks about a topic."""
+        if text:
+            self.remarks[topic] = "; ".join(filter(None, (self.remarks.get(topic), text)))
 
     @property
     def names(self) -> list[str]:
@@ -55,7 +68,9 @@ class Import:
     def entries(self, owner: str) -> dict[str, dict[str, Any]]:
         """The entries for the catalogue, by its top-level keys."""
         types = {
-            subject.file: {"owner": owner, "compatibility": subject.compatibility} for subject in self.shared
+            subject.file: {"owner": owner, "compatibility": subject.compatibility}
+            | (asdict(self.pins[subject.name]) if subject.name in self.pins else {})
+            for subject in self.shared
         }
         return {"types": types, "streams": self.streams, "topics": self.topics}
 
@@ -63,57 +78,80 @@ class Import:
 def find(
     cluster: KafkaReader,
     registry: RegistryClient | None,
-    chosen: Iterable[Topic],
+    chosen: Collection[Topic],
     catalogue: Catalogue,
     folder: Path | None,
     owner: str,
     environment: str,
+    *,
+    without: Collection[str] = (),
 ) -> Import:
-    """Imports topics; everything in the catalogue and its folder stays as it is."""
+    """Imports topics; everything in the catalogue and its folder stays as it is.
+
+    ``without`` are the settings that the stack leaves to the cluster.
+    """
     plan = Import()
-    topics = _described(cluster, chosen)
-    files = [file.name for file in folder.glob("*.avsc")] if folder else []
-    schemas = FoundSchemas(registry, catalogue.types, files) if registry else None
+    topics = _described(cluster, chosen, {*without} - SETTING_NAMES - {*INHERITABLE})
+    files = [file.name for file in folder.iterdir()] if folder and folder.is_dir() else []
+    schemas = FoundSchemas(registry, catalogue, files) if registry else None
     registered = registry.subjects() if registry else frozenset()
     if schemas:
-        schemas.look(
-            f"{topic.name}-{part}"
-            for topic in topics
-            for part in ("key", "value")
-            if f"{topic.name}-{part}" in registered
-        )
-    for topic in topics:
-        entry = topic_entry(topic, owner, environment)
-        if reasons := "; ".join(obstacles(topic, entry, environment)):
-            plan.remarks[topic.name] = f"left out: {reasons}"
+        schemas.look(registered & {f"{topic.name}-{part}" for topic in topics for part in ("key", "value")})
+    streams = {stream.name.lower(): stream.name for stream in catalogue.streams}
+    for topic in sorted(topics, key=lambda topic: topic.name):  # a stream comes before its queues
+        name, entry = topic.name, topic_entry(topic, owner, environment)
+        reasons = [*obstacles(topic, entry, environment)]
+        if name in catalogue.deleted:
+            reasons.append("it is in the list `deleted` of schemas/streams.yaml")
+        if (queue := stream_of(name)) and streams.get(queue[0].lower()) == queue[0]:
+            reasons = ["it is a dead letter queue. Set deadLetters.queues of its stream"]
+        if reasons:
+            plan.remark(name, f"left out: {'; '.join(reasons)}")
             continue
         try:
-            pair = schemas and _subjects(schemas, topic.name, registered)
+            pair = schemas and _subjects(schemas, name, registered, streams)
         except UnfitError as error:
             pair = None
-            plan.remarks[topic.name] = f"without its schema: {error}"
+            plan.remark(name, f"{_NO_SCHEMA}: {error}")
         if pair:
-            plan.streams[topic.name] = stream_entry(entry, *pair)
+            streams[name.lower()] = name
+            plan.streams[name] = stream_entry(entry, *pair)
             plan.subjects += filter(None, pair)
         else:
-            plan.topics[topic.name] = entry
-    streams = {*plan.streams, *(stream.name for stream in catalogue.streams)}
-    for queue in [name for name in plan.topics if (stream_of(name) or ("",))[0] in streams]:
-        del plan.topics[queue]
-        plan.remarks[queue] = "left out: it is a dead letter queue. Set deadLetters.queues of its stream"
+            plan.topics[name] = entry
+        plan.remark(name, policy_remark(topic, environment))
     if schemas and registry:
-        plan.types = schemas.types
-        plan.remarks |= _strange_messages(
-            cluster, registry, schemas, [topic for topic in chosen if topic.name in plan.streams]
-        )
-    for topic in topics:
-        is_imported = topic.name in plan.streams or topic.name in plan.topics
-        if is_imported and (remark := policy_remark(topic, environment)):
-            plan.remarks[topic.name] = "; ".join(filter(None, (plan.remarks.get(topic.name), remark)))
+        plan.types, plan.pins = schemas.types, schemas.pins
+        _remark_on_messages(plan, cluster, chosen, registry, schemas, registered)
+    if LEVELS[environment].durable:
+        present = [name for entry in catalogue.entries for name in entry.topic_names]
+        for twins in collisions([*present, *plan.names]):
+            for name in {*twins}.intersection(plan.names):
+                plan.remark(name, f"the policy topic-names-differ refuses {' beside '.join(twins)}")
     return plan
 
 
-def _described(cluster: KafkaReader, chosen: Iterable[Topic]) -> list[FoundTopic]:
+def _remark_on_messages(
+    plan: Import,
+    cluster: KafkaReader,
+    chosen: Iterable[Topic],
+    registry: RegistryClient,
+    schemas: FoundSchemas,
+    registered: frozenset[str],
+) -> None:
+    """Looks at the newest message of each stream, and of each plain topic that has no subjects."""
+    names = {*plan.streams, *(name for name in plan.topics if _NO_SCHEMA not in plan.remarks.get(name, ""))}
+    for name, record in newest_records(cluster, [topic for topic in chosen if topic.name in names]).items():
+        if name in plan.streams:
+            for remark in stream_remarks(
+                registry, schemas, record, has_key_schema=f"{name}-key" in registered
+            ):
+                plan.remark(name, remark)
+        elif remark := plain_remark(registry, record):
+            plan.remark(name, f"{_NO_SCHEMA}: {remark}")
+
+
+def _described(cluster: KafkaReader, chosen: Iterable[Topic], ignored: Collection[str]) -> list[FoundTopic]:
     """Topics with their settings, with one request for each kind."""
     by_name = {topic.name: topic for topic in chosen}
     ask = partial(nodes.configuration, kind=nodes.TOPIC, names=by_name, timeout=SECONDS)
@@ -125,7 +163,7 @@ def _described(cluster: KafkaReader, chosen: Iterable[Topic]) -> list[FoundTopic
             name=name,
             partitions=len(by_name[name].partitions),
             replicas=by_name[name].replication,
-            stated=stated[name],
+            stated={key: value for key, value in stated[name].items() if key not in ignored},
             in_force=in_force[name],
         )
         for name in by_name
@@ -134,41 +172,24 @@ def _described(cluster: KafkaReader, chosen: Iterable[Topic]) -> list[FoundTopic
 
 
 def _subjects(
-    schemas: FoundSchemas, topic: str, registered: frozenset[str]
+    schemas: FoundSchemas, topic: str, registered: frozenset[str], streams: Mapping[str, str]
 ) -> tuple[Subject | None, Subject] | None:
-    """The schemas of a topic's keys and values; None if its values have none."""
+    """The schemas of a topic's keys and values; None if it has no subjects.
+
+    ``streams`` has the other streams by their names in lower case.
+    """
     key, value = f"{topic}-key", f"{topic}-value"
+    prefix = f"{topic}-"
     if value not in registered:
+        others = [
+            name for name in registered if name.startswith(prefix) and _TYPE.fullmatch(name, len(prefix))
+        ]
+        if others:
+            raise UnfitError(f"it has the subjects {', '.join(sorted(others))}, and a stream needs {value}")
         return None
-    if not may_be_stream(topic):
-        raise UnfitError("a stream's name has lower-case words, joined by - or .")
+    if stream_of(topic):
+        raise UnfitError("it is named like a dead letter queue, and clients would read it as one")
+    if twin := streams.get(topic.lower()):
+        raise UnfitError(f"its name differs from the stream {twin} only in case")
     keys = schemas.subject(key, f"{topic}-key.avsc") if key in registered else None
     return keys, schemas.subject(value, f"{topic}.avsc")
-
-
-def _strange_messages(
-    cluster: KafkaReader, registry: RegistryClient, schemas: FoundSchemas, topics: Iterable[Topic]
-) -> dict[str, str]:
-    """Topics whose newest message does not match their schema."""
-    marks = cluster.watermarks([place for topic in topics for place in topic.places], kafka.deadline())
-    ends = {place: mark.high for place, mark in marks.items() if mark.count}
-    # the last offset of a transaction is no message
-    begins = {place: max(marks[place].low, end - 2) for place, end in ends.items()}
-    newest: dict[str, Record] = {}
-    for record in cluster.scan(begins, ends, kafka.deadline(), 2):
-        before = newest.get(record.topic)
-        if record.value is not None and (
-            before is None or (before.timestamp or 0) <= (record.timestamp or 0)
-        ):
-            newest[record.topic] = record
-    strange = {}
-    for topic, record in newest.items():
-        subject, number = f"{topic}-value", id_of(record.value)
-        if number == schemas.number(subject):
-            continue
-        written = registry.by_id(number) if number else None
-        if written is None or not registry.find(subject, written.text, written.references):
-            strange[topic] = (
-                f"its newest message was not written with {subject}: the platform's clients cannot read it"
-            )
-    return strange

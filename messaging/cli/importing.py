@@ -1,5 +1,6 @@
 """``messaging import``: adds a cluster's topics to the catalogue. Nothing changes in Kafka."""
 
+import json
 import re
 import shutil
 from collections.abc import Mapping
@@ -26,6 +27,8 @@ from messaging.texts import text_of
 app = typer.Typer(add_completion=False)
 
 _ADOPT = "messaging:kafka.adopt"
+_NO_TEXT = re.compile(r"true|false|0|[-1-9]\d*")
+"""Names that `pulumi config set-all` may store as booleans or numbers."""
 
 
 @app.command("import")
@@ -54,8 +57,9 @@ def import_(
         for topic in existing.values()
         if fits(topic.name, pattern) and topic.name not in mine and (not topic.internal or pattern[:1] == "_")
     ]
+    without = _kafka_section().get("without") or () if platform.is_existing else ()
     with projects.registry_of(platform) as registry:
-        plan = find(cluster, registry, chosen, present, folder, owner, _environment())
+        plan = find(cluster, registry, chosen, present, folder, owner, _environment(), without=without)
     output.show(
         [
             {
@@ -124,7 +128,7 @@ def _write(folder: Path, plan: Import, owner: str) -> None:
         for subject in (*plan.shared, *plan.subjects):
             (copy / subject.file).write_text(f"{subjects.pretty(subject.schema.text)}\n", encoding="utf-8")
             recorded = schema_history.versions(copy, subject.name)
-            if not schema_history.is_recorded(subject, recorded):
+            if subject.name not in plan.pins and not schema_history.is_recorded(subject, recorded):
                 schema_history.record(copy, subject, len(recorded) + 1)
         try:
             catalogue.load(copy)
@@ -138,18 +142,26 @@ def _write(folder: Path, plan: Import, owner: str) -> None:
         file.write_bytes(changed.encode())
 
 
+def _kafka_section() -> Mapping[str, Any]:
+    return projects.mapping(projects.configured(options.stack, "kafka")[1])
+
+
 def _adopt(names: list[str], *, is_ours: bool) -> None:
     """Lets the stack adopt the topics, if its configuration names this cluster."""
-    listed = f"let the stack take them over, in {file_name(options.stack)}: {_ADOPT}: [{', '.join(names)}]"
+    listed = f"let the stack take them over, in {file_name(options.stack)}: {_ADOPT}: {json.dumps(names)}"
     if not is_ours:
         note(listed)
         return
-    section: Mapping[str, Any] = projects.mapping(projects.configured(options.stack, "kafka")[1])
-    present = section.get("adopt") or []
+    present = _kafka_section().get("adopt") or []
     more = [name for name in names if name not in present]
-    values = [f"--plaintext={_ADOPT}[{place}]={name}" for place, name in enumerate(more, len(present))]
+    places = {f"{_ADOPT}[{place}]": name for place, name in enumerate(more, len(present))}
+    values = [f"--plaintext={key}={name}" for key, name in places.items()]
     try:
         pulumi.ask("config", "set-all", "--path", *values, "--stack", options.stack)
+        for key, name in places.items():
+            if _NO_TEXT.fullmatch(name):
+                typed = ("--path", "--type", "string", "--stack", options.stack)
+                pulumi.ask("config", "set", *typed, "--", key, name)
     except pulumi.PulumiError as error:
         raise ProjectError(f"{error}\nThe catalogue is written. Now {listed}") from None
     note(f"{len(more)} topics are in {_ADOPT}: `pulumi preview --stack {options.stack}` shows what changes")

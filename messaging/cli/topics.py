@@ -27,7 +27,9 @@ from messaging.reading.model import Partition, Place, Topic, Watermarks
 from messaging.reading.parts import attempt
 from messaging.reading.topics import fits, messages_in
 
-app = output.verbs("topic", "Topics and their messages.", consume="messages", produce="messages")
+app = output.verbs(
+    "topic", "Topics and their messages.", consume="messages", produce="messages", release="release"
+)
 
 _TOPIC = "kafka:index/topic:Topic"
 _MOST_GROUPS = 10_000

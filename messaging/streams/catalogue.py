@@ -4,14 +4,14 @@ All faults are reported at once, each with file, line and allowed values. :mod:`
 decides which topics and subjects a stream becomes.
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from graphlib import CycleError, TopologicalSorter
 from pathlib import Path
 from typing import Any
 
 from messaging.config.documents import read_placed_yaml
 from messaging.config.fields import Fault, Fields
-from messaging.config.rules import FOREVER, read
+from messaging.config.rules import FOREVER, RETENTION, read
 from messaging.errors import MessagingError
 from messaging.security.own_users import reserved
 from messaging.streams import avro, schema_history
@@ -25,11 +25,13 @@ from messaging.streams.catalogue_keys import (
     NO_QUEUE,
     SCHEMA_FILE,
 )
+from messaging.streams.catalogue_names import name_faults, placed
 from messaging.streams.dead_letters import DeadLetterClass
-from messaging.streams.model import Catalogue, Quota, Size, Stream, Subject
-from messaging.texts import text_of
+from messaging.streams.model import Catalogue, Pin, Quota, Size, Stream, Subject
+from messaging.texts import read_text
 
 FILE = "streams.yaml"
+_ONLY_AVRO = ". Streams are Avro: declare a topic with JSON Schema, Protobuf or no schema under `topics`"
 _QUEUES = {
     ALL_QUEUES: tuple(DeadLetterClass),
     GENERAL_QUEUE: (DeadLetterClass.GENERAL,),
@@ -54,6 +56,14 @@ def load(folder: Path) -> Catalogue:
     return catalogue
 
 
+def plain_topic(name: str, entry: Mapping[str, Any]) -> tuple[Stream, list[str]]:
+    """Reads one entry for `topics` without a file; returns it with its faults."""
+    reader = _Reader(Path())
+    topic = reader.topic(name, reader.values({"topics": {name: entry}})["topics"][name])
+    problems = [problem.removeprefix(f"topics.{name}.") for _, _, problem in sorted(reader.faults)]
+    return topic, problems + [problem for _, problem in name_faults(Catalogue(streams=(), topics=(topic,)))]
+
+
 class _Reader:
     """Reads the folder once."""
 
@@ -61,22 +71,23 @@ class _Reader:
         self._folder = folder
         self.faults: set[tuple[str, int, str]] = set()
         self._lines: dict[tuple[str, ...], int] = {}
+        self._wrong: set[tuple[str, ...]] = set()
+        """Keys that break their rule."""
         self._texts: dict[str, str] = {}
         """The contents of the files that the catalogue names."""
         self._types: dict[str, Subject] = {}
+        self._pins: dict[str, Pin] = {}
 
     def catalogue(self) -> Catalogue:
         try:
-            document, self._lines = read_placed_yaml(text_of((self._folder / FILE).read_bytes()))
+            document, self._lines = read_placed_yaml(read_text(self._folder / FILE))
         except (OSError, ValueError) as error:
             self.faults.add((FILE, 1, f"cannot be read: {error}"))
             return Catalogue(streams=())
-        faults: list[Fault] = []
-        values = read(Fields(document, faults), CATALOGUE)
-        for fault in faults:
-            self._fault(fault.path, fault.problem)
+        values = self.values(document)
         entries, plain = values["streams"], values["topics"]
-        if not entries and not plain and not faults:
+        self._refuse_unquoted(values)
+        if not entries and not plain and not self.faults:
             self._fault(("streams",), "must name at least one stream, or `topics` a topic")
         if not self._read_types(values["types"]):
             # everything that uses a broken type would be reported, too
@@ -84,17 +95,30 @@ class _Reader:
         streams = tuple(self._stream(name, entry) for name, entry in entries.items())
         catalogue = Catalogue(
             streams=streams,
-            topics=tuple(self._topic(name, entry) for name, entry in plain.items()),
-            types=tuple(self._types.values()),
+            topics=tuple(self.topic(name, entry) for name, entry in plain.items()),
+            types=tuple(type_ for name, type_ in self._types.items() if name not in self._pins),
+            pinned=tuple((self._types[name], pin) for name, pin in self._pins.items()),
             deleted=values["deleted"],
         )
-        self._refuse_wrong_names(catalogue)
+        for path, problem in name_faults(catalogue):
+            self._fault(path, problem)
         self._refuse_wrong_services(catalogue)
         for file in self._folder.glob("*.avsc"):
             if file.name not in self._texts:
                 self.faults.add((file.name, 1, f"is used by no stream. Name it in {FILE}, or remove it"))
         self._compare_with_history(catalogue)
         return catalogue
+
+    def values(self, document: object) -> dict[str, Any]:
+        faults: list[Fault] = []
+        values = read(Fields(document, faults), CATALOGUE)
+        for fault in faults:
+            is_value = (
+                fault.path[:1] + fault.path[2:] == ("streams", "value") and "missing" not in fault.problem
+            )
+            self._fault(fault.path, f"{fault.problem}{_ONLY_AVRO if is_value else ''}")
+        self._wrong = {fault.path for fault in faults}
+        return values
 
     # --- streams ---
 
@@ -109,7 +133,7 @@ class _Reader:
             **self._shared(at, entry),
         )
 
-    def _topic(self, name: str, entry: Mapping[str, Any]) -> Stream:
+    def topic(self, name: str, entry: Mapping[str, Any]) -> Stream:
         at = ("topics", name)
         return Stream(
             low_volume=False,
@@ -148,39 +172,47 @@ class _Reader:
 
     def _size(self, at: tuple[str, ...], environment: str, entry: Mapping[str, Any]) -> Size:
         values, letters = entry["environments"][environment], entry.get("deadLetters")
-        kept = values["retention"]
-        dead = (letters and letters["retention"][environment]) or kept
-        if dead != FOREVER and (kept == FOREVER or dead < kept):
+        kept, exact = _milliseconds(values["retention"]), entry["settings"]["retention.ms"]
+        place = (*at, "environments", environment, "retention")
+        if exact != "" and kept is not None:
+            self._fault(place, "is overruled by settings.retention.ms. Remove one of them")
+        elif (
+            exact == ""
+            and kept is None
+            and "retention.ms" not in entry["inherit"]
+            and self._wrong.isdisjoint((place, (*at, "settings", "retention.ms")))
+        ):
+            self._fault(place, f"is missing. It must be {RETENTION.allowed}")
+        own = exact if exact != "" and entry["cleanup"] != "compact" else kept
+        dead = _milliseconds(letters["retention"][environment] if letters else 0) or own
+        if own is not None and dead not in (FOREVER, None) and (own == FOREVER or dead < own):
             problem = "is shorter than the stream's own retention; dead letters must outlast it"
             self._fault((*at, "deadLetters", "retention", environment), problem)
         replicas, needed = values["replicas"], values["minInsyncReplicas"]
         if replicas and needed > replicas:
-            problem = f"is {needed}, and there are {replicas} replicas: nobody could write"
+            problem = f"is {needed}, and there are {replicas} replicas: it must not be more"
             self._fault((*at, "environments", environment, "minInsyncReplicas"), problem)
         return Size(
             partitions=values["partitions"],
-            retention_ms=_milliseconds(kept),
-            dead_letter_retention_ms=_milliseconds(dead),
+            retention_ms=kept,
+            dead_letter_retention_ms=dead,
             replicas=replicas or None,
             min_insync_replicas=needed or None,
             dead_letter_partitions=(letters and letters["partitions"]) or None,
         )
 
-    def _refuse_wrong_names(self, catalogue: Catalogue) -> None:
-        """Finds topics that are declared twice, or are also listed as deleted."""
-        owners: dict[str, tuple[str, str]] = {}
-        for at, entry in _placed(catalogue):
-            for name in entry.topic_names:
-                _, owner = owners.setdefault(name, at)
-                if owners[name] != at:
-                    self._fault(at, f"has the topic {name}, and so has {owner}")
-        for name in set(catalogue.deleted) & owners.keys():
-            problem = f"has {name}, which is still among the {owners[name][0]}: remove one of them"
-            self._fault(("deleted",), problem)
+    def _refuse_unquoted(self, values: Mapping[str, Any]) -> None:
+        """Finds names that YAML has read as something else, such as 007 as 7, or on as True."""
+        for key in ("streams", "topics"):
+            written = {path[-1] for path in self._lines if path[:-1] == (key,)}
+            if "<<" not in written and written and (misread := values[key].keys() - written):
+                for name in written - values[key].keys():
+                    problem = f"is read by YAML as {' or '.join(sorted(misread))}. Put the name in quotes"
+                    self._fault((key, name), problem)
 
     def _refuse_wrong_services(self, catalogue: Catalogue) -> None:
         owners: dict[str, str] = {}
-        for at, stream in _placed(catalogue):
+        for at, stream in placed(catalogue):
             for quota in stream.quotas:
                 # Kafka has one quota for each client, whatever it reads or writes
                 if (other := owners.setdefault(quota.client, stream.name)) != stream.name:
@@ -213,15 +245,25 @@ class _Reader:
             return False
         for name in filter(files.get, order):
             if schema := self._schema(files[name], ("types", files[name]), self._known()):
-                level = entries[files[name]]["compatibility"]
-                self._types[name] = self._made(name, files[name], schema, level)
+                entry = entries[files[name]]
+                self._types[name] = self._made(name, files[name], schema, entry["compatibility"])
+                if entry["version"]:
+                    self._pins[name] = Pin(subject=entry["subject"] or name, version=entry["version"])
+                elif entry["subject"]:
+                    problem = (
+                        "needs `version`, too. A type that the stack registers has its own name as subject"
+                    )
+                    self._fault(("types", files[name], "subject"), problem)
         return len(self._types) == len(entries)
 
     def _made(self, name: str, file: str, schema: AvroSchema, level: str) -> Subject:
         references: dict[str, AvroSchema] = {}
         for reference in schema.references:
             references |= {**self._types[reference].references, reference: self._types[reference].schema}
-        return Subject(name=name, schema=schema, compatibility=level, file=file, references=references)
+        pins = {type_: pin for type_, pin in self._pins.items() if type_ in references}
+        return Subject(
+            name=name, schema=schema, compatibility=level, file=file, references=references, pins=pins
+        )
 
     def _known(self) -> dict[str, AvroSchema]:
         return {name: subject.schema for name, subject in self._types.items()}
@@ -235,7 +277,7 @@ class _Reader:
             return None
         try:
             if not self._texts.get(file):
-                self._texts[file] = text_of((self._folder / file).read_bytes())
+                self._texts[file] = read_text(self._folder / file)
             return avro.read(self._texts[file], known)
         except avro.SchemaError as error:
             self.faults |= {(file, line, problem) for line, problem in error.faults}
@@ -288,14 +330,8 @@ class _Reader:
         self.faults.add((FILE, self._lines.get(place, 1), f"{'.'.join(path) or 'the file'} {problem}"))
 
 
-def _placed(catalogue: Catalogue) -> Iterator[tuple[tuple[str, str], Stream]]:
-    """Each entry with the keys that lead to it."""
-    for key, entries in (("streams", catalogue.streams), ("topics", catalogue.topics)):
-        yield from (((key, entry.name), entry) for entry in entries)
-
-
-def _milliseconds(seconds: int) -> int:
-    return FOREVER if seconds == FOREVER else seconds * 1000
+def _milliseconds(seconds: int) -> int | None:
+    return FOREVER if seconds == FOREVER else seconds * 1000 or None
 
 
 def _as_kafka(value: object) -> str:

@@ -22,7 +22,7 @@ from messaging.config.rules import (
     texts,
     whole,
 )
-from messaging.naming import SERVICE_RULE, TOPIC_RULE
+from messaging.naming import LONGEST_TOPIC, SERVICE_RULE, TOPIC_RULE
 from messaging.streams.avro_compatibility import LEVELS
 
 ENVIRONMENTS = ("dev", "prod")
@@ -30,8 +30,6 @@ ENVIRONMENTS = ("dev", "prod")
 STRING_KEY = "string"
 """The key is UTF-8 text without a schema."""
 SCHEMA_FILE = re.compile(r"[^/\\]+\.avsc")
-PLAIN_TOPIC_RULE = re.compile(r"(?!\.{1,2}$)[A-Za-z0-9._-]{1,249}")
-"""Kafka's rule for names of topics."""
 ALL_QUEUES, GENERAL_QUEUE, NO_QUEUE = "all", "general", "none"
 
 _FROM_0_TO_1 = "a number from 0 to 1"
@@ -81,8 +79,11 @@ _SETTINGS = {
     "min.cleanable.dirty.ratio": _RATIO,
     "min.compaction.lag.ms": whole(0),
     "preallocate": TRUTH,
+    "remote.log.copy.disable": TRUTH,
+    "remote.log.delete.on.disable": TRUTH,
     "remote.storage.enable": TRUTH,
     "retention.bytes": whole(-1),
+    "retention.ms": whole(-1),
     "segment.bytes": whole(2**20, _LARGEST_SIZE),
     "segment.index.bytes": whole(4, _LARGEST_SIZE),
     "segment.jitter.ms": whole(0),
@@ -96,6 +97,7 @@ Their values are checked here, because a broker would refuse them only after eve
 """
 
 _FILE_SAYS = "an .avsc file in the same folder, such as sensor-data.avsc"
+_NAME_SAYS = f"It must be up to {LONGEST_TOPIC} of a-z, A-Z, 0-9, `.`, `_` and -"
 SETTING_NAMES = frozenset(_SETTINGS)
 INHERITABLE = ("cleanup.policy", "compression.type", "min.insync.replicas", "retention.ms")
 """Settings that the program sets for every topic, unless its entry leaves them to the cluster."""
@@ -107,14 +109,16 @@ _OWNER = Key("owner", text("a team's name, such as telemetry", OWNER_RULE), "the
 # fmt: off
 _SIZE = section(  # a table is easier to read than one call over five lines for each key
     Key("partitions", whole(1, 1000), "number of partitions, which can only grow", None),
-    Key("retention", RETENTION, "how long messages are kept", None),
+    Key("retention", RETENTION, "how long messages are kept; no effect with `cleanup: compact`", 0,
+        follows="required, unless `inherit` or `settings` has retention.ms"),
     Key("replicas", whole(1, 32), "replicas of each partition", 0, follows="the environment's"),
     Key("minInsyncReplicas", whole(1, 32), "how many of these must have a message before it is acknowledged",
         0, follows="the environment's"),
 )
 _SHARED = (
     Key("cleanup", choice("delete", "compact", "compact,delete", "delete,compact"),
-        "what happens to old messages: `delete` by age, `compact` keeps the newest of each key", "delete"),
+        "what happens to old messages: `delete` by age, `compact` keeps the newest of each key", "",
+        follows="`delete`"),
     Key("settings", section(*(Key(name, rule, "Kafka's topic setting") for name, rule in _SETTINGS.items())),
         "further settings of the topic itself", ""),
     Key("inherit", texts(f"{', '.join(INHERITABLE[:-1])} or {INHERITABLE[-1]}",
@@ -175,23 +179,26 @@ _TOPIC = (
 CATALOGUE = (
     Key("types",
         each(
-            section(_OWNER, Key("compatibility", _LEVEL, "how its versions must be compatible", None)),
+            section(
+                _OWNER,
+                Key("compatibility", _LEVEL, "how its versions must be compatible", None),
+                Key("subject", text("a subject's name"),
+                    "with `version`: the subject in which others have registered it", ""),
+                Key("version", whole(1, _LARGEST_SIZE),
+                    "the registered version that schemas reference. The stack then leaves the subject alone",
+                    0, follows="the stack registers the type"),
+            ),
             SCHEMA_FILE.pattern, "name of an .avsc file in the same folder",
         ),
         "schemas that other schemas refer to by name. The subject of each is called like its type", ""),
     Key("streams",
-        each(
-            section(*_STREAM), TOPIC_RULE.pattern,
-            "name for a stream. It must be lower-case words joined by - or ., a letter first, such as "
-            "sensor-data",
-        ),
+        each(section(*_STREAM), TOPIC_RULE.pattern, f"name for a stream. {_NAME_SAYS}"),
         "the streams by name. The topic has the same name", ""),
     Key("topics",
-        each(section(*_TOPIC), PLAIN_TOPIC_RULE.pattern,
-             "name for a topic. It must be up to 249 of a-z, A-Z, 0-9, `.`, `_` and -"),
+        each(section(*_TOPIC), TOPIC_RULE.pattern, f"name for a topic. {_NAME_SAYS}"),
         "plain topics by name: without schemas and dead letters", ""),
     Key("deleted", texts("names of streams, topics or dead letter queues that are no longer there",
-                         PLAIN_TOPIC_RULE.pattern),
+                         TOPIC_RULE.pattern),
         "what `pulumi up` may delete with all messages and subjects. You can remove an entry only if its "
         "name is in this list", ""),
 )

@@ -22,7 +22,6 @@ class PlaceError(MessagingError):
 class _Section:
     """A top-level key with its lines."""
 
-    key_line: int
     last_line: int
     indent: int = _USUAL_INDENT
     """Indentation of its entries."""
@@ -88,10 +87,10 @@ def _sections(text: str) -> dict[str, _Section]:
         is_node = isinstance(event, yaml.NodeEvent)
         if depth == 1 and is_node:
             if is_key and isinstance(event, yaml.ScalarEvent):
-                current = sections[event.value] = _Section(begin.line, begin.line)
+                current = sections[event.value] = _Section(begin.line)
             is_key = not is_key
-        elif depth == 2 and is_node and current and current.last_line == current.key_line:  # noqa: PLR2004
-            current.indent = begin.column
+            if current and isinstance(event, yaml.MappingStartEvent) and not event.flow_style:
+                current.indent = end.column  # of its first key, or of the `?` before a long one
         if current and depth and (begin.line, begin.column) != (end.line, end.column):
             current.last_line = max(current.last_line, end.line if end.column else end.line - 1)
         if isinstance(event, yaml.CollectionStartEvent):

@@ -3,25 +3,25 @@
 An entry has the topic's own settings, and leaves all others to the cluster.
 """
 
+import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
 from messaging.config.environments import LEVELS
-from messaging.config.fields import Fault, Fields
-from messaging.config.rules import DURATION_SECONDS, read
-from messaging.naming import TOPIC_RULE
+from messaging.config.rules import DURATION_SECONDS, FOREVER, RETENTION
+from messaging.naming import THROTTLES
+from messaging.streams import catalogue
 from messaging.streams.catalogue_keys import (
-    CATALOGUE,
     ENVIRONMENTS,
     INHERITABLE,
     NO_QUEUE,
     SETTING_NAMES,
     STRING_KEY,
 )
-from messaging.streams.model import Subject
+from messaging.streams.model import Subject, topics
 
-_CLEANUP, _COMPRESSION, _MIN_INSYNC, _RETENTION = INHERITABLE
+_CLEANUP, _, _MIN_INSYNC, _RETENTION = INHERITABLE
 _SECOND_MS = 1000
 _LEAST_INSYNC, _LEAST_RETENTION_MS = 2, 86_400_000
 
@@ -41,18 +41,17 @@ class FoundTopic:
 
 def topic_entry(topic: FoundTopic, owner: str, environment: str) -> dict[str, Any]:
     """The entry below `topics`; it states the number of replicas for the given environment only."""
-    kept, cleanup = _duration(int(topic.in_force[_RETENTION])), topic.in_force[_CLEANUP]
+    cleanup = topic.in_force[_CLEANUP]
+    kept = "" if cleanup == "compact" else _duration(int(topic.in_force[_RETENTION]))
     sizes: dict[str, dict[str, Any]] = {
-        name: {"partitions": topic.partitions, "retention": kept} for name in ENVIRONMENTS
+        name: {"partitions": topic.partitions} | ({"retention": kept} if kept else {})
+        for name in ENVIRONMENTS
     }
     sizes[environment]["replicas"] = topic.replicas
     if _MIN_INSYNC in topic.stated:
         sizes[environment]["minInsyncReplicas"] = int(topic.stated[_MIN_INSYNC])
-    settings = {
-        name: _plain(value)
-        for name, value in topic.stated.items()
-        if name not in INHERITABLE or name == _COMPRESSION
-    }
+    elsewhere = {_CLEANUP, _MIN_INSYNC, *THROTTLES, *([_RETENTION] if kept else [])}
+    settings = {name: _plain(value) for name, value in topic.stated.items() if name not in elsewhere}
     entry = {
         "owner": owner,
         "purpose": "Imported. Say here what it is for.",
@@ -73,28 +72,25 @@ def stream_entry(entry: Mapping[str, Any], key: Subject | None, value: Subject) 
     return {**head, **schemas, **levels, "volume": "high", **entry, **letters}
 
 
-def may_be_stream(name: str) -> bool:
-    """Whether a stream may have this name."""
-    return TOPIC_RULE.fullmatch(name) is not None
-
-
 def obstacles(topic: FoundTopic, entry: Mapping[str, Any], environment: str) -> Iterator[str]:
-    """Why the catalogue cannot describe a topic."""
-    if unknown := sorted(topic.stated.keys() - {*INHERITABLE, *SETTING_NAMES}):
-        yield f"the catalogue has no setting {', '.join(unknown)}"
-    if _RETENTION in topic.stated:
-        if "delete" not in topic.in_force[_CLEANUP]:
-            yield f"{_RETENTION} has no meaning with {_CLEANUP}={topic.in_force[_CLEANUP]}. Unset it first"
-        elif (kept := int(topic.stated[_RETENTION])) > 0 and kept % _SECOND_MS:
-            yield f"{_RETENTION} is {kept}, and the catalogue counts in seconds"
+    """Why the catalogue cannot describe a topic as it is."""
+    settings = entry.get("settings", {})
+    if unknown := sorted(settings.keys() - SETTING_NAMES):
+        yield (
+            f"the catalogue has no setting {', '.join(unknown)}. Unset it, or leave it to the cluster with "
+            "messaging:kafka.without"
+        )
+    known = {name: value for name, value in settings.items() if name in SETTING_NAMES}
+    described, faults = catalogue.plain_topic(topic.name, {**entry, "settings": known})
+    yield from faults
     level = LEVELS[environment]
     needed = int(topic.stated.get(_MIN_INSYNC, level.min_insync_replicas))
     if level.durable and topic.replicas <= needed:
         yield f"it has {topic.replicas} replicas, and {environment} needs more than {needed}"
-    faults: list[Fault] = []
-    known = {**entry, "settings": {k: v for k, v in entry.get("settings", {}).items() if k in SETTING_NAMES}}
-    read(Fields({"topics": {topic.name: known}}, faults), CATALOGUE)
-    yield from (f"{'.'.join(fault.path[2:])} {fault.problem}" for fault in faults)
+    (planned,) = topics(described, environment, min_insync_replicas=needed, replication_factor=topic.replicas)
+    for name, value in planned.config.items():
+        if not faults and topic.stated.get(name) != value:
+            yield f"the catalogue cannot express {name}={topic.stated.get(name)!r}"
 
 
 def policy_remark(topic: FoundTopic, environment: str) -> str:
@@ -116,11 +112,14 @@ def policy_remark(topic: FoundTopic, environment: str) -> str:
 
 
 def _duration(milliseconds: int) -> str:
-    if milliseconds < 0:
+    """A time as a value of `retention`; empty if that key cannot express it."""
+    if milliseconds == FOREVER:
         return "forever"
-    seconds = -(-milliseconds // _SECOND_MS)
-    unit, size = next((unit, size) for unit, size in reversed(DURATION_SECONDS.items()) if not seconds % size)
-    return f"{seconds // size}{unit}"
+    for unit, seconds in reversed(DURATION_SECONDS.items()):
+        count, rest = divmod(milliseconds, seconds * _SECOND_MS)
+        if not rest and re.fullmatch(RETENTION.schema["pattern"], f"{count}{unit}"):
+            return f"{count}{unit}"
+    return ""
 
 
 def _plain(value: str) -> int | bool | str:

@@ -19,6 +19,14 @@ LARGEST_BYTES = 1024 * 1024 + 12
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
+class Pin:
+    """The registered version of a shared type that the stack references, but does not manage."""
+
+    subject: str
+    version: int
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
 class Subject:
     """A subject of the Schema Registry and its schema."""
 
@@ -30,6 +38,8 @@ class Subject:
     file: str = ""
     references: Mapping[str, AvroSchema] = field(default_factory=dict)
     """The types that it references, by name, each after its own references. Each has its own subject."""
+    pins: Mapping[str, Pin] = field(default_factory=dict)
+    """Those of the referenced types that others have registered, by name."""
 
     def whole(self) -> AvroSchema:
         """Its schema including the types that it references."""
@@ -41,9 +51,10 @@ class Size:
     """The size of a stream in one environment."""
 
     partitions: int
-    retention_ms: int
-    """-1 for ever, as in Kafka."""
-    dead_letter_retention_ms: int
+    retention_ms: int | None
+    """-1 for ever, as in Kafka; None if the entry states none."""
+    dead_letter_retention_ms: int | None
+    """None for the cluster's default."""
     replicas: int | None
     """None for the environment's default."""
     min_insync_replicas: int | None = None
@@ -74,6 +85,7 @@ class Stream:
     low_volume: bool
     """Whether segments are closed by time, so that messages do not outlive their retention in an open one."""
     cleanup: str
+    """Empty if the entry states none: `delete`, unless the policy is inherited."""
     sizes: Mapping[str, Size]
     """By environment."""
     subjects: tuple[Subject, ...]
@@ -95,6 +107,12 @@ class Stream:
         """The names of its own topic and its dead letter queues."""
         return (self.name, *dead_letters.queue_names(self.name, self.queues))
 
+    def overruled(self, environment: str) -> dict[str, str]:
+        """The values that its entry states although it inherits the settings, by Kafka's names."""
+        retention = self.sizes[environment].retention_ms
+        stated = {"cleanup.policy": self.cleanup, "retention.ms": "" if retention is None else str(retention)}
+        return {name: value for name, value in stated.items() if value and name in self.inherited}
+
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Catalogue:
@@ -105,6 +123,8 @@ class Catalogue:
     """Plain topics, without schemas and dead letter queues."""
     types: tuple[Subject, ...] = ()
     """Shared types, each after the types that it references."""
+    pinned: tuple[tuple[Subject, Pin], ...] = ()
+    """Shared types that others have registered."""
     deleted: tuple[str, ...] = ()
     """Streams and topics that may be deleted with their messages."""
 
@@ -148,19 +168,21 @@ def topics(
         "compression.type": "snappy",
         "min.insync.replicas": str(size.min_insync_replicas or min_insync_replicas),
     }
-    own = shared | {"cleanup.policy": stream.cleanup}
-    if "delete" in stream.cleanup:
+    own = shared | {"cleanup.policy": stream.cleanup or "delete"}
+    if stream.cleanup != "compact" and size.retention_ms is not None:
         own["retention.ms"] = str(size.retention_ms)
     if stream.low_volume:
         own["segment.ms"] = str(LOW_VOLUME_SEGMENT_MS)
-    own = {name: value for name, value in own.items() if name not in stream.inherited} | dict(stream.settings)
+    inherited = stream.inherited - ({"min.insync.replicas"} if size.min_insync_replicas else set())
+    own = {name: value for name, value in own.items() if name not in inherited} | dict(stream.settings)
     dead = shared | {
-        "retention.ms": str(size.dead_letter_retention_ms),
         "segment.ms": str(LOW_VOLUME_SEGMENT_MS),
         # Retention of dead letters counts from their arrival: the timestamp of the original
         # may already be older.
         "message.timestamp.type": "LogAppendTime",
     }
+    if size.dead_letter_retention_ms is not None:
+        dead["retention.ms"] = str(size.dead_letter_retention_ms)
     largest = int(stream.settings.get("max.message.bytes", largest_bytes))
     dead["max.message.bytes"] = str(min(largest + HEADERS_BYTES, 2**31 - 1))
     name, *queues = stream.topic_names

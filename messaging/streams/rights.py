@@ -4,8 +4,9 @@ Kafka allows nothing by default, so these rules are all that exist. Rights to re
 describing.
 """
 
+from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 
 from messaging.errors import MessagingError
 from messaging.streams.model import Stream
@@ -23,12 +24,20 @@ class Rule:
     name: str
     operation: str
     pattern: str = LITERAL
+    has_twin: bool = field(default=False, compare=False)
+    """Whether another topic's name differs from this one's only in case."""
 
     @property
     def words(self) -> str:
         """Its logical name in the stack."""
         behind = "*" if self.pattern == PREFIXED else ""
-        return f"{self.user}-{self.operation}-{self.kind}-{self.name}{behind}".lower()
+        name = self.name if self.kind == TOPIC else self.name.lower()
+        return f"{self.user}-{self.operation}-{self.kind}-".lower() + name + behind
+
+    @property
+    def former_words(self) -> str:
+        """Its logical name in older stacks, all in lower case; empty if that is the same or taken."""
+        return "" if self.has_twin or self.words == self.words.lower() else self.words.lower()
 
 
 def users(streams: Iterable[Stream], names: Mapping[str, str]) -> dict[str, str]:
@@ -46,9 +55,10 @@ def users(streams: Iterable[Stream], names: Mapping[str, str]) -> dict[str, str]
 def rules(streams: Iterable[Stream], users: Mapping[str, str]) -> tuple[Rule, ...]:
     """All rules, sorted; ``users`` has the service of each user."""
     allowed = {rule for stream in streams for rule in _of(stream)}
+    spellings = Counter(name.lower() for name in {rule.name for rule in allowed if rule.kind == TOPIC})
     return tuple(
         sorted(
-            replace(rule, user=user)
+            replace(rule, user=user, has_twin=spellings[rule.name.lower()] > 1)
             for user, service in users.items()
             for rule in allowed
             if rule.user == service

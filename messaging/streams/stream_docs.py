@@ -11,7 +11,7 @@ from urllib.parse import quote
 from messaging.config.rules import DURATION_SECONDS, Key
 from messaging.streams import avro
 from messaging.streams.catalogue_keys import CATALOGUE, json_schema
-from messaging.streams.model import Catalogue, Size, Stream, Subject
+from messaging.streams.model import Catalogue, Stream, Subject
 
 FOLDER = "docs/streams"
 """The folder of the generated pages, which has no other files."""
@@ -52,14 +52,24 @@ def _streams_page(catalogue: Catalogue) -> str:
 
 def _sizes(entries: Iterable[Stream]) -> Iterator[tuple[str, ...]]:
     for entry in entries:
-        yield entry.name, entry.owner, *(_size(entry.sizes[name]) for name in ("dev", "prod"))
+        yield entry.name, entry.owner, *(_size(entry, name) for name in ("dev", "prod"))
 
 
-def _size(size: Size) -> str:
+def _size(entry: Stream, environment: str) -> str:
+    size = entry.sizes[environment]
     partitions = f"{size.partitions} partition{'' if size.partitions == 1 else 's'}"
-    seconds = size.retention_ms // 1000
+    if entry.cleanup == "compact":
+        return f"{partitions}, compacted"
+    kept = entry.settings.get(
+        "retention.ms", None if "retention.ms" in entry.inherited else size.retention_ms
+    )
+    if kept is None:
+        return f"{partitions}, the cluster's retention"
+    seconds, rest = divmod(int(kept), 1000)
     if seconds < 0:
         return f"{partitions}, forever"
+    if rest:
+        return f"{partitions}, {kept}ms"
     retention = next(
         f"{seconds // length}{unit}"
         for unit, length in reversed(DURATION_SECONDS.items())

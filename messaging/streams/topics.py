@@ -5,6 +5,7 @@ from dataclasses import dataclass
 
 from messaging.errors import MessagingError
 from messaging.streams import model
+from messaging.streams.catalogue_names import collision_message, collisions
 from messaging.streams.model import Stream, Topic
 
 
@@ -19,6 +20,8 @@ class Promises:
     """Whether the failure of one broker must never stop producers."""
     largest_bytes: int = model.LARGEST_BYTES
     """The largest batch that its brokers accept."""
+    has_other_topics: bool = False
+    """Whether topics may exist that the stack has not created. Their names may collide."""
 
 
 def plan(entries: Iterable[Stream], environment: str, promises: Promises) -> dict[str, tuple[Topic, ...]]:
@@ -38,6 +41,9 @@ def plan(entries: Iterable[Stream], environment: str, promises: Promises) -> dic
 
 
 def _refuse_impossible(planned: Mapping[str, tuple[Topic, ...]], promises: Promises) -> None:
+    names = [topic.name for topics in planned.values() for topic in topics]
+    if not promises.has_other_topics and (pairs := [*collisions(names)]):
+        raise MessagingError("\n".join(collision_message(*pair) for pair in pairs))
     replicas = {name: topics[0].replication_factor for name, topics in planned.items()}
     if many := [f"{name} ({count})" for name, count in replicas.items() if count > promises.brokers]:
         raise MessagingError(

@@ -1,8 +1,10 @@
 """Topics: created, grown, configured and deleted."""
 
 from collections.abc import Collection, Sequence
+from decimal import Decimal, InvalidOperation
 from typing import Any
 
+from messaging.naming import THROTTLES
 from plugins.kafka.cluster import Entry
 from plugins.provider.check import Failure
 from plugins.provider.resource import ProviderError
@@ -78,10 +80,14 @@ class Topic(Entry):
         if len(partitions) != inputs["partitions"] or None in (partition.leader for partition in partitions):
             return False
         config = self._config(identifier)
-        return all(_same(config.get(key), value) for key, value in inputs.get("config", {}).items())
+        # A throttle in the state may have been removed since, at the end of its reassignment.
+        return all(
+            key in THROTTLES or _same(config.get(key), value)
+            for key, value in inputs.get("config", {}).items()
+        )
 
     def read(self, identifier: str, known: Values) -> Values | None:
-        """Reads partitions, replicas, and the topic's own settings."""
+        """Reads partitions, replicas, and the topic's own settings, without undeclared throttles."""
         partitions = self._describe(identifier)
         if partitions is None:
             return None
@@ -90,6 +96,7 @@ class Topic(Entry):
         config = {
             key: wanted[key] if _same(value, wanted.get(key)) else value
             for key, value in self._config(identifier).items()
+            if key in wanted or key not in THROTTLES
         }
         outputs: Values = {
             "name": identifier,
@@ -158,8 +165,8 @@ def _same(shown: str | None, wanted: str | None) -> bool:
     return shown == wanted or (None not in (shown, wanted) and _value(str(shown)) == _value(str(wanted)))
 
 
-def _value(text: str) -> float | list[str]:
+def _value(text: str) -> Decimal | list[str]:
     try:
-        return float(text)
-    except ValueError:
+        return Decimal(text)
+    except InvalidOperation:
         return [word.strip() for word in text.lower().split(",")]

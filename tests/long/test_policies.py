@@ -128,7 +128,8 @@ def test_what_import_writes_is_judged_by_the_values_of_its_cluster(production, t
             [ConfigResource("broker", number, incremental_configs=[short])]
         ).values()
         changed.result(30)
-    manual.edit(schemas / "streams.yaml", {"topics": {"found_Own": {"inherit": ["retention.ms"]}}})
+    inheriting = {"inherit": ["retention.ms"], "environments": {"prod": {"retention": "1h"}}}
+    manual.edit(schemas / "streams.yaml", {"topics": {"found_Own": inheriting}})
     by_pack = manual.violations(project)
     plain = manual.plain_pulumi(project, "preview")
 

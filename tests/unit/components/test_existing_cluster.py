@@ -81,7 +81,7 @@ def test_what_the_service_decides_is_neither_sent_nor_compared(run: Callable[...
 
     for topic in engine.of_type("topic:Topic"):
         assert "min.insync.replicas" not in topic.inputs["config"]
-        assert topic.options["ignoreChanges"] == ['config["min.insync.replicas"]']
+        assert 'config["min.insync.replicas"]' in topic.options["ignoreChanges"]
 
 
 def test_only_adopted_topics_are_imported(run: Callable[..., Engine]) -> None:

@@ -8,8 +8,10 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from guardrails.rule import RULES
 
+from messaging.streams import catalogue
 from messaging.streams.found_schemas import FoundSchemas, UnfitError
 from messaging.streams.imported import FoundTopic, obstacles, policy_remark, topic_entry
+from messaging.streams.model import Catalogue, Pin, topics
 from messaging.streams.schema_registry import RegistryClient, SchemaReference
 from tests.unit.policies import judging
 
@@ -18,6 +20,7 @@ if TYPE_CHECKING:
 
     from tests.unit.conftest import FakeRegistry
 
+EMPTY = Catalogue(streams=())
 IN_FORCE = {
     "cleanup.policy": "delete",
     "compression.type": "producer",
@@ -38,15 +41,32 @@ def reasons(found: FoundTopic, environment: str = "dev") -> str:
 @pytest.mark.parametrize(
     ("found", "words"),
     [
-        (topic(retention_ms="1500"), "counts in seconds"),
-        (topic(retention_ms="86400000", cleanup_policy="compact"), "Unset it first"),
+        (topic(min_insync_replicas="4"), "minInsyncReplicas is 4, and there are 3 replicas"),
+        (topic(cleanup_policy=""), "cannot express cleanup.policy"),
         (topic(segment_bytes="1000"), "settings.segment.bytes is 1000"),
         (topic(confluent_placement="x"), "no setting confluent.placement"),
-        (topic(retention_ms="0"), "retention is '0d'"),
     ],
 )
 def test_what_the_catalogue_cannot_say_is_named_with_its_reason(found: FoundTopic, words: str) -> None:
     assert words in reasons(found)
+
+
+@pytest.mark.parametrize("cleanup", ["delete", "compact", "compact,delete"])
+@pytest.mark.parametrize("kept", [-1, 0, 1500, 86_400_000, 86_700_500, 10**12 + 1000, 2**63 - 1])
+def test_any_retention_is_taken_as_it_is(cleanup: str, kept: int) -> None:
+    found = topic(cleanup_policy=cleanup, retention_ms=str(kept))
+
+    entry, faults = catalogue.plain_topic(found.name, topic_entry(found, "shop", "dev"))
+
+    assert (faults, reasons(found)) == ([], "")
+    assert topics(entry, "dev", min_insync_replicas=1, replication_factor=1)[0].config == found.stated
+
+
+def test_throttles_of_a_reassignment_are_no_part_of_an_entry() -> None:
+    moved = topic(leader_replication_throttled_replicas="0:1", follower_replication_throttled_replicas="")
+
+    assert reasons(moved) == ""
+    assert topic_entry(moved, "shop", "dev") == topic_entry(topic(), "shop", "dev")
 
 
 def test_replicas_that_production_refuses_are_told_before_its_preview() -> None:
@@ -80,7 +100,7 @@ def test_a_schema_is_found_with_the_types_that_it_shares(client: RegistryClient)
     geo = SchemaReference(name="shop.Geo", subject="shop.Geo", version=1)
     client.register("orders-value", record("Order", "shop.Geo"), [geo])
 
-    schemas = FoundSchemas(client, (), ["orders.avsc"])
+    schemas = FoundSchemas(client, EMPTY, ["orders.avsc"])
     subject = schemas.subject("orders-value", "orders.avsc")
 
     assert subject.file == "orders.2.avsc", "a file that is there is never written"
@@ -93,11 +113,14 @@ def test_a_schema_that_the_catalogue_could_not_keep_unchanged_is_refused(client:
     for version, subject in ((1, "old-value"), (2, "new-value")):
         geo = SchemaReference(name="shop.Geo", subject="shop.Geo", version=version)
         client.register(subject, record("Order", "shop.Geo"), [geo])
-    schemas = FoundSchemas(client, (), ())
+    schemas = FoundSchemas(client, EMPTY, ())
 
     assert schemas.subject("new-value", "new.avsc").references
     with pytest.raises(UnfitError, match=r"version 1 of shop\.Geo"):
         schemas.subject("old-value", "old.avsc")
+    alone = FoundSchemas(client, EMPTY, ())
+    assert "string" in alone.subject("old-value", "old.avsc").references["shop.Geo"].text
+    assert alone.pins == {"shop.Geo": Pin(subject="shop.Geo", version=1)}
 
 
 @pytest.mark.parametrize(

@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 PLAIN = {key: ENTRY[key] for key in ("owner", "purpose", "environments")}
+BARE = {"dev": {"partitions": 1}, "prod": {"partitions": 1}}
 THREE_BROKERS = Promises(brokers=3, replication_factor=3, min_insync_replicas=2, is_durable=True)
 
 
@@ -78,6 +79,14 @@ def test_a_name_that_kafka_refuses_is_refused(folder: Path, name: str) -> None:
         ({"topics": {"Orders": PLAIN}, "deleted": ["Orders"]}, "still among the topics"),
         ({"streams": {"orders": ENTRY}, "deleted": ["orders.dlq.poison"]}, "still among the streams"),
         ({"topics": {"orders": size(replicas=2, minInsyncReplicas=3)}}, "minInsyncReplicas is 3"),
+        ({"streams": {"x" * 229: ENTRY}}, "has 250 characters"),
+        ({"streams": {"Orders": ENTRY, "orders": ENTRY}}, "only in case"),
+        ({"streams": {"orders": ENTRY | {"value": "order.proto"}}}, "under `topics`"),
+        (
+            {"topics": {"orders": PLAIN | {"settings": {"retention.ms": 0}}}},
+            "overruled by settings.retention.ms",
+        ),
+        ({"topics": {"orders": PLAIN | {"environments": BARE}}}, "dev.retention is missing"),
         ({"topics": {"orders": PLAIN | {"value": "orders.avsc"}}}, "topics.orders.value is not known"),
         (
             {"streams": {"orders": changed("environments", "prod", "retention", value="forever")}},
@@ -118,3 +127,49 @@ def test_a_stream_has_the_queues_that_it_asks_for(
     assert [topic.name for topic in dead] == [f"readings{queue}" for queue in queues]
     assert {topic.partitions for topic in dead} <= {letters.get("partitions")}
     assert {topic.config["retention.ms"] for topic in dead} <= {own.config["retention.ms"]}
+
+
+@pytest.mark.parametrize("name", ["db.shop.order_items", "PAGEVIEWS", "007", "on", "-x", "x" * 228])
+def test_a_stream_has_any_name_that_kafka_allows(folder: Path, name: str) -> None:
+    (stream,) = load(folder, streams={name: ENTRY}).streams
+
+    assert (stream.name, stream.subjects[0].name) == (name, f"{name}-value")
+
+
+@pytest.mark.parametrize("name", ["007", "on", "null", "1_000", "1.10"])
+def test_a_name_that_yaml_would_change_needs_quotes(folder: Path, name: str) -> None:
+    text = yaml.safe_dump({"streams": {"NAME": ENTRY}})
+    (folder / catalogue.FILE).write_text(text.replace("NAME", name))
+
+    assert f"streams.{name} is read by YAML as" in refusal(folder)
+
+
+def test_names_that_collide_in_kafka_are_refused_before_any_is_created(folder: Path) -> None:
+    made = load(folder, streams={"a.b": ENTRY}, topics={"a_b_dlq": PLAIN})
+
+    with pytest.raises(MessagingError, match=r"a\.b\.dlq and a_b_dlq"):
+        plan(made.entries, "prod", THREE_BROKERS)
+
+
+@pytest.mark.parametrize(
+    ("more", "own", "queue"),
+    [
+        ({"inherit": ["retention.ms"]}, None, None),
+        ({"settings": {"retention.ms": 86_700_500}}, "86700500", "86700500"),
+        ({"settings": {"retention.ms": 0}, "cleanup": "compact"}, "0", None),
+    ],
+)
+def test_dead_letters_last_as_long_as_a_stream_without_the_key_retention(
+    folder: Path, more: dict[str, Any], own: str | None, queue: str | None
+) -> None:
+    entry = ENTRY | {"environments": BARE, "deadLetters": {"queues": "general"}} | more
+
+    (topics,) = plan(load(folder, streams={"readings": entry}).entries, "prod", THREE_BROKERS).values()
+
+    assert [topic.config.get("retention.ms") for topic in topics] == [own, queue]
+
+
+def test_a_stated_number_of_in_sync_replicas_wins_over_inherit(folder: Path) -> None:
+    made = load(folder, topics={"orders": size(minInsyncReplicas=1) | {"inherit": ["min.insync.replicas"]}})
+
+    assert plan(made.entries, "prod", THREE_BROKERS)["orders"][0].config["min.insync.replicas"] == "1"

@@ -73,3 +73,12 @@ def test_names_of_rules_are_unique(prod):
     streams = [stream(produce=("a",), consume=("a", "b"), repair=("b",)), stream("events", consume=("a",))]
     names = [one.words for one in (*rights.rules(streams, {"a": "a", "b": "b"}), *own)]
     assert len(names) == len(set(names))
+
+
+def test_topics_that_differ_only_in_case_have_rules_of_their_own():
+    streams = [stream(name, produce=("shop",)) for name in ("Orders", "orders", "BILLS")]
+
+    rules = rights.rules(streams, {"shop": "shop"})
+
+    assert len({rule.words for rule in rules}) == len(rules)
+    assert [rule.former_words for rule in rules if rule.former_words] == ["shop-write-topic-bills"]

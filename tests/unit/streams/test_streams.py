@@ -7,10 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
-from hypothesis import given, settings
-from hypothesis import strategies as st
 
-from messaging.naming import TOPIC_RULE
 from messaging.streams import catalogue, model
 from tests.unit.streams.catalogues import ENTRY, changed, write
 
@@ -209,10 +206,3 @@ def test_quotas_are_kafkas_in_bytes(folder: Path) -> None:
     assert [(quota.client, quota.config) for quota in stream.quotas] == [
         ("gateway", {"producer_byte_rate": "5242880"})
     ]
-
-
-@settings(max_examples=25, derandomize=True)
-@given(st.from_regex(TOPIC_RULE, fullmatch=True))
-def test_a_name_that_the_rule_allows_is_one_that_kafka_allows(name: str) -> None:
-    assert all(character.isascii() and (character.isalnum() or character in ".-") for character in name)
-    assert "_" not in name

@@ -60,8 +60,8 @@ def test_a_setting_that_no_topic_could_use_is_told_with_what_it_takes(
         (changed("owner", value="Team A"), ("readings.owner", "'Team A'", "such as telemetry")),
         (changed("cleanup", value="keep"), ("readings.cleanup", "compact,delete")),
         (
-            changed("settings", value={"retention.ms": 1}),
-            ("retention.ms", "not known", "max.message.bytes"),
+            changed("settings", value={"cleanup.policy": "compact"}),
+            ("cleanup.policy", "not known", "max.message.bytes"),
         ),
         (changed("settings", value={"max.message.bytes": "much"}), ("max.message.bytes", "'much'")),
         (changed("quotas", value={"a b": {"produce": "1m"}}), ("quotas.a b", "no client id")),
@@ -89,12 +89,12 @@ def test_a_schema_that_is_no_json_is_refused_with_its_place(folder: Path) -> Non
 
 
 def test_all_mistakes_are_told_at_once(folder: Path) -> None:
-    write(folder, {"readings": changed("volume", value="x"), "Bad_Name": changed("owner", value=...)})
+    write(folder, {"readings": changed("volume", value="x"), "Bad Name": changed("owner", value=...)})
 
     told = refusal(folder)
 
     assert "the stream catalogue has 3 faults" in told
-    assert "Bad_Name" in told
+    assert "Bad Name" in told
 
 
 def test_a_mistake_is_told_with_its_line(folder: Path) -> None:

@@ -55,7 +55,7 @@ def cluster(monkeypatch):
     return made
 
 
-def check(*, quotas=(), olds=None, adopted=(), cluster_id="", must_be_named=False, **partitions):
+def check(*, quotas=(), olds=None, adopted=(), cluster_id="", must_be_named=False, stated=None, **partitions):
     """The inputs that a state would keep, and the reasons against them."""
     news = {
         "brokers": "b-1.example.org:9096,b-2.example.org:9096",
@@ -63,6 +63,7 @@ def check(*, quotas=(), olds=None, adopted=(), cluster_id="", must_be_named=Fals
         "mustBeNamed": must_be_named,
         "adopted": list(adopted),
         "without": [],
+        "overruled": {"orders": stated} if stated else {},
         "quotas": list(quotas),
         "login": login_inputs(LOGIN),
         "topics": {
@@ -161,3 +162,56 @@ def test_a_setting_that_the_cluster_takes_and_ignores_is_told_in_the_preview(clu
 
     assert "min.insync.replicas" in reason
     assert "kafka.without" in reason
+
+
+WEEK, DAY, YEAR = (str(days * 86_400_000) for days in (7, 1, 365))
+OLD_STATE = {"clusterId": "theirs", "topics": ["orders"]}
+
+
+def deployed(kept):
+    return OLD_STATE | {"overruled": {"orders": {"retention.ms": kept}}}
+
+
+@pytest.mark.parametrize(
+    ("olds", "stated", "result"),
+    [
+        ({}, {"retention.ms": WEEK, "cleanup.policy": "delete"}, "fine"),
+        (OLD_STATE, {"retention.ms": WEEK}, "fine"),
+        ({}, {"retention.ms": DAY}, "refused"),
+        (deployed(WEEK), {"retention.ms": DAY}, "refused"),
+        (deployed(WEEK), {"retention.ms": WEEK, "cleanup.policy": "compact,delete"}, "refused"),
+        (deployed(YEAR), {"retention.ms": YEAR}, "warned"),
+        (OLD_STATE, {"retention.ms": DAY}, "warned"),
+        (OLD_STATE, {"retention.ms": YEAR}, "refused"),
+        (OLD_STATE, {"retention.ms": "-1"}, "refused"),
+        (OLD_STATE, {"cleanup.policy": "compact"}, "refused"),
+    ],
+)
+def test_a_value_that_inherit_overrules_is_never_ignored_silently(
+    cluster, monkeypatch, capsys, *, olds, stated, result
+):
+    cluster.topics = {"orders": Size(partitions=6, replicas=3)}
+    defaults = {"retention.ms": WEEK, "cleanup.policy": "delete"}
+    monkeypatch.setattr(
+        wanted_topics, "defaults", lambda _, names, *__, **___: dict.fromkeys(names, defaults)
+    )
+
+    refused = check(orders=6, adopted=["orders"], olds=olds, stated=stated)[1]
+
+    assert ("`inherit`" in "".join(refused)) == (result == "refused")
+    assert ("`inherit`" in capsys.readouterr().out) == (result == "warned")
+
+
+def test_a_topic_that_others_have_deleted_comes_back_by_a_refresh(cluster, capsys):
+    assert "--refresh" in check(orders=6, adopted=["orders"], olds=OLD_STATE)[1][0]
+    assert "--refresh" not in check(orders=6, adopted=["orders"])[1][0]
+    assert check(orders=6, olds=OLD_STATE)[1] == []
+    assert "--refresh" in capsys.readouterr().out
+
+
+def test_only_new_topics_must_differ_in_more_than_dots_and_underscores(cluster):
+    twins = {"a.b": 1, "a_b": 1}
+    assert "a.b and a_b" in check(**twins)[1][0]
+
+    cluster.topics = dict.fromkeys(twins, Size(partitions=1, replicas=3))
+    assert check(adopted=twins, **twins)[1] == []
