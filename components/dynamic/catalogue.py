@@ -49,7 +49,10 @@ class CatalogueCheck(DynamicResource, provider=CatalogueCheckProvider):
 
 
 def _digest(values: Mapping[str, Any]) -> str:
-    told = avro.one_line(dict(sorted(values.items())))
+    # Pulumi passes the keys of a mapping in any order.
+    references = [dict(sorted(reference.items())) for reference in values.get("references", ())]
+    ordered = dict(sorted(values.items())) | ({"references": references} if references else {})
+    told = avro.one_line(ordered)
     return hashlib.sha256(told.encode()).hexdigest()[:16]
 
 
@@ -58,7 +61,8 @@ def _losses(olds: Mapping[str, Any], news: Mapping[str, Any]) -> list[str]:
     before, after, agreed = _queues(olds), _queues(news), {*news["deleted"]}
     streams = [
         f"the {'stream' if before[name] else 'topic'} {name} is no longer in the catalogue, and would be "
-        f"removed with all its messages. Put it back; or if they may go, add {name} to the list `deleted` in "
+        f"removed with all its messages. Put it back; or to keep it outside of this stack, run `messaging "
+        f"topic release {name}`; or if the messages may go, add {name} to the list `deleted` in "
         "schemas/streams.yaml. A renamed one is a new one: keep both until nobody reads the old one"
         for name in before
         if name not in after and name not in agreed

@@ -7,6 +7,7 @@ Whether a change is compatible is judged before anything is made, by :mod:`compo
 
 from collections.abc import Callable, Mapping
 from contextlib import closing
+from dataclasses import asdict
 from typing import Any, TypeVar
 
 from pulumi.dynamic import DiffResult, ReadResult
@@ -45,6 +46,7 @@ def wanted_inputs(subject: model.Subject) -> dict[str, Any]:
     if subject.references:
         inputs["references"] = [
             {"name": name, "subject": name, "schema": schema.text}
+            | (asdict(subject.pins[name]) if name in subject.pins else {})
             for name, schema in subject.references.items()
         ]
     return inputs

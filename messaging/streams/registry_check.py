@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from messaging.streams import avro, avro_compatibility
 from messaging.streams.avro_compatibility import Version
-from messaging.streams.model import Subject
+from messaging.streams.model import Pin, Subject
 from messaging.streams.schema_registry import UNPROCESSABLE, RegistryError, SchemaReference, how_to_go_back
 
 if TYPE_CHECKING:
@@ -26,6 +26,11 @@ def wanted_of(values: Mapping[str, Any]) -> Subject:
         schema=avro.read(values["schema"]),
         compatibility=values["compatibility"],
         references={name["name"]: avro.read(name["schema"]) for name in values.get("references") or ()},
+        pins={
+            used["name"]: Pin(subject=used["subject"], version=int(used["version"]))
+            for used in values.get("references") or ()
+            if "version" in used
+        },
     )
 
 
@@ -35,6 +40,13 @@ def refusal(registry: RegistryClient, subject: Subject, *, as_newest: bool = Tru
     Unless the schema must become the newest version, it is enough that an older version has it.
     """
     level, text = subject.compatibility, subject.schema.text
+    for name, pin in subject.pins.items():
+        if not _has_pinned(registry, pin, subject.references[name]):
+            return (
+                f"{subject.name}: the file of the type {name} is not version {pin.version} of {pin.subject} "
+                "in the registry. Make the file and `version` in schemas/streams.yaml agree; or remove "
+                "`subject` and `version` there, so that the stack registers the type"
+            )
     newest = registry.latest(subject.name)
     if newest is None:
         return None
@@ -92,6 +104,11 @@ def registered_references(registry: RegistryClient, subject: Subject) -> tuple[S
     """
     references: dict[str, SchemaReference] = {}
     for name, schema in subject.references.items():
+        if pin := subject.pins.get(name):
+            if not _has_pinned(registry, pin, schema):
+                return None
+            references[name] = SchemaReference(name=name, subject=pin.subject, version=pin.version)
+            continue
         below = {references[inner] for inner in schema.references}
         for version in _newest_first(registry, name):
             if version.holds(schema.text, below):
@@ -111,6 +128,11 @@ def registered(registry: RegistryClient, schema: RegisteredSchema) -> AvroSchema
             types[used.name] = avro.read(new.text)
             waiting += new.references
     return avro.whole(avro.read(schema.text), types)
+
+
+def _has_pinned(registry: RegistryClient, pin: Pin, schema: AvroSchema) -> bool:
+    version = registry.version(pin.subject, pin.version, hidden=True)
+    return version is not None and avro.same(version.text, schema.text)
 
 
 def _newest_first(registry: RegistryClient, subject: str) -> Iterator[RegisteredSchema]:

@@ -13,7 +13,7 @@ from messaging.kafka.protocol import Address
 from messaging.streams import catalogue
 from messaging.streams.schema_registry import RegistryClient, SchemaReference
 from messaging.streams.topics import Promises, plan
-from tests import harness
+from tests import harness, importing
 from tests.platform import readings
 
 PREFIX = f"import-{uuid.uuid4().hex[:6]}"
@@ -29,7 +29,7 @@ TOPICS = {
     for number in range(298)
 }
 STRANGE = f"{PREFIX}-strange"
-"""Its retention is no whole second."""
+"""Its segments are too short for the catalogue."""
 QUEUE = f"{PREFIX}-0.dlq"
 """It belongs to a stream: as a topic by itself, it could not become its queue any more."""
 GEO = f"test.{PREFIX.replace('-', '')}.Geo"
@@ -59,7 +59,7 @@ def brokers(platform):
     """The address of a cluster with 300 topics."""
     address = f"localhost:{platform.port(9092)}"
     admin = AdminClient({"bootstrap.servers": address})
-    wanted = TOPICS | {STRANGE: {"retention.ms": "1500"}, QUEUE: {}}
+    wanted = TOPICS | {STRANGE: {"segment.ms": "1500"}, QUEUE: {}}
     for made in admin.create_topics(
         [NewTopic(name, 1, config=config) for name, config in wanted.items()]
     ).values():
@@ -99,7 +99,7 @@ def test_300_topics_become_entries_that_change_nothing(platform, brokers, regist
     remarks = {row["topic"]: row["remark"] for row in run.json() if row["remark"]}
     assert remarks.keys() == {json_topic, STRANGE, QUEUE}
     assert "newest message" in remarks[json_topic]
-    assert "retention.ms is 1500" in remarks[STRANGE]
+    assert "segment.ms is 1500" in remarks[STRANGE]
     assert "deadLetters.queues" in remarks[QUEUE]
     made = catalogue.load(tmp_path / "schemas")
     assert {entry.name for entry in made.entries} == TOPICS.keys()
@@ -119,3 +119,7 @@ def test_300_topics_become_entries_that_change_nothing(platform, brokers, regist
     again = project.command(*command, PREFIX, "--owner", "shop", "--write", "-o", "json")
     assert [row["topic"] for row in again.json()] == [QUEUE, STRANGE]
     assert file.read_text() == text
+
+
+def test_a_generated_cluster_is_taken_over_edited_and_given_back(platform, tmp_path):
+    importing.prove(platform, tmp_path, seed=1, count=10)

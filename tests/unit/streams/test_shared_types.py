@@ -4,16 +4,23 @@ from __future__ import annotations
 
 import json
 import shutil
+from contextlib import closing
 from copy import deepcopy
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 import yaml
 
-from messaging.streams import catalogue, schema_history
+from components.dynamic.subject import wanted_inputs
+from messaging.streams import catalogue, registry_check, schema_history
+from messaging.streams.model import Pin
+from messaging.streams.schema_registry import RegistryClient, SchemaReference
 from tests.unit.streams.catalogues import ENTRY, refusal, write
 
 if TYPE_CHECKING:
     from pathlib import Path
+
+    from tests.unit.conftest import FakeRegistry
 
 SHARED: dict[str, dict[str, Any]] = {
     "unit.avsc": {"type": "enum", "name": "com.example.Unit", "symbols": ["K"]},
@@ -195,3 +202,26 @@ def test_a_change_is_seen_through_a_type_that_did_not_change_itself(folder: Path
 
     assert "has 1 fault" in told
     assert "field range.unit has no C" in told
+
+
+def test_a_type_of_others_is_referenced_at_its_version_and_not_managed(
+    folder: Path, registry: FakeRegistry
+) -> None:
+    own = {"owner": "telemetry", "compatibility": "FULL"}
+    write_shared(
+        folder, types={"range.avsc": own, "unit.avsc": own | {"subject": "units-value", "version": 1}}
+    )
+    range_, _ = catalogue.load(folder).subjects
+    wanted = registry_check.wanted_of(wanted_inputs(range_))
+
+    with closing(RegistryClient(registry.url)) as client:
+        assert "version 1 of units-value" in (registry_check.refusal(client, wanted) or "")
+        for symbols in (["K"], ["K", "C"]):
+            client.register("units-value", json.dumps(SHARED["unit.avsc"] | {"symbols": symbols}))
+
+        assert registry_check.refusal(client, wanted) is None
+        assert registry_check.registered_references(client, wanted) == (
+            SchemaReference(name="com.example.Unit", subject="units-value", version=1),
+        )
+        edited = replace(wanted, pins={"com.example.Unit": Pin(subject="units-value", version=2)})
+        assert "version 2 of units-value" in (registry_check.refusal(client, edited) or "")

@@ -1,0 +1,15 @@
+"""Generated clusters are imported, edited and given back: more names and seeds. Takes about ten minutes."""
+
+import pytest
+
+from tests import found_cluster, importing
+from tests.platform.conftest import made  # noqa: F401 - a fixture
+
+
+@pytest.mark.parametrize("seed", range(2, 7))
+def test_generated_clusters_are_taken_over_edited_and_given_back(made, tmp_path, seed):  # noqa: F811
+    names = (*found_cluster.MORE_NAMES, *found_cluster.PULUMI_MARKERS)
+
+    project = importing.prove(made, tmp_path, seed=seed, count=100, more_names=names)
+
+    assert project.operations() == []

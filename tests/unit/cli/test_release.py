@@ -1,0 +1,68 @@
+"""What a state forgets when a topic is given back. tests/importing.py does it on the real engine."""
+
+import pytest
+
+from components.dynamic.catalogue import CatalogueCheckProvider
+from messaging.cli.release import released
+from messaging.cli.state_files import ProjectError
+
+DYNAMIC = "pulumi-python:dynamic/messaging:"
+
+
+def resource(type_, name, parent="", /, **inputs):
+    return {
+        "urn": f"urn::{name}",
+        "type": type_,
+        "id": inputs.get("name"),
+        "parent": f"urn::{parent}",
+        "inputs": inputs,
+    }
+
+
+def state(*more):
+    topic = "kafka:index/topic:Topic"
+    return {
+        "resources": [
+            resource(f"{DYNAMIC}CatalogueCheck", "check", streams=["a", "b"], subjects={"a-value": "1"}),
+            resource(f"{DYNAMIC}ExistingIdentity", "identity", topics=["a", "a.dlq", "b"], quotas=["shop"]),
+            resource("messaging:index:EventStream", "a"),
+            resource(topic, "a-topic", "a", name="a"),
+            resource(topic, "a.dlq-topic", "a", name="a.dlq"),
+            resource("kafka:index/quota:Quota", "a-shop-quota", "a", entityName="shop"),
+            resource("messaging:index:EventStream", "b"),
+            resource(topic, "b-topic", "b", name="b"),
+            *more,
+        ]
+    }
+
+
+def removal_of_a(olds):
+    news = {"streams": ["b"], "deleted": [], "subjects": {}}
+    return [failure.reason for failure in CatalogueCheckProvider().check(olds, news).failures]
+
+
+def test_the_entry_may_go_once_the_state_has_nothing_of_it():
+    (refusal,) = removal_of_a(state()["resources"][0]["inputs"])
+    assert "messaging topic release a" in refusal
+
+    after, topics = released(state(), "a")
+
+    check, identity, *others = after["resources"]
+    assert topics == ["a", "a.dlq"]
+    assert [other["urn"] for other in others] == ["urn::b", "urn::b-topic"]
+    assert identity["inputs"] == {"topics": ["b"], "quotas": []}
+    assert removal_of_a(check["inputs"]) == []
+
+
+@pytest.mark.parametrize(
+    ("before", "name", "words"),
+    [
+        (state(), "a.dlq", "no stream or plain topic a.dlq"),
+        ({}, "a", "no stream or plain topic a"),
+        (state() | {"pending_operations": [{}]}, "a", "unfinished"),
+        (state(resource("own", "job") | {"dependencies": ["urn::a-topic"]}), "a", "urn::job depends on a"),
+    ],
+)
+def test_a_release_that_would_break_the_state_is_refused(before, name, words):
+    with pytest.raises(ProjectError, match=words):
+        released(before, name)
