@@ -1,0 +1,124 @@
+"""What `topic consume`, `topic produce` and the web page must make of a generated case.
+
+Their own code runs here in one process, on a log and a registry in memory. Each value is the key, too.
+"""
+
+import html
+import json
+import re
+from decimal import Decimal
+
+from messaging.cli.outgoing import Outgoing
+from messaging.reading import record
+from messaging.reading.codec import TopicCodec
+from messaging.reading.model import Record
+from messaging.streams.wire import HEADER
+from tests.schema_cases.binary import shown
+from tests.unit.console.conftest import FakeKafka
+from tests.unit.reading.known import Registry
+
+PAGE = "/clusters/c/topics/t/messages?mode=earliest"
+
+
+def same_json(one, other):
+    """Equality that tells true from 1, 1.0 from 1, and -0.0 from 0.0."""
+    return json.dumps(one, sort_keys=True) == json.dumps(other, sort_keys=True)
+
+
+def _stages(case, registry):
+    """Before and after the change: the newest schema, and all messages so far with their schemas."""
+    messages = []
+    for is_changed in (False, True):
+        schema, written = data_of(case, is_changed=is_changed)
+        of_key, of_value = (registry.add(f"t-{name}", schema) for name in ("key", "value"))
+        for data in written:
+            message = Record(topic="t", partition=0, offset=0, key=of_key + data, value=of_value + data)
+            messages.append((schema, message))
+        yield schema, messages
+
+
+def consume_shows_and_produce_copies(case):
+    registry = Registry()
+    for _, messages in _stages(case, registry):
+        codec = TopicCodec(registry)
+        for schema, message in messages:
+            text = record.line(record.document(message, codec))
+            expected, where = shown(schema, message.value[HEADER:]), (case.name, schema, text)
+            printed = json.loads(text)
+            assert all(part in printed and same_json(printed[part], expected) for part in ("key", "value")), (
+                where
+            )
+
+            # also after a tool such as jq has rounded the numbers
+            rounded = json.loads(text, parse_int=lambda digits: int(float(digits)))
+            for line in (text, json.dumps(rounded)):
+                copy = Outgoing("t", codec).saved(line)
+                assert (copy["key"], copy["value"]) == (message.key, message.value), where
+
+
+def produce_writes_what_consume_shows(case):
+    registry = Registry()
+    for newest, messages in _stages(case, registry):
+        codec = TopicCodec(registry)
+        for _, message in (pair for pair in messages if pair[0] == newest):
+            text = record.line(record.document(message, codec)["value"])
+            written = Outgoing("t", codec, key=text).typed(text)
+            for part in ("key", "value"):
+                data, again = getattr(message, part), written[part]
+                where = (case.name, newest, part, text, again)
+                assert again[:HEADER] == data[:HEADER], where
+                assert is_same_value(shown(newest, data[HEADER:]), shown(newest, again[HEADER:])), where
+
+
+def is_same_value(one, other):
+    """Equality of JSON in any branch of a union, which JSON does not name: 1 is 1.0, "0.1" is "0.10"."""
+    if isinstance(one, dict) and isinstance(other, dict):
+        return one.keys() == other.keys() and all(is_same_value(one[name], other[name]) for name in one)
+    if isinstance(one, list) and isinstance(other, list):
+        return len(one) == len(other) and all(map(is_same_value, one, other))
+    if all(isinstance(text, str) and re.fullmatch(r"-?\d+(\.\d+)?", text) for text in (one, other)):
+        return Decimal(one) == Decimal(other)
+    return same_json(one, other) or ({type(one), type(other)} == {int, float} and one == other)
+
+
+def data_of(case, *, is_changed):
+    """The schema before or after the change, and what Java wrote with it."""
+    if not is_changed:
+        return case.writer, [value.data for value in case.values]
+    # When Java promotes bytes to a string, it writes them again even if they are no UTF-8.
+    resolved = [value.resolved for value in case.values]
+    return case.reader, [data for data in resolved if "\ufffd" not in repr(shown(case.reader, data))]
+
+
+def browser_of(kafka, registry):
+    """A client of the web page for a cluster named `c`."""
+    # Imported after FakeKafka, whose module silences a warning of the Kafka library.
+    from messaging.console.app import create_app
+    from messaging.console.views import Cluster
+
+    return create_app((Cluster(name="c", kafka=kafka, registry=registry),)).test_client()
+
+
+def the_page_shows(case):
+    registry, kafka = Registry(), FakeKafka()
+    browser = browser_of(kafka, registry)
+    *_, (_, messages) = _stages(case, registry)
+    for _, message in messages:
+        kafka.add_record("t", message.value, key=message.key)
+
+    listed = browser.get(f"/api{PAGE}").json["messages"]["messages"]
+    on_page = [
+        html.unescape(text) for text in re.findall(r"(?s)<pre[^>]*>(.*?)</pre>", browser.get(PAGE).text)
+    ]
+
+    for (schema, message), row in zip(messages, listed, strict=True):
+        for part in (row["key"], row["value"]):
+            where = (case.name, schema, part)
+            assert part["format"] == "avro", where
+            assert part["truncated"] or same_json(
+                json.loads(part["text"]), shown(schema, message.value[HEADER:])
+            ), where
+            assert part["text"] in on_page, where
+
+
+CHECKS = (consume_shows_and_produce_copies, produce_writes_what_consume_shows, the_page_shows)
