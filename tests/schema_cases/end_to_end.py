@@ -40,9 +40,10 @@ def check(folder, brokers, registry_url, cases):
             for name, (schema, written) in stage.items():
                 values = [shown(schema, data) for data in written]
                 _write_as_java(brokers, name, registry.latest(f"{name}-value").id, written)
-                lines = "".join(f"{json.dumps(value)}\n" for value in values)
+                typed = [shown(schema, data) for data in written if tools.can_be_typed(schema, data)]
+                lines = "".join(f"{json.dumps(value)}\n" for value in typed)
                 project.command("messaging", "topic", "produce", name, "--key", "k", text=lines)
-                expected[name] += values * 2
+                expected[name] += values + typed
                 _check_shown(project, browser, name, expected[name])
 
 

@@ -7,13 +7,14 @@ import html
 import json
 import re
 from decimal import Decimal
+from functools import cache
 
 from messaging.cli.outgoing import Outgoing
 from messaging.reading import record
 from messaging.reading.codec import TopicCodec
 from messaging.reading.model import Record
 from messaging.streams.wire import HEADER
-from tests.schema_cases.binary import shown
+from tests.schema_cases.binary import plain, shown
 from tests.unit.console.conftest import FakeKafka
 from tests.unit.reading.known import Registry
 
@@ -61,6 +62,8 @@ def produce_writes_what_consume_shows(case):
     for newest, messages in _stages(case, registry):
         codec = TopicCodec(registry)
         for _, message in (pair for pair in messages if pair[0] == newest):
+            if not can_be_typed(newest, message.value[HEADER:]):
+                continue
             text = record.line(record.document(message, codec)["value"])
             written = Outgoing("t", codec, key=text).typed(text)
             for part in ("key", "value"):
@@ -68,6 +71,18 @@ def produce_writes_what_consume_shows(case):
                 where = (case.name, newest, part, text, again)
                 assert again[:HEADER] == data[:HEADER], where
                 assert is_same_value(shown(newest, data[HEADER:]), shown(newest, again[HEADER:])), where
+
+
+def can_be_typed(schema, data):
+    """Whether a new message may have this value. Text that is no UUID, where one belongs, is only copied."""
+    uuids = []
+
+    def collect(type_, value):
+        if type_.get("logicalType") == "uuid" and type_["type"] == "string":
+            uuids.append(value)
+
+    plain(schema, data, collect)
+    return all(re.fullmatch(r"[0-9A-Fa-f-]{32,36}", text) for text in uuids)
 
 
 def is_same_value(one, other):
@@ -99,9 +114,16 @@ def browser_of(kafka, registry):
     return create_app((Cluster(name="c", kafka=kafka, registry=registry),)).test_client()
 
 
+@cache
+def _page():
+    """One page for all cases, as its templates take long to compile."""
+    kafka, registry = FakeKafka(), Registry()
+    return kafka, registry, browser_of(kafka, registry)
+
+
 def the_page_shows(case):
-    registry, kafka = Registry(), FakeKafka()
-    browser = browser_of(kafka, registry)
+    kafka, registry, browser = _page()
+    kafka.log.clear()
     *_, (_, messages) = _stages(case, registry)
     for _, message in messages:
         kafka.add_record("t", message.value, key=message.key)
