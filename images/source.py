@@ -22,7 +22,7 @@ from host import context, packages
 from host.errors import HostError
 from images import daemon
 from images.catalogue import IMAGES, PROJECT, ROOT
-from messaging.config.documents import read_yaml_file
+from messaging.config.documents import DocumentError, read_yaml_file
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -62,7 +62,11 @@ def decide(choice: str | None, site: Mapping[str, Any]) -> tuple[str, str]:
         if word:
             raise HostError(f"{name} is '{word}': it must be {LOCAL} or {REGISTRY}, or {AUTO} for --source")
     present = present_images()
-    pins = [pin for pin in yaml.safe_load(PINS.read_text()).values() if pin not in present]
+    try:
+        listed: Any = read_yaml_file(PINS)
+    except DocumentError as error:
+        raise HostError(f"{PINS} cannot be read: {error}") from None
+    pins = [pin for pin in listed.values() if pin not in present]
     with ThreadPoolExecutor(max(len(pins), 1)) as pool:
         reason = next(filter(None, pool.map(_why_unreachable, pins)), "")
     if not reason:

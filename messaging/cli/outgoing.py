@@ -51,7 +51,10 @@ class Outgoing:
     def typed(self, text: str | bytes | None) -> dict[str, Any]:
         """The message for JSON or plain text; None is a tombstone."""
         of_value = None if text is None else self._value_schema
-        return self._with_key(message_of(text, self._key, of_value, self._key_schema))
+        message = self._with_key(message_of(text, self._key, of_value, self._key_schema))
+        if message["key"] is None and self._key_schema:  # it takes null, which the clients encode, too
+            message["key"] = self._key_schema.write_json(None)
+        return message
 
     def saved(self, text: str | bytes) -> dict[str, Any]:
         """The message for a line of `consume -o json` or of another tool, with the same bytes."""

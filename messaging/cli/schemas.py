@@ -19,6 +19,7 @@ from messaging.streams.avro_compatibility import LEVELS
 from messaging.streams.model import Catalogue
 from messaging.streams.registry_check import refusal, registered_references, wanted_of
 from messaging.streams.schema_registry import AVRO, RegisteredSchema, RegistryClient
+from messaging.texts import read_text
 
 app = output.verbs("schema", "Schemas: in the Schema Registry, and in git (check, record).")
 
@@ -73,8 +74,7 @@ def docs(
     pages = root / stream_docs.FOLDER
     existing = {str(file.relative_to(root)) for file in pages.iterdir()} if pages.is_dir() else set()
     left_over = sorted(existing - set(generated))
-    written = {name: (root / name).read_text("utf-8") for name in generated if (root / name).is_file()}
-    stale = sorted(name for name, text in generated.items() if written.get(name) != text)
+    stale = sorted(name for name, text in generated.items() if not _holds(root / name, text))
     if check_only and (stale or left_over):
         files = ", ".join([*stale, *left_over])
         raise ProjectError(f"out of date: {files}. Run: messaging docs")
@@ -85,6 +85,14 @@ def docs(
     for name in left_over:
         (root / name).unlink()
         typer.echo(f"removed {name}")
+
+
+def _holds(file: Path, text: str) -> bool:
+    """Whether a file has this text, with any line endings."""
+    try:
+        return read_text(file, 4 * len(text.encode()) + 4).replace("\r\n", "\n") == text
+    except (OSError, ValueError):
+        return False
 
 
 def _catalogue() -> tuple[Path, Catalogue]:

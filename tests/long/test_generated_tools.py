@@ -26,6 +26,6 @@ def test_generated_streams_from_the_catalogue_to_the_page(tmp_path):
     try:
         platform.up("--skip-preview")
         brokers, registry = f"localhost:{platform.port(9092)}", f"http://localhost:{platform.port(8081)}"
-        end_to_end.check(tmp_path, brokers, registry, end_to_end.accepted(cases(seed=110, count=80))[:60])
+        end_to_end.check(tmp_path, brokers, registry, cases(seed=110, count=60))
     finally:
         platform.remove()

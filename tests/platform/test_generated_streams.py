@@ -9,4 +9,4 @@ pytestmark = NEEDS_JAVA
 def test_commands_and_page_show_what_java_wrote_before_and_after_a_change(platform, tmp_path):
     brokers, registry = f"localhost:{platform.port(9092)}", f"http://localhost:{platform.port(8081)}"
 
-    end_to_end.check(tmp_path, brokers, registry, end_to_end.accepted(cases(seed=2, count=5))[:3])
+    end_to_end.check(tmp_path, brokers, registry, cases(seed=2, count=3))

@@ -47,11 +47,6 @@ def check(folder, brokers, registry_url, cases):
                 _check_shown(project, browser, name, expected[name])
 
 
-def accepted(cases):
-    """The cases whose change the catalogue takes: it also refuses some that would alter amounts or times."""
-    return [case for case in cases if not unreadable(avro.parse(case.reader), avro.parse(case.writer))]
-
-
 def _write_as_java(brokers, topic, schema_id, written):
     producer = Producer({"bootstrap.servers": brokers})
     for data in written:

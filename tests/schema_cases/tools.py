@@ -14,7 +14,7 @@ from messaging.reading import record
 from messaging.reading.codec import TopicCodec
 from messaging.reading.model import Record
 from messaging.streams.wire import HEADER
-from tests.schema_cases.binary import plain, shown
+from tests.schema_cases.binary import is_decimal, plain, shown
 from tests.unit.console.conftest import FakeKafka
 from tests.unit.reading.known import Registry
 
@@ -74,15 +74,20 @@ def produce_writes_what_consume_shows(case):
 
 
 def can_be_typed(schema, data):
-    """Whether a new message may have this value. Text that is no UUID, where one belongs, is only copied."""
-    uuids = []
+    """Whether a new message may have this value.
 
-    def collect(type_, value):
+    Text that is no UUID, and a decimal with more digits than its precision, are only read and copied.
+    """
+    fits = []
+
+    def check(type_, value):
         if type_.get("logicalType") == "uuid" and type_["type"] == "string":
-            uuids.append(value)
+            fits.append(re.fullmatch(r"[0-9A-Fa-f-]{32,36}", value))
+        elif isinstance(value, bytes) and is_decimal(type_):
+            fits.append(abs(int.from_bytes(value, "big", signed=True)) < 10 ** type_["precision"])
 
-    plain(schema, data, collect)
-    return all(re.fullmatch(r"[0-9A-Fa-f-]{32,36}", text) for text in uuids)
+    plain(schema, data, check)
+    return all(fits)
 
 
 def is_same_value(one, other):

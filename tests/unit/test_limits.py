@@ -11,6 +11,8 @@ from pathlib import Path
 
 import pytest
 
+from messaging.backup import archive
+from messaging.streams import avro
 from messaging.cli import input_lines, projects
 from messaging.config import documents, existing_cluster
 from messaging.config.documents import load_json, read_json, read_placed_yaml
@@ -94,6 +96,8 @@ def two_gigabytes():
     ("file", "kind", "command"),
     [
         ("schemas/streams.yaml", "aliases", "messaging schema check"),
+        ("schemas/streams.yaml", "endless", "messaging schema check"),
+        ("schemas/sensor-data.avsc", "large", "messaging schema check"),
         ("Pulumi.dev.yaml", "merges", "messaging topic list"),
         ("Pulumi.yaml", "depth", "messaging topic list"),
         ("Pulumi.dev.yaml", "aliases", "python -m messaging.report.sources secrets Pulumi.dev.yaml"),
@@ -199,8 +203,10 @@ def test_long_lines_below_the_limit_stay_whole(encoding):
 def test_the_manual_states_the_limits():
     table = (ROOT / "docs" / "configuration.md").read_text().partition("## Limits of files")[2]
     sizes = (MAX_FILE_BYTES, MAX_GENERATED_BYTES, input_lines.MAX_LINE_BYTES, exceptions.MAX_MIB * MIB)
+    sizes += (avro.MAX_SIZE, archive.MAX_DOCUMENT_BYTES, archive.MAX_MEMBER_BYTES)
     depths = (documents.MAX_YAML_DEPTH, documents.MAX_JSON_DEPTH)
 
     assert all(f"{size // MIB} MiB" in table for size in sizes)
     assert all(f"{depth} levels" in table for depth in depths)
-    assert f"{documents.MAX_YAML_VALUES:,}" in table
+    counts = (documents.MAX_YAML_VALUES, archive.MAX_DOCUMENT_VALUES, avro.MAX_DEPTH)
+    assert all(f" {count:,} " in table for count in counts)

@@ -104,9 +104,10 @@ def test_a_record_without_a_key_gets_the_given_one(registry):
 
 
 def test_a_key_schema_that_takes_null_needs_no_key(registry):
-    registry.add("t-key", ["null", "string"])
+    header = registry.add("t-key", ["null", "string"])
 
-    assert Outgoing("t", TopicCodec(registry)).typed("v")["key"] is None
+    assert Outgoing("t", TopicCodec(registry)).typed("v")["key"] == header + b"\0"
+    assert copied(registry, {"value": "v"}) == (None, b"v")
 
 
 @pytest.mark.parametrize("text", ['{"id": 1}', '{"id":9007199254740993}', "[1]", '"text"', "7", "null"])
