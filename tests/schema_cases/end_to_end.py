@@ -10,8 +10,6 @@ from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient
 
 from messaging.reading.cluster import KafkaReader
-from messaging.streams import avro
-from messaging.streams.avro_compatibility import unreadable
 from messaging.streams.schema_registry import RegistryClient
 from messaging.streams.wire import HEADER
 from tests import harness

@@ -12,7 +12,6 @@ from pathlib import Path
 import pytest
 
 from messaging.backup import archive
-from messaging.streams import avro
 from messaging.cli import input_lines, projects
 from messaging.config import documents, existing_cluster
 from messaging.config.documents import load_json, read_json, read_placed_yaml
@@ -21,6 +20,7 @@ from messaging.errors import MessagingError
 from messaging.report import sources
 from messaging.security import client_settings
 from messaging.security.credentials import Files
+from messaging.streams import avro
 from messaging.texts import MAX_FILE_BYTES, MAX_GENERATED_BYTES, MIB, LimitError, read_bytes
 from policies.guardrails import exceptions
 
