@@ -63,7 +63,11 @@ class Planned:
 
 def plan(admin: AdminClient, topic: Mapping[str, Any], brokers: int) -> Planned:
     """A backup's topic for a cluster with so many brokers; an error if it cannot have it."""
-    replicas, config = min(topic["replicas"], brokers), dict(topic["config"])
+    replicas = min(topic["replicas"], brokers)
+    # A move of replicas leaves these settings, which name the old cluster's brokers.
+    config = {
+        name: value for name, value in topic["config"].items() if not name.endswith(".throttled.replicas")
+    }
     if int(config.get(_LEAST, 1)) > replicas:
         config[_LEAST] = str(replicas)  # a smaller cluster could never write to it
     wanted = Planned(name=topic["name"], partitions=topic["partitions"], replicas=replicas, config=config)

@@ -61,11 +61,13 @@ class Restore:
         about = snapshot.about(archive)
         self._asked: dict[str, Any] = about["asked"]
         self._keeps_old = keeps_old
-        if internal := sorted(filter(is_internal, chosen)):
-            raise MessagingError(f"{', '.join(internal)}: what services keep for themselves is not restored")
-        # Early backups may have internal topics.
         every = {topic["name"]: topic for topic in archive.document(snapshot.TOPICS)}
-        topics = {name: topic for name, topic in every.items() if not is_internal(name)}
+        # Early backups may have the topics of services.
+        topics = {
+            name: topic for name, topic in every.items() if topic.get("isData") or not is_internal(name)
+        }
+        if internal := sorted(filter(is_internal, set(chosen) - topics.keys())):
+            raise MessagingError(f"{', '.join(internal)}: what services keep for themselves is not restored")
         if strange := sorted(set(chosen) - topics.keys()):
             raise MessagingError(f"the backup has no topic {', '.join(strange)}. It has: {', '.join(topics)}")
         self._topics = {name: topic for name, topic in topics.items() if not chosen or name in chosen}

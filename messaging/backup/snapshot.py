@@ -17,7 +17,7 @@ from messaging.reading import groups, topics
 from messaging.reading.parts import Deadline
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Sequence
+    from collections.abc import Callable, Collection, Iterator, Sequence
 
     from messaging.backup.archive import Reader, Writer
     from messaging.reading.cluster import KafkaReader
@@ -36,6 +36,8 @@ REPLAYS = "replays.json"
 """Which dead letters were replayed. Early backups do not have it."""
 RESTORE_GROUP = "messaging-restore"
 """This group has the offset where the restore of each partition began, and the id of its producer."""
+OF_SERVICES = ("__", "_schemas", "_messaging-", "_confluent", "_redpanda")
+"""How the topics begin that Kafka, registries and this project keep for themselves."""
 _SECONDS = 60.0
 _MOST_GROUPS = 100_000
 _GAP = 50
@@ -59,10 +61,14 @@ def take(
     chosen: Sequence[str],
     *,
     records: bool,
+    declared: Collection[str] = (),
     wait: float = partitions.WAIT_SECONDS,
     tell: Callable[[str], None] = lambda _: None,
 ) -> dict[str, int]:
-    """Writes a backup or continues one; returns what it has. No topics means all but internal ones."""
+    """Writes a backup or continues one; returns what it has.
+
+    No topics means all, but of those that begin with ``_`` only the ones `declared` in the catalogue.
+    """
     metadata = cluster.metadata(Deadline(_SECONDS), fresh=True)
     asked = {"clusterId": metadata.cluster_id, "chosen": sorted(chosen), "records": records}
     begun = writer.documents.get(PLATFORM)
@@ -71,8 +77,12 @@ def take(
             "an interrupted backup of something else has this name: remove its .partial file"
         )
     wanted = [metadata.topics[name] for name in chosen] or [
-        topic for topic in metadata.topics.values() if not topic.internal
+        topic for topic in metadata.topics.values() if not topic.internal or topic.name in declared
     ]
+    if not chosen:
+        for name in sorted(metadata.topics.keys() - {topic.name for topic in wanted}):
+            if not name.startswith(OF_SERVICES):
+                tell(f"{name} is not in the backup, as its name marks it as internal: save it with -t {name}")
     places = [place for topic in wanted for place in topic.places]
     if begun is None or not {GROUPS, REPLAYS} <= {*writer.names}:
         # Groups and replays come before the ends, so that the backup has all that they count as done.
@@ -153,7 +163,7 @@ def _topic(cluster: KafkaReader, topic: Topic, known_groups: Sequence[str] = ())
         "partitions": len(topic.partitions),
         "replicas": topic.replication,
         "config": {name: value for name, value in own.items() if value is not None},
-    }
+    } | ({"isData": True} if topic.internal else {})
 
 
 def _groups(cluster: KafkaReader, kept: set[str]) -> dict[str, list[list[Any]]]:

@@ -48,14 +48,21 @@ def create(
         raise ProjectError(f"{file} already exists: choose another name")
     platform, cluster = kafka.connect()
     for name in topic or ():
-        if kafka.topic(cluster, name).internal:
+        if kafka.topic(cluster, name).name.startswith(snapshot.OF_SERVICES) and name not in platform.topics:
             raise ProjectError(
                 f"{name} is not backed up: it is internal to a service, which creates it again"
             )
     try:
         with projects.registry_of(platform) as registry, closing(Writer(file)) as writer:
             done = snapshot.take(
-                cluster, registry, writer, topic or (), records=records, wait=wait, tell=output.note
+                cluster,
+                registry,
+                writer,
+                topic or (),
+                records=records,
+                declared=platform.topics,
+                wait=wait,
+                tell=output.note,
             )
             writer.complete()
     except OSError as error:

@@ -272,6 +272,25 @@ def test_a_topic_that_is_created_again_during_its_backup_is_not_taken_for_the_ol
         kafka.back_up(topic)
 
 
+def test_a_topic_whose_name_looks_internal_is_backed_up_or_named(kafka, tmp_path):
+    declared, other = (kafka.topic(name=f"_backup-{uuid.uuid4().hex[:8]}") for _ in range(2))
+    kafka.write(declared, [{"value": b"1"}])
+    remarks = []
+    with closing(Writer(tmp_path / "all.backup")) as writer:
+        snapshot.take(
+            kafka.cluster, None, writer, (), records=False, declared=[declared], tell=remarks.append
+        )
+        names = {topic["name"] for topic in writer.documents[snapshot.TOPICS]}
+    written, file = kafka.stored(declared), kafka.back_up(declared)
+    kafka.delete(declared)
+
+    kafka.restore(file)
+
+    assert kafka.stored(declared) == written
+    assert {name for name in names if name.startswith("_")} == {declared}
+    assert any(other in remark for remark in remarks)
+
+
 def replayed(kafka, queue):
     letters = ledger.read(kafka.cluster, queue, {(queue, 0): 0}, print).partitions[queue, 0]
     return [letters.went(offset) for offset in range(3)]
