@@ -19,7 +19,8 @@ def file_name(stack: str) -> str:
 def configuration(project: Mapping[str, Any], stack: Mapping[str, Any]) -> dict[str, Any]:
     """A stack's values over the project's defaults, from the contents of both files.
 
-    Pulumi accepts a key with or without the project's name as its prefix. The result has none.
+    Pulumi accepts a key with or without the project's name as its prefix, and a project of another name may
+    use `messaging:`. The result has none of them.
     """
     prefix = f"{project.get('name')}:"
     defaults = {key: _default(declared) for key, declared in _values(project, prefix).items()}
@@ -29,7 +30,7 @@ def configuration(project: Mapping[str, Any], stack: Mapping[str, Any]) -> dict[
 def _values(document: Mapping[str, Any], prefix: str) -> dict[str, Any]:
     config = document.get("config")
     entries = config.items() if isinstance(config, dict) else ()
-    return {str(key).removeprefix(prefix): value for key, value in entries}
+    return {str(key).removeprefix(prefix).removeprefix("messaging:"): value for key, value in entries}
 
 
 def _default(declared: object) -> object:

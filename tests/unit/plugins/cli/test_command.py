@@ -53,6 +53,12 @@ def test_development_needs_no_passphrase_and_gets_its_levels(project, tmp_path, 
     assert (found[PACK], found[LEVELS]) == (str(project / "policies"), str(project / "policies" / "dev.json"))
 
 
+def test_a_project_of_another_name_may_say_that_its_stack_is_for_development(project, tmp_path):
+    (project / "Pulumi.yaml").write_text("name: shop\n")
+
+    assert defaults(tmp_path, "up", "--stack", "dev")[EMPTY] == ""
+
+
 def test_the_selected_stack_counts_where_none_is_named(project, tmp_path):
     digest = hashlib.sha1(str(project / "Pulumi.yaml").encode()).hexdigest()  # noqa: S324 - the CLI's own
     noted = tmp_path / "home" / "workspaces" / f"messaging-{digest}-workspace.json"
