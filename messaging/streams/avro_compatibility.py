@@ -1,27 +1,19 @@
 """Whether schemas can read each other's data, and the compatibility levels built on that. Pure.
 
-The rules are those of Avro's own checker, ``avro.compatibility``, and two more for what readers would
-misread: the scale of a decimal and the unit of a time.
+The rules are those of Avro's own checker, and two more for what readers would misread: the scale of a
+decimal and the unit of a time. The checker of Avro's Python library takes many seconds for a large schema.
 """
 
-import sys
-import warnings
 from collections.abc import Sequence
 from dataclasses import dataclass
 from enum import Enum
 from typing import Any
 
-from messaging.streams.avro import (
-    INSIDE,
-    MAX_DEPTH,
-    NAMED,
-    PRIMITIVES,
-    AvroSchema,
-    SchemaError,
-    describe,
-    placed,
-)
+from messaging.streams import avro_matching, avro_rules
+from messaging.streams.avro import INSIDE, NAMED, AvroSchema, SchemaError, describe
 from messaging.streams.avro_logical import logical_type
+from messaging.streams.avro_matching import Type
+from messaging.streams.avro_scalars import definition
 
 LEVELS = (
     "BACKWARD",
@@ -33,10 +25,6 @@ LEVELS = (
     "NONE",
 )
 """Compatibility levels. Without TRANSITIVE, only the newest version counts."""
-_FRAMES = 1000 + 8 * MAX_DEPTH
-"""The library takes several calls for each level of a schema."""
-_NO_SPACE = "_no_namespace_."
-"""Inside a namespace, the library cannot find types that have none."""
 
 
 class Rule(Enum):
@@ -85,119 +73,83 @@ def unreadable(reader: AvroSchema, writer: AvroSchema) -> list[str]:
 
     The outermost reasons come first; each record is reported once.
     """
-    import avro.schema  # takes a tenth of a second, only for changed schemas
-    from avro.compatibility import ReaderWriterCompatibilityChecker, lookup_writer_field, schema_name_equals
-    from avro.errors import AvroException, AvroWarning
-
-    warnings.simplefilter("ignore", AvroWarning)
-    sys.setrecursionlimit(max(sys.getrecursionlimit(), _FRAMES))
-    try:
-        types: list[Any] = [
-            avro.schema.make_avsc_object(_essence(placed(schema.type, schema.types)))
-            for schema in (reader, writer)
-        ]
-    except AvroException as error:
-        raise SchemaError([(1, str(error))]) from None
-    checker = ReaderWriterCompatibilityChecker()  # type: ignore[no-untyped-call]
-
-    def judge(reader: Any, writer: Any) -> Rule | None:
-        """The first incompatibility that Avro's checker finds."""
-        kinds = checker.get_compatibility(reader, writer).incompatibilities
-        return Rule[kinds[0].name.upper()] if kinds else None
-
+    for type_ in (*reader.types.values(), *writer.types.values()):
+        for problem in avro_rules.of_definition(type_):  # a registry may hold anything
+            raise SchemaError([(1, f"not Avro: a type {problem}")])
     reasons: list[str] = []
-    seen: set[tuple[int, int]] = set()
-    waiting = [(types[0], types[1], "the schema")]
-    for read, written, place in waiting:
-        rule = None
-        if written.type == "union":
-            waiting += [(read, branch, place) for branch in written.schemas]
-        elif read.type == "union":
-            same = [
-                schema
-                for schema in read.schemas
-                if schema.type == written.type and _name(schema) == _name(written)
-            ]
-            # the first branch that can read it, otherwise the one with the same name
-            if fitting := [branch for branch in (*same, *read.schemas) if not judge(branch, written)] or same:
-                waiting.append((fitting[0], written, place))
-            else:
-                rule = Rule.MISSING_UNION_BRANCH
-        elif read.type == written.type and (inner := INSIDE.get(read.type)):
-            mark = "[]" if inner == "items" else "{}"
-            waiting.append((getattr(read, inner), getattr(written, inner), place + mark))
-        elif read.type == written.type == "record" and schema_name_equals(read, written):
-            fields = [] if (id(read), id(written)) in seen else read.fields
-            seen.add((id(read), id(written)))
-            for field in fields:
-                inside = f"field {field.name}" if place == "the schema" else f"{place}.{field.name}"
-                if origin := lookup_writer_field(written, field):
-                    waiting.append((field.type, origin.type, inside))
-                elif not field.has_default:
-                    reasons.append(_reason(Rule.READER_FIELD_MISSING_DEFAULT_VALUE, read, written, inside))
-        else:
-            rule = judge(read, written) or _miscounted(read, written)
-        if rule:
+    seen: set[tuple[str, str]] = set()
+    waiting: list[tuple[Any, Any, str]] = [(reader.type, writer.type, "the schema")]
+    for read_type, written_type, place in waiting:
+        read, written = definition(read_type, reader.types), definition(written_type, writer.types)
+        if isinstance(read, list):
+            union = avro_matching.Union(read, reader.types)
+            for branch in written if isinstance(written, list) else [written]:
+                if fitting := union.branch(type_ := definition(branch, writer.types)):
+                    waiting.append((fitting, type_, place))
+                else:
+                    reasons.append(_reason(Rule.MISSING_UNION_BRANCH, read, type_, place))
+        elif isinstance(written, list):
+            waiting += [(read, branch, place) for branch in written]
+        elif rule := _broken(read, written):
             reasons.append(_reason(rule, read, written, place))
-    whole = None if reasons else judge(types[0], types[1])
-    return list(dict.fromkeys(reasons)) if not whole else [_reason(whole, types[0], types[1], "the schema")]
+        elif inner := INSIDE.get(read["type"]):
+            waiting.append((read[inner], written[inner], place + ("[]" if inner == "items" else "{}")))
+        elif read["type"] == "record" and (read["name"], written["name"]) not in seen:
+            seen.add((read["name"], written["name"]))
+            origins = _origins(read, written)
+            for field in read["fields"]:
+                inside = f"field {field['name']}" if place == "the schema" else f"{place}.{field['name']}"
+                if field["name"] in origins:
+                    waiting.append((field["type"], origins[field["name"]], inside))
+                elif "default" not in field:
+                    reasons.append(_reason(Rule.READER_FIELD_MISSING_DEFAULT_VALUE, read, written, inside))
+    return list(dict.fromkeys(reasons))
 
 
-def _essence(node: Any) -> Any:
-    """A type with only what counts for compatibility; the library refuses more than Avro does."""
-    if isinstance(node, list):
-        return [_essence(branch) for branch in node]
-    if isinstance(node, str):
-        return node if node in PRIMITIVES or "." in node else _NO_SPACE + node
-    kept = (
-        "type",
-        "symbols",
-        "size",
-        "default",
-        *(("logicalType", "precision", "scale") if logical_type(node) else ()),
-    )
-    essence = {key: node[key] for key in kept if key in node}
-    if inner := INSIDE.get(node["type"]):
-        essence[inner] = _essence(node[inner])
-    if node["type"] in NAMED:
-        essence |= {"name": _essence(node["name"]), "aliases": _essence(node.get("aliases", []))}
-    if node["type"] == "record":
-        essence["fields"] = [
-            {key: field[key] for key in ("name", "aliases", "default") if key in field}
-            | {"type": _essence(field["type"])}
-            for field in node["fields"]
-        ]
-    return essence
+def _origins(read: Type, written: Type) -> dict[str, Any]:
+    """For each of the reader's fields that the writer has, the writer's type."""
+    targets = avro_matching.targets(written, read)
+    return {targets[f["name"]]["name"]: f["type"] for f in written["fields"] if f["name"] in targets}
 
 
-def _reason(rule: Rule, reader: Any, writer: Any, place: str) -> str:
-    lost = rule is Rule.MISSING_ENUM_SYMBOLS and [
-        symbol for symbol in writer.symbols if symbol not in reader.symbols
-    ]
-    names = [
-        schema.fullname if schema.type in NAMED else describe(schema.to_json()) for schema in (reader, writer)
-    ]
-    problem = rule.value.format(
-        reader=names[0], writer=names[1], record=_name(writer), lost=", ".join(lost or ())
-    )
-    return f"{place} {problem} ({rule.name})".replace(_NO_SPACE, "")
+def _broken(read: Type, written: Type) -> Rule | None:
+    """The rule that two types break, without the types inside them."""
+    kind = read["type"]
+    if kind != written["type"] and not avro_matching.is_promoted(written, read):
+        return Rule.TYPE_MISMATCH
+    if kind in NAMED and not avro_matching.has_name(written, read):
+        return Rule.NAME_MISMATCH
+    if kind == "fixed" and read["size"] != written["size"]:
+        return Rule.FIXED_SIZE_MISMATCH
+    if kind == "enum" and read.get("default") is None and _lost(read, written):
+        return Rule.MISSING_ENUM_SYMBOLS
+    if _unit(read) and _unit(written) and _unit(read) != _unit(written):
+        return Rule.DECIMAL_MISMATCH if logical_type(read) == "decimal" else Rule.TIME_UNIT_MISMATCH
+    return None
 
 
-def _name(schema: Any) -> str:
-    return str(schema.name) if schema.type in NAMED else ""
+def _lost(read: Type, written: Type) -> list[str]:
+    kept = set(read["symbols"])
+    return [symbol for symbol in written["symbols"] if symbol not in kept]
 
 
-def _miscounted(reader: Any, writer: Any) -> Rule | None:
-    """The rule that two logical types break if their numbers have different units or scales."""
-    read_count, written_count = (_counts(schema) for schema in (reader, writer))
-    if read_count == written_count or not read_count or not written_count:
-        return None
-    return Rule.DECIMAL_MISMATCH if "decimal" in reader.props["logicalType"] else Rule.TIME_UNIT_MISMATCH
-
-
-def _counts(schema: Any) -> str:
+def _unit(type_: Type) -> str:
     """The unit or scale of a logical type's numbers; empty if it has none."""
-    logical = str(schema.props.get("logicalType", ""))
-    if logical == "decimal":
-        return f"{schema.props.get('precision')}, {schema.props.get('scale') or 0}"
-    return logical.rpartition("-")[2] if "time" in logical or logical == "date" else ""
+    logical = logical_type(type_)
+    return (
+        describe(type_) if logical == "decimal" else "" if logical == "uuid" else logical.rpartition("-")[2]
+    )
+
+
+def _reason(rule: Rule, read: Any, written: Type, place: str) -> str:
+    reader, writer = (
+        type_["name"]
+        if isinstance(type_, dict) and type_["type"] in NAMED and rule is not Rule.DECIMAL_MISMATCH
+        else describe(type_)
+        for type_ in (read, written)
+    )
+    lost = _lost(read, written) if rule is Rule.MISSING_ENUM_SYMBOLS else ()
+    problem = rule.value.format(
+        reader=reader, writer=writer, record=str(writer).rpartition(".")[2], lost=", ".join(lost)
+    )
+    return f"{place} {problem} ({rule.name})"

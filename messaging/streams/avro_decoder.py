@@ -11,27 +11,21 @@ import threading
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, TypeAlias
 
-from messaging.streams import avro_logical
+from messaging.streams import avro_logical, avro_matching
+from messaging.streams.avro import NAMED
 from messaging.streams.avro_defaults import Defaults
 from messaging.streams.avro_encoder import Record
 from messaging.streams.avro_scalars import definition, name_of, takes
 
 if TYPE_CHECKING:
     from messaging.streams.avro import AvroSchema
+    from messaging.streams.avro_matching import Type
 
 Decode: TypeAlias = Callable[[bytes, int], tuple[Any, int]]
 """Returns the value at a position, and where it ends. That may be past the end of the data."""
-Type: TypeAlias = Mapping[str, Any]
 
 MOST_EMPTY = 100_000
 """How many values that take no bytes a message may have, beyond one for each of its bytes."""
-_PROMOTIONS = {
-    "int": ("long", "float", "double"),
-    "long": ("float", "double"),
-    "float": ("double",),
-    "string": ("bytes",),
-    "bytes": ("string",),
-}
 _FLOAT_BITS = 24
 
 
@@ -68,14 +62,22 @@ class Decoder:
 
     def _of(self, written: Any, read: Any, schemas: tuple[AvroSchema, AvroSchema]) -> Decode:
         writer, reader = schemas
+        if isinstance(read, list):
+            union = avro_matching.Union(read, reader.types)
+            kinds = [branch["type"] for branch in union.branches]
+            self._is_free |= len(kinds) - ("null" in kinds) > 1
+            is_named = kinds.count("record") + kinds.count("map") > 1
+            branches = [
+                self._into(union, definition(branch, writer.types), schemas, is_named=is_named)
+                for branch in (written if isinstance(written, list) else [written])
+            ]
+            return _union(branches) if isinstance(written, list) else branches[0]
         if isinstance(written, list):
             return _union([self._of(branch, read, schemas) for branch in written])
         written = definition(written, writer.types)
-        if isinstance(read, list):
-            return self._into_union(written, [definition(branch, reader.types) for branch in read], schemas)
         read = definition(read, reader.types)
         kind = written["type"]
-        if _distance(written, read) is None:
+        if not _matches(written, read):
             return _failing(f"{takes(written)} cannot be read as {takes(read)}")
         if kind == "record":
             return self._records.get((id(written), id(read))) or self._record(written, read, schemas)
@@ -95,17 +97,20 @@ class Decoder:
         convert = self._conversion(written if family == avro_logical.family(written) else read)
         return _converted(decode, convert) if convert else decode
 
-    def _into_union(
-        self, written: Type, branches: list[Type], schemas: tuple[AvroSchema, AvroSchema]
+    def _into(
+        self,
+        union: avro_matching.Union,
+        written: Type,
+        schemas: tuple[AvroSchema, AvroSchema],
+        *,
+        is_named: bool,
     ) -> Decode:
-        fitting = [branch for branch in branches if _distance(written, branch) is not None]
-        if not fitting:
-            return _failing(f"{takes(written)} is none of {takes(branches)}")
-        branch = min(fitting, key=lambda branch: _distance(written, branch) or 0)
-        decode, kinds = self._of(written, branch, schemas), [branch["type"] for branch in branches]
-        self._is_free |= len(kinds) - ("null" in kinds) > 1
-        if branch["type"] in {"record", "map"} and kinds.count("record") + kinds.count("map") > 1:
-            name = name_of(branch)
+        """If `is_named`, a record or a map remembers its branch."""
+        branch = union.branch(written)
+        if branch is None:
+            return _failing(f"no branch of the union reads {takes(written)}")
+        decode, name = self._of(written, branch, schemas), name_of(branch)
+        if is_named and branch["type"] in {"record", "map"}:
             return _converted(decode, lambda values: Record(values, branch=name))
         return decode
 
@@ -125,7 +130,7 @@ class Decoder:
         is_empty = self._takes_no_bytes(written, schemas[0])
         # known before its fields are, since they may hold the record itself
         whole = self._records[id(written), id(read)] = self._counted(decode) if is_empty else decode
-        targets = _targets(written["fields"], read["fields"])
+        targets = avro_matching.targets(written, read)
         for field in written["fields"]:
             if target := targets.get(field["name"]):
                 parts.append((target["name"], self._of(field["type"], target["type"], schemas)))
@@ -189,29 +194,12 @@ class Decoder:
         return decode
 
 
-def _distance(written: Type, read: Type) -> int | None:
-    """How well a reader's type matches a writer's, 0 being best; None if it cannot read it."""
+def _matches(written: Type, read: Type) -> bool:
     if written["type"] != read["type"]:
-        return 3 if read["type"] in _PROMOTIONS.get(written["type"], ()) else None
-    if written["type"] not in {"record", "enum", "fixed"}:
-        return 0
+        return avro_matching.is_promoted(written, read)
     if written["type"] == "fixed" and written["size"] != read["size"]:
-        return None
-    names = [read["name"], *read.get("aliases", ())]
-    if written["name"] in names:
-        return int(written["name"] != read["name"])
-    return 2 if written["name"].rpartition(".")[2] in (name.rpartition(".")[2] for name in names) else None
-
-
-def _targets(written: list[Type], read: list[Type]) -> dict[str, Type]:
-    """The reader's field for each name of the writer's: that of the same name, else by an alias."""
-    names = {field["name"] for field in written}
-    targets = {field["name"]: field for field in read if field["name"] in names}
-    for field in read:
-        aliases = [name for name in field.get("aliases", ()) if name in names and name not in targets]
-        if aliases and field["name"] not in names:
-            targets[aliases[0]] = field
-    return targets
+        return False
+    return written["type"] not in NAMED or avro_matching.may_have_name(written, read)
 
 
 def _failing(reason: str) -> Decode:
@@ -233,6 +221,8 @@ def _converted(decode_plain: Decode, convert: Callable[[Any], Any]) -> Decode:
 
 def _union(branches: list[Decode]) -> Decode:
     def decode(data: bytes, at: int) -> tuple[Any, int]:
+        if not data[at] & 0x81 and data[at] >> 1 < len(branches):  # its number takes one byte
+            return branches[data[at] >> 1](data, at + 1)
         number, at = _integer(data, at)
         if not 0 <= number < len(branches):
             raise ValueError(f"a union has no branch {number}")

@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from messaging.streams.avro_scalars import Encode
 
 
+_NAMING = (dict, tuple)
 _NO_LISTS = (str, bytes, bytearray, memoryview, Mapping)
 
 
@@ -157,7 +158,7 @@ class Encoder:
         pythons = [python_type(definition(branch, self._named)) for branch in types]
         has_choice = len(types) - ("null" in names) > 1
         fits = [fit for fit in Fit if fit is self._fit or (has_choice and fit < self._fit)]
-        rounds = [list(map(self._at(fit).of, types)) for fit in fits]
+        rounds = [list(map((self if fit is self._fit else self._at(fit)).of, types)) for fit in fits]
         orders: dict[type, list[tuple[int, Encode]]] = {}
 
         def order(kind: type) -> list[tuple[int, Encode]]:
@@ -178,7 +179,7 @@ class Encoder:
             if kind not in orders:
                 orders[kind] = order(kind)
             before, misfits, of_named = len(out), {}, None
-            name, inner = self._named_branch(value, names) if isinstance(value, dict | tuple) else ("", value)
+            name, inner = self._named_branch(value, names) if isinstance(value, _NAMING) else ("", value)
             if name:
                 try:
                     out += indexes[names[name]]
@@ -228,10 +229,11 @@ def _strict(fit_of_value: Callable[[Any], Fit], needed: Fit, encode: Encode) -> 
 
 def _prepared(type_: Mapping[str, Any], prepare: Callable[[Any], Any], encode: Encode) -> Encode:
     """Accepts Python's times, dates and UUIDs besides the underlying values."""
+    is_number = type_["type"] != "string"
 
     def encode_logical(out: bytearray, value: Any) -> None:
         try:
-            plain = value if type(value) is int and type_["type"] != "string" else prepare(value)
+            plain = value if is_number and type(value) is int else prepare(value)
         except (ValueError, TypeError, OverflowError):
             raise misfit(value, type_) from None
         encode(out, plain)

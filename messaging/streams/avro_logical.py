@@ -47,7 +47,7 @@ class NoUuid(str):
 
 def logical_type(type_: Any) -> str:
     """The name of a type's logical type; empty if it has none that is known and valid."""
-    name = type_.get("logicalType") if isinstance(type_, Mapping) else None
+    name = type_.get("logicalType") if isinstance(type_, dict) else None
     if name == "decimal":
         return "decimal" if _is_valid_decimal(type_) else ""
     return name if isinstance(name, str) and _UNDERLYING.get(name, "") == type_["type"] else ""

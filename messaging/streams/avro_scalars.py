@@ -18,6 +18,8 @@ Encode: TypeAlias = Callable[[bytearray, Any], None]
 """Appends a value to the data."""
 
 _NUMBER = re.compile(r"[+-]?\d+(\.\d+)?([eE][+-]?\d+)?", re.ASCII)
+_ONE_BYTE = 64
+"""Smaller lengths take one byte, and are written without a call."""
 _LONGEST_SHOWN = 100
 _FRACTION = (
     "a field for integers got a number with a fraction, which is cut off. "
@@ -66,8 +68,8 @@ def takes(type_: Any) -> str:
 
 def name_of(type_: Any) -> str:
     """The name of a union's branch: its full name, or its type."""
-    if not isinstance(type_, Mapping):
-        return str(type_)
+    if isinstance(type_, str):
+        return type_
     return str(type_["name" if type_["type"] in {"record", "enum", "fixed"} else "type"])
 
 
@@ -161,7 +163,10 @@ def string(type_: Mapping[str, Any]) -> Encode:
             data = str.encode(value)
         except (TypeError, UnicodeEncodeError):
             raise misfit(value, type_) from None
-        write_integer(out, len(data))
+        if len(data) < _ONE_BYTE:
+            out.append(len(data) << 1)
+        else:
+            write_integer(out, len(data))
         out += data
 
     return encode

@@ -38,6 +38,7 @@ class Schema:
     def __init__(self, number: int, text: str) -> None:
         """Takes a schema with all its types; raises a WireError if it is unusable."""
         self.id = number
+        self._header = b"\0" + number.to_bytes(4, "big")
         try:
             self._schema = avro.read(text, {})
             self.named = self._schema.types
@@ -115,7 +116,7 @@ class Schema:
         return self._written(value, self._json_encoders[encoder])
 
     def _written(self, value: Any, encode: Encode | None = None) -> bytes:
-        data = bytearray(b"\0" + self.id.to_bytes(4, "big"))
+        data = bytearray(self._header)
         try:
             (encode or self._encode)(data, value)
         except MisfitError as error:

@@ -1,6 +1,7 @@
 """Every broken record goes where it belongs, and a broken registry is no message's fault."""
 
 import json
+import struct
 from types import SimpleNamespace
 
 import pytest

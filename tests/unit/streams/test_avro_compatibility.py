@@ -131,8 +131,8 @@ def test_what_is_wrong_inside_a_record_is_told_once_where_it_is_nearest() -> Non
     ]
 
 
-def test_records_that_rely_on_one_that_cannot_be_read_cannot_be_read_either() -> None:
-    """The second field is read through the record that the first one has another way to read."""
+def test_a_record_of_a_union_is_judged_by_the_branch_that_readers_take() -> None:
+    """They take the record of the same name, even if another one with its alias could read the data."""
 
     def document(changed: str, *others: dict[str, Any]) -> dict[str, Any]:
         around = {"type": "record", "name": "Around", "fields": [field("inner", "Inner")]}
@@ -144,7 +144,7 @@ def test_records_that_rely_on_one_that_cannot_be_read_cannot_be_read_either() ->
     found = compatibility.unreadable(typed(document("int", other)), typed(document("string")))
 
     (told,) = found
-    assert told.startswith("field second.inner.changed was written as string")
+    assert told.startswith("field first.changed was written as string")
 
 
 def test_a_time_keeps_its_unit() -> None:
@@ -154,3 +154,13 @@ def test_a_time_keeps_its_unit() -> None:
     assert rules(time("timestamp-micros"), time("timestamp-millis")) == {Rule.TIME_UNIT_MISMATCH}
     assert not rules(time("timestamp-millis"), time("local-timestamp-millis"))
     assert not rules(time("timestamp-millis"), typed(of("long")))
+
+
+def test_days_do_not_become_milliseconds() -> None:
+    old, new = (
+        typed(record(field("at", {"type": kind, "logicalType": logical})))
+        for kind, logical in (("int", "date"), ("long", "timestamp-millis"))
+    )
+
+    (reason,) = compatibility.unreadable(new, old)
+    assert "TIME_UNIT_MISMATCH" in reason

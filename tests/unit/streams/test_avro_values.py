@@ -12,7 +12,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from messaging.streams.avro_decoder import MOST_EMPTY
 from messaging.streams.avro_scalars import FractionWarning
+from messaging.streams.json_encoder import SavedEncoder
 from messaging.streams.wire import Schema, WireError
 
 AMOUNT = {"type": "bytes", "logicalType": "decimal", "precision": 10, "scale": 2}
@@ -61,6 +63,8 @@ def test_an_integer_may_be_a_decimal():
     [
         (AMOUNT, "12.345"), (AMOUNT, 12.345), (AMOUNT, 10**8), (AMOUNT, "1e99999"), (AMOUNT, "abc"),
         (AMOUNT, float("nan")), (AMOUNT, True), (["null", AMOUNT], "12.345"),
+        (AMOUNT, "12.34\n"), (AMOUNT, "£12.34"), (AMOUNT, "5\t"), (AMOUNT, "\u0661"), (FIXED, "1.23\n"),
+        (AMOUNT, "1e" + "9" * 30), ("double", "1e999"), ("double", Decimal("1e999")),
         ("int", 2**31), ("long", 2**63), ("long", 12.7), ("int", "7"), (["null", "int"], "7"),
         ("float", 1e300), ("boolean", "false"), ("boolean", 0), ("null", 0), ("string", 7),
         ("string", "\ud800"), ("bytes", "€"),
@@ -222,3 +226,109 @@ def test_a_fraction_is_cut_off_with_a_warning():
         data = record("long").write({"a": 12.7})
 
     assert data == record("long").write({"a": 12})
+
+
+def holding(name, type_, *more):
+    return {"type": "record", "name": name, "fields": [{"name": "x", "type": type_}, *more]}
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "value"),
+    [
+        ("double", "string", "007"), ("long", "double", 21.5), ("long", "double", 21.0), ("double", "long", 5),
+        ("long", "boolean", True), ("float", "double", 0.1), ("bytes", "string", "é"), (AMOUNT, "string", "1"),
+        ({"type": "array", "items": "long"}, {"type": "array", "items": "double"}, [1, 2.5]),
+        (["null", "long"], ["null", "double"], 21.5),
+        (MOMENT, MOMENT | {"logicalType": "timestamp-micros"}, datetime(2026, 1, 1, microsecond=1, tzinfo=UTC)),
+        (MOMENT | {"logicalType": "local-timestamp-millis"}, MOMENT, datetime(2026, 1, 1, tzinfo=UTC)),
+    ],
+    ids=str,
+)  # fmt: skip
+def test_the_record_of_a_union_that_needs_no_conversion_wins(first, second, value):
+    read = through([holding("First", first), holding("Second", second)], {"x": value})
+
+    assert (read.branch, read) == ("Second", {"x": value})
+
+
+def test_the_record_of_a_union_that_needs_no_default_wins():
+    longer = holding("Longer", "int", {"name": "y", "type": "int", "default": 0})
+
+    assert through([longer, holding("Exact", "int")], {"x": 1}) == {"x": 1}
+
+
+def test_a_key_of_a_map_may_be_the_name_of_a_record():
+    assert through([holding("R", "int"), {"type": "map", "values": "int"}], {"R": 1}) == {"R": 1}
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "value", "wanted"),
+    [
+        (["null", "double", "long"], ["null", "double", "long"], 2**53 + 1, 2**53 + 1),
+        (["bytes", "string"], ["bytes", "string"], "é", "é"),
+        (["string", "bytes"], ["string", "bytes"], b"\xff", b"\xff"),
+        ("long", MOMENT, 1000, datetime(1970, 1, 1, second=1, tzinfo=UTC)),
+        ("int", ["null", MOMENT], 1000, datetime(1970, 1, 1, second=1, tzinfo=UTC)),
+        (MOMENT, "long", 1000, 1000),
+        ("bytes", AMOUNT, b"\4\xd2", Decimal("12.34")),
+        ("long", "float", 2**60 + 2**36 + 1, float(2**60 + 2**37)),
+    ],
+    ids=str,
+)
+def test_an_older_message_is_read_by_the_newest_schema(old, new, value, wanted):
+    writer = record(old)
+
+    assert repr(writer.read(writer.write({"a": value}), record(new, more=("int", 0)))["a"]) == repr(wanted)
+
+
+@pytest.mark.parametrize(
+    ("type_", "value"),
+    [
+        (MOMENT, 2**63 - 1),
+        (MOMENT | {"logicalType": "local-timestamp-micros"}, -(2**63)),
+        ({"type": "int", "logicalType": "date"}, 2**31 - 1),
+        ({"type": "int", "logicalType": "time-millis"}, 86_400_000),
+        (AMOUNT | {"precision": 64, "scale": 127}, b"\7"),
+    ],
+    ids=str,
+)
+def test_what_python_cannot_hold_stays_what_it_is_in_avro(type_, value):
+    assert through(type_, value) == value
+
+
+@pytest.mark.parametrize(
+    ("plain", "logical", "value"),
+    [("string", {"type": "string", "logicalType": "uuid"}, "none"), ("bytes", AMOUNT, b"\x7f" * 3000)],
+    ids=["uuid", "decimal"],
+)
+def test_a_value_that_breaks_its_logical_type_can_be_passed_on(plain, logical, value):
+    data, schema = record(plain).write({"a": value}), record(logical)
+
+    assert schema.write(schema.read(data)) == data
+
+
+@pytest.mark.parametrize(("text", "wanted"), [("\0", 0), ("\4\xd2", Decimal("12.34"))])
+def test_a_decimal_that_an_earlier_release_saved_as_bytes_is_still_read(text, wanted):
+    schema = record(AMOUNT)
+
+    assert schema.read(schema.write_json({"a": text}, SavedEncoder)) == {"a": wanted}
+
+
+def test_lists_of_nothing_are_written_as_long_as_they_can_be_read():
+    lists = {"type": "array", "items": {"type": "array", "items": "null"}}
+
+    assert through(lists, [[None] * 3]) == [[None] * 3]
+    with pytest.raises(WireError, match="no bytes"):
+        record(lists).write({"a": [[None] * (MOST_EMPTY // 2)] * 3})
+
+
+@pytest.mark.parametrize(
+    ("type_", "data"),
+    [
+        (["null", "int"], "0102"), (KIND, "01"), ("string", "01"), ("string", "0661"), (FIXED, "00"),
+        ("long", "ff" * 10 + "01"), ({"type": "array", "items": FIXED}, "feffffffffffffff7f"),
+    ],
+    ids=str,
+)  # fmt: skip
+def test_broken_data_gives_no_value(type_, data):
+    with pytest.raises(WireError, match="no data"):
+        record(type_).read(bytes.fromhex("0000000007" + data))
