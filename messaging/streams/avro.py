@@ -29,6 +29,8 @@ MAX_DEPTH = 150
 """Records, arrays, maps and unions inside each other."""
 
 _TOO_DEEP = f"not usable: its records, arrays, maps and unions are nested more than {MAX_DEPTH} deep"
+_AS_BYTES = (("fixed", "uuid"), ("fixed", "duration"), ("bytes", "big-decimal"))
+"""Logical types of the specification whose values stay bytes."""
 _MOST_FAULTS = 100
 _NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_]*(\.[A-Za-z_][A-Za-z0-9_]*)*")
 _STRING_OR_COMMENT = re.compile(r'("(?:[^"\\]++|\\.)*+"?)|//[^\r\n]*+|/\*.*?\*/|(/\*.*)', re.DOTALL)
@@ -154,6 +156,26 @@ def describe(type_: Any) -> str:
     if logical_type(type_) == "decimal":
         return f"decimal({type_.get('precision')}, {type_.get('scale', 0)})"
     return logical_type(type_) or name_of(type_)
+
+
+def ignored(schema: AvroSchema) -> list[str]:
+    """A remark for each logical type that is ignored because it is unknown or invalid: it may be a typo."""
+    remarks = []
+    waiting = [("the schema", schema.type), *schema.types.items()]
+    for place, type_ in waiting:
+        if isinstance(type_, list):
+            waiting += [(place, branch) for branch in type_]
+        if not isinstance(type_, dict):
+            continue
+        kind, logical = type_["type"], type_.get("logicalType")
+        if inner := INSIDE.get(kind):
+            waiting.append((place, type_[inner]))
+        elif kind == "record":
+            waiting += [(f"field {part['name']}", part["type"]) for part in type_["fields"]]
+        elif logical and not logical_type(type_) and (kind, logical) not in _AS_BYTES:
+            problem = f"has the logical type {shown(logical)}, which is unknown or invalid here"
+            remarks.append(f"{place} {problem}: it is read and written as plain {kind}")
+    return list(dict.fromkeys(remarks))
 
 
 def one_line(document: object) -> str:

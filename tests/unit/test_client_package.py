@@ -36,7 +36,7 @@ def test_an_application_gets_few_packages_and_sends_a_message(wheel, tmp_path, r
     registry.versions["readings-value"] = [
         json.dumps({"type": "record", "name": "Reading", "fields": [{"name": "celsius", "type": "double"}]})
     ]
-    lent = package.needed(["confluent-kafka", "fastavro", "requests"])
+    lent = package.needed(["confluent-kafka", "requests"])
     environment = package.environment(tmp_path / "environment", wheel, lent=lent)
 
     package.pip(environment, "check")

@@ -10,7 +10,7 @@ from messaging.client import letters
 from messaging.client.codec import MEMORY, PATIENCE, Codec
 from messaging.client.errors import InvalidMessage, Unreadable
 from messaging.streams.schema_registry import RegistryClient, RegistryError
-from tests.unit.client.conftest import BROKEN, SENSOR_DATA, record
+from tests.unit.client.conftest import BROKEN, SENSOR_DATA, SENSOR_KEY, record
 
 GOOD = {
     "sensor_id": "s-1",
@@ -118,3 +118,32 @@ def test_a_key_is_read_by_its_own_schema_or_as_it_is(codec):
     assert codec.key(b"s-1") == "s-1"
     assert codec.key(b"\xff") == b"\xff"
     assert codec.key(None) is None
+
+
+@pytest.mark.parametrize("number", [7, 2**24, 2**25 + 2, 20_000_000, 4_000_000_123, 1_760_000_000_000])
+def test_without_a_schema_for_keys_a_number_is_bytes_whatever_it_begins_with(codec, number):
+    key = struct.pack(">q", number)
+
+    assert codec.key(key, "orders") == key
+
+
+def test_a_key_is_decoded_only_in_a_stream_with_a_schema_for_keys(codec):
+    key = record("00 KEY 06732d31")
+
+    assert codec.key(key, "sensor-data") == codec.key(key, "sensor-data.dlq") == {"sensor_id": "s-1"}
+    assert codec.key(key, "orders") == key
+
+
+def test_a_key_that_does_not_fit_its_schema_is_bytes(codec):
+    windowed = record("00 KEY 06732d31") + struct.pack(">q", 1_760_000_000_000)
+
+    assert codec.key(windowed, "sensor-data") == windowed
+
+
+@pytest.mark.parametrize("key_schema", ['"string"', '"long"', SENSOR_KEY])
+@pytest.mark.parametrize("value", [1, None])
+def test_with_a_schema_for_keys_no_message_is_written_without_its_key(codec, schemas, key_schema, value):
+    schemas.versions |= {"counts-value": ['"int"'], "counts-key": [key_schema]}
+
+    with pytest.raises(InvalidMessage, match="key"):
+        codec.write("counts", value, None)

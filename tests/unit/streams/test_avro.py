@@ -7,6 +7,7 @@ import math
 
 import fastavro
 import pytest
+from avro.schema import parse as parse_as_others_do
 
 from messaging.streams import avro
 from messaging.streams.avro_compatibility import unreadable
@@ -222,7 +223,10 @@ def test_what_java_takes_is_taken_and_can_change(type_) -> None:
 def test_comments_are_not_registered_and_texts_keep_their_slashes() -> None:
     plain = record(doc='see "https://example.com/*" */ \\')
 
-    assert avro.parse(f'// it\'s "one\n{plain[:-1]} /* two\n " */ }} // three').text == avro.parse(plain).text
+    registered = avro.parse(f'// it\'s "one\n{plain[:-1]} /* two\n " */ }} // three').text
+
+    assert parse_as_others_do(registered) == parse_as_others_do(plain)
+    assert registered == avro.parse(plain).text
 
 
 def nested(depth, leaf="int"):
@@ -266,3 +270,12 @@ def test_types_that_are_used_many_times_are_looked_at_once() -> None:
     assert Schema(1, doubling()).fields == ["a", "b"]
     with pytest.raises(avro.SchemaError, match="default"):
         avro.parse(doubling(default={}))
+
+
+def test_a_logical_type_that_is_ignored_gets_a_remark() -> None:
+    typo, right = ({"type": "long", "logicalType": name} for name in ("timestamp-milis", "timestamp-millis"))
+
+    (remark,) = avro.ignored(avro.parse(field({"type": "array", "items": ["null", typo]})))
+    assert "field a" in remark
+    assert "timestamp-milis" in remark
+    assert not avro.ignored(avro.parse(field(right)))

@@ -235,11 +235,12 @@ def holding(name, type_, *more):
 @pytest.mark.parametrize(
     ("first", "second", "value"),
     [
-        ("double", "string", "007"), ("long", "double", 21.5), ("long", "double", 21.0), ("double", "long", 5),
-        ("long", "boolean", True), ("float", "double", 0.1), ("bytes", "string", "é"), (AMOUNT, "string", "1"),
+        ("double", "string", "007"), ("long", "double", 21.5), ("long", "double", 21.0),
+        ("double", "long", 5), (AMOUNT, "string", "1"),
+        ("long", "boolean", True), ("float", "double", 0.1), ("bytes", "string", "é"),
         ({"type": "array", "items": "long"}, {"type": "array", "items": "double"}, [1, 2.5]),
         (["null", "long"], ["null", "double"], 21.5),
-        (MOMENT, MOMENT | {"logicalType": "timestamp-micros"}, datetime(2026, 1, 1, microsecond=1, tzinfo=UTC)),
+        (MOMENT, MOMENT | {"logicalType": "timestamp-micros"}, datetime.max.replace(tzinfo=UTC)),
         (MOMENT | {"logicalType": "local-timestamp-millis"}, MOMENT, datetime(2026, 1, 1, tzinfo=UTC)),
     ],
     ids=str,
@@ -247,7 +248,7 @@ def holding(name, type_, *more):
 def test_the_record_of_a_union_that_needs_no_conversion_wins(first, second, value):
     read = through([holding("First", first), holding("Second", second)], {"x": value})
 
-    assert (read.branch, read) == ("Second", {"x": value})
+    assert (read.branch, read) == ("lab.Second", {"x": value})
 
 
 def test_the_record_of_a_union_that_needs_no_default_wins():
