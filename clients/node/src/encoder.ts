@@ -117,11 +117,14 @@ function plainEncoder(type: Type): Encode {
     case "boolean":
       return (out, value) => (typeof value === "boolean" ? out.byte(Number(value)) : refuse(value));
     case "int":
-      return (out, value) => (typeof value === "number" && (value | 0) === value ? out.long(value) : refuse(value));
+      return (out, value) => {
+        const fits = typeof value === "number" && (value | 0) === value;
+        return fits && !losesSign(out, value) ? out.long(value) : refuse(value);
+      };
     case "long":
       return (out, value) => {
         const fits = typeof value === "bigint" ? BigInt.asIntN(64, value) === value : Number.isSafeInteger(value);
-        return fits ? out.long(value as number | bigint) : refuse(value);
+        return fits && !losesSign(out, value) ? out.long(value as number | bigint) : refuse(value);
       };
     case "float":
       return (out, value) => {
@@ -180,6 +183,11 @@ function inside(place: string | number, encodePart: Encode, out: Writing, value:
   } catch (error) {
     throw Misfit.at(place, error);
   }
+}
+
+/** An integer has no negative zero, so a union gives that to a float or double. */
+function losesSign(out: Writing, value: unknown): boolean {
+  return out.leeway === EXACT && Object.is(value, -0);
 }
 
 function isText(value: unknown): value is string {

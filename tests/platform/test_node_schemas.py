@@ -1,0 +1,115 @@
+"""The Node.js client reads and writes generated schemas and values as Java's Avro does, also after a change."""
+
+import json
+import subprocess
+
+import pytest
+
+from tests import harness
+from tests.course import build_node_client
+from tests.schema_cases.binary import alike, decimal_text, is_decimal, plain, shown
+from tests.schema_cases.cases import NEEDS_JAVA, cases
+
+pytestmark = [harness.needs("node", "npm"), NEEDS_JAVA]
+
+SAFE = 2**53 - 1
+LATEST_DATE = 8_640_000_000_000_000
+"""In milliseconds, for a Date of JavaScript."""
+NANOSECONDS = {("int", "date"): 86_400 * 10**9} | {
+    ("long", f"{local}timestamp-{unit}"): length
+    for local in ("", "local-")
+    for unit, length in (("millis", 10**6), ("micros", 10**3), ("nanos", 1))
+}
+
+
+def stored(_, value):
+    """A single value as Node.js has it, in the form of values.js."""
+    if isinstance(value, bytes):
+        return ("bytes", value.hex())
+    if isinstance(value, bool | str | None):
+        return value
+    if isinstance(value, int) and abs(value) > SAFE:
+        return ("long", str(value))
+    return ("number", json.dumps(float(value)))
+
+
+def logical(type_, value):
+    """The same with `logicalTypes`."""
+    if is_decimal(type_):
+        return decimal_text(type_, value)
+    unit = NANOSECONDS.get((type_["type"], type_.get("logicalType")))
+    if unit and abs(milliseconds := value * unit // 10**6) <= LATEST_DATE:
+        return ("date", milliseconds)
+    return stored(type_, value)
+
+
+def tagged(value):
+    if isinstance(value, dict):
+        return {name: tagged(item) for name, item in value.items()}
+    return ("array", list(map(tagged, value))) if isinstance(value, list) else value
+
+
+def untagged(value):
+    if isinstance(value, dict):
+        return {name: untagged(item) for name, item in value.items()}
+    if not isinstance(value, list):
+        return value
+    kind, content = value
+    if kind == "array":
+        return list(map(untagged, content))
+    return (kind, json.dumps(float(content)) if kind == "number" else content)
+
+
+def wrong_steps(case, value, result):
+    """The steps in which Node.js differs from Java."""
+    before, after = (case.writer, value.data), (case.reader, value.resolved)
+    for step, expected in (("written", before), ("laterAgain", after)):
+        if not alike(*expected, bytes.fromhex(result[step])):
+            yield step, result[step]
+    for form in (stored, logical):
+        steps = result[form.__name__]
+        for step, expected in (("read", before), ("key", before), ("later", after)):
+            if untagged(steps[step]) != plain(*expected, form):
+                yield form.__name__, step, steps[step]
+        for step in ("again", "copyAgain", "keyAgain"):
+            written = bytes.fromhex(steps[step])
+            # in a union with strings, the text of a decimal is a string
+            is_same_text = form is logical and shown(case.writer, written) == shown(*before)
+            if not alike(*before, written) and not is_same_text:
+                yield form.__name__, step, steps[step]
+
+
+def check(drawn):
+    build_node_client()
+    given = [
+        vars(case)
+        | {
+            "values": [
+                {"data": value.data.hex(), "plain": tagged(plain(case.writer, value.data, stored))}
+                for value in case.values
+            ]
+        }
+        for case in drawn
+    ]
+    done = subprocess.run(
+        ["node", "tests/applications/values.js"],  # noqa: S607
+        cwd=harness.ROOT,
+        input=json.dumps(given),
+        capture_output=True,
+        encoding="utf-8",
+        check=False,
+    )
+    assert done.returncode == 0, done.stderr
+    wrong = []
+    for case, results in zip(drawn, json.loads(done.stdout), strict=True):
+        if isinstance(results, str):
+            wrong.append((case.name, results))
+            continue
+        for value, result in zip(case.values, results, strict=True):
+            wrong += [(case.name, value.data.hex(), *step) for step in wrong_steps(case, value, result)]
+    assert wrong == []
+
+
+@pytest.mark.timeout(600)  # a new machine builds librdkafka, and fetches Java's Avro
+def test_values_are_those_of_java():
+    check(cases(seed=1, count=150))
