@@ -77,7 +77,7 @@ export class Input {
 
   /** Counts a value that took no bytes. */
   countEmpty(): void {
-    if (++this.#withoutBytes > MOST_WITHOUT_BYTES) throw new Error("more values than fit into memory");
+    if (++this.#withoutBytes > MOST_WITHOUT_BYTES + this.data.length) throw new Error("more values than fit into memory");
   }
 
   /** Passes over bytes, and returns where they begin. */

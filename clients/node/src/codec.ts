@@ -113,12 +113,13 @@ export class Codec {
     return this.#read(bytes, this.#known(id), this.#readers.get(topic));
   }
 
-  /** A key by its own schema, if its stream has one for keys and it fits. Else text, or bytes if it is no UTF-8. */
+  /** A key by its own schema, if its stream has one for keys and it fits. Else text or bytes. */
   key(topic: string, bytes: Buffer | null): unknown {
     if (bytes === null) return null;
+    if (bytes[0] !== 0 && isUtf8(bytes)) return bytes.toString();
     const id = idOf(bytes);
     // Other keys may begin with a zero byte, too: Java's numbers do.
-    if (!id || !this.#newest.get(this.#keySubject(topic))?.found) return isUtf8(bytes) ? bytes.toString() : Buffer.from(bytes);
+    if (!id || !this.#newest.get(this.#keySubject(topic))?.found) return Buffer.from(bytes);
     try {
       return this.#read(bytes, this.#known(id));
     } catch {

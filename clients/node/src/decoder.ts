@@ -43,7 +43,9 @@ export class Decoders {
     if (made) return made;
     this.#known.set(writer, known.set(reader, (input) => made!(input))); // a record may contain itself
     const stored = this.#stored(writer, reader);
-    const logical = this.isLogical && writer.kind !== "union" && logicalOf(reader);
+    const wanted = this.isLogical && writer.kind !== "union" && logicalOf(reader);
+    // The data keeps the scale or the unit that it was written with.
+    const logical = wanted && (logicalOf(writer)?.kind === wanted.kind ? logicalOf(writer) : wanted);
     made = logical ? (input) => fromStored(logical, stored(input)) : stored;
     known.set(reader, made);
     return made;
@@ -62,7 +64,7 @@ export class Decoders {
       case "fixed":
         return (input) => input.fixed(writer.size);
       case "array":
-        return array(this.of(writer.items, (reader as typeof writer).items));
+        return array(this.of(writer.items, (reader as typeof writer).items), writer.items);
       case "map":
         return map(this.of(writer.items, (reader as typeof writer).items));
       default:
@@ -101,7 +103,13 @@ export class Decoders {
       return call(() => decode(new Input(bytes, 0)));
     });
     const source = `const [${steps.map((_, place) => `step${place}`).join()}] = steps;
-      return (input) => { let at; ${lines.join("\n")} return new Record(${values.join()}); };`;
+      return (input) => {
+        const start = input.at;
+        let at;
+        ${lines.join("\n")}
+        if (input.at === start) input.countEmpty();
+        return new Record(${values.join()});
+      };`;
     return new Function("Record", "steps", source)(classOf(reader), steps) as Decode;
   }
 }
@@ -148,13 +156,14 @@ function symbols(writer: Enum, reader: Enum): Decode {
   );
 }
 
-function array(decodeItem: Decode): Decode {
+function array(decodeItem: Decode, item: Type): Decode {
+  // Records count themselves.
+  const isEmpty = item.kind === "null" || (item.kind === "fixed" && !item.size);
   return (input) => {
     const items = [];
     for (let count = input.block(); count; count = count - 1 || input.block()) {
-      const { at } = input;
       items.push(decodeItem(input));
-      if (input.at === at) input.countEmpty();
+      if (isEmpty) input.countEmpty();
     }
     return items;
   };

@@ -41,6 +41,7 @@ class Misfit {
 }
 
 const encoders = new WeakMap<Type, Encode>();
+const defaults = new WeakMap<Field, Buffer | undefined>();
 
 /** A value as Avro data behind a header. Throws InvalidMessage with all that does not fit; `what` names the value. */
 export function encode(type: Type, value: unknown, header: Buffer, what: "message" | "key" = "message"): Buffer {
@@ -58,7 +59,11 @@ export function encode(type: Type, value: unknown, header: Buffer, what: "messag
 
 /** The default of a field as Avro data; undefined if it has none that fits its type. */
 export function encodedDefault(field: Field): Buffer | undefined {
-  return field.default === undefined ? undefined : attempt(field.type, field.default)?.bytes;
+  if (field.default !== undefined && !defaults.has(field)) {
+    defaults.set(field, undefined); // one that needs itself is none
+    defaults.set(field, attempt(field.type, field.default)?.bytes);
+  }
+  return defaults.get(field);
 }
 
 function attempt(type: Type, json: unknown): { value: unknown; bytes: Buffer } | undefined {
@@ -215,7 +220,7 @@ function withLogical(type: Type, encodeStored: Encode): Encode {
 
 function recordEncoder(type: RecordType): Encode {
   const names = new Set(type.fields.map(({ name }) => name));
-  const parts = type.fields.map((field) => ({ field, encodePart: encoderOf(field.type), default: undefined as Buffer | undefined }));
+  const parts = type.fields.map((field) => ({ field, encodePart: encoderOf(field.type) }));
   return (out, value) => {
     if (!isObject(value)) throw Misfit.of(value, type);
     const faults: Misfit["faults"] = [];
@@ -227,7 +232,8 @@ function recordEncoder(type: RecordType): Encode {
       if (faults.length && out.isTrial) break;
       const given = fieldOf(value, part.field.name);
       try {
-        if (given === undefined && (part.default ??= encodedDefault(part.field))) out.fixed(part.default);
+        const fallback = given === undefined && encodedDefault(part.field);
+        if (fallback) out.fixed(fallback);
         else part.encodePart(out, given);
       } catch (error) {
         faults.push(...Misfit.at(part.field.name, error).faults);

@@ -12,7 +12,7 @@ import { RegistryError } from "./errors";
 const ANSWER_MS = 5_000;
 const TOO_MANY_REQUESTS = 429;
 /** How long a request waits in all while the registry limits its clients. */
-const LONGEST_WAIT_MS = 120_000;
+const LONGEST_WAIT_MS = 60_000;
 /** The first wait where the registry names none; it doubles each time. */
 const FIRST_WAIT_MS = 250;
 const OUT_OF_ORDER = new Set([502, 503, 504]);

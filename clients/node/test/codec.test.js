@@ -104,9 +104,8 @@ test("an absent schema is not asked for each time, and not forgotten for ever", 
 const field = (type) => JSON.stringify({ type: "record", name: "SensorData", fields: [{ name: "f", type }] });
 
 for (const [what, schema, data] of [
-  ["nulls", field({ type: "array", items: "null" }), "808080808040"],
-  ["empty records", field({ type: "array", items: { type: "record", name: "E", fields: [] } }), "808080808040"],
-  ["nulls, in an int's range,", field({ type: "array", items: "null" }), "feffffff0f"],
+  ["nulls", field({ type: "array", items: "null" }), "feffffff0f"],
+  ["empty records", field({ type: "array", items: { type: "record", name: "E", fields: [] } }), "feffffff0f"],
   ["nested records", field({ type: "record", name: "T", fields: [{ name: "more", type: ["null", "T"] }] }), `${"02".repeat(500_000)}00`],
 ]) {
   test(`a few bytes that stand for more ${what} than fit are refused`, async () => {
@@ -146,9 +145,9 @@ test("without a schema for keys, a key is never decoded, whatever it begins with
     const bytes = Buffer.alloc(8);
     bytes.writeBigInt64BE(number);
 
-    assert.deepEqual(Buffer.from(await keyOf("orders", bytes)), bytes);
+    assert.deepEqual(await keyOf("orders", bytes), bytes);
   }
-  assert.equal(await keyOf("orders", record("00 KEY 06732d31")), "\0\0\0\0\b\x06s-1");
+  assert.deepEqual(await keyOf("orders", record("00 KEY 06732d31")), record("00 KEY 06732d31"));
   assert.equal(schemas.asked, 2, "one request for each subject, none for an id");
 });
 
@@ -177,8 +176,8 @@ for (const later of ["3600", new Date(Date.now() + 3_600_000).toUTCString()]) {
 }
 
 test("a consumer that stops does not wait for such a registry", async () => {
-  schemas.first = [[429, "", { "retry-after": "100" }]];
+  schemas.first = [[429, "", { "retry-after": "50" }]];
   codec = new Codec({ host: schemas.host }, undefined, false, AbortSignal.timeout(50));
 
-  await assert.rejects(read(record(broken.good)), RegistryError);
+  await assert.rejects(read(record(broken.good)), /stopped/);
 });

@@ -194,7 +194,7 @@ const day = { type: "int", logicalType: "date" };
 
 for (const [union, given, branch] of [
   [["float", "double"], 0.1, 1], [["float", "double"], 0.5, 0], [["float", "long"], 2 ** 24 + 1, 1], [["long", "double"], 21.5, 1],
-  [["int", "long"], 2 ** 31, 1], [["double", "long"], 2n ** 53n + 1n, 1], [["null", "float"], 0.1, 1],
+  [["int", "double"], -0, 1], [["int", "long"], 2 ** 31, 1], [["double", "long"], 2n ** 53n + 1n, 1], [["null", "float"], 0.1, 1],
   [[decimal, "string"], "007", 1], [[decimal, "double"], 1.5, 1], [[decimal, "float"], 0.1, 0], [[decimal, "string"], { bytes: "7" }, 0],
   [[day, time("millis")], new Date(1), 1], [[names, time("millis")], new Date(1), 1], [["string", names], { string: "a" }, 1],
   [[record("A", { x: decimal }), record("B", { x: "string" })], { x: "007" }, 1],
@@ -236,6 +236,11 @@ for (const [type, json, read] of [
     assert.deepEqual(await readLater(record("Order", {}), {}, after, true), { a: read });
   });
 }
+
+test("decimals and times keep the scale and the unit that they were written with", async () => {
+  assert.equal(await readLater(decimal, "12.34", { ...decimal, scale: 1 }, true), "12.34");
+  assert.deepEqual(await readLater(time("millis"), 5_000, time("micros"), true), new Date(5_000));
+});
 
 test("a symbol that the stream's schema lacks stops only the messages that have it", async () => {
   const units = (...symbols) => ({ type: "enum", name: "Unit", symbols });
