@@ -1,4 +1,4 @@
-"""When Kafka refuses a batch of the Node.js client, the other messages are written once, and each key in order."""
+"""After a refused batch, the Node.js client writes the other messages once, and each key in order."""
 
 import json
 import subprocess
@@ -58,7 +58,7 @@ def test_a_refused_batch_keeps_the_order(brokers, topic, messages, refused):
     build_node_client()
 
     done = subprocess.run(
-        ["node", "tests/applications/burst.js", brokers, topic],  # noqa: S607
+        ["node", "tests/applications/burst.js", brokers, topic],
         cwd=harness.ROOT,
         input=json.dumps(messages),
         capture_output=True,

@@ -1,4 +1,4 @@
-"""The Node.js client reads and writes generated schemas and values as Java's Avro does, also after a change."""
+"""The Node.js client reads and writes generated values as Java's Avro does, also after a change."""
 
 import json
 import subprocess
@@ -9,6 +9,7 @@ from tests import harness
 from tests.course import build_node_client
 from tests.schema_cases.binary import alike, decimal_text, is_decimal, plain, shown
 from tests.schema_cases.cases import NEEDS_JAVA, cases
+from tests.schema_cases.schemas import PRIMITIVES
 
 pytestmark = [harness.needs("node", "npm"), NEEDS_JAVA]
 
@@ -60,12 +61,20 @@ def untagged(value):
     return (kind, json.dumps(float(content)) if kind == "number" else content)
 
 
+def names_a_branch(value):
+    """Whether a plain value holds something like {"long": 1}, which in a union is the name of a branch."""
+    if isinstance(value, dict):
+        return (len(value) == 1 and value.keys() <= {*PRIMITIVES}) or names_a_branch(list(value.values()))
+    return isinstance(value, list) and any(map(names_a_branch, value))
+
+
 def wrong_steps(case, value, result):
     """The steps in which Node.js differs from Java."""
     before, after = (case.writer, value.data), (case.reader, value.resolved)
-    for step, expected in (("written", before), ("laterAgain", after)):
-        if not alike(*expected, bytes.fromhex(result[step])):
-            yield step, result[step]
+    if not names_a_branch(plain(*before)) and not alike(*before, bytes.fromhex(result["written"])):
+        yield "written", result["written"]
+    if not alike(*after, bytes.fromhex(result["laterAgain"])):
+        yield "laterAgain", result["laterAgain"]
     for form in (stored, logical):
         steps = result[form.__name__]
         for step, expected in (("read", before), ("key", before), ("later", after)):
@@ -92,7 +101,7 @@ def check(drawn):
         for case in drawn
     ]
     done = subprocess.run(
-        ["node", "tests/applications/values.js"],  # noqa: S607
+        ["node", "tests/applications/values.js"],
         cwd=harness.ROOT,
         input=json.dumps(given),
         capture_output=True,

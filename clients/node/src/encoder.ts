@@ -10,10 +10,12 @@ import { Branch, fieldOf, isObject, isWrapped, text } from "./values";
 
 /** How far a value may be from its type. A union takes the branch that needs the least. */
 const EXACT = 0;
+/** A record without some fields that have defaults. */
+const COMPLETED = 1;
 /** Text or a number for a decimal. */
-const CONVERTED = 1;
+const CONVERTED = 2;
 /** A number that a float rounds, a Date that is more precise than its type. */
-const ROUNDED = 2;
+const ROUNDED = 3;
 const LONE_SURROGATE = /\p{Surrogate}/u;
 
 class Writing extends Output {
@@ -192,7 +194,7 @@ function inside(place: string | number, encodePart: Encode, out: Writing, value:
 
 /** An integer has no negative zero, so a union gives that to a float or double. */
 function losesSign(out: Writing, value: unknown): boolean {
-  return out.leeway === EXACT && Object.is(value, -0);
+  return out.leeway < CONVERTED && Object.is(value, -0);
 }
 
 function isText(value: unknown): value is string {
@@ -232,7 +234,7 @@ function recordEncoder(type: RecordType): Encode {
       if (faults.length && out.isTrial) break;
       const given = fieldOf(value, part.field.name);
       try {
-        const fallback = given === undefined && encodedDefault(part.field);
+        const fallback = given === undefined && out.leeway >= COMPLETED && encodedDefault(part.field);
         if (fallback) out.fixed(fallback);
         else part.encodePart(out, given);
       } catch (error) {

@@ -198,6 +198,7 @@ for (const [union, given, branch] of [
   [[decimal, "string"], "007", 1], [[decimal, "double"], 1.5, 1], [[decimal, "float"], 0.1, 0], [[decimal, "string"], { bytes: "7" }, 0],
   [[day, time("millis")], new Date(1), 1], [[names, time("millis")], new Date(1), 1], [["string", names], { string: "a" }, 1],
   [[record("A", { x: decimal }), record("B", { x: "string" })], { x: "007" }, 1],
+  [[{ ...place, fields: [...place.fields, { name: "room", type: "int", default: 0 }] }, record("B", { floor: "int" })], { floor: 1 }, 1],
   [[record("A", { x: "float" }), record("B", { x: "double" })], { x: 0.1 }, 1],
 ]) {
   test(`${inspect(given)} takes the branch that changes it least: ${inspect(union[branch], { breakLength: Infinity, depth: 0 })}`, async () => {
