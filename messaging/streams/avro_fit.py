@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import re
 import struct
 from collections.abc import Callable, Mapping
 from datetime import datetime, time
@@ -26,6 +27,8 @@ _PYTHON: Mapping[str, type] = {
     "map": dict,
     "record": dict,
 }
+_CLEARLY_A_TIME = re.compile(r"\d{4}-\d\d-\d\d|\d\d:\d\d")
+"""ISO 8601 also takes "12.34" and "20260131", which are more likely something else."""
 _EXACT_UP_TO = {"float": 2**24, "double": 2**53}
 
 
@@ -60,8 +63,9 @@ def fit_of(type_: Mapping[str, Any]) -> Callable[[Any], Fit]:
             return _fit_of_time(value, logical)
         if isinstance(value, exact):
             return Fit.EQUAL if kind == "float" and _is_rounded(value) else Fit.COMPLETE
-        if kind in {"int", "long"} and isinstance(value, float):
-            return Fit.EQUAL if value.is_integer() else Fit.ANY
+        if kind in {"int", "long"} and isinstance(value, float | str):
+            is_equal = value.is_integer() if isinstance(value, float) else bool(_CLEARLY_A_TIME.match(value))
+            return Fit.EQUAL if is_equal else Fit.ANY
         if kind in _EXACT_UP_TO:
             is_equal = isinstance(value, int) and abs(value) <= _EXACT_UP_TO[kind]
             is_named = isinstance(value, str) and value in {"NaN", "Infinity", "-Infinity"}

@@ -249,10 +249,11 @@ class Drawer:
         definition = self._model.types.get(type_, {}) if isinstance(type_, str) else type_
         match kind:
             case "union":
-                # Java takes any text for an enum or a fixed, and anything for a record that needs no field.
-                kinds = [self._model.kind(branch) for branch in type_] + ["record"]
-                groups = {"enum": "string", "fixed": "string", "bytes": "string", "record": "map"}
-                safe = list(zip(kinds, type_[: kinds.index("record") + 1], strict=False))
+                # Java takes any text for an enum or a fixed, and anything at all for a type that holds others.
+                kinds = [self._model.kind(branch) for branch in type_]
+                last = next((n for n, kind in enumerate(kinds) if kind in {"record", *INSIDE}), len(kinds))
+                groups = {"enum": "string", "fixed": "string", "bytes": "string"}
+                safe = list(zip(kinds, type_[: last + 1], strict=False))
                 firsts = {groups.get(kind, kind): branch for kind, branch in reversed(safe)}
                 return self._default(random.choice((type_[0], *firsts.values())), depth)
             case "record":

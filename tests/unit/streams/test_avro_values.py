@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 
 from messaging.streams.avro_decoder import MOST_EMPTY
 from messaging.streams.avro_scalars import FractionWarning
-from messaging.streams.json_encoder import SavedEncoder
+from messaging.streams.json_encoder import JsonEncoder, SavedEncoder
 from messaging.streams.wire import Schema, WireError
 
 AMOUNT = {"type": "bytes", "logicalType": "decimal", "precision": 10, "scale": 2}
@@ -255,6 +255,13 @@ def test_the_record_of_a_union_that_needs_no_default_wins():
     longer = holding("Longer", "int", {"name": "y", "type": "int", "default": 0})
 
     assert through([longer, holding("Exact", "int")], {"x": 1}) == {"x": 1}
+
+
+@pytest.mark.parametrize(("text", "wanted"), [("12.34", b"12.34"), ("12:34", time(12, 34))])
+def test_in_a_union_text_is_a_time_only_if_it_looks_like_one(text, wanted):
+    schema = record([{"type": "int", "logicalType": "time-millis"}, "bytes"])
+
+    assert schema.read(schema.write_json({"a": text}, JsonEncoder)) == {"a": wanted}
 
 
 def test_a_key_of_a_map_may_be_the_name_of_a_record():
