@@ -45,6 +45,8 @@ class Codec:
         self._newest: dict[str, wire.Schema] = {}
         self._missing: dict[str, float] = {}
         """Subjects without a schema, each with the time of the next request."""
+        self._foreign_keys: set[str] = set()
+        """Topics whose schema for keys is not Avro."""
         self._absent: dict[int, str] = {}
         self._absent_since = -MEMORY
 
@@ -116,11 +118,18 @@ class Codec:
         try:
             if number and topic is None:
                 return wire.Codec(self._registry).schema(number).read(data)
-            if number and topic and self.newest(f"{stream_of(topic)}-key"):
+            if number and topic and self._has_key_schema(topic):
                 return self._read(data, None)
         except (Unreadable, wire.WireError):
             pass
         return data
+
+    def _has_key_schema(self, topic: str) -> bool:
+        try:
+            return topic not in self._foreign_keys and self.newest(f"{stream_of(topic)}-key") is not None
+        except wire.WireError:
+            self._foreign_keys.add(topic)
+            return False
 
     def _read(self, data: bytes, reader: wire.Schema | None) -> Any:
         number = wire.id_of(data)
@@ -164,6 +173,10 @@ def _key(schema: wire.Schema | None, key: Any, value: Any) -> bytes | None:
     if key is None:
         fields = value if isinstance(value, Mapping) else {}
         key = {name: fields[name] for name in schema.fields if name in fields}
+        if schema.fields and not key:  # defaults alone would give all such messages the same key
+            raise InvalidMessage(
+                f"the key is missing: give key=…, or a value with {', '.join(schema.fields)}"
+            )
     elif len(schema.fields) == 1 and not isinstance(key, Mapping):
         key = {schema.fields[0]: key}
     return _written(schema, key, "the key: ")

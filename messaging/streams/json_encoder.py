@@ -17,6 +17,8 @@ if TYPE_CHECKING:
     from messaging.streams.avro_scalars import Encode
 
 _NUMBER = re.compile(r"[+-]?\d+(\.\d+)?([eE][+-]?\d+)?", re.ASCII)
+_AMOUNT = re.compile(r"\d[.,]\d\d", re.ASCII)
+"""Bytes hardly ever have this inside; "£12.34" does."""
 
 
 class JsonEncoder(Encoder):
@@ -114,6 +116,8 @@ def _saved_decimal(type_: Mapping[str, Any], encode: Encode) -> Encode:
         elif _NUMBER.fullmatch(value):
             problem = f'is "{value}", a number or its bytes: for the number, write {value} without quotes'
             raise MisfitError(("", problem))
+        elif _AMOUNT.search(value):
+            raise misfit(value, type_)
         else:
             binary(out, value)
 

@@ -249,7 +249,7 @@ class Drawer:
         definition = self._model.types.get(type_, {}) if isinstance(type_, str) else type_
         match kind:
             case "union":
-                # Java takes any text for an enum or a fixed, and anything at all for a type that holds others.
+                # Java takes any text for an enum or a fixed, and anything for a type that holds others.
                 kinds = [self._model.kind(branch) for branch in type_]
                 last = next((n for n, kind in enumerate(kinds) if kind in {"record", *INSIDE}), len(kinds))
                 groups = {"enum": "string", "fixed": "string", "bytes": "string"}

@@ -12,6 +12,7 @@ from messaging.client.errors import InvalidMessage, Unreadable
 from messaging.streams.schema_registry import RegistryClient, RegistryError
 from tests.unit.client.conftest import BROKEN, SENSOR_DATA, SENSOR_KEY, record
 
+DEFAULT_KEY = '{"type": "record", "name": "Key", "fields": [{"name": "id", "type": "int", "default": 0}]}'
 GOOD = {
     "sensor_id": "s-1",
     "timestamp": 1_797_720_000_000,
@@ -140,7 +141,7 @@ def test_a_key_that_does_not_fit_its_schema_is_bytes(codec):
     assert codec.key(windowed, "sensor-data") == windowed
 
 
-@pytest.mark.parametrize("key_schema", ['"string"', '"long"', SENSOR_KEY])
+@pytest.mark.parametrize("key_schema", ['"string"', '"long"', SENSOR_KEY, DEFAULT_KEY])
 @pytest.mark.parametrize("value", [1, None])
 def test_with_a_schema_for_keys_no_message_is_written_without_its_key(codec, schemas, key_schema, value):
     schemas.versions |= {"counts-value": ['"int"'], "counts-key": [key_schema]}

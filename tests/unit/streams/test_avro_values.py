@@ -321,6 +321,12 @@ def test_a_decimal_that_an_earlier_release_saved_as_bytes_is_still_read(text, wa
     assert schema.read(schema.write_json({"a": text}, SavedEncoder)) == {"a": wanted}
 
 
+@pytest.mark.parametrize("text", ["12.34\n", "£12.34", "12,34"])
+def test_an_amount_in_a_saved_record_is_not_taken_for_bytes(text):
+    with pytest.raises(WireError, match="decimal"):
+        record(AMOUNT | {"precision": 38}).write_json({"a": text}, SavedEncoder)
+
+
 def test_lists_of_nothing_are_written_as_long_as_they_can_be_read():
     lists = {"type": "array", "items": {"type": "array", "items": "null"}}
 
