@@ -1,9 +1,8 @@
 /** With which settings clients connect: what the program gives, else the environment, else the development platform. */
 
-import { readFileSync } from "node:fs";
-
 import type { Kafka } from "kafkajs";
 
+import { readPem } from "./authorities";
 import { SettingsError } from "./errors";
 import { isKafka, settingsOf } from "./kafkajs";
 import { type Log, made, type Settings } from "./librdkafka";
@@ -137,7 +136,7 @@ function trusting(registry: RegistrySettings, kafka: Settings): RegistrySettings
 function certificates(settings: Settings): RegistrySettings["ssl"] {
   const text = (name: string): string | undefined => {
     const file = settings[`ssl.${name}.location`];
-    return (settings[`ssl.${name}.pem`] as string | undefined) ?? (file ? readFileSync(String(file), "utf8") : undefined);
+    return (settings[`ssl.${name}.pem`] as string | undefined) ?? (file ? readPem(String(file)) : undefined);
   };
   const found = { ca: text("ca"), cert: text("certificate"), key: text("key") };
   const given = Object.entries(found).filter(([, value]) => value);

@@ -1,6 +1,6 @@
 /** Where clients connect, and what a Kafka of kafkajs says to librdkafka. */
 const assert = require("node:assert/strict");
-const { mkdtempSync, rmSync, writeFileSync } = require("node:fs");
+const { mkdtempSync, rmSync, truncateSync, writeFileSync } = require("node:fs");
 const { tmpdir } = require("node:os");
 const { join } = require("node:path");
 const { afterEach, test } = require("node:test");
@@ -121,4 +121,14 @@ test("a consumer's times are kept, and librdkafka takes them", () => {
   });
   assert.deepEqual(ofConsumer({ sessionTimeout: 600_000 }), { "session.timeout.ms": 600_000, "max.poll.interval.ms": 600_000 });
   assert.deepEqual(ofConsumer({}), {});
+});
+
+test("a file that is too large for a certificate is refused", (context) => {
+  const folder = mkdtempSync(join(tmpdir(), "settings-"));
+  context.after(() => rmSync(folder, { recursive: true }));
+  const file = join(folder, "ca.pem");
+  writeFileSync(file, "");
+  truncateSync(file, 17 * 2 ** 20);
+
+  assert.throws(() => connection({}, { url: "https://localhost:1", "ssl.ca.location": file }), /16 MiB/);
 });
