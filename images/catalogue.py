@@ -147,6 +147,7 @@ _CONSOLE = Image(
         "messaging/errors.py",
         "messaging/kafka/__init__.py",
         "messaging/kafka/protocol.py",
+        "messaging/kafka/versions.py",
         "messaging/reading",
         "messaging/security/__init__.py",
         "messaging/security/aws.py",

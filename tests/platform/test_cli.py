@@ -59,8 +59,8 @@ def values(messaging, topic):
 def test_every_command_of_its_manual_works_as_printed(platform, messaging):
     manual = (harness.ROOT / "docs" / "cli.md").read_text()
     letters.write(platform, "sensor-data", 4)
-    # `import` takes over topics of a cluster that the stack has not made: test_import.py.
-    commands = re.findall(r"(?m)^(?:\| `)?(messaging (?!import)\w+ .+?)(?:` \||$)", manual)
+    # `import` and `topic release` change which topics a stack has: they have tests of their own.
+    commands = re.findall(r"(?m)^(?:\| `)?(messaging (?!import|topic release)\w+ .+?)(?:` \||$)", manual)
     assert len(commands) > 35
 
     for command in commands:

@@ -54,7 +54,7 @@ def _write_as_java(brokers, topic, schema_id, written):
 
 def _check_shown(project, browser, name, expected):
     printed = project.command("messaging", "topic", "consume", name, "-o", "json").out
-    assert tools.is_same_value([json.loads(line)["value"] for line in printed.split("\n")[:-1]], expected), (
+    assert tools.is_same_value(expected, [json.loads(line)["value"] for line in printed.split("\n")[:-1]]), (
         name
     )
     rows = []
@@ -68,7 +68,7 @@ def _check_shown(project, browser, name, expected):
     harness.wait_for(is_page_complete, f"the messages of {name} on the page")
     for row, value in zip(rows, expected, strict=True):
         assert row["format"] == "avro", (name, row)
-        assert row["truncated"] or tools.is_same_value(json.loads(row["text"]), value), (name, row)
+        assert row["truncated"] or tools.is_same_value(value, json.loads(row["text"])), (name, row)
 
 
 @contextmanager

@@ -91,9 +91,14 @@ def can_be_typed(schema, data):
 
 
 def is_same_value(one, other):
-    """Equality of JSON in any branch of a union, which JSON does not name: 1 is 1.0, "0.1" is "0.10"."""
+    """Whether `other` is the JSON `one` in any branch of a union, which JSON does not name.
+
+    1 is 1.0, and "0.1" is "0.10". The records of a union begin with a field `x`; another one may have more
+    fields, with defaults.
+    """
     if isinstance(one, dict) and isinstance(other, dict):
-        return one.keys() == other.keys() and all(is_same_value(one[name], other[name]) for name in one)
+        has_fields = one.keys() <= other.keys() if "x" in one else one.keys() == other.keys()
+        return has_fields and all(is_same_value(one[name], other[name]) for name in one)
     if isinstance(one, list) and isinstance(other, list):
         return len(one) == len(other) and all(map(is_same_value, one, other))
     if all(isinstance(text, str) and re.fullmatch(r"-?\d+(\.\d+)?", text) for text in (one, other)):

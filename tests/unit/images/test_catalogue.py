@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import shutil
+import subprocess
+import sys
 from typing import TYPE_CHECKING
 
 import pytest
@@ -113,3 +115,16 @@ def test_what_an_image_needs_is_built_before_it_unless_it_is_there(
     todo = missing([IMAGES["schema-registry"]], {IMAGES[role].reference for role in there})
 
     assert [one.role for one in todo] == built
+
+
+def test_the_consoles_image_has_every_module_that_the_console_loads() -> None:
+    script = (
+        "import sys, messaging.console.__main__\n"
+        "print(*(module.__file__ for name, module in sys.modules.items() if name.startswith('messaging')), sep='\\n')"
+    )
+    loaded = subprocess.run(
+        [sys.executable, "-c", script], cwd=PROJECT, capture_output=True, text=True, check=True
+    )
+    sources = tuple(str(PROJECT / source) for source in IMAGES["console"].sources)
+
+    assert [file for file in loaded.stdout.splitlines() if not file.startswith(sources)] == []
