@@ -104,6 +104,7 @@ class Kafka:
 
     def remove(self):
         self._producer.close()
+        self._transactions = None
         self.delete()
         for topic in self.topics.values():
             self._subjects.delete(f"{topic}-value")
