@@ -65,10 +65,10 @@ def released(deployment: Mapping[str, Any], name: str) -> tuple[dict[str, Any], 
     subjects = (f"{name}-key", f"{name}-value")
     kept = [item for item in resources if item["urn"] not in urns]
     for item in kept:
-        if urns.intersection(item.get("dependencies", ())):
-            raise ProjectError(
-                f"{item['urn']} depends on {name}. Remove that dependency and run `pulumi up` first"
-            )
+        # `pulumi state delete` would remove dependents, such as the guard of the Docker engine.
+        for needed in (item.get("dependencies"), *item.get("propertyDependencies", {}).values()):
+            if needed:
+                needed[:] = [urn for urn in needed if urn not in urns]
         if _is(item, "CatalogueCheck"):
             _forget(item, streams=[name], queues=[name], subjects=subjects)
         elif _is(item, "ExistingIdentity"):

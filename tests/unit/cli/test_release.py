@@ -60,9 +60,16 @@ def test_the_entry_may_go_once_the_state_has_nothing_of_it():
         (state(), "a.dlq", "no stream or plain topic a.dlq"),
         ({}, "a", "no stream or plain topic a"),
         (state() | {"pending_operations": [{}]}, "a", "unfinished"),
-        (state(resource("own", "job") | {"dependencies": ["urn::a-topic"]}), "a", "urn::job depends on a"),
     ],
 )
 def test_a_release_that_would_break_the_state_is_refused(before, name, words):
     with pytest.raises(ProjectError, match=words):
         released(before, name)
+
+
+def test_what_depends_on_the_topic_stays_in_the_state():
+    guard = resource(f"{DYNAMIC}EngineGuard", "guard") | {"dependencies": ["urn::a-topic", "urn::b-topic"]}
+
+    after, _ = released(state(guard), "a")
+
+    assert after["resources"][-1] == guard | {"dependencies": ["urn::b-topic"]}
