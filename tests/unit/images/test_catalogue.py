@@ -120,7 +120,8 @@ def test_what_an_image_needs_is_built_before_it_unless_it_is_there(
 def test_the_consoles_image_has_every_module_that_the_console_loads() -> None:
     script = (
         "import sys, messaging.console.__main__\n"
-        "print(*(module.__file__ for name, module in sys.modules.items() if name.startswith('messaging')), sep='\\n')"
+        "for name, module in list(sys.modules.items()):\n"
+        "    if name.startswith('messaging'): print(module.__file__)"
     )
     loaded = subprocess.run(
         [sys.executable, "-c", script], cwd=PROJECT, capture_output=True, text=True, check=True
