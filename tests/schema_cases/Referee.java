@@ -26,7 +26,7 @@ public class Referee {
       ObjectNode answer = json.createObjectNode();
       try {
         judge(json.readTree(line), answer);
-      } catch (RuntimeException | IOException error) {
+      } catch (RuntimeException | IOException | StackOverflowError error) {
         answer.put("error", error.toString());
       }
       System.out.write(json.writeValueAsBytes(answer));
