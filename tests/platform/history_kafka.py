@@ -83,7 +83,7 @@ class Kafka:
         self._prefix = f"history-{uuid.uuid4().hex[:8]}"
         self.topics = {stream: self.name(stream) for stream in STREAMS}
         self.with_queues = [topic + suffix for topic in self.topics.values() for suffix in ("", ".dlq")]
-        self._admin, self._cluster = AdminClient(self.settings), KafkaReader(brokers)
+        self._admin, self._cluster = AdminClient(self.settings | {"log_level": 0}), KafkaReader(brokers)
         self._subjects = RegistryClient(registry)
         self._producer = client.Producer(self.settings, {"url": registry})
         self._transactions, self._ids = None, {}
