@@ -59,6 +59,8 @@ def record(subjects: Annotated[list[str] | None, typer.Argument(help="All by def
         if not subjects or name in subjects:
             kept = schema_history.record(folder, by_name[name], count + 1)
             written[name] = str(kept.relative_to(folder.parent))
+            for remark in avro.ignored(by_name[name].schema):
+                output.note(f"{by_name[name].file}: {remark}")
     lines = "\n".join(f"recorded {file}" for file in written.values())
     output.show_result(lines or "nothing to do: every schema is the newest version", recorded=written)
 

@@ -86,3 +86,9 @@ def test_other_schema_languages_are_refused_by_their_name(tmp_path, text, kind, 
 
     with pytest.raises(MessagingError, match=f"is {language}.*only Avro"):
         schemas._fitting(registry, "orders-value", file)
+
+
+def test_a_logical_type_that_is_ignored_is_named_when_it_is_recorded(project):
+    add_field(project, type={"type": "long", "logicalType": "timestamp-milis"}, default=0)
+
+    assert "timestamp-milis" in messaging(project, "schema", "record")
