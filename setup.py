@@ -24,7 +24,7 @@ FOLDERS["guardrails"] = Path("policies/guardrails")
 COMMANDS = (
     *("backup", "client_config", "containers", "dead_letters", "doctor", "endpoints", "groups", "health"),
     *("importing", "messages", "new", "old_names", "preview_report", "rebalance", "repair", "schemas"),
-    *("stacks", "start", "topics"),
+    *("release", "stacks", "start", "topics"),
 )
 ENTRIES = (
     *(f"messaging.cli.{name}" for name in COMMANDS),

@@ -72,9 +72,9 @@ def test_a_file_in_an_old_code_page_says_how_to_save_it(folder: Path) -> None:
     [
         ("case", reading({"name": "source", "type": ["null", "Device"], "default": None}), "lab.Device"),
         ("case", reading(namespace="plant-a.stock"), "plant-a.stock"),
-        ("3d-scans", reading(), "a letter first"),
+        ("3d scans", reading(), "name for a stream"),
     ],
-    ids=["an unknown type in a union", "a hyphen in a namespace", "a digit first"],
+    ids=["an unknown type in a union", "a hyphen in a namespace", "a blank in a name"],
 )
 def test_what_cannot_be_taken_is_told_once_and_truly(
     folder: Path, name: str, schema: object, words: str
