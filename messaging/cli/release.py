@@ -8,7 +8,7 @@ from typing import Annotated, Any
 
 import typer
 
-from messaging.cli import output, pulumi
+from messaging.cli import output, pulumi, states
 from messaging.cli.output import DryRun, note, options
 from messaging.cli.state_files import ProjectError
 from messaging.stack_files import file_name
@@ -28,6 +28,7 @@ def release(
     """Stop managing a stream or topic. It stays in Kafka with its messages, queues and schemas."""
     if options.brokers:
         raise ProjectError("release changes a stack's state, not a cluster. Leave out --brokers")
+    states.settled(options.stack)  # a run that ended between export and import would be overwritten
     exported = json.loads(pulumi.ask("stack", "export", "--stack", options.stack))
     exported["deployment"], topics = released(exported.get("deployment") or {}, name)
     if not dry_run:

@@ -39,7 +39,7 @@ def parsed(text):
             return [link(branch, space) for branch in type_]
         if isinstance(type_, str):
             full = type_ if "." in type_ or not space else f"{space}.{type_}"
-            return {"type": type_} if type_ in PRIMITIVES else named[full]
+            return {"type": type_} if type_ in PRIMITIVES else named.get(full) or named[type_]
         if "name" in type_:
             own, _, short = type_["name"].rpartition(".")
             space = own or type_.get("namespace", space)
