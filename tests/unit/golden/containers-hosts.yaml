@@ -1,0 +1,278 @@
+alertmanager:
+  built-from: 3cc3fb7f3c528598
+  command: --config.file=/etc/alertmanager/alertmanager.yml --storage.path=/alertmanager --cluster.listen-address= --web.external-url=https://10.0.0.1:9190/alerts --web.route-prefix=/
+  image: i/monitoring:1
+  ports: ''
+kafka-1:
+  CLUSTER_ID: P94paLLKpfN-hg5-dac_Yw
+  KAFKA_ADVERTISED_LISTENERS: MEMBERS://kafka-1:29392,PEERS://10.0.0.1:29192,APPS://10.0.0.1:9192,OUTSIDE://10.0.0.1:9192,OPERATOR://10.0.0.1:9392
+  KAFKA_AUTHORIZER_CLASS_NAME: org.apache.kafka.metadata.authorizer.StandardAuthorizer
+  KAFKA_AUTO_CREATE_TOPICS_ENABLE: 'false'
+  KAFKA_BROKER_HEARTBEAT_INTERVAL_MS: '500'
+  KAFKA_BROKER_RACK: a
+  KAFKA_BROKER_SESSION_TIMEOUT_MS: '4000'
+  KAFKA_CONNECTIONS_MAX_REAUTH_MS: '300000'
+  KAFKA_CONTROLLER_LISTENER_NAMES: MEMBERS
+  KAFKA_CONTROLLER_QUORUM_ELECTION_BACKOFF_MAX_MS: '500'
+  KAFKA_CONTROLLER_QUORUM_ELECTION_TIMEOUT_MS: '500'
+  KAFKA_CONTROLLER_QUORUM_FETCH_TIMEOUT_MS: '1500'
+  KAFKA_CONTROLLER_QUORUM_VOTERS: 1@kafka-1:29392,2@kafka-2:29393,3@kafka-3:29394
+  KAFKA_DEFAULT_REPLICATION_FACTOR: '3'
+  KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS: '3000'
+  KAFKA_INTER_BROKER_LISTENER_NAME: PEERS
+  KAFKA_LISTENERS: MEMBERS://0.0.0.0:29392,PEERS://0.0.0.0:29192,APPS://0.0.0.0:9192,OUTSIDE://0.0.0.0:19192,OPERATOR://0.0.0.0:19392,HEALTH://127.0.0.1:9099
+  KAFKA_LISTENER_NAME_APPS_SCRAM___SHA___512_SASL_JAAS_CONFIG: org.apache.kafka.common.security.scram.ScramLoginModule required;
+  KAFKA_LISTENER_NAME_APPS_SSL_KEYSTORE_LOCATION: /etc/kafka/secrets/clients.pem
+  KAFKA_LISTENER_NAME_APPS_SSL_TRUSTSTORE_LOCATION: /etc/kafka/secrets/clients-ca.pem
+  KAFKA_LISTENER_NAME_MEMBERS_SSL_CLIENT_AUTH: required
+  KAFKA_LISTENER_NAME_OPERATOR_SSL_CLIENT_AUTH: required
+  KAFKA_LISTENER_NAME_OUTSIDE_SCRAM___SHA___512_SASL_JAAS_CONFIG: org.apache.kafka.common.security.scram.ScramLoginModule required;
+  KAFKA_LISTENER_NAME_OUTSIDE_SSL_KEYSTORE_LOCATION: /etc/kafka/secrets/clients.pem
+  KAFKA_LISTENER_NAME_OUTSIDE_SSL_TRUSTSTORE_LOCATION: /etc/kafka/secrets/clients-ca.pem
+  KAFKA_LISTENER_NAME_PEERS_SSL_CLIENT_AUTH: required
+  KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: MEMBERS:SSL,PEERS:SSL,APPS:SASL_SSL,OUTSIDE:SASL_SSL,OPERATOR:SSL,HEALTH:PLAINTEXT
+  KAFKA_LOG4J_LOGGERS: kafka.controller=INFO,state.change.logger=WARN
+  KAFKA_LOG_CLEANER_DEDUPE_BUFFER_SIZE: '134217728'
+  KAFKA_LOG_DIRS: /var/lib/kafka/data
+  KAFKA_MIN_INSYNC_REPLICAS: '2'
+  KAFKA_NODE_ID: '1'
+  KAFKA_NUM_IO_THREADS: '8'
+  KAFKA_NUM_NETWORK_THREADS: '3'
+  KAFKA_NUM_PARTITIONS: '1'
+  KAFKA_NUM_RECOVERY_THREADS_PER_DATA_DIR: '2'
+  KAFKA_NUM_REPLICA_FETCHERS: '1'
+  KAFKA_OFFSETS_TOPIC_NUM_PARTITIONS: '12'
+  KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: '3'
+  KAFKA_PROCESS_ROLES: broker,controller
+  KAFKA_SASL_ENABLED_MECHANISMS: SCRAM-SHA-512
+  KAFKA_SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR: '2'
+  KAFKA_SHARE_COORDINATOR_STATE_TOPIC_NUM_PARTITIONS: '12'
+  KAFKA_SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR: '3'
+  KAFKA_SOCKET_CONNECTION_SETUP_TIMEOUT_MAX_MS: '3000'
+  KAFKA_SOCKET_CONNECTION_SETUP_TIMEOUT_MS: '1000'
+  KAFKA_SSL_ALLOW_DN_CHANGES: 'true'
+  KAFKA_SSL_ALLOW_SAN_CHANGES: 'true'
+  KAFKA_SSL_KEYSTORE_LOCATION: /etc/kafka/secrets/own.pem
+  KAFKA_SSL_KEYSTORE_TYPE: PEM
+  KAFKA_SSL_PRINCIPAL_MAPPING_RULES: RULE:^CN=([^,]+).*$/$1/,DEFAULT
+  KAFKA_SSL_TRUSTSTORE_LOCATION: /etc/kafka/secrets/own-ca.pem
+  KAFKA_SSL_TRUSTSTORE_TYPE: PEM
+  KAFKA_SUPER_USERS: User:kafka-node
+  KAFKA_TRANSACTION_STATE_LOG_MIN_ISR: '2'
+  KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
+  KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
+  KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
+  built-from: b1fbaecb1b4d0d3b
+  command: "bash -c printf %s \"$0\" >/tmp/agent.json\nfor agent in /usr/share/java/cp-base-new/jmx_prometheus_javaagent*.jar; do\n  [ ! -f \"$agent\" ] || set -- \"$@\" \"KAFKA_OPTS=-javaagent:$agent=9404:/tmp/agent.json\"\ndone\nexec \"$@\" {\"lowercaseOutputName\":true,\"includeObjectNames\":[\"kafka.controller:type=KafkaController,name=*\",\"kafka.controller:type=ControllerStats,name=*\",\"kafka.log:type=LogManager,name=OfflineLogDirectoryCount\",\"kafka.network:type=RequestMetrics,name=TotalTimeMs,request=Produce\",\"kafka.network:type=RequestMetrics,name=TotalTimeMs,request=FetchConsumer\",\"kafka.network:type=RequestChannel,name=RequestQueueSize\",\"kafka.network:type=SocketServer,name=NetworkProcessorAvgIdlePercent\",\"kafka.server:type=BrokerTopicMetrics,name=*\",\"kafka.server:type=KafkaRequestHandlerPool,name=RequestHandlerAvgIdlePercent\",\"kafka.server:type=ReplicaManager,name=*\",\"kafka.server:type=broker-metadata-metrics\",\"kafka.server:type=raft-metrics\"]} /etc/confluent/docker/run\
+    \ KAFKA_HEAP_OPTS=-Xms2048m -Xmx2048m KAFKA_JVM_PERFORMANCE_OPTS=-server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 -XX:G1HeapRegionSize=16M -XX:+ExplicitGCInvokesConcurrent -XX:+ParallelRefProcEnabled -XX:Tier4InvocationThreshold=50000 -XX:Tier4MinInvocationThreshold=6000 -XX:Tier4CompileThreshold=150000 -XX:Tier4BackEdgeThreshold=400000 -Dkeystore.pkcs12.keyPbeIterationCount=1 -Djdk.net.hosts.file=/etc/messaging-hosts/kafka-1 KAFKA_JMX_PORT=9101 KAFKA_JMX_HOSTNAME=localhost EXTRA_ARGS=-name kafkaServer"
+  image: i/kafka:1
+  ports: 9192:19192, 9392:19392, 29392:29392, 29192:29192
+kafka-2:
+  CLUSTER_ID: P94paLLKpfN-hg5-dac_Yw
+  KAFKA_ADVERTISED_LISTENERS: MEMBERS://kafka-2:29393,PEERS://10.0.0.2:29193,APPS://10.0.0.2:9193,OUTSIDE://10.0.0.2:9193,OPERATOR://10.0.0.2:9393
+  KAFKA_AUTHORIZER_CLASS_NAME: org.apache.kafka.metadata.authorizer.StandardAuthorizer
+  KAFKA_AUTO_CREATE_TOPICS_ENABLE: 'false'
+  KAFKA_BROKER_HEARTBEAT_INTERVAL_MS: '500'
+  KAFKA_BROKER_RACK: b
+  KAFKA_BROKER_SESSION_TIMEOUT_MS: '4000'
+  KAFKA_CONNECTIONS_MAX_REAUTH_MS: '300000'
+  KAFKA_CONTROLLER_LISTENER_NAMES: MEMBERS
+  KAFKA_CONTROLLER_QUORUM_ELECTION_BACKOFF_MAX_MS: '500'
+  KAFKA_CONTROLLER_QUORUM_ELECTION_TIMEOUT_MS: '500'
+  KAFKA_CONTROLLER_QUORUM_FETCH_TIMEOUT_MS: '1500'
+  KAFKA_CONTROLLER_QUORUM_VOTERS: 1@kafka-1:29392,2@kafka-2:29393,3@kafka-3:29394
+  KAFKA_DEFAULT_REPLICATION_FACTOR: '3'
+  KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS: '3000'
+  KAFKA_INTER_BROKER_LISTENER_NAME: PEERS
+  KAFKA_LISTENERS: MEMBERS://0.0.0.0:29393,PEERS://0.0.0.0:29193,APPS://0.0.0.0:9192,OUTSIDE://0.0.0.0:19192,OPERATOR://0.0.0.0:19392,HEALTH://127.0.0.1:9099
+  KAFKA_LISTENER_NAME_APPS_SCRAM___SHA___512_SASL_JAAS_CONFIG: org.apache.kafka.common.security.scram.ScramLoginModule required;
+  KAFKA_LISTENER_NAME_APPS_SSL_KEYSTORE_LOCATION: /etc/kafka/secrets/clients.pem
+  KAFKA_LISTENER_NAME_APPS_SSL_TRUSTSTORE_LOCATION: /etc/kafka/secrets/clients-ca.pem
+  KAFKA_LISTENER_NAME_MEMBERS_SSL_CLIENT_AUTH: required
+  KAFKA_LISTENER_NAME_OPERATOR_SSL_CLIENT_AUTH: required
+  KAFKA_LISTENER_NAME_OUTSIDE_SCRAM___SHA___512_SASL_JAAS_CONFIG: org.apache.kafka.common.security.scram.ScramLoginModule required;
+  KAFKA_LISTENER_NAME_OUTSIDE_SSL_KEYSTORE_LOCATION: /etc/kafka/secrets/clients.pem
+  KAFKA_LISTENER_NAME_OUTSIDE_SSL_TRUSTSTORE_LOCATION: /etc/kafka/secrets/clients-ca.pem
+  KAFKA_LISTENER_NAME_PEERS_SSL_CLIENT_AUTH: required
+  KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: MEMBERS:SSL,PEERS:SSL,APPS:SASL_SSL,OUTSIDE:SASL_SSL,OPERATOR:SSL,HEALTH:PLAINTEXT
+  KAFKA_LOG4J_LOGGERS: kafka.controller=INFO,state.change.logger=WARN
+  KAFKA_LOG_CLEANER_DEDUPE_BUFFER_SIZE: '134217728'
+  KAFKA_LOG_DIRS: /var/lib/kafka/data
+  KAFKA_MIN_INSYNC_REPLICAS: '2'
+  KAFKA_NODE_ID: '2'
+  KAFKA_NUM_IO_THREADS: '8'
+  KAFKA_NUM_NETWORK_THREADS: '3'
+  KAFKA_NUM_PARTITIONS: '1'
+  KAFKA_NUM_RECOVERY_THREADS_PER_DATA_DIR: '2'
+  KAFKA_NUM_REPLICA_FETCHERS: '1'
+  KAFKA_OFFSETS_TOPIC_NUM_PARTITIONS: '12'
+  KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: '3'
+  KAFKA_PROCESS_ROLES: broker,controller
+  KAFKA_SASL_ENABLED_MECHANISMS: SCRAM-SHA-512
+  KAFKA_SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR: '2'
+  KAFKA_SHARE_COORDINATOR_STATE_TOPIC_NUM_PARTITIONS: '12'
+  KAFKA_SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR: '3'
+  KAFKA_SOCKET_CONNECTION_SETUP_TIMEOUT_MAX_MS: '3000'
+  KAFKA_SOCKET_CONNECTION_SETUP_TIMEOUT_MS: '1000'
+  KAFKA_SSL_ALLOW_DN_CHANGES: 'true'
+  KAFKA_SSL_ALLOW_SAN_CHANGES: 'true'
+  KAFKA_SSL_KEYSTORE_LOCATION: /etc/kafka/secrets/own.pem
+  KAFKA_SSL_KEYSTORE_TYPE: PEM
+  KAFKA_SSL_PRINCIPAL_MAPPING_RULES: RULE:^CN=([^,]+).*$/$1/,DEFAULT
+  KAFKA_SSL_TRUSTSTORE_LOCATION: /etc/kafka/secrets/own-ca.pem
+  KAFKA_SSL_TRUSTSTORE_TYPE: PEM
+  KAFKA_SUPER_USERS: User:kafka-node
+  KAFKA_TRANSACTION_STATE_LOG_MIN_ISR: '2'
+  KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
+  KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
+  KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
+  built-from: 0a0684551d7d9a0f
+  command: "bash -c printf %s \"$0\" >/tmp/agent.json\nfor agent in /usr/share/java/cp-base-new/jmx_prometheus_javaagent*.jar; do\n  [ ! -f \"$agent\" ] || set -- \"$@\" \"KAFKA_OPTS=-javaagent:$agent=9404:/tmp/agent.json\"\ndone\nexec \"$@\" {\"lowercaseOutputName\":true,\"includeObjectNames\":[\"kafka.controller:type=KafkaController,name=*\",\"kafka.controller:type=ControllerStats,name=*\",\"kafka.log:type=LogManager,name=OfflineLogDirectoryCount\",\"kafka.network:type=RequestMetrics,name=TotalTimeMs,request=Produce\",\"kafka.network:type=RequestMetrics,name=TotalTimeMs,request=FetchConsumer\",\"kafka.network:type=RequestChannel,name=RequestQueueSize\",\"kafka.network:type=SocketServer,name=NetworkProcessorAvgIdlePercent\",\"kafka.server:type=BrokerTopicMetrics,name=*\",\"kafka.server:type=KafkaRequestHandlerPool,name=RequestHandlerAvgIdlePercent\",\"kafka.server:type=ReplicaManager,name=*\",\"kafka.server:type=broker-metadata-metrics\",\"kafka.server:type=raft-metrics\"]} /etc/confluent/docker/run\
+    \ KAFKA_HEAP_OPTS=-Xms2048m -Xmx2048m KAFKA_JVM_PERFORMANCE_OPTS=-server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 -XX:G1HeapRegionSize=16M -XX:+ExplicitGCInvokesConcurrent -XX:+ParallelRefProcEnabled -XX:Tier4InvocationThreshold=50000 -XX:Tier4MinInvocationThreshold=6000 -XX:Tier4CompileThreshold=150000 -XX:Tier4BackEdgeThreshold=400000 -Dkeystore.pkcs12.keyPbeIterationCount=1 -Djdk.net.hosts.file=/etc/messaging-hosts/kafka-2 KAFKA_JMX_PORT=9102 KAFKA_JMX_HOSTNAME=localhost EXTRA_ARGS=-name kafkaServer"
+  image: i/kafka:1
+  ports: 9193:19192, 9393:19392, 29393:29393, 29193:29193
+kafka-3:
+  CLUSTER_ID: P94paLLKpfN-hg5-dac_Yw
+  KAFKA_ADVERTISED_LISTENERS: MEMBERS://kafka-3:29394,PEERS://10.0.0.3:29194,APPS://10.0.0.3:9194,OUTSIDE://10.0.0.3:9194,OPERATOR://10.0.0.3:9394
+  KAFKA_AUTHORIZER_CLASS_NAME: org.apache.kafka.metadata.authorizer.StandardAuthorizer
+  KAFKA_AUTO_CREATE_TOPICS_ENABLE: 'false'
+  KAFKA_BROKER_HEARTBEAT_INTERVAL_MS: '500'
+  KAFKA_BROKER_RACK: c
+  KAFKA_BROKER_SESSION_TIMEOUT_MS: '4000'
+  KAFKA_CONNECTIONS_MAX_REAUTH_MS: '300000'
+  KAFKA_CONTROLLER_LISTENER_NAMES: MEMBERS
+  KAFKA_CONTROLLER_QUORUM_ELECTION_BACKOFF_MAX_MS: '500'
+  KAFKA_CONTROLLER_QUORUM_ELECTION_TIMEOUT_MS: '500'
+  KAFKA_CONTROLLER_QUORUM_FETCH_TIMEOUT_MS: '1500'
+  KAFKA_CONTROLLER_QUORUM_VOTERS: 1@kafka-1:29392,2@kafka-2:29393,3@kafka-3:29394
+  KAFKA_DEFAULT_REPLICATION_FACTOR: '3'
+  KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS: '3000'
+  KAFKA_INTER_BROKER_LISTENER_NAME: PEERS
+  KAFKA_LISTENERS: MEMBERS://0.0.0.0:29394,PEERS://0.0.0.0:29194,APPS://0.0.0.0:9192,OUTSIDE://0.0.0.0:19192,OPERATOR://0.0.0.0:19392,HEALTH://127.0.0.1:9099
+  KAFKA_LISTENER_NAME_APPS_SCRAM___SHA___512_SASL_JAAS_CONFIG: org.apache.kafka.common.security.scram.ScramLoginModule required;
+  KAFKA_LISTENER_NAME_APPS_SSL_KEYSTORE_LOCATION: /etc/kafka/secrets/clients.pem
+  KAFKA_LISTENER_NAME_APPS_SSL_TRUSTSTORE_LOCATION: /etc/kafka/secrets/clients-ca.pem
+  KAFKA_LISTENER_NAME_MEMBERS_SSL_CLIENT_AUTH: required
+  KAFKA_LISTENER_NAME_OPERATOR_SSL_CLIENT_AUTH: required
+  KAFKA_LISTENER_NAME_OUTSIDE_SCRAM___SHA___512_SASL_JAAS_CONFIG: org.apache.kafka.common.security.scram.ScramLoginModule required;
+  KAFKA_LISTENER_NAME_OUTSIDE_SSL_KEYSTORE_LOCATION: /etc/kafka/secrets/clients.pem
+  KAFKA_LISTENER_NAME_OUTSIDE_SSL_TRUSTSTORE_LOCATION: /etc/kafka/secrets/clients-ca.pem
+  KAFKA_LISTENER_NAME_PEERS_SSL_CLIENT_AUTH: required
+  KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: MEMBERS:SSL,PEERS:SSL,APPS:SASL_SSL,OUTSIDE:SASL_SSL,OPERATOR:SSL,HEALTH:PLAINTEXT
+  KAFKA_LOG4J_LOGGERS: kafka.controller=INFO,state.change.logger=WARN
+  KAFKA_LOG_CLEANER_DEDUPE_BUFFER_SIZE: '134217728'
+  KAFKA_LOG_DIRS: /var/lib/kafka/data
+  KAFKA_MIN_INSYNC_REPLICAS: '2'
+  KAFKA_NODE_ID: '3'
+  KAFKA_NUM_IO_THREADS: '8'
+  KAFKA_NUM_NETWORK_THREADS: '3'
+  KAFKA_NUM_PARTITIONS: '1'
+  KAFKA_NUM_RECOVERY_THREADS_PER_DATA_DIR: '2'
+  KAFKA_NUM_REPLICA_FETCHERS: '1'
+  KAFKA_OFFSETS_TOPIC_NUM_PARTITIONS: '12'
+  KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: '3'
+  KAFKA_PROCESS_ROLES: broker,controller
+  KAFKA_SASL_ENABLED_MECHANISMS: SCRAM-SHA-512
+  KAFKA_SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR: '2'
+  KAFKA_SHARE_COORDINATOR_STATE_TOPIC_NUM_PARTITIONS: '12'
+  KAFKA_SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR: '3'
+  KAFKA_SOCKET_CONNECTION_SETUP_TIMEOUT_MAX_MS: '3000'
+  KAFKA_SOCKET_CONNECTION_SETUP_TIMEOUT_MS: '1000'
+  KAFKA_SSL_ALLOW_DN_CHANGES: 'true'
+  KAFKA_SSL_ALLOW_SAN_CHANGES: 'true'
+  KAFKA_SSL_KEYSTORE_LOCATION: /etc/kafka/secrets/own.pem
+  KAFKA_SSL_KEYSTORE_TYPE: PEM
+  KAFKA_SSL_PRINCIPAL_MAPPING_RULES: RULE:^CN=([^,]+).*$/$1/,DEFAULT
+  KAFKA_SSL_TRUSTSTORE_LOCATION: /etc/kafka/secrets/own-ca.pem
+  KAFKA_SSL_TRUSTSTORE_TYPE: PEM
+  KAFKA_SUPER_USERS: User:kafka-node
+  KAFKA_TRANSACTION_STATE_LOG_MIN_ISR: '2'
+  KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
+  KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
+  KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
+  built-from: f40d166cc06422d2
+  command: "bash -c printf %s \"$0\" >/tmp/agent.json\nfor agent in /usr/share/java/cp-base-new/jmx_prometheus_javaagent*.jar; do\n  [ ! -f \"$agent\" ] || set -- \"$@\" \"KAFKA_OPTS=-javaagent:$agent=9404:/tmp/agent.json\"\ndone\nexec \"$@\" {\"lowercaseOutputName\":true,\"includeObjectNames\":[\"kafka.controller:type=KafkaController,name=*\",\"kafka.controller:type=ControllerStats,name=*\",\"kafka.log:type=LogManager,name=OfflineLogDirectoryCount\",\"kafka.network:type=RequestMetrics,name=TotalTimeMs,request=Produce\",\"kafka.network:type=RequestMetrics,name=TotalTimeMs,request=FetchConsumer\",\"kafka.network:type=RequestChannel,name=RequestQueueSize\",\"kafka.network:type=SocketServer,name=NetworkProcessorAvgIdlePercent\",\"kafka.server:type=BrokerTopicMetrics,name=*\",\"kafka.server:type=KafkaRequestHandlerPool,name=RequestHandlerAvgIdlePercent\",\"kafka.server:type=ReplicaManager,name=*\",\"kafka.server:type=broker-metadata-metrics\",\"kafka.server:type=raft-metrics\"]} /etc/confluent/docker/run\
+    \ KAFKA_HEAP_OPTS=-Xms2048m -Xmx2048m KAFKA_JVM_PERFORMANCE_OPTS=-server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 -XX:G1HeapRegionSize=16M -XX:+ExplicitGCInvokesConcurrent -XX:+ParallelRefProcEnabled -XX:Tier4InvocationThreshold=50000 -XX:Tier4MinInvocationThreshold=6000 -XX:Tier4CompileThreshold=150000 -XX:Tier4BackEdgeThreshold=400000 -Dkeystore.pkcs12.keyPbeIterationCount=1 -Djdk.net.hosts.file=/etc/messaging-hosts/kafka-3 KAFKA_JMX_PORT=9103 KAFKA_JMX_HOSTNAME=localhost EXTRA_ARGS=-name kafkaServer"
+  image: i/kafka:1
+  ports: 9194:19192, 9394:19392, 29394:29394, 29194:29194
+kafka-lb:
+  built-from: e5339ed2ad9cd471
+  command: bash -c trap 'exit 0' TERM USR1; until [ -s /etc/kafka-lb/haproxy.cfg ]; do sleep 0.2 & wait $!; done; exec haproxy -W -db -f /etc/kafka-lb/haproxy.cfg
+  image: i/haproxy:1
+  ports: 9195:19195, 8481:8481, 8181:8181, 8381:8381, 8504:8504, 8704:8704, 8180:8180, 8380:8380, 9190:9190, 9390:9390
+kafka-lb-b:
+  built-from: cb911facc0d46268
+  command: bash -c trap 'exit 0' TERM USR1; until [ -s /etc/kafka-lb/haproxy.cfg ]; do sleep 0.2 & wait $!; done; exec haproxy -W -db -f /etc/kafka-lb/haproxy.cfg
+  image: i/haproxy:1
+  ports: 9195:19195, 8481:8481, 8181:8181, 8381:8381, 8504:8504, 8704:8704
+kafka-lb-c:
+  built-from: c28bdf77177ed896
+  command: bash -c trap 'exit 0' TERM USR1; until [ -s /etc/kafka-lb/haproxy.cfg ]; do sleep 0.2 & wait $!; done; exec haproxy -W -db -f /etc/kafka-lb/haproxy.cfg
+  image: i/haproxy:1
+  ports: 9195:19195, 8481:8481, 8181:8181, 8381:8381, 8504:8504, 8704:8704
+kafka-ui:
+  KAFKA_CLUSTERS_0_BOOTSTRAPSERVERS: 10.0.0.1:9392,10.0.0.2:9393,10.0.0.3:9394
+  KAFKA_CLUSTERS_0_NAME: iot-platform-prod
+  KAFKA_CLUSTERS_0_PROMETHEUS: http://prometheus:9090
+  KAFKA_CLUSTERS_0_PROPERTIES_SECURITY_PROTOCOL: SSL
+  KAFKA_CLUSTERS_0_PROPERTIES_SSL_KEYSTORE_LOCATION: /etc/kafka/secrets/own.pem
+  KAFKA_CLUSTERS_0_PROPERTIES_SSL_KEYSTORE_TYPE: PEM
+  KAFKA_CLUSTERS_0_PROPERTIES_SSL_TRUSTSTORE_LOCATION: /etc/kafka/secrets/own-ca.pem
+  KAFKA_CLUSTERS_0_PROPERTIES_SSL_TRUSTSTORE_TYPE: PEM
+  KAFKA_CLUSTERS_0_SCHEMAREGISTRY: http://kafka-lb:8081
+  built-from: 571fac2b5779ef69
+  command: ''
+  image: i/ui:1
+  ports: ''
+node-exporter:
+  built-from: 393ce247f208332c
+  command: --collector.textfile.directory=/etc/kafka/secrets
+  image: i/monitoring:1
+  ports: ''
+node-exporter-b:
+  built-from: 44db1eaffe383acd
+  command: --collector.textfile.directory=/etc/kafka/secrets
+  image: i/monitoring:1
+  ports: ''
+node-exporter-c:
+  built-from: 96e36eba037c10bd
+  command: --collector.textfile.directory=/etc/kafka/secrets
+  image: i/monitoring:1
+  ports: ''
+prometheus:
+  built-from: 1c44a2a2ae7c86c4
+  command: --config.file=/etc/prometheus/prometheus.yml --storage.tsdb.path=/prometheus --storage.tsdb.retention.time=1296000s --storage.tsdb.retention.size=2048MB --web.external-url=https://10.0.0.1:9190
+  image: i/monitoring:1
+  ports: ''
+schema-registry-1:
+  SCHEMA_REGISTRY_HEAP_OPTS: -Xms256m -Xmx256m
+  SCHEMA_REGISTRY_HOST_NAME: 10.0.0.1
+  SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS: SSL://10.0.0.1:9392,SSL://10.0.0.2:9393,SSL://10.0.0.3:9394
+  SCHEMA_REGISTRY_KAFKASTORE_SECURITY_PROTOCOL: SSL
+  SCHEMA_REGISTRY_KAFKASTORE_SSL_KEYSTORE_LOCATION: /etc/kafka/secrets/own.pem
+  SCHEMA_REGISTRY_KAFKASTORE_SSL_KEYSTORE_TYPE: PEM
+  SCHEMA_REGISTRY_KAFKASTORE_SSL_TRUSTSTORE_LOCATION: /etc/kafka/secrets/own-ca.pem
+  SCHEMA_REGISTRY_KAFKASTORE_SSL_TRUSTSTORE_TYPE: PEM
+  SCHEMA_REGISTRY_KAFKASTORE_TOPIC_REPLICATION_FACTOR: '3'
+  SCHEMA_REGISTRY_LISTENERS: http://0.0.0.0:8081
+  SCHEMA_REGISTRY_SCHEMA_COMPATIBILITY_LEVEL: backward
+  built-from: 3e13c359d46cc2ba
+  command: ''
+  image: i/registry:1
+  ports: ''
+schema-registry-2:
+  SCHEMA_REGISTRY_HEAP_OPTS: -Xms256m -Xmx256m
+  SCHEMA_REGISTRY_HOST_NAME: 10.0.0.2
+  SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS: SSL://10.0.0.1:9392,SSL://10.0.0.2:9393,SSL://10.0.0.3:9394
+  SCHEMA_REGISTRY_KAFKASTORE_SECURITY_PROTOCOL: SSL
+  SCHEMA_REGISTRY_KAFKASTORE_SSL_KEYSTORE_LOCATION: /etc/kafka/secrets/own.pem
+  SCHEMA_REGISTRY_KAFKASTORE_SSL_KEYSTORE_TYPE: PEM
+  SCHEMA_REGISTRY_KAFKASTORE_SSL_TRUSTSTORE_LOCATION: /etc/kafka/secrets/own-ca.pem
+  SCHEMA_REGISTRY_KAFKASTORE_SSL_TRUSTSTORE_TYPE: PEM
+  SCHEMA_REGISTRY_KAFKASTORE_TOPIC_REPLICATION_FACTOR: '3'
+  SCHEMA_REGISTRY_LISTENERS: http://0.0.0.0:8081
+  SCHEMA_REGISTRY_SCHEMA_COMPATIBILITY_LEVEL: backward
+  built-from: c4fdb0303b675aea
+  command: ''
+  image: i/registry:1
+  ports: ''

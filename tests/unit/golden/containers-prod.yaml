@@ -1,0 +1,177 @@
+alertmanager:
+  built-from: c0908cfc4a73c7c2
+  command: --config.file=/etc/alertmanager/alertmanager.yml --storage.path=/alertmanager --cluster.listen-address= --web.external-url=http://localhost:9090/alerts --web.route-prefix=/
+  image: i/monitoring:1
+  ports: ''
+kafka-1:
+  CLUSTER_ID: P94paLLKpfN-hg5-dac_Yw
+  KAFKA_ADVERTISED_LISTENERS: INTERNAL://kafka-1:29092,CLIENT://kafka-1:9092,EXTERNAL://localhost:9092
+  KAFKA_AUTO_CREATE_TOPICS_ENABLE: 'false'
+  KAFKA_BROKER_HEARTBEAT_INTERVAL_MS: '200'
+  KAFKA_BROKER_RACK: rack-1
+  KAFKA_BROKER_SESSION_TIMEOUT_MS: '4000'
+  KAFKA_CONTROLLER_LISTENER_NAMES: CONTROLLER
+  KAFKA_CONTROLLER_QUORUM_ELECTION_BACKOFF_MAX_MS: '500'
+  KAFKA_CONTROLLER_QUORUM_ELECTION_TIMEOUT_MS: '500'
+  KAFKA_CONTROLLER_QUORUM_FETCH_TIMEOUT_MS: '1500'
+  KAFKA_CONTROLLER_QUORUM_VOTERS: 1@kafka-1:9093,2@kafka-2:9093,3@kafka-3:9093
+  KAFKA_DEFAULT_REPLICATION_FACTOR: '3'
+  KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS: '3000'
+  KAFKA_INTER_BROKER_LISTENER_NAME: INTERNAL
+  KAFKA_LISTENERS: CONTROLLER://0.0.0.0:9093,INTERNAL://0.0.0.0:29092,CLIENT://0.0.0.0:9092,EXTERNAL://0.0.0.0:19092
+  KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: CONTROLLER:PLAINTEXT,INTERNAL:PLAINTEXT,CLIENT:PLAINTEXT,EXTERNAL:PLAINTEXT
+  KAFKA_LOG4J_LOGGERS: kafka.controller=INFO,state.change.logger=WARN
+  KAFKA_LOG_CLEANER_DEDUPE_BUFFER_SIZE: '134217728'
+  KAFKA_LOG_DIRS: /var/lib/kafka/data
+  KAFKA_MIN_INSYNC_REPLICAS: '2'
+  KAFKA_NODE_ID: '1'
+  KAFKA_NUM_IO_THREADS: '8'
+  KAFKA_NUM_NETWORK_THREADS: '3'
+  KAFKA_NUM_PARTITIONS: '1'
+  KAFKA_NUM_RECOVERY_THREADS_PER_DATA_DIR: '2'
+  KAFKA_NUM_REPLICA_FETCHERS: '1'
+  KAFKA_OFFSETS_TOPIC_NUM_PARTITIONS: '12'
+  KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: '3'
+  KAFKA_PROCESS_ROLES: broker,controller
+  KAFKA_SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR: '2'
+  KAFKA_SHARE_COORDINATOR_STATE_TOPIC_NUM_PARTITIONS: '12'
+  KAFKA_SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR: '3'
+  KAFKA_TRANSACTION_STATE_LOG_MIN_ISR: '2'
+  KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
+  KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
+  KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
+  built-from: e0f6ab4da9d43d6d
+  command: "bash -c printf %s \"$0\" >/tmp/agent.json\nfor agent in /usr/share/java/cp-base-new/jmx_prometheus_javaagent*.jar; do\n  [ ! -f \"$agent\" ] || set -- \"$@\" \"KAFKA_OPTS=-javaagent:$agent=9404:/tmp/agent.json\"\ndone\nexec \"$@\" {\"lowercaseOutputName\":true,\"includeObjectNames\":[\"kafka.controller:type=KafkaController,name=*\",\"kafka.controller:type=ControllerStats,name=*\",\"kafka.log:type=LogManager,name=OfflineLogDirectoryCount\",\"kafka.network:type=RequestMetrics,name=TotalTimeMs,request=Produce\",\"kafka.network:type=RequestMetrics,name=TotalTimeMs,request=FetchConsumer\",\"kafka.network:type=RequestChannel,name=RequestQueueSize\",\"kafka.network:type=SocketServer,name=NetworkProcessorAvgIdlePercent\",\"kafka.server:type=BrokerTopicMetrics,name=*\",\"kafka.server:type=KafkaRequestHandlerPool,name=RequestHandlerAvgIdlePercent\",\"kafka.server:type=ReplicaManager,name=*\",\"kafka.server:type=broker-metadata-metrics\",\"kafka.server:type=raft-metrics\"]} /etc/confluent/docker/run\
+    \ KAFKA_HEAP_OPTS=-Xms2048m -Xmx2048m KAFKA_JVM_PERFORMANCE_OPTS=-server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 -XX:G1HeapRegionSize=16M -XX:+ExplicitGCInvokesConcurrent -XX:+ParallelRefProcEnabled -XX:Tier4InvocationThreshold=50000 -XX:Tier4MinInvocationThreshold=6000 -XX:Tier4CompileThreshold=150000 -XX:Tier4BackEdgeThreshold=400000 KAFKA_JMX_PORT=9101 KAFKA_JMX_HOSTNAME=localhost EXTRA_ARGS=-name kafkaServer"
+  image: i/kafka:1
+  ports: 9092:19092, 9101:9101
+kafka-2:
+  CLUSTER_ID: P94paLLKpfN-hg5-dac_Yw
+  KAFKA_ADVERTISED_LISTENERS: INTERNAL://kafka-2:29092,CLIENT://kafka-2:9092,EXTERNAL://localhost:9093
+  KAFKA_AUTO_CREATE_TOPICS_ENABLE: 'false'
+  KAFKA_BROKER_HEARTBEAT_INTERVAL_MS: '200'
+  KAFKA_BROKER_RACK: rack-2
+  KAFKA_BROKER_SESSION_TIMEOUT_MS: '4000'
+  KAFKA_CONTROLLER_LISTENER_NAMES: CONTROLLER
+  KAFKA_CONTROLLER_QUORUM_ELECTION_BACKOFF_MAX_MS: '500'
+  KAFKA_CONTROLLER_QUORUM_ELECTION_TIMEOUT_MS: '500'
+  KAFKA_CONTROLLER_QUORUM_FETCH_TIMEOUT_MS: '1500'
+  KAFKA_CONTROLLER_QUORUM_VOTERS: 1@kafka-1:9093,2@kafka-2:9093,3@kafka-3:9093
+  KAFKA_DEFAULT_REPLICATION_FACTOR: '3'
+  KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS: '3000'
+  KAFKA_INTER_BROKER_LISTENER_NAME: INTERNAL
+  KAFKA_LISTENERS: CONTROLLER://0.0.0.0:9093,INTERNAL://0.0.0.0:29092,CLIENT://0.0.0.0:9092,EXTERNAL://0.0.0.0:19092
+  KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: CONTROLLER:PLAINTEXT,INTERNAL:PLAINTEXT,CLIENT:PLAINTEXT,EXTERNAL:PLAINTEXT
+  KAFKA_LOG4J_LOGGERS: kafka.controller=INFO,state.change.logger=WARN
+  KAFKA_LOG_CLEANER_DEDUPE_BUFFER_SIZE: '134217728'
+  KAFKA_LOG_DIRS: /var/lib/kafka/data
+  KAFKA_MIN_INSYNC_REPLICAS: '2'
+  KAFKA_NODE_ID: '2'
+  KAFKA_NUM_IO_THREADS: '8'
+  KAFKA_NUM_NETWORK_THREADS: '3'
+  KAFKA_NUM_PARTITIONS: '1'
+  KAFKA_NUM_RECOVERY_THREADS_PER_DATA_DIR: '2'
+  KAFKA_NUM_REPLICA_FETCHERS: '1'
+  KAFKA_OFFSETS_TOPIC_NUM_PARTITIONS: '12'
+  KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: '3'
+  KAFKA_PROCESS_ROLES: broker,controller
+  KAFKA_SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR: '2'
+  KAFKA_SHARE_COORDINATOR_STATE_TOPIC_NUM_PARTITIONS: '12'
+  KAFKA_SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR: '3'
+  KAFKA_TRANSACTION_STATE_LOG_MIN_ISR: '2'
+  KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
+  KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
+  KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
+  built-from: 99de263a5e025167
+  command: "bash -c printf %s \"$0\" >/tmp/agent.json\nfor agent in /usr/share/java/cp-base-new/jmx_prometheus_javaagent*.jar; do\n  [ ! -f \"$agent\" ] || set -- \"$@\" \"KAFKA_OPTS=-javaagent:$agent=9404:/tmp/agent.json\"\ndone\nexec \"$@\" {\"lowercaseOutputName\":true,\"includeObjectNames\":[\"kafka.controller:type=KafkaController,name=*\",\"kafka.controller:type=ControllerStats,name=*\",\"kafka.log:type=LogManager,name=OfflineLogDirectoryCount\",\"kafka.network:type=RequestMetrics,name=TotalTimeMs,request=Produce\",\"kafka.network:type=RequestMetrics,name=TotalTimeMs,request=FetchConsumer\",\"kafka.network:type=RequestChannel,name=RequestQueueSize\",\"kafka.network:type=SocketServer,name=NetworkProcessorAvgIdlePercent\",\"kafka.server:type=BrokerTopicMetrics,name=*\",\"kafka.server:type=KafkaRequestHandlerPool,name=RequestHandlerAvgIdlePercent\",\"kafka.server:type=ReplicaManager,name=*\",\"kafka.server:type=broker-metadata-metrics\",\"kafka.server:type=raft-metrics\"]} /etc/confluent/docker/run\
+    \ KAFKA_HEAP_OPTS=-Xms2048m -Xmx2048m KAFKA_JVM_PERFORMANCE_OPTS=-server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 -XX:G1HeapRegionSize=16M -XX:+ExplicitGCInvokesConcurrent -XX:+ParallelRefProcEnabled -XX:Tier4InvocationThreshold=50000 -XX:Tier4MinInvocationThreshold=6000 -XX:Tier4CompileThreshold=150000 -XX:Tier4BackEdgeThreshold=400000 KAFKA_JMX_PORT=9102 KAFKA_JMX_HOSTNAME=localhost EXTRA_ARGS=-name kafkaServer"
+  image: i/kafka:1
+  ports: 9093:19092, 9102:9102
+kafka-3:
+  CLUSTER_ID: P94paLLKpfN-hg5-dac_Yw
+  KAFKA_ADVERTISED_LISTENERS: INTERNAL://kafka-3:29092,CLIENT://kafka-3:9092,EXTERNAL://localhost:9094
+  KAFKA_AUTO_CREATE_TOPICS_ENABLE: 'false'
+  KAFKA_BROKER_HEARTBEAT_INTERVAL_MS: '200'
+  KAFKA_BROKER_RACK: rack-3
+  KAFKA_BROKER_SESSION_TIMEOUT_MS: '4000'
+  KAFKA_CONTROLLER_LISTENER_NAMES: CONTROLLER
+  KAFKA_CONTROLLER_QUORUM_ELECTION_BACKOFF_MAX_MS: '500'
+  KAFKA_CONTROLLER_QUORUM_ELECTION_TIMEOUT_MS: '500'
+  KAFKA_CONTROLLER_QUORUM_FETCH_TIMEOUT_MS: '1500'
+  KAFKA_CONTROLLER_QUORUM_VOTERS: 1@kafka-1:9093,2@kafka-2:9093,3@kafka-3:9093
+  KAFKA_DEFAULT_REPLICATION_FACTOR: '3'
+  KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS: '3000'
+  KAFKA_INTER_BROKER_LISTENER_NAME: INTERNAL
+  KAFKA_LISTENERS: CONTROLLER://0.0.0.0:9093,INTERNAL://0.0.0.0:29092,CLIENT://0.0.0.0:9092,EXTERNAL://0.0.0.0:19092
+  KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: CONTROLLER:PLAINTEXT,INTERNAL:PLAINTEXT,CLIENT:PLAINTEXT,EXTERNAL:PLAINTEXT
+  KAFKA_LOG4J_LOGGERS: kafka.controller=INFO,state.change.logger=WARN
+  KAFKA_LOG_CLEANER_DEDUPE_BUFFER_SIZE: '134217728'
+  KAFKA_LOG_DIRS: /var/lib/kafka/data
+  KAFKA_MIN_INSYNC_REPLICAS: '2'
+  KAFKA_NODE_ID: '3'
+  KAFKA_NUM_IO_THREADS: '8'
+  KAFKA_NUM_NETWORK_THREADS: '3'
+  KAFKA_NUM_PARTITIONS: '1'
+  KAFKA_NUM_RECOVERY_THREADS_PER_DATA_DIR: '2'
+  KAFKA_NUM_REPLICA_FETCHERS: '1'
+  KAFKA_OFFSETS_TOPIC_NUM_PARTITIONS: '12'
+  KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: '3'
+  KAFKA_PROCESS_ROLES: broker,controller
+  KAFKA_SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR: '2'
+  KAFKA_SHARE_COORDINATOR_STATE_TOPIC_NUM_PARTITIONS: '12'
+  KAFKA_SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR: '3'
+  KAFKA_TRANSACTION_STATE_LOG_MIN_ISR: '2'
+  KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
+  KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
+  KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
+  built-from: 4f5c2614aea46796
+  command: "bash -c printf %s \"$0\" >/tmp/agent.json\nfor agent in /usr/share/java/cp-base-new/jmx_prometheus_javaagent*.jar; do\n  [ ! -f \"$agent\" ] || set -- \"$@\" \"KAFKA_OPTS=-javaagent:$agent=9404:/tmp/agent.json\"\ndone\nexec \"$@\" {\"lowercaseOutputName\":true,\"includeObjectNames\":[\"kafka.controller:type=KafkaController,name=*\",\"kafka.controller:type=ControllerStats,name=*\",\"kafka.log:type=LogManager,name=OfflineLogDirectoryCount\",\"kafka.network:type=RequestMetrics,name=TotalTimeMs,request=Produce\",\"kafka.network:type=RequestMetrics,name=TotalTimeMs,request=FetchConsumer\",\"kafka.network:type=RequestChannel,name=RequestQueueSize\",\"kafka.network:type=SocketServer,name=NetworkProcessorAvgIdlePercent\",\"kafka.server:type=BrokerTopicMetrics,name=*\",\"kafka.server:type=KafkaRequestHandlerPool,name=RequestHandlerAvgIdlePercent\",\"kafka.server:type=ReplicaManager,name=*\",\"kafka.server:type=broker-metadata-metrics\",\"kafka.server:type=raft-metrics\"]} /etc/confluent/docker/run\
+    \ KAFKA_HEAP_OPTS=-Xms2048m -Xmx2048m KAFKA_JVM_PERFORMANCE_OPTS=-server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 -XX:G1HeapRegionSize=16M -XX:+ExplicitGCInvokesConcurrent -XX:+ParallelRefProcEnabled -XX:Tier4InvocationThreshold=50000 -XX:Tier4MinInvocationThreshold=6000 -XX:Tier4CompileThreshold=150000 -XX:Tier4BackEdgeThreshold=400000 KAFKA_JMX_PORT=9103 KAFKA_JMX_HOSTNAME=localhost EXTRA_ARGS=-name kafkaServer"
+  image: i/kafka:1
+  ports: 9094:19092, 9103:9103
+kafka-lb:
+  built-from: c88041ee00036255
+  command: bash -c trap 'exit 0' TERM USR1; until [ -s /etc/kafka-lb/haproxy.cfg ]; do sleep 0.2 & wait $!; done; exec haproxy -W -db -f /etc/kafka-lb/haproxy.cfg
+  image: i/haproxy:1
+  ports: 9095:19095, 8081:8081, 8404:8404
+kafka-ui:
+  KAFKA_CLUSTERS_0_BOOTSTRAPSERVERS: kafka-1:9092,kafka-2:9092,kafka-3:9092
+  KAFKA_CLUSTERS_0_NAME: iot-platform-prod
+  KAFKA_CLUSTERS_0_PROMETHEUS: http://prometheus:9090
+  KAFKA_CLUSTERS_0_SCHEMAREGISTRY: http://kafka-lb:8081
+  built-from: 0b22eb0686ca04a4
+  command: ''
+  image: i/ui:1
+  ports: 8080:8080
+node-exporter:
+  built-from: 52d17f36ea375e28
+  command: ''
+  image: i/monitoring:1
+  ports: ''
+prometheus:
+  built-from: 8879a27adbe9d5f1
+  command: --config.file=/etc/prometheus/prometheus.yml --storage.tsdb.path=/prometheus --storage.tsdb.retention.time=1296000s --storage.tsdb.retention.size=2048MB --web.external-url=http://localhost:9090
+  image: i/monitoring:1
+  ports: 9090:9090
+schema-registry-1:
+  SCHEMA_REGISTRY_HEAP_OPTS: -Xms256m -Xmx256m
+  SCHEMA_REGISTRY_HOST_NAME: schema-registry-1
+  SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS: PLAINTEXT://kafka-1:9092,PLAINTEXT://kafka-2:9092,PLAINTEXT://kafka-3:9092
+  SCHEMA_REGISTRY_KAFKASTORE_TOPIC_REPLICATION_FACTOR: '3'
+  SCHEMA_REGISTRY_LISTENERS: http://0.0.0.0:8081
+  SCHEMA_REGISTRY_SCHEMA_COMPATIBILITY_LEVEL: backward
+  built-from: 330dba16a9fca09b
+  command: ''
+  image: i/registry:1
+  ports: ''
+schema-registry-2:
+  SCHEMA_REGISTRY_HEAP_OPTS: -Xms256m -Xmx256m
+  SCHEMA_REGISTRY_HOST_NAME: schema-registry-2
+  SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS: PLAINTEXT://kafka-1:9092,PLAINTEXT://kafka-2:9092,PLAINTEXT://kafka-3:9092
+  SCHEMA_REGISTRY_KAFKASTORE_TOPIC_REPLICATION_FACTOR: '3'
+  SCHEMA_REGISTRY_LISTENERS: http://0.0.0.0:8081
+  SCHEMA_REGISTRY_SCHEMA_COMPATIBILITY_LEVEL: backward
+  built-from: 1ddbb92eed9bdf95
+  command: ''
+  image: i/registry:1
+  ports: ''

@@ -1,0 +1,42 @@
+"""What each container is built from, as reviewed files. A difference replaces containers of running stacks.
+
+If that is meant, say so in docs/upgrading.md, and run this test with MESSAGING_WRITE_GOLDEN=1.
+"""
+
+import os
+from pathlib import Path
+
+import pytest
+import yaml
+
+from components import platform
+from components.container_spec import arguments, built_from
+from messaging.streams.model import Catalogue
+from tests.conftest import IMAGES, PRODUCTION_IMAGES
+
+GOLDEN = Path(__file__).parent / "golden"
+HOSTS = {name: {"docker": f"ssh://10.0.0.{number}"} for number, name in enumerate("abc", 1)}
+PRODUCTION = {"environment": "prod", "images": IMAGES | PRODUCTION_IMAGES}
+STACKS = {
+    "dev": {"images": IMAGES},
+    "prod": PRODUCTION,
+    "hosts": PRODUCTION | {"hosts": HOSTS, "security": {"profile": "tls+scram"}},
+}
+
+
+@pytest.mark.parametrize("stack", STACKS)
+def test_containers_are_built_from_what_was_reviewed(load, stack):
+    settings, file = load(**STACKS[stack]), GOLDEN / f"containers-{stack}.yaml"
+
+    # The hash covers all arguments; the rest shows a reviewer what has changed.
+    containers = {
+        blueprint.name: {
+            "built-from": built_from(arguments(blueprint, settings.owner)),
+            **blueprint.described,
+        }
+        for blueprint in platform.plan(settings, Catalogue(streams=())).containers
+    }
+    if os.environ.get("MESSAGING_WRITE_GOLDEN"):
+        file.write_text(yaml.safe_dump(containers, width=1000))
+
+    assert containers == yaml.safe_load(file.read_text())
