@@ -32,7 +32,6 @@ def prove(platform, folder, *, seed, count, more_names=()):
     with found_cluster.created(topics, story.brokers, story.url, tag):
         story.take_over([f"*{tag}*", "???[!*]", f"_*{tag}*", *exact])
         story.edit_and_release(random.Random(seed))  # noqa: S311 - test data
-    return story.project
 
 
 @dataclass

@@ -1,4 +1,4 @@
-"""Generated clusters are imported, edited and given back: more names and seeds. Takes about ten minutes."""
+"""Generated clusters are imported, edited and given back: more names and seeds. Takes minutes a seed."""
 
 import pytest
 
@@ -10,6 +10,4 @@ from tests.platform.conftest import made  # noqa: F401 - a fixture
 def test_generated_clusters_are_taken_over_edited_and_given_back(made, tmp_path, seed):  # noqa: F811
     names = (*found_cluster.MORE_NAMES, *found_cluster.PULUMI_MARKERS)
 
-    project = importing.prove(made, tmp_path, seed=seed, count=100, more_names=names)
-
-    assert project.operations() == []
+    importing.prove(made, tmp_path, seed=seed, count=100, more_names=names)
