@@ -24,8 +24,8 @@ from rich.console import Console
 
 from benchmarks.figures import Figures
 from host import packages
+from messaging.registry.client import RegistryClient, SchemaReference
 from messaging.streams import catalogue, model
-from messaging.streams.schema_registry import RegistryClient, SchemaReference
 from tests import harness
 
 if TYPE_CHECKING:

@@ -15,8 +15,8 @@ from components.container import volume
 from components.dynamic.certificates import DUE_DAYS, Authority, Certificate
 from components.dynamic.password import Password
 from components.dynamic.secret_files import SecretFiles
-from components.haproxy_config import OPERATORS_FILE, USERS_FILE
-from components.listeners import CLIENTS_FILE, CLIENTS_TRUST_FILE, OPERATOR, SECURE
+from components.plan.haproxy_config import OPERATORS_FILE, USERS_FILE
+from components.plan.listeners import CLIENTS_FILE, CLIENTS_TRUST_FILE, OPERATOR, SECURE
 from messaging import ports
 from messaging.config.security import MTLS
 from messaging.errors import MessagingError
@@ -27,8 +27,8 @@ from messaging.security.credentials import OWN_FILE, OWN_TRUST_FILE
 if TYPE_CHECKING:
     import pulumi_docker as docker
 
-    from components.container_spec import Blueprint
-    from components.platform import Platform
+    from components.plan.blueprint import Blueprint
+    from components.plan.platform import Platform
 
 DAYS = 365
 """Of what applications see and users show, which is renewed while brokers run."""

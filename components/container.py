@@ -1,6 +1,6 @@
 """Turns a blueprint into a container, the same way for every role, and makes the volumes.
 
-What a container is given is decided in :mod:`components.container_spec` alone: an argument that is added here
+What a container is given is decided in :mod:`components.plan.blueprint` alone: an argument that is added here
 is in no fingerprint, and no gate would see that it replaces the container.
 """
 
@@ -13,12 +13,12 @@ from typing import TYPE_CHECKING
 import pulumi
 import pulumi_docker as docker
 
-from components.container_spec import arguments, label_list
+from components.plan.blueprint import arguments, label_list
 from messaging.naming import DATA
 
 if TYPE_CHECKING:
-    from components.container_spec import Blueprint
-    from components.service import Service
+    from components.plan.blueprint import Blueprint
+    from components.plan.service import Service
     from messaging.config.settings import Settings
     from messaging.naming import Owner
 

@@ -9,15 +9,16 @@ from typing import TYPE_CHECKING
 import pulumi
 import pulumi_docker as docker
 
-from components import absent_engine, host_names, sdk_tuning
+from components import absent_engine, sdk_tuning
 from components.container import volume
-from components.container_spec import label_list
 from components.dynamic.engine_guard import EngineGuard
 from components.dynamic.host_images import HostImages
 from components.dynamic.host_names import HostNames
 from components.dynamic.preflight import CHECKED_WITH, Preflight
 from components.dynamic.provider import FROM_SITE, PREVIEWING
-from components.host_check import claim, images
+from components.plan import hosts_file
+from components.plan.blueprint import label_list
+from components.plan.host_requirements import claim, images
 from messaging.config.keys import LOCAL
 from messaging.config.security import PLAIN
 from messaging.docker_engine import ssh_options
@@ -28,8 +29,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
     from typing import Any
 
-    from components.platform import Platform
-    from components.topology import Topology
+    from components.plan.platform import Platform
+    from components.plan.topology import Topology
     from messaging.config.hosts import Host
 
 
@@ -86,7 +87,7 @@ class NodeNames(pulumi.ComponentResource):
     def __init__(self, name: str, planned: Platform, host: Host, parent: DockerHost) -> None:
         super().__init__("messaging:index:NodeNames", name, None, pulumi.ResourceOptions(parent=parent))
         cluster, settings = planned.topology, planned.settings
-        called = host_names.volume(cluster)
+        called = hosts_file.volume(cluster)
         kept = volume(f"{name}-volume", called, settings.owner, NAMES, parent=self, provider=parent.provider)
         self._name = name
         self._inputs = {
@@ -94,7 +95,7 @@ class NodeNames(pulumi.ComponentResource):
             "volume": called,
             "image": settings.images.kafka,
         }
-        files = {"files": host_names.files(cluster, settings.hosts)}
+        files = {"files": hosts_file.files(cluster, settings.hosts)}
         options = pulumi.ResourceOptions(parent=self, depends_on=[kept])
         self.written = HostNames(name, self._inputs | files, options)
         self.register_outputs({})
@@ -102,7 +103,7 @@ class NodeNames(pulumi.ComponentResource):
     def settle(self, cluster: Topology, ready: pulumi.Resource) -> None:
         """Leaves only the host on which each node is, once all of them have moved."""
         options = pulumi.ResourceOptions(parent=self, depends_on=[self.written, ready])
-        HostNames(f"{self._name}-settled", self._inputs | {"files": host_names.files(cluster)}, options)
+        HostNames(f"{self._name}-settled", self._inputs | {"files": hosts_file.files(cluster)}, options)
 
 
 @contextmanager

@@ -11,13 +11,14 @@ from typing import TYPE_CHECKING
 import pulumi
 import pulumi_kafka as kafka
 
-from components import kafka_ui_plan, monitoring_plan, topology
-from components.acl import acl
+from components.access import acl
 from components.container import ServiceArgs
 from components.docker_hosts import DockerHosts
 from components.dynamic.existing import ExistingIdentity, login_inputs
 from components.event_stream import StreamCatalogue, make_streams
-from components.platform import Platform
+from components.plan import kafka_ui, topology
+from components.plan import monitoring as monitoring_plan
+from components.plan.platform import Platform
 from components.services import KafkaUI, Monitoring
 from components.target import Target
 from messaging.config.settings import RegistryAccess
@@ -187,7 +188,7 @@ def _run_beside(
 ) -> None:
     """The containers that the stack asks for, on a Docker host that has no broker of its own."""
     nowhere = replace(topology.plan(settings), nodes=())
-    services = {UI: kafka_ui_plan.service(settings, nowhere)} if settings.ui_product else {}
+    services = {UI: kafka_ui.service(settings, nowhere)} if settings.ui_product else {}
     names = [topic.name for group in streams.values() for topic in group]
     if monitoring := monitoring_plan.service(settings, nowhere, services.values(), names):
         services[MONITORING] = monitoring

@@ -10,25 +10,25 @@ import pulumi
 import pulumi_docker as docker  # noqa: TC002 - Pulumi looks at the types of a resource's attributes
 import pulumi_kafka as kafka
 
-from components import broker_properties
-from components.acl import acl
+from components.access import acl
 from components.container import container
-from components.container_spec import arguments, built_from
 from components.dynamic.broker_gate import CHOSEN, BrokerGate
 from components.dynamic.broker_guard import BrokerGuard
 from components.dynamic.cluster_settings import ClusterSettings
 from components.dynamic.gate import ClusterReady
 from components.dynamic.identity import ClusterIdentity
 from components.dynamic.provider import FROM_SITE, PREVIEWING
-from components.listeners import OPERATOR
+from components.plan import broker_properties
+from components.plan.blueprint import arguments, built_from
+from components.plan.listeners import OPERATOR
 from messaging.config.keys import COMBINED, DEDICATED, LOCAL
 from messaging.config.security import SCRAM, SWITCHED
 from messaging.kafka.release import kafka_release
 
 if TYPE_CHECKING:
     from components.certificates import Certificates
-    from components.container_spec import Blueprint
-    from components.topology import Node, Topology
+    from components.plan.blueprint import Blueprint
+    from components.plan.topology import Node, Topology
     from messaging.config.settings import Settings
     from messaging.streams.model import Topic
     from messaging.streams.rights import Rule

@@ -21,8 +21,8 @@ from pulumi.runtime import settings
 from pulumi.runtime.proto import analyzer_pb2, analyzer_pb2_grpc
 
 from components.sdk_tuning import is_mocked
-from messaging.config.documents import load_json
 from messaging.config.settings import Settings
+from messaging.documents import load_json
 from messaging.texts import read_text
 
 ERROR_WAS_SHOWN = 32

@@ -6,12 +6,13 @@ from pathlib import Path
 
 import pulumi
 
-from components import existing_cluster, haproxy_config, pages, platform, policy_check, sdk_tuning, topology
+from components import existing_cluster, policy_check, sdk_tuning
 from components.container import ServiceArgs
 from components.docker_hosts import DockerHosts
 from components.event_stream import StreamCatalogue, make_streams
 from components.kafka_cluster import KafkaCluster, KafkaClusterArgs, Users
-from components.listeners import OPERATOR
+from components.plan import haproxy_config, pages, platform, topology
+from components.plan.listeners import OPERATOR
 from components.schema_registry import SchemaRegistry
 from components.services import KafkaUI, LoadBalancer, Monitoring, OtherService
 from components.target import Target

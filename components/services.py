@@ -7,15 +7,15 @@ from typing import TYPE_CHECKING
 import pulumi
 
 from components.dynamic.haproxy import LoadBalancerConfig
-from components.haproxy_config import FILE, VERSION_PATH
+from components.plan.haproxy_config import FILE, VERSION_PATH
 from messaging import ports
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from components.container import ServiceArgs
-    from components.container_spec import Blueprint
-    from components.haproxy_config import Config
+    from components.plan.blueprint import Blueprint
+    from components.plan.haproxy_config import Config
 
 
 class LoadBalancer(pulumi.ComponentResource):

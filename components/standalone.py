@@ -6,14 +6,15 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from components import platform
 from components.container import ServiceArgs
 from components.event_stream import EventStreamArgs
 from components.kafka_cluster import KafkaClusterArgs
+from components.plan import platform
 from components.target import Target
+from messaging.avro import schema as avro
 from messaging.config import settings
 from messaging.naming import SCHEMA_REGISTRY
-from messaging.streams import avro, model
+from messaging.streams import model
 
 if TYPE_CHECKING:
     import pulumi

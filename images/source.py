@@ -22,7 +22,7 @@ from host import context, packages
 from host.errors import HostError
 from images import daemon
 from images.catalogue import IMAGES, PROJECT, ROOT
-from messaging.config.documents import DocumentError, read_yaml_file
+from messaging.documents import DocumentError, read_yaml_file
 
 if TYPE_CHECKING:
     from pathlib import Path

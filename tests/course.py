@@ -18,8 +18,8 @@ from dataclasses import dataclass, field
 from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
+from messaging.registry.client import RegistryClient
 from messaging.streams.dead_letters import queue_names
-from messaging.streams.schema_registry import RegistryClient
 from tests import harness
 
 PARTITIONS = 6

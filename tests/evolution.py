@@ -9,7 +9,7 @@ import json
 from dataclasses import dataclass
 from typing import Any
 
-from messaging.streams.avro_compatibility import Rule
+from messaging.avro.compatibility import Rule
 
 
 @dataclass(frozen=True)

@@ -9,7 +9,7 @@ import requests
 from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from messaging.streams.schema_registry import RegistryClient, SchemaReference
+from messaging.registry.client import RegistryClient, SchemaReference
 
 SHORT_NAMES = ("true", "null", "0007", "1e10", "0x1F", "1_00", ".inf", "1.10", "1234", "-123", ".NaN", "0o17")
 """YAML or Pulumi's configuration reads these as something else. Each has four characters."""

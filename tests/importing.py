@@ -15,8 +15,8 @@ from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, C
 from messaging.kafka import cluster
 from messaging.kafka.protocol import Address
 from messaging.naming import THROTTLES
+from messaging.registry.client import RegistryClient
 from messaging.streams import catalogue
-from messaging.streams.schema_registry import RegistryClient
 from tests import found_cluster, harness
 
 DAYS_90 = str(90 * 86_400_000)

@@ -5,7 +5,7 @@ about to be replaced; a pass that was not followed by the replacement is therefo
 that refuses stops the run, and everything behind it stays as it is; the next run begins there. While it
 looks, brokers that were replaced before get back what they led (:mod:`messaging.kafka.leadership`).
 
-Before that the image that will run judges new settings (:mod:`messaging.config.start_check`), in the preview
+Before that the image that will run judges new settings (:mod:`components.dynamic.start_check`), in the preview
 and again in the update.
 
 It is removed after its container, when a broker goes for good: then the cluster is told to forget the broker.
@@ -192,7 +192,7 @@ def _unknown_hosts(olds: Mapping[str, Any], news: Mapping[str, Any]) -> Iterator
 
 def _against(props: Mapping[str, Any], before: Mapping[str, str], *, pull: bool) -> list[str]:
     """What Kafka says against a node's settings that are others than before."""
-    from messaging.config import start_check  # most runs change nothing that Kafka would have to judge
+    from components.dynamic import start_check  # most runs change nothing that Kafka would have to judge
 
     wanted = props["settings"]
     environment = {name: value for name, value in wanted.items() if name.isupper()}

@@ -15,14 +15,14 @@ from typing import TYPE_CHECKING, Any
 
 from components.dynamic.provider import DynamicResource, EmptyProvider, tell
 from components.dynamic.subject import opened
-from messaging.streams import avro
-from messaging.streams.avro_compatibility import LEVELS
+from messaging.avro import schema
+from messaging.avro.compatibility import LEVELS
+from messaging.registry.check import refusal, wanted_of
+from messaging.registry.client import RateLimitError, RegistryError, UnreachableError
 from messaging.streams.dead_letters import DeadLetterClass, queue_names
-from messaging.streams.registry_check import refusal, wanted_of
-from messaging.streams.schema_registry import RateLimitError, RegistryError, UnreachableError
 
 if TYPE_CHECKING:
-    from messaging.streams.schema_registry import RegistryClient
+    from messaging.registry.client import RegistryClient
 
 REGISTRY_MUST_ANSWER = "registryMustAnswer"
 """An input that is not kept: somebody else runs the registry, so no update starts it."""
@@ -52,7 +52,7 @@ def _digest(values: Mapping[str, Any]) -> str:
     # Pulumi passes the keys of a mapping in any order.
     references = [dict(sorted(reference.items())) for reference in values.get("references", ())]
     ordered = dict(sorted(values.items())) | ({"references": references} if references else {})
-    told = avro.one_line(ordered)
+    told = schema.one_line(ordered)
     return hashlib.sha256(told.encode()).hexdigest()[:16]
 
 
@@ -132,7 +132,7 @@ def _refusal(registry: RegistryClient, values: Mapping[str, Any], deployed: str 
     if reason := refusal(registry, wanted_of(values), as_newest=is_edited):
         return reason
     newest = None if is_edited else registry.latest(name)
-    if newest is None or avro.same(newest.text, values["schema"]):
+    if newest is None or schema.same(newest.text, values["schema"]):
         return None
     if deployed or registry.find(name, values["schema"]):
         tell(

@@ -13,7 +13,7 @@ from typing import Any
 from pulumi.dynamic import ReadResult
 from pulumi.runtime.rpc import UNKNOWN
 
-from components import host_facts
+from components.dynamic import preflight_facts
 from components.dynamic.provider import DynamicResource, EmptyProvider, Refusal, told_plainly
 from messaging import stack_engine
 from messaging.stack_engine import Finding, StackEngine
@@ -32,7 +32,7 @@ class EngineGuardProvider(EmptyProvider):
         """Notes the engines' ids; a host that does not answer keeps the one that it had."""
         before = {engine.network_id: engine.id for engine in _engines(olds)} if olds else {}
         ids = [
-            host_facts.engine(engine.address) or before.get(engine.network_id, "")
+            preflight_facts.engine(engine.address) or before.get(engine.network_id, "")
             for engine in _engines(news)
         ]
         return {

@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from components import host_facts
+from components.dynamic import preflight_facts
 from components.dynamic.provider import PREVIEWING, DynamicResource, EmptyProvider, Wait, tell
 from messaging.docker_engine import EngineError, connected, copy_images, has_image
 
@@ -23,7 +23,7 @@ class HostImagesProvider(EmptyProvider):
                 missing = [image for image in news["images"] if not has_image(client, image)]
         except EngineError:
             return
-        news["missing"] = sorted(host_facts.here(missing))
+        news["missing"] = sorted(preflight_facts.here(missing))
         if previewing and news["missing"]:
             tell(
                 f"not on {news['dockerHost']} yet: {', '.join(news['missing'])}. `pulumi up` copies them "

@@ -21,7 +21,7 @@ from typing import Any
 
 from pulumi.dynamic import ReadResult
 
-from components import host_check, host_facts, host_probe
+from components.dynamic import preflight_facts, preflight_probe
 from components.dynamic.provider import (
     FROM_SITE,
     PREVIEWING,
@@ -31,7 +31,8 @@ from components.dynamic.provider import (
     tell,
     told_plainly,
 )
-from components.host_check import HostFacts
+from components.plan import host_requirements
+from components.plan.host_requirements import HostFacts
 from messaging import stack_engine
 from messaging.config import site
 from messaging.docker_engine import WITHOUT_REGISTRY, EngineError, NoAnswerError
@@ -60,7 +61,7 @@ class _Host:
     def of(cls, claim: dict[str, Any], olds: dict[str, Any]) -> _Host:
         """Takes from a claim what is not kept, as it says nothing of the claim."""
         images, probe = claim.pop("images", []), claim.pop("probe", "")
-        held = host_check.held_claim(claim, olds)
+        held = host_requirements.held_claim(claim, olds)
         # A preview may run where the engine is not: what is known of it stays known.
         claim["engine"] = (held or {}).get("engine", "")
         return cls(claim, held, images, probe)
@@ -93,7 +94,7 @@ class PreflightProvider(EmptyProvider):
             return [refusal]
         hosts = [_Host.of(claim, olds) for claim in (news, *news.get("others", ()))]
         if CHECKED_WITH in news:
-            news["engine"] = news["engine"] or host_facts.engine(news["dockerHost"])
+            news["engine"] = news["engine"] or preflight_facts.engine(news["dockerHost"])
             return []
         # A container takes a second or two, which only some previews are worth.
         probes = not previewing or any(host.is_changed for host in hosts)
@@ -148,7 +149,7 @@ def _pull(seen: list[tuple[_Host, HostFacts]]) -> list[str]:
     def pull(host: _Host, image: str) -> str:
         tell(host.told(f"pulling {image}"))
         try:
-            host_facts.pull(host.claim["dockerHost"], image)
+            preflight_facts.pull(host.claim["dockerHost"], image)
         except EngineError as error:
             return host.told(str(error))
         return ""
@@ -163,7 +164,7 @@ def _pull(seen: list[tuple[_Host, HostFacts]]) -> list[str]:
 def _observe(host: _Host, *, probes: bool, pulls: bool) -> HostFacts | EngineError:
     probe = host.probe if probes else ""
     try:
-        return host_facts.observe(host.claim, host.images, probe=probe, pulls=pulls)
+        return preflight_facts.observe(host.claim, host.images, probe=probe, pulls=pulls)
     except EngineError as error:
         return error
 
@@ -174,7 +175,7 @@ def _known(hosts: list[_Host], answers: list[HostFacts | EngineError]) -> list[_
     It does so for a first host that was lost itself. Then the state does know what the others have.
     """
     used = [
-        isinstance(facts, HostFacts) and host_check.has_any(host.claim, facts)
+        isinstance(facts, HostFacts) and host_requirements.has_any(host.claim, facts)
         for host, facts in zip(hosts, answers, strict=True)
     ]
     if used[0]:
@@ -187,12 +188,12 @@ def _known(hosts: list[_Host], answers: list[HostFacts | EngineError]) -> list[_
 def _faults(host: _Host, facts: HostFacts, *, previewing: bool) -> list[str]:
     """What one host cannot give; notes its engine in the claim."""
     claim = host.claim
-    found = host_check.faults(claim, host.held, facts)
+    found = host_requirements.faults(claim, host.held, facts)
     is_new = stack_engine.is_given_up(claim["stack"]) or not claim["engine"]
     claim["engine"] = facts.engine if is_new else claim["engine"]
     if facts.unseen:
         tell(host.told(f"cannot check its ports and its free disk space: {facts.unseen}"))
-    if host_check.was_replaced(claim, host.held, facts):
+    if host_requirements.was_replaced(claim, host.held, facts):
         tell(
             host.told(
                 "its Docker engine is not the one that it had, and has nothing of this stack. If the machine "
@@ -210,10 +211,10 @@ def _faults(host: _Host, facts: HostFacts, *, previewing: bool) -> list[str]:
 
 def _between(seen: list[tuple[_Host, HostFacts]]) -> Iterator[str]:
     """What is wrong between the hosts that answer."""
-    if all(host_check.was_replaced(host.claim, host.held, facts) for host, facts in seen):
+    if all(host_requirements.was_replaced(host.claim, host.held, facts) for host, facts in seen):
         yield from stack_engine.refusals({StackEngine.of(host.claim): Finding.EMPTY for host, _ in seen})
     clocks = {host.name: facts.clock for host, facts in seen if facts.clock}
-    refused, warned = host_check.clocks_apart(clocks)
+    refused, warned = host_requirements.clocks_apart(clocks)
     for warning in warned:
         tell(warning)
     yield from refused
@@ -221,7 +222,7 @@ def _between(seen: list[tuple[_Host, HostFacts]]) -> Iterator[str]:
     if not any(host.is_changed for host, _ in probing.values()):
         return
     reaches = {
-        host.name: host_probe.Reach(
+        host.name: preflight_probe.Reach(
             engine=host.claim["dockerHost"],
             free=tuple(port for port in facts.free if port.number in host.claim["reached"]),
             places=tuple(
@@ -229,14 +230,14 @@ def _between(seen: list[tuple[_Host, HostFacts]]) -> Iterator[str]:
                 for other, others_facts in probing.values()
                 if other is not host
                 for port in other.claim["reached"]
-                if port in host_check.open_ports(others_facts)
+                if port in host_requirements.open_ports(others_facts)
             ),
         )
         for host, facts in probing.values()
     }
     try:
-        filtered = host_probe.unanswered(reaches, next(iter(probing.values()))[0].probe)
+        filtered = preflight_probe.unanswered(reaches, next(iter(probing.values()))[0].probe)
     except EngineError as error:
         tell(f"cannot check whether the hosts reach each other's ports: {error}")
     else:
-        yield from host_check.unreached([host.claim for host, _ in seen], filtered)
+        yield from host_requirements.unreached([host.claim for host, _ in seen], filtered)

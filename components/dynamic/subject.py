@@ -13,10 +13,9 @@ from typing import Any, TypeVar
 from pulumi.dynamic import DiffResult, ReadResult
 
 from components.dynamic.provider import DynamicResource, EmptyProvider, Refusal, Wait, tell, told_plainly
-from messaging.security.credentials import of_registry
-from messaging.streams import avro, model
-from messaging.streams.registry_check import breaches, registered_references, wanted_of
-from messaging.streams.schema_registry import (
+from messaging.avro import schema as avro
+from messaging.registry.check import breaches, registered_references, wanted_of
+from messaging.registry.client import (
     REFERENCED,
     UNPROCESSABLE,
     RegisteredSchema,
@@ -24,6 +23,8 @@ from messaging.streams.schema_registry import (
     RegistryError,
     UnreachableError,
 )
+from messaging.security.credentials import of_registry
+from messaging.streams import model
 
 Answer = TypeVar("Answer")
 

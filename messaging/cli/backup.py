@@ -7,13 +7,14 @@ from typing import Annotated
 
 import typer
 
-from messaging.backup import records as partitions
-from messaging.backup import restoring, snapshot
-from messaging.backup.archive import Reader, Writer
-from messaging.cli import kafka, output, projects
+from messaging.admin import formats
+from messaging.cli import output
 from messaging.cli.output import Execute, Form, options
-from messaging.cli.state_files import ProjectError
-from messaging.reading import formats
+from messaging.operations.backup import records as partitions
+from messaging.operations.backup import restoring, snapshot
+from messaging.operations.backup.archive import Reader, Writer
+from messaging.stack import connection, project
+from messaging.stack.state_file import ProjectError
 
 app = output.verbs(
     "backup", "Backups of topics, quotas, schemas, consumer group offsets and, if you want, messages."
@@ -46,14 +47,17 @@ def create(
     """
     if file.exists():
         raise ProjectError(f"{file} already exists: choose another name")
-    platform, cluster = kafka.connect()
+    platform, cluster = connection.connect()
     for name in topic or ():
-        if kafka.topic(cluster, name).name.startswith(snapshot.OF_SERVICES) and name not in platform.topics:
+        if (
+            connection.topic(cluster, name).name.startswith(snapshot.OF_SERVICES)
+            and name not in platform.topics
+        ):
             raise ProjectError(
                 f"{name} is not backed up: it is internal to a service, which creates it again"
             )
     try:
-        with projects.registry_of(platform) as registry, closing(Writer(file)) as writer:
+        with project.registry_of(platform) as registry, closing(Writer(file)) as writer:
             done = snapshot.take(
                 cluster,
                 registry,
@@ -128,9 +132,9 @@ def restore(
     parts = {part.strip() for part in only.split(",") if part.strip()}
     if strange := sorted(parts - set(restoring.PARTS)):
         raise ProjectError(f"there is no part {', '.join(strange)}. There are: {', '.join(restoring.PARTS)}")
-    platform, cluster = kafka.connect()
-    admin = kafka.own(platform, cluster)
-    with closing(Reader(file)) as archive, projects.registry_of(platform) as registry:
+    platform, cluster = connection.connect()
+    admin = connection.own(platform, cluster)
+    with closing(Reader(file)) as archive, project.registry_of(platform) as registry:
         if not parts:
             parts = set(restoring.PARTS)
             if not snapshot.about(archive)["asked"]["records"]:

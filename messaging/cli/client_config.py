@@ -6,13 +6,16 @@ from typing import Annotated, Any, Literal
 
 import typer
 
-from messaging.cli import client_formats, output, projects, pulumi, states
-from messaging.cli.client_formats import Connection, Registry, Setting
+from messaging.cli import output
 from messaging.cli.output import options
-from messaging.cli.projects import Platform, mapping
-from messaging.cli.state_files import ProjectError
 from messaging.naming import BROKER
+from messaging.operations.client_config import formats
+from messaging.operations.client_config.formats import Connection, Registry, Setting
 from messaging.security.credentials import Credentials, TokenAccount
+from messaging.stack import project, pulumi_cli
+from messaging.stack import state as states
+from messaging.stack.project import Platform, mapping
+from messaging.stack.state_file import ProjectError
 from messaging.stack_files import short_name
 
 _PRODUCER: Mapping[str, Mapping[str, Setting]] = {
@@ -49,15 +52,15 @@ def client_config(
 
     For the platform's own clients: eval "$(messaging client-config --for env)"
     """
-    platform = projects.platform_of(options.stack)
+    platform = project.platform_of(options.stack)
     connection = _connection(platform, user)
     if client == "kafka-tools":
         typer.echo("\n".join(_kafka_tools(platform, connection, user)))
         return
-    printed = client_formats.FORMATS[client](connection)
+    printed = formats.FORMATS[client](connection)
     typer.echo(printed)
     if connection.group and client == "env":
-        output.note(client_formats.groups(connection))
+        output.note(formats.groups(connection))
     if platform.is_existing and "YOUR-" in printed:
         output.note("who runs the cluster gives each application its own account: put it where YOUR- stands")
 
@@ -70,7 +73,7 @@ def _connection(platform: Platform, user: str) -> Connection:
     if platform.is_foreign:
         settings = _producer(platform, "prod") | (login.librdkafka() if login else {})
         return Connection(settings=settings, registry=_named_registry(platform, settings))
-    kind = str(projects.configured(options.stack, "environment")[1] or short_name(options.stack))
+    kind = str(project.configured(options.stack, "environment")[1] or short_name(options.stack))
     if kind not in _PRODUCER:
         known = ", ".join(_PRODUCER)
         raise ProjectError(f"the stack {options.stack} has no messaging:environment. There are: {known}")
@@ -79,7 +82,7 @@ def _connection(platform: Platform, user: str) -> Connection:
         settings |= _account_elsewhere(platform, user)
         registry = _registry_elsewhere(platform.registry)
     else:
-        outputs = projects.outputs_of(options.stack)
+        outputs = project.outputs_of(options.stack)
         settings |= _login(outputs, user)
         own = outputs.get("schemaRegistryUrls") or outputs.get("schemaRegistryUrl", platform.registry)
         registry = _registry(settings, str(own))
@@ -92,7 +95,7 @@ def _producer(platform: Platform, environment: str) -> dict[str, Setting]:
 
 def _rights(user: str) -> list[Mapping[str, str]]:
     """What the platform allows a user, as rules of Kafka; none where everybody may do everything."""
-    rules = [one["inputs"] for one in projects.resources_of(options.stack) if one["type"] == _ACL]
+    rules = [one["inputs"] for one in project.resources_of(options.stack) if one["type"] == _ACL]
     return [rule for rule in rules if rule["aclPrincipal"] == f"User:{user}"]
 
 
@@ -112,7 +115,7 @@ def _kafka_tools(platform: Platform, connection: Connection, user: str) -> Itera
             "tools' option --command-config"
         )
     broker, host = container.name, container.host
-    engine = state.hosts[host].address if host else projects.engine_of(options.stack)
+    engine = state.hosts[host].address if host else project.engine_of(options.stack)
     docker = f"docker -H {engine} exec" if engine else "docker exec"
     run, server = f"{docker} {broker}", f"--bootstrap-server {broker}:{_IN_NETWORK}"
     rights = _rights(user)
@@ -158,9 +161,9 @@ def _account_elsewhere(platform: Platform, user: str) -> dict[str, str]:
 
 
 def _registry_elsewhere(url: str) -> Registry:
-    from messaging.cli.existing import registry_trust
+    from messaging.stack.existing import registry_trust
 
-    _, access = projects.configured(options.stack, "schemaRegistry")
+    _, access = project.configured(options.stack, "schemaRegistry")
     user_info = "YOUR-REGISTRY-USER:YOUR-REGISTRY-PASSWORD" if mapping(access).get("user") else ""
     return Registry(url=url, user_info=user_info, trust=registry_trust(options.stack))
 
@@ -173,7 +176,7 @@ def _login(outputs: Mapping[str, Any], user: str) -> dict[str, str]:
     if "logins" not in outputs:
         return found
     asked = ("stack", "output", "logins", "--show-secrets", "--json", "--stack", options.stack)
-    logins = json.loads(pulumi.ask(*asked))
+    logins = json.loads(pulumi_cli.ask(*asked))
     if user not in logins:
         known = ", ".join(logins) or "none: schemas/streams.yaml says who may use a stream, in access"
         raise ProjectError(f"the brokers require a login: choose a user with --user. There are: {known}")

@@ -8,13 +8,16 @@ from typing import Annotated, Any
 
 import typer
 
-from messaging.cli import lost_hosts, maintenance, output, states
+from messaging.admin.positions import moment
+from messaging.cli import output
 from messaging.cli.output import Follow, Form, Yes, note, options
-from messaging.cli.stacks import StackOnHost, on_host, unanswered
-from messaging.cli.state_files import ProjectError
-from messaging.cli.states import Item, State
 from messaging.naming import BROKER, CONTROLLER
-from messaging.reading.positions import moment
+from messaging.operations import maintenance
+from messaging.operations.repair import lost_hosts
+from messaging.stack import state as states
+from messaging.stack.containers import StackOnHost, on_host, unanswered
+from messaging.stack.state import Item, State
+from messaging.stack.state_file import ProjectError
 
 app = typer.Typer(add_completion=False)
 

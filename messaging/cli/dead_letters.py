@@ -9,24 +9,25 @@ from typing import Annotated, Any
 
 import typer
 
-from messaging.changing import groups, topic_setting
-from messaging.cli import kafka, output
-from messaging.cli.letter_text import text_of
+from messaging.admin import dead_letters, formats
+from messaging.admin.alter import groups, topic_setting
+from messaging.admin.cluster import KafkaReader
+from messaging.admin.codec import TopicCodec
+from messaging.admin.messages import newest
+from messaging.admin.model import Offsets, Place, Record, Topic, Watermarks
+from messaging.admin.parts import ReadError
+from messaging.admin.record import document
+from messaging.admin.scan import scan
+from messaging.cli import output
 from messaging.cli.messages import consume, decoder, is_like, producer_of, settings_of
 from messaging.cli.output import Form, options
-from messaging.cli.state_files import ProjectError
-from messaging.reading import dead_letters, formats
-from messaging.reading.cluster import KafkaReader
-from messaging.reading.codec import TopicCodec
-from messaging.reading.messages import newest
-from messaging.reading.model import Offsets, Place, Record, Topic, Watermarks
-from messaging.reading.parts import ReadError
-from messaging.reading.record import document
-from messaging.reading.scan import scan
-from messaging.replays import ledger
-from messaging.replays import replay as replaying
-from messaging.replays.compacted import CompactedStream
-from messaging.replays.ledger import QueueLedger
+from messaging.operations.replay import ledger
+from messaging.operations.replay import replay as replaying
+from messaging.operations.replay.compacted import CompactedStream
+from messaging.operations.replay.ledger import QueueLedger
+from messaging.operations.replay.letter_text import text_of
+from messaging.stack import connection
+from messaging.stack.state_file import ProjectError
 
 app = output.verbs("dlq", "Dead letters: show, replay or delete them.")
 
@@ -42,15 +43,15 @@ Key = Annotated[str, typer.Option(help="Only those whose key contains this.")]
 @app.command("list")
 def list_(every: Annotated[bool, typer.Option("--all", help="Empty queues, too.")] = False) -> None:
     """List queues by stream and class, with what they hold and how much came in the last hour."""
-    _, cluster = kafka.connect()
-    found = dead_letters.summarize(cluster, kafka.deadline())
+    _, cluster = connection.connect()
+    found = dead_letters.summarize(cluster, connection.deadline())
     an_hour_ago = int(time.time() * 1000) - _HOUR_MS
     rows = []
     for queue in (one for stream in found["streams"] for one in stream["queues"]):
         if queue["exists"] and (every or queue["messages"]):
-            places = kafka.topic(cluster, queue["name"]).places
-            marks = cluster.watermarks(places, kafka.deadline())
-            recent = cluster.offsets_at(places, an_hour_ago, kafka.deadline())
+            places = connection.topic(cluster, queue["name"]).places
+            marks = cluster.watermarks(places, connection.deadline())
+            recent = cluster.offsets_at(places, an_hour_ago, connection.deadline())
             row = {"queue": queue["name"], "class": queue["error_class"], "messages": queue["messages"]}
             last_hour = sum(marks[place].high - first for place, first in recent.items())
             rows.append(row | {"lastHour": last_hour, "newest": formats.iso(queue["newest"])})
@@ -70,7 +71,7 @@ def show(
     most: Annotated[int, typer.Option("--max", "-n", min=1, help="Only the newest N.")] = 20,
 ) -> None:
     """Show the newest dead letters in each queue of a stream, decoded, with what went wrong."""
-    platform, cluster = kafka.connect()
+    platform, cluster = connection.connect()
     for queue in _queues(cluster, stream, error_class):
         output.note(f"{queue.name}:")
         if options.output is not Form.TABLE:
@@ -106,13 +107,13 @@ def replay(
     They stay in their queue until `purge` or their retention takes them, and are not brought back again.
     A compacted stream gets only letters that are still the newest record of their key, for all groups.
     """
-    platform, cluster = kafka.connect()
+    platform, cluster = connection.connect()
     queues = _queues(cluster, stream, error_class)
     target, _ = dead_letters.stream_of(stream) or (stream, "")
-    topic = kafka.topic(cluster, target)
+    topic = connection.topic(cluster, target)
     is_compacted = _is_compacted(cluster, target)
     readers = [] if all_groups or is_compacted else _readers(cluster, target)
-    kafka.own(platform, cluster)
+    connection.own(platform, cluster)
     put_back = partial(topic_setting.put_back, cluster, target, _LIMIT)
     if execute:
         put_back()
@@ -188,19 +189,19 @@ def purge(
     yes: output.Yes = False,
 ) -> None:
     """Delete dead letters."""
-    platform, cluster = kafka.connect()
+    platform, cluster = connection.connect()
     ends, count = {}, 0
     for queue in _queues(cluster, stream, error_class):
         marks, book = _book(cluster, queue)
         for place, one in marks.items():
             ends[place] = book.partitions[place].first if replayed else one.high
             count += ends[place] - one.low
-    admin = kafka.own(platform, cluster)
+    admin = connection.own(platform, cluster)
     if not count:
         output.show_result("there are no dead letters to delete", deleted=0)
         return
     output.ask_for(stream, f"This deletes {count:,} dead letters of {stream} in {platform.name}", yes=yes)
-    kafka.delete_before(admin, ends)
+    connection.delete_before(admin, ends)
     output.show_result(f"deleted {count} dead letters", deleted=count)
 
 
@@ -217,7 +218,7 @@ def _newest(
     def read(begin: Offsets, end: Offsets) -> Iterator[dict[str, Any]]:
         return filter(chosen, (document(one, codec) for one in scan(cluster.client, begin, end)))
 
-    marks = cluster.watermarks(queue.places, kafka.deadline())
+    marks = cluster.watermarks(queue.places, connection.deadline())
     letters, _ = newest(read, marks, most, at_once=most)
     return sorted(letters, key=lambda one: str(one["timestamp"]))[-most:]
 
@@ -225,7 +226,7 @@ def _newest(
 def _is_compacted(cluster: KafkaReader, stream: str) -> bool:
     """Whether Kafka keeps only the last record of each key."""
     try:
-        settings = cluster.topic_config(stream, kafka.deadline())
+        settings = cluster.topic_config(stream, connection.deadline())
     except ReadError as error:
         raise ProjectError(
             f"nothing was replayed: cannot read whether {stream} is compacted: {error}. "
@@ -244,8 +245,8 @@ def _waiting(cluster: KafkaReader, marks: Mapping[Place, Watermarks], book: Queu
 
 def _readers(cluster: KafkaReader, stream: str) -> list[str]:
     """The groups that read a stream."""
-    names = [group.id for group in cluster.groups(kafka.deadline())[0]]
-    standing = cluster.committed(names, kafka.deadline())
+    names = [group.id for group in cluster.groups(connection.deadline())[0]]
+    standing = cluster.committed(names, connection.deadline())
     if silent := sorted(set(names) - standing.keys()):
         raise ProjectError(
             f"cannot read whether {', '.join(silent)} read {stream}, so messages might go to the "
@@ -256,10 +257,10 @@ def _readers(cluster: KafkaReader, stream: str) -> list[str]:
 
 def _queues(cluster: KafkaReader, name: str, error_class: str) -> list[Topic]:
     """The queues that are meant, those of all classes by default."""
-    there = cluster.metadata(kafka.deadline()).topics
+    there = cluster.metadata(connection.deadline()).topics
     queues = {one: queue for one, queue in dead_letters.queue_names(name).items() if queue in there}
     if dead_letters.stream_of(name) or not (queues or name in there):
-        return [kafka.topic(cluster, name)]
+        return [connection.topic(cluster, name)]
     chosen = [there[queue] for one, queue in queues.items() if error_class in ("", one)]
     if not chosen:
         known = ", ".join(queues) or "none"
@@ -269,6 +270,6 @@ def _queues(cluster: KafkaReader, name: str, error_class: str) -> list[Topic]:
 
 def _book(cluster: KafkaReader, queue: Topic) -> tuple[Mapping[Place, Watermarks], QueueLedger]:
     """What a queue holds, and what of it was brought back."""
-    marks = cluster.watermarks(queue.places, kafka.deadline())
+    marks = cluster.watermarks(queue.places, connection.deadline())
     starts = {place: one.low for place, one in marks.items()}
     return marks, ledger.read(cluster, queue.name, starts, output.note)

@@ -9,12 +9,13 @@ import docker
 import typer
 
 from messaging.causes import root_cause
-from messaging.cli import kafka, output, projects, pulumi
+from messaging.cli import output
 from messaging.cli.output import Form, options
-from messaging.cli.projects import owner_of
-from messaging.cli.stacks import on_host, unanswered
 from messaging.errors import MessagingError
 from messaging.naming import PROJECT_LABEL, Owner
+from messaging.stack import connection, project, pulumi_cli
+from messaging.stack.containers import on_host, unanswered
+from messaging.stack.project import owner_of
 
 app = typer.Typer(add_completion=False)
 
@@ -32,7 +33,7 @@ Trouble = tuple[str, str, str]
 def doctor() -> None:
     """Find out why a platform does not work. Exit code 1: something is wrong, and it says what to do."""
     owner, health = owner_of(options.stack), f"messaging health --stack {options.stack}"
-    is_elsewhere = projects.runs_elsewhere(options.stack)
+    is_elsewhere = project.runs_elsewhere(options.stack)
     if is_elsewhere:
         health = "correct messaging:kafka and messaging:schemaRegistry in the stack's file"
     troubles: list[Trouble] = []
@@ -102,14 +103,14 @@ def _container(client: docker.APIClient, name: str, *, is_stopped: bool) -> Iter
 
 def _preview() -> Sequence[Trouble]:
     """It refuses names and ports that are taken, and too little memory or disk."""
-    pulumi.preview(options.stack)
+    pulumi_cli.preview(options.stack)
     return ()
 
 
 def _on_the_way() -> Iterator[Trouble]:
     """Whether a client that starts here gets to every broker, at the address that it is told."""
-    platform, cluster = kafka.connect()
-    for broker in cluster.metadata(kafka.deadline()).brokers:
+    platform, cluster = connection.connect()
+    for broker in cluster.metadata(connection.deadline()).brokers:
         try:
             socket.create_connection((broker.host, broker.port), timeout=_SECONDS).close()
         except OSError as error:
@@ -121,7 +122,7 @@ def _on_the_way() -> Iterator[Trouble]:
 
 
 def _registry() -> Sequence[Trouble]:
-    with projects.registry_of(projects.platform_of(options.stack)) as registry:
+    with project.registry_of(project.platform_of(options.stack)) as registry:
         if registry:
             registry.subjects()
     return ()

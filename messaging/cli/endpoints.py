@@ -7,10 +7,12 @@ from pathlib import Path
 
 import typer
 
-from messaging.cli import output, projects, states
+from messaging.cli import output
 from messaging.cli.output import options
-from messaging.cli.state_files import ProjectError
 from messaging.naming import BROKER
+from messaging.stack import project
+from messaging.stack import state as states
+from messaging.stack.state_file import ProjectError
 
 ADDRESSES = {
     "bootstrapServers": "Kafka",
@@ -32,7 +34,7 @@ def endpoints() -> None:
     """Show where to connect to a stack, and what to try next."""
     stack = f"--stack {options.stack}"
     state = states.read(options.stack)
-    is_elsewhere = projects.runs_elsewhere(options.stack)
+    is_elsewhere = project.runs_elsewhere(options.stack)
     addresses = {name: str(state.outputs[name]) for name in ADDRESSES if name in state.outputs}
     if not addresses or not (is_elsewhere or state.names("container", BROKER)):
         raise ProjectError(f"the stack {options.stack} is not there yet. Make it: `pulumi up {stack}`")

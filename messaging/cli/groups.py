@@ -5,16 +5,17 @@ from typing import Annotated, Any
 
 import typer
 
-from messaging.changing.answers import answer
-from messaging.changing.groups import IDLE, commit
-from messaging.cli import kafka, output
+from messaging.admin import groups
+from messaging.admin.alter.answers import answer
+from messaging.admin.alter.groups import IDLE, commit
+from messaging.admin.cluster import KafkaReader
+from messaging.admin.groups import GroupLag
+from messaging.admin.model import Place
+from messaging.admin.positions import GRAMMAR, Position, position
+from messaging.cli import output
 from messaging.cli.output import Execute, Form, Internal, Watch, Yes, options
-from messaging.cli.state_files import ProjectError
-from messaging.reading import groups
-from messaging.reading.cluster import KafkaReader
-from messaging.reading.groups import GroupLag
-from messaging.reading.model import Place
-from messaging.reading.positions import GRAMMAR, Position, position
+from messaging.stack import connection
+from messaging.stack.state_file import ProjectError
 
 app = output.verbs("group", "Consumer groups: their members, lag and offsets.")
 
@@ -26,15 +27,15 @@ Name = Annotated[str, typer.Argument(help="The group.")]
 @app.command("list")
 def list_(internal: Internal = False) -> None:
     """List groups with their lag."""
-    _, cluster = kafka.connect()
+    _, cluster = connection.connect()
     output.show([_brief(group) for group in _all(cluster, internal=internal)])
 
 
 @app.command()
 def describe(names: Annotated[list[str], typer.Argument(help="The groups.")]) -> None:
     """Show a group's members, and its offsets and lag in each partition."""
-    _, cluster = kafka.connect()
-    lags = [kafka.group(cluster, name) for name in names]
+    _, cluster = connection.connect()
+    lags = [connection.group(cluster, name) for name in names]
     if options.output is not Form.TABLE:
         rows = [_brief(lag) | {"members": _members(lag), "partitions": _standing(lag)} for lag in lags]
         output.show(rows)
@@ -49,12 +50,14 @@ def lag(
     watch: Watch = None,
 ) -> None:
     """Show how many messages groups have yet to read, by topic; the sum of each group first."""
-    _, cluster = kafka.connect()
+    _, cluster = connection.connect()
 
     def look() -> None:
         rows = []
-        for group in [kafka.group(cluster, name) for name in names] if names else _all(cluster):
-            lags = {"all": group.lag} | {topic: kafka.of_topic(group, topic).lag for topic in group.topics}
+        for group in [connection.group(cluster, name) for name in names] if names else _all(cluster):
+            lags = {"all": group.lag} | {
+                topic: connection.of_topic(group, topic).lag for topic in group.topics
+            }
             rows += [{"group": group.group.id, "topic": topic, "lag": lag} for topic, lag in lags.items()]
         output.show(rows)
 
@@ -69,8 +72,8 @@ def reset_offsets(
     execute: Execute = False,
 ) -> None:
     """Set a group's offsets. The group must have no members."""
-    platform, cluster = kafka.connect()
-    group = kafka.group(cluster, name, new=bool(topic))
+    platform, cluster = connection.connect()
+    group = connection.group(cluster, name, new=bool(topic))
     if group.group.state not in IDLE:
         members = ", ".join(sorted({member.client_id for member in group.group.members})) or group.group.state
         raise ProjectError(
@@ -80,13 +83,13 @@ def reset_offsets(
         (partition.topic, partition.partition): partition.committed for partition in group.partitions
     }
     places = _places(cluster, topic, committed)
-    marks = cluster.watermarks(places, kafka.deadline())
-    offsets = kafka.offsets(cluster, marks, position(to))
+    marks = cluster.watermarks(places, connection.deadline())
+    offsets = connection.offsets(cluster, marks, position(to))
     if to[:1] in ("+", "-"):  # relative to the committed offset
         for place, mark in marks.items():
             target = Position(base="offset", number=(committed.get(place) or 0) + int(to))
             offsets[place] = target.offset(mark)
-    kafka.own(platform, cluster)
+    connection.own(platform, cluster)
     if execute:
         commit(cluster, name, offsets)
     steps = [
@@ -99,9 +102,9 @@ def reset_offsets(
 @app.command()
 def delete(names: Annotated[list[str], typer.Argument(help="The groups.")], yes: Yes = False) -> None:
     """Delete groups with their committed offsets."""
-    platform, cluster = kafka.connect()
-    existing = [kafka.group(cluster, name) for name in names]
-    admin = kafka.own(platform, cluster)
+    platform, cluster = connection.connect()
+    existing = [connection.group(cluster, name) for name in names]
+    admin = connection.own(platform, cluster)
     for group in existing:
         where = ", ".join(group.topics) or "no topic"
         loss = f"This deletes the committed offsets of {group.group.id} for {where} in {platform.name}"
@@ -111,7 +114,7 @@ def delete(names: Annotated[list[str], typer.Argument(help="The groups.")], yes:
 
 
 def _all(cluster: KafkaReader, *, internal: bool = False) -> Sequence[GroupLag]:
-    listing = groups.list_groups(cluster, kafka.deadline(), most=MOST)
+    listing = groups.list_groups(cluster, connection.deadline(), most=MOST)
     for problem in listing.problems:
         output.note(f"not all could be read: {problem}")
     return [row for row in listing.rows if internal or not row.internal]
@@ -155,11 +158,11 @@ def _standing(lag: GroupLag) -> list[dict[str, Any]]:
 
 def _places(cluster: KafkaReader, chosen: Iterable[str] | None, committed: Iterable[Place]) -> list[Place]:
     """The chosen partitions: all with committed offsets, or those of topics."""
-    topics = cluster.metadata(kafka.deadline()).topics
+    topics = cluster.metadata(connection.deadline()).topics
     places = [] if chosen else [place for place in committed if place[0] in topics]
     for text in chosen or ():
         name, _, numbers = text.partition(":")
-        places += kafka.places_of(cluster, name, numbers)
+        places += connection.places_of(cluster, name, numbers)
     if not places:
         raise ProjectError("nothing was changed: the group has no offsets yet, so name a --topic")
     return places

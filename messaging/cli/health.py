@@ -11,25 +11,27 @@ from typing import Any
 import requests
 import typer
 
-from messaging.cli import kafka, output, projects, states
-from messaging.cli.cluster_report import Problem, Report, Schemas, Status, judge
+from messaging.admin import formats, groups
+from messaging.admin.parts import Deadline, ReadError
+from messaging.admin.prometheus import Prometheus
+from messaging.cli import output
 from messaging.cli.output import Watch, note, options
-from messaging.cli.projects import Platform
-from messaging.cli.stacks import KafkaNodes, StackOnHost, on_host, unanswered
-from messaging.cli.state_files import ProjectError
-from messaging.cli.states import State
 from messaging.errors import MessagingError
 from messaging.kafka import cluster, look
 from messaging.kafka.cluster import METADATA_VERSION
 from messaging.kafka.protocol import Address, NodeError
 from messaging.kafka.release import unfinished
 from messaging.naming import BROKER, CONTROLLER, SCHEMA_REGISTRY
-from messaging.reading import formats, groups
-from messaging.reading.parts import Deadline, ReadError
-from messaging.reading.prometheus import Prometheus
+from messaging.operations.health.cluster import Problem, Report, Schemas, Status, judge
+from messaging.registry.client import RegistryClient, RegistryError
 from messaging.security.credentials import Login
 from messaging.security.http import session
-from messaging.streams.schema_registry import RegistryClient, RegistryError
+from messaging.stack import connection, project
+from messaging.stack import state as states
+from messaging.stack.containers import KafkaNodes, StackOnHost, on_host, unanswered
+from messaging.stack.project import Platform
+from messaging.stack.state import State
+from messaging.stack.state_file import ProjectError
 
 EXIT_CODES = {Status.HEALTHY: 0, Status.DEGRADED: 3, Status.CRITICAL: 4}
 """What ``messaging health`` ends with."""
@@ -62,7 +64,7 @@ def health(watch: Watch = None) -> None:
 
     def look() -> None:
         nonlocal code
-        if projects.runs_elsewhere(options.stack):
+        if project.runs_elsewhere(options.stack):
             found = report_elsewhere(options.stack)
         else:
             with on_host(partly=True) as host:
@@ -129,9 +131,11 @@ def report(host: StackOnHost) -> Report:
 
 def report_elsewhere(stack: str) -> Report:
     """How a cluster is that somebody else runs: what its clients notice, and what the stack has there."""
-    platform, reader = kafka.connect()
+    platform, reader = connection.connect()
     state = states.read(stack)
-    known = {f"{broker.host}:{broker.port}": broker for broker in reader.metadata(kafka.deadline()).brokers}
+    known = {
+        f"{broker.host}:{broker.port}": broker for broker in reader.metadata(connection.deadline()).brokers
+    }
     places = {
         name: (Address(host=one.host, port=one.port, login=reader.login),) for name, one in known.items()
     }
@@ -152,7 +156,7 @@ def report_elsewhere(stack: str) -> Report:
 
 def _schemas_elsewhere(platform: Platform) -> Schemas | None:
     try:
-        with projects.registry_of(platform) as registry:
+        with project.registry_of(platform) as registry:
             return Schemas(subjects=registry.subjects()) if registry else None
     except RegistryError as error:
         return Schemas(silence=str(error))
@@ -160,8 +164,8 @@ def _schemas_elsewhere(platform: Platform) -> Schemas | None:
 
 def _lag() -> dict[str, int]:
     """The consumer groups with the most lag."""
-    _, reader = kafka.connect()
-    found = groups.list_groups(reader, kafka.deadline(), most=10_000).rows
+    _, reader = connection.connect()
+    found = groups.list_groups(reader, connection.deadline(), most=10_000).rows
     behind = {
         one.group.id: one.lag
         for one in found
@@ -197,7 +201,7 @@ def _beside(host: StackOnHost, nodes: KafkaNodes, state: State) -> Iterator[tupl
     with suppress(MessagingError):
         yield "lag", _lag(), ""
     login = Login.of(state.outputs.get("operators"))
-    if address := projects.page("loadBalancerUrl", state.outputs):
+    if address := project.page("loadBalancerUrl", state.outputs):
         down = _down(address, login)
         problem = f"the load balancer has marked {', '.join(down)} as down" if down else ""
         silence = "" if down is not None else f"the load balancer does not answer at {address}"
@@ -211,7 +215,7 @@ def _beside(host: StackOnHost, nodes: KafkaNodes, state: State) -> Iterator[tupl
 
 def _watched(state: State, login: Login | None, way_out: str) -> Iterator[tuple[str, Any, str]]:
     """The same for Prometheus and what it cannot scrape."""
-    if address := projects.page("prometheusUrl", state.outputs):
+    if address := project.page("prometheusUrl", state.outputs):
         blind = _monitoring(address, login, way_out)
         yield "monitoring", {"blind": blind}, f"monitoring is blind: {blind}" if blind else ""
 
@@ -222,7 +226,7 @@ def _days_left(stack: str) -> tuple[int, str] | None:
 
     found = [
         (certificates.days_left(one["outputs"]["certificate"]), str(one["id"]))
-        for one in projects.resources_of(stack)
+        for one in project.resources_of(stack)
         if one["type"].endswith("/messaging:Certificate")
     ]
     return min(found, default=None)

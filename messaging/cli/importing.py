@@ -10,16 +10,18 @@ from typing import Annotated, Any
 
 import typer
 
-from messaging.cli import kafka, output, projects, pulumi
-from messaging.cli.found_topics import Import, find
+from messaging.admin import subjects
+from messaging.admin.topics import fits
+from messaging.cli import output
 from messaging.cli.output import note, options
-from messaging.cli.state_files import ProjectError, find_project
 from messaging.config.environments import LEVELS
 from messaging.errors import MessagingError
-from messaging.reading import subjects
-from messaging.reading.topics import fits
+from messaging.operations.importing import catalogue_text
+from messaging.operations.importing.topics import Import, find
+from messaging.stack import connection, project, pulumi_cli
+from messaging.stack.state_file import ProjectError, find_project
 from messaging.stack_files import file_name, short_name
-from messaging.streams import catalogue, catalogue_text, schema_history
+from messaging.streams import catalogue, schema_history
 from messaging.streams.catalogue_keys import OWNER_RULE
 from messaging.streams.model import Catalogue
 from messaging.texts import text_of
@@ -42,7 +44,7 @@ def import_(
     """Add existing topics to the catalogue, unchanged."""
     if not re.fullmatch(OWNER_RULE, owner):
         raise ProjectError(f"--owner is {owner!r}. It must be a team's name, such as shop or data-platform")
-    platform, cluster = kafka.connect()
+    platform, cluster = connection.connect()
     if write and not (platform.is_foreign or platform.is_existing):
         raise ProjectError(
             f"the stack {options.stack} runs its own brokers. Only topics of a cluster that runs elsewhere "
@@ -50,7 +52,7 @@ def import_(
         )
     folder = find_project() / "schemas" if write else _schemas()
     present = _catalogue(folder)
-    existing = cluster.metadata(kafka.deadline()).topics
+    existing = cluster.metadata(connection.deadline()).topics
     mine = {name for entry in present.entries for name in entry.topic_names}
     chosen = [
         topic
@@ -58,7 +60,7 @@ def import_(
         if fits(topic.name, pattern) and topic.name not in mine and (not topic.internal or pattern[:1] == "_")
     ]
     without = _kafka_section().get("without") or () if platform.is_existing else ()
-    with projects.registry_of(platform) as registry:
+    with project.registry_of(platform) as registry:
         plan = find(cluster, registry, chosen, present, folder, owner, _environment(), without=without)
     output.show(
         [
@@ -100,7 +102,7 @@ def _schemas() -> Path | None:
 def _catalogue(folder: Path | None) -> Catalogue:
     """The project's catalogue; a new project may have none."""
     if folder and (file := folder / catalogue.FILE).exists():
-        document = projects.document(file)
+        document = project.document(file)
         if document.get("streams") or document.get("topics"):
             return catalogue.load(folder)
     return Catalogue(streams=())
@@ -109,7 +111,7 @@ def _catalogue(folder: Path | None) -> Catalogue:
 def _environment() -> str:
     """The stack's environment, whose number of replicas the cluster has."""
     try:
-        environment = projects.configured(options.stack, "environment")[1]
+        environment = project.configured(options.stack, "environment")[1]
     except ProjectError:
         environment = short_name(options.stack)
     return str(environment) if environment in LEVELS else "dev"
@@ -143,7 +145,7 @@ def _write(folder: Path, plan: Import, owner: str) -> None:
 
 
 def _kafka_section() -> Mapping[str, Any]:
-    return projects.mapping(projects.configured(options.stack, "kafka")[1])
+    return project.mapping(project.configured(options.stack, "kafka")[1])
 
 
 def _adopt(names: list[str], *, is_ours: bool) -> None:
@@ -157,11 +159,11 @@ def _adopt(names: list[str], *, is_ours: bool) -> None:
     places = {f"{_ADOPT}[{place}]": name for place, name in enumerate(more, len(present))}
     values = [f"--plaintext={key}={name}" for key, name in places.items()]
     try:
-        pulumi.ask("config", "set-all", "--path", *values, "--stack", options.stack)
+        pulumi_cli.ask("config", "set-all", "--path", *values, "--stack", options.stack)
         for key, name in places.items():
             if _NO_TEXT.fullmatch(name):
                 typed = ("--path", "--type", "string", "--stack", options.stack)
-                pulumi.ask("config", "set", *typed, "--", key, name)
-    except pulumi.PulumiError as error:
+                pulumi_cli.ask("config", "set", *typed, "--", key, name)
+    except pulumi_cli.PulumiError as error:
         raise ProjectError(f"{error}\nThe catalogue is written. Now {listed}") from None
     note(f"{len(more)} topics are in {_ADOPT}: `pulumi preview --stack {options.stack}` shows what changes")

@@ -12,22 +12,23 @@ from typing import Annotated, Any, NamedTuple
 import typer
 from confluent_kafka import KafkaError, KafkaException, Producer
 
-from messaging.cli import input_lines, kafka, projects
-from messaging.cli.outgoing import Outgoing, encoded
+from messaging.admin.cluster import KafkaReader, words
+from messaging.admin.codec import TopicCodec
+from messaging.admin.messages import newest
+from messaging.admin.model import Offsets
+from messaging.admin.parts import attempt
+from messaging.admin.positions import GRAMMAR, stretch
+from messaging.admin.record import document, line
+from messaging.admin.scan import scan
+from messaging.admin.topics import fits
+from messaging.avro.scalars import FractionWarning
 from messaging.cli.output import Follow, Form, TopicName, note, options, show_result
-from messaging.cli.projects import Platform
-from messaging.cli.state_files import ProjectError
 from messaging.errors import MessagingError
-from messaging.reading.cluster import KafkaReader, words
-from messaging.reading.codec import TopicCodec
-from messaging.reading.messages import newest
-from messaging.reading.model import Offsets
-from messaging.reading.parts import attempt
-from messaging.reading.positions import GRAMMAR, stretch
-from messaging.reading.record import document, line
-from messaging.reading.scan import scan
-from messaging.reading.topics import fits
-from messaging.streams.avro_scalars import FractionWarning
+from messaging.operations.produce import input_lines
+from messaging.operations.produce.records import Outgoing, encoded
+from messaging.stack import connection, project
+from messaging.stack.project import Platform
+from messaging.stack.state_file import ProjectError
 
 app = typer.Typer(add_completion=False)
 
@@ -65,11 +66,11 @@ def consume(
     """
     if sum(map(bool, (offset, tail, from_beginning, group))) > 1:
         raise ProjectError("use only one of --offset, --tail, --from-beginning and --group")
-    platform, cluster = kafka.connect()
-    marks = cluster.watermarks(kafka.places_of(cluster, name, partition), kafka.deadline())
-    begin, end = (kafka.offsets(cluster, marks, position) for position in stretch(offset))
+    platform, cluster = connection.connect()
+    marks = cluster.watermarks(connection.places_of(cluster, name, partition), connection.deadline())
+    begin, end = (connection.offsets(cluster, marks, position) for position in stretch(offset))
     if group:
-        partitions = kafka.group(cluster, group).partitions
+        partitions = connection.group(cluster, group).partitions
         standing = {(partition.topic, partition.partition): partition.committed for partition in partitions}
         begin = {place: standing.get(place) or at for place, at in begin.items()}
     with decoder(platform) as codec, suppress(KeyboardInterrupt):
@@ -111,7 +112,7 @@ def is_like(
 @contextmanager
 def decoder(platform: Platform) -> Iterator[TopicCodec | None]:
     """Decodes messages by a platform's schemas; None if there is no registry."""
-    with projects.registry_of(platform) as registry:
+    with project.registry_of(platform) as registry:
         yield TopicCodec(registry) if registry else None
 
 
@@ -166,9 +167,9 @@ def produce(
     if subject and (raw or records):
         raise ProjectError("--subject encodes JSON, so it cannot be used with --raw or --records")
     warnings.simplefilter("error", FractionWarning)
-    platform, cluster = kafka.connect()
-    kafka.topic(cluster, name)
-    kafka.own(platform, cluster)
+    platform, cluster = connection.connect()
+    connection.topic(cluster, name)
+    connection.own(platform, cluster)
     settings = settings_of(cluster, name)
     extra: dict[str, Any] = {} if partition is None else {"partition": partition}
     if header:
@@ -208,7 +209,7 @@ class TopicSettings(NamedTuple):
 
 def settings_of(cluster: KafkaReader, topic: str) -> TopicSettings:
     """A topic's settings; Kafka's defaults if the user may not read them."""
-    entries, _ = attempt(lambda: cluster.topic_config(topic, kafka.deadline()))
+    entries, _ = attempt(lambda: cluster.topic_config(topic, connection.deadline()))
     settings = {entry.name: entry.value or "" for entry in entries or ()}
     needs_keys = "compact" in settings.get("cleanup.policy", "")
     return TopicSettings(int(settings.get("max.message.bytes", _BATCH)), needs_keys)

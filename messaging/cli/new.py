@@ -10,8 +10,8 @@ from typing import Annotated
 import typer
 
 import messaging
-from messaging.cli import pulumi
-from messaging.cli.state_files import ProjectError, find_project
+from messaging.stack import pulumi_cli
+from messaging.stack.state_file import ProjectError, find_project
 from messaging.stack_files import PROJECT_FILE
 from messaging.streams import catalogue, schema_history, stream_docs
 
@@ -72,5 +72,5 @@ def ready() -> None:
             run("messaging.plugins.cli")
         finally:
             cli.terminate()
-    pulumi.ask("stack", "select", "--create", "dev")
+    pulumi_cli.ask("stack", "select", "--create", "dev")
     typer.echo("Everything is ready. Next, start the platform: `pulumi up --stack dev`")

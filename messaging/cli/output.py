@@ -19,9 +19,9 @@ from typing import Annotated, Any, ClassVar
 import typer
 from typer.core import TyperGroup, TyperOption
 
+from messaging.admin import formats
 from messaging.cli.postponing import postponed
 from messaging.errors import MessagingError
-from messaging.reading import formats
 
 
 class Form(StrEnum):
@@ -118,10 +118,10 @@ def verbs(name: str, text: str, **modules: str) -> typer.Typer:
 
 def known_topics(incomplete: str) -> list[str]:
     """Topics for shell completion, without asking a broker."""
-    from messaging.cli import projects
+    from messaging.stack import project
 
     with suppress(MessagingError):
-        names = projects.platform_of(options.stack).topics
+        names = project.platform_of(options.stack).topics
         return [name for name in names if name.startswith(incomplete)]
     return []
 

@@ -16,13 +16,14 @@ from typing import Annotated
 
 import typer
 
-from messaging.cli import output, placement
+from messaging.cli import output
 from messaging.cli.output import Execute, note
-from messaging.cli.placement import Key, Move
-from messaging.cli.stacks import KafkaNodes, on_host
-from messaging.cli.state_files import ProjectError
 from messaging.kafka import cluster
 from messaging.kafka.protocol import Address, NodeError
+from messaging.operations.rebalance import placement
+from messaging.operations.rebalance.placement import Key, Move
+from messaging.stack.containers import KafkaNodes, on_host
+from messaging.stack.state_file import ProjectError
 
 app = typer.Typer(add_completion=False)
 

@@ -8,9 +8,10 @@ from typing import Annotated, Any
 
 import typer
 
-from messaging.cli import output, pulumi, states
+from messaging.cli import output
 from messaging.cli.output import DryRun, note, options
-from messaging.cli.state_files import ProjectError
+from messaging.stack import pulumi_cli, state
+from messaging.stack.state_file import ProjectError
 from messaging.stack_files import file_name
 
 app = typer.Typer(add_completion=False)
@@ -28,14 +29,14 @@ def release(
     """Stop managing a stream or topic. It stays in Kafka with its messages, queues and schemas."""
     if options.brokers:
         raise ProjectError("release changes a stack's state, not a cluster. Leave out --brokers")
-    states.settled(options.stack)  # a run that ended between export and import would be overwritten
-    exported = json.loads(pulumi.ask("stack", "export", "--stack", options.stack))
+    state.settled(options.stack)  # a run that ended between export and import would be overwritten
+    exported = json.loads(pulumi_cli.ask("stack", "export", "--stack", options.stack))
     exported["deployment"], topics = released(exported.get("deployment") or {}, name)
     if not dry_run:
         with tempfile.NamedTemporaryFile("w", suffix=".json") as file:
             json.dump(exported, file)
             file.flush()
-            pulumi.ask("stack", "import", "--file", file.name, "--stack", options.stack)
+            pulumi_cli.ask("stack", "import", "--file", file.name, "--stack", options.stack)
     output.show([{"topic": topic, "released": not dry_run} for topic in topics])
     if not dry_run:
         note(

@@ -12,19 +12,22 @@ import docker.errors
 import requests
 import typer
 
-from messaging.cli import interrupted, lost_hosts, output, pulumi, states
+from messaging.cli import output
 from messaging.cli.output import DryRun, note
-from messaging.cli.stack_state import SCHEMAS_TOPIC, Loss, lost, unled_in
-from messaging.cli.stacks import StackOnHost, on_host, unanswered
-from messaging.cli.state_files import ProjectError
-from messaging.cli.states import Item, State
 from messaging.kafka import cluster
 from messaging.kafka.availability import NO_BROKER
 from messaging.kafka.cluster import View
 from messaging.kafka.protocol import NodeError
 from messaging.listing import some
 from messaging.naming import BROKER, CONTROLLER, SCHEMA_REGISTRY, data_volume
+from messaging.operations.repair import killed_run, lost_hosts
 from messaging.report.preview import CREATE, DELETE, REPLACE, UPDATE
+from messaging.stack import pulumi_cli
+from messaging.stack import state as states
+from messaging.stack.containers import StackOnHost, on_host, unanswered
+from messaging.stack.declared import SCHEMAS_TOPIC, Loss, lost, unled_in
+from messaging.stack.state import Item, State
+from messaging.stack.state_file import ProjectError
 
 _ASLEEP = frozenset({"exited", "created", "dead", "paused"})
 _STAND_BY = frozenset(
@@ -68,7 +71,7 @@ def repair(
 def settle(host: StackOnHost, *, dry_run: bool) -> list[str]:
     """Clears what a killed run left in the way of the next `pulumi up`; what it did, or would do."""
     stack = host.stack
-    if not interrupted.unfinished(states.deployment(stack) or {}):
+    if not killed_run.unfinished(states.deployment(stack) or {}):
         return []
     state = states.settled(stack)  # an error while a run goes on
     lost_hosts.refuse_another_engine(host, state)
@@ -76,11 +79,11 @@ def settle(host: StackOnHost, *, dry_run: bool) -> list[str]:
     topics: set[str] = set()
     with suppress(NodeError):
         topics = {partition.topic for partition in host.nodes(broker=False).look()[1].partitions}
-    left = interrupted.leftovers(deployment, host.items(), topics)
+    left = killed_run.leftovers(deployment, host.items(), topics)
     if left.steps and not dry_run:
         host.remove(left.objects)
         if left.topics:
-            interrupted.add_topics(stack, left.topics)
+            killed_run.add_topics(stack, left.topics)
         note(_finish(stack))
     return left.steps
 
@@ -136,7 +139,7 @@ def mend(host: StackOnHost, *, dry_run: bool, accept_loss: bool) -> list[str]:
             lost_hosts.wait_for_quorum(host, state, gone)
         if "--target" in refresh:
             note(f"updating the state of {', '.join(one.name for one in gone)}")
-            pulumi.ask(*refresh)
+            pulumi_cli.ask(*refresh)
         if gone or accept_loss:
             _up(stack, again)
     if not patient:
@@ -145,7 +148,7 @@ def mend(host: StackOnHost, *, dry_run: bool, accept_loss: bool) -> list[str]:
         host.restart(registries)
         if state.declared.urns:
             note("removing what is lost from the state")
-            pulumi.ask(*_refresh(stack, state.declared.urns))
+            pulumi_cli.ask(*_refresh(stack, state.declared.urns))
         _up(stack)
     return done
 
@@ -182,7 +185,7 @@ def _up(stack: str, again: Iterable[str] = ()) -> None:
     """Deploys what is gone, and ``again`` what Pulumi takes for done."""
     note("creating it again: pulumi up")
     options = ("--yes", "--skip-preview", "--suppress-outputs", *_replace(again))
-    pulumi.ask("up", *options, "--stack", stack, shown=True)
+    pulumi_cli.ask("up", *options, "--stack", stack, shown=True)
 
 
 def _replace(urns: Iterable[str]) -> list[str]:
@@ -198,7 +201,7 @@ def _refuse_undeployed(
     done `again` has the URNs of resources.
     """
     lost = _IN_KAFKA if accept_loss else ()
-    planned = pulumi.preview(stack, *_replace(again)).steps
+    planned = pulumi_cli.preview(stack, *_replace(again)).steps
     steps = [step for step in planned if step.type not in _STAND_BY and step.urn not in again]
     found = [
         f"{step.operation} {step.name}"

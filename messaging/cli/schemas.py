@@ -8,17 +8,19 @@ from typing import Annotated
 
 import typer
 
-from messaging.cli import output, projects
+from messaging.admin import subjects
+from messaging.admin.codec import LANGUAGES
+from messaging.avro import schema as avro
+from messaging.avro.compatibility import LEVELS
+from messaging.cli import output
 from messaging.cli.output import Form, Yes, options
-from messaging.cli.projects import text_in, unknown
-from messaging.cli.state_files import ProjectError, find_project
-from messaging.reading import subjects
-from messaging.reading.codec import LANGUAGES
-from messaging.streams import avro, catalogue, schema_history, stream_docs
-from messaging.streams.avro_compatibility import LEVELS
+from messaging.registry.check import refusal, registered_references, wanted_of
+from messaging.registry.client import AVRO, RegisteredSchema, RegistryClient
+from messaging.stack import project
+from messaging.stack.project import text_in, unknown
+from messaging.stack.state_file import ProjectError, find_project
+from messaging.streams import catalogue, schema_history, stream_docs
 from messaging.streams.model import Catalogue
-from messaging.streams.registry_check import refusal, registered_references, wanted_of
-from messaging.streams.schema_registry import AVRO, RegisteredSchema, RegistryClient
 from messaging.texts import read_text
 
 app = output.verbs("schema", "Schemas: in the Schema Registry, and in git (check, record).")
@@ -192,9 +194,7 @@ def delete(name: Name, version: Number = None, yes: Yes = False) -> None:
     with _subject(name) as (registry, subject):
         _version(registry, subject, version)
         removed = subject if version is None else f"version {version} of {subject}"
-        output.ask_for(
-            subject, f"This hides {removed} in {projects.platform_of(options.stack).name}", yes=yes
-        )
+        output.ask_for(subject, f"This hides {removed} in {project.platform_of(options.stack).name}", yes=yes)
         if version is None:
             registry.delete(subject)
         else:
@@ -222,7 +222,7 @@ def config_(
 def register_iot_schemas() -> None:
     """Register deleted subjects of the catalogue again, as they were deployed."""
     # In the state's order, shared types come before the subjects that reference them.
-    resources = projects.resources_of(options.stack)
+    resources = project.resources_of(options.stack)
     declared = [wanted_of(resource["inputs"]) for resource in resources if resource["type"] == _SUBJECT]
     with _registry() as registry:
         missing = {subject.name for subject in declared} - registry.subjects()
@@ -240,7 +240,7 @@ def register_iot_schemas() -> None:
 
 @contextmanager
 def _registry() -> Iterator[RegistryClient]:
-    with projects.registry_of(projects.platform_of(options.stack)) as registry:
+    with project.registry_of(project.platform_of(options.stack)) as registry:
         if registry is None:
             raise ProjectError("say where it is: messaging --registry http://host:8081 schema ...")
         yield registry

@@ -6,8 +6,8 @@ import os
 import sys
 from itertools import pairwise
 
-from messaging.cli import state_files
 from messaging.errors import MessagingError
+from messaging.stack import state_file
 
 _STACK = ("-s", "--stack", "-e", "--env")
 
@@ -33,8 +33,8 @@ def _topics(words: list[str]) -> list[str]:
     stacks = [after for word, after in pairwise(words) if word in _STACK]
     stack = stacks[-1] if stacks else os.environ.get("PULUMI_STACK") or "dev"
     try:
-        resources = state_files.read_file(state_files.find_project(), stack) or ()
+        resources = state_file.read_file(state_file.find_project(), stack) or ()
     except MessagingError:
         return []
-    topics = state_files.outputs_in(resources).get("topics", ())
+    topics = state_file.outputs_in(resources).get("topics", ())
     return [name for name in topics if name.startswith(begun)]

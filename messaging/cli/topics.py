@@ -16,16 +16,17 @@ from confluent_kafka.admin import (
     ResourceType,
 )
 
-from messaging.changing.answers import answer
-from messaging.cli import kafka, output, projects
+from messaging.admin import dead_letters
+from messaging.admin.alter.answers import answer
+from messaging.admin.cluster import KafkaReader
+from messaging.admin.model import Partition, Place, Topic, Watermarks
+from messaging.admin.parts import attempt
+from messaging.admin.topics import fits, messages_in
+from messaging.cli import output
 from messaging.cli.output import DryRun, Form, Internal, TopicName, TopicNames, Yes, options
-from messaging.cli.projects import Platform
-from messaging.cli.state_files import ProjectError
-from messaging.reading import dead_letters
-from messaging.reading.cluster import KafkaReader
-from messaging.reading.model import Partition, Place, Topic, Watermarks
-from messaging.reading.parts import attempt
-from messaging.reading.topics import fits, messages_in
+from messaging.stack import connection, project
+from messaging.stack.project import Platform
+from messaging.stack.state_file import ProjectError
 
 app = output.verbs(
     "topic", "Topics and their messages.", consume="messages", produce="messages", release="release"
@@ -47,8 +48,8 @@ def list_(
     every: Annotated[bool, typer.Option("--all", "-a", help="Dead letter queues and internal ones.")] = False,
 ) -> None:
     """List topics. In the table, dead letter queues are a column of their streams."""
-    _, cluster = kafka.connect()
-    there = cluster.metadata(kafka.deadline()).topics
+    _, cluster = connection.connect()
+    there = cluster.metadata(connection.deadline()).topics
     fitting = [topic for topic in there.values() if fits(topic.name, pattern)]
     shown = [topic for topic in fitting if internal or every or not topic.internal]
     if options.output is not Form.TABLE:
@@ -57,7 +58,7 @@ def list_(
     listed = shown if every else dead_letters.without_queues(shown)
     queues = {topic.name: dead_letters.queues_of(topic.name, there) for topic in listed}
     places = sorted({place for found in queues.values() for queue in found for place in queue.places})
-    marks, problem = attempt(lambda: cluster.watermarks(places, kafka.deadline()))
+    marks, problem = attempt(lambda: cluster.watermarks(places, connection.deadline()))
     output.show(
         [_brief(topic) | {"deadLetters": messages_in(queues[topic.name], marks or {})} for topic in listed]
     )
@@ -75,15 +76,15 @@ def describe(
     ] = None,
 ) -> None:
     """Show messages, size on disk, replicas in sync and the lag of those who read."""
-    from messaging.reading import groups  # `list` does not wait for it
+    from messaging.admin import groups  # `list` does not wait for it
 
-    _, cluster = kafka.connect()
-    there = cluster.metadata(kafka.deadline()).topics.values()
-    named = [kafka.topic(cluster, name) for name in names or ()]
+    _, cluster = connection.connect()
+    there = cluster.metadata(connection.deadline()).topics.values()
+    named = [connection.topic(cluster, name) for name in names or ()]
     chosen = named or [topic for topic in there if not topic.internal]
-    marks = cluster.watermarks([place for topic in chosen for place in topic.places], kafka.deadline())
+    marks = cluster.watermarks([place for topic in chosen for place in topic.places], connection.deadline())
     sizes = _sizes(cluster)
-    readers = groups.list_groups(cluster, kafka.deadline(), most=_MOST_GROUPS).rows
+    readers = groups.list_groups(cluster, connection.deadline(), most=_MOST_GROUPS).rows
     rows: list[dict[str, Any]] = []
     by_offsets: list[str] = []
     for topic in chosen:
@@ -92,7 +93,9 @@ def describe(
         own_marks = {place: marks[place] for place in topic.places if place in marks}
         counted = _counted(cluster, own_marks) if named and size <= _READ * topic.replication else None
         by_offsets += [topic.name] if counted is None else []
-        reading = [kafka.of_topic(reader, topic.name) for reader in readers if topic.name in reader.topics]
+        reading = [
+            connection.of_topic(reader, topic.name) for reader in readers if topic.name in reader.topics
+        ]
         lags = [one.lag for one in reading if one.lag is not None]
         row = _brief(topic) | {
             "messages": sum(mark.count for mark in own_marks.values()) if counted is None else counted,
@@ -102,7 +105,7 @@ def describe(
         if not named or options.output is Form.NAME:
             rows.append(row)
             continue
-        entries = cluster.topic_config(topic.name, kafka.deadline())
+        entries = cluster.topic_config(topic.name, connection.deadline())
         settings = {entry.name: entry.value for entry in entries if not entry.default}
         groups_there = [{"group": one.group.id, "state": one.group.state, "lag": one.lag} for one in reading]
         if options.output is Form.TABLE:
@@ -132,10 +135,10 @@ def create(
     dry_run: DryRun = False,
 ) -> None:
     """Create topics by hand. Those that must always be there belong into the catalogue."""
-    platform, cluster = kafka.connect()
-    metadata = cluster.metadata(kafka.deadline())
+    platform, cluster = connection.connect()
+    metadata = cluster.metadata(connection.deadline())
     settings = _assignments(config)
-    admin = kafka.own(platform, cluster)
+    admin = connection.own(platform, cluster)
     if at_most and replicas:  # not more copies than there are brokers
         replicas = min(replicas, len(metadata.brokers))
 
@@ -151,12 +154,12 @@ def create(
 @app.command()
 def delete(names: TopicNames, yes: Yes = False) -> None:
     """Delete topics with their messages."""
-    platform, cluster = kafka.connect()
-    found = [kafka.topic(cluster, name) for name in names]
-    admin = kafka.own(platform, cluster)
+    platform, cluster = connection.connect()
+    found = [connection.topic(cluster, name) for name in names]
+    admin = connection.own(platform, cluster)
     for topic in found:
         count = sum(
-            watermark.count for watermark in cluster.watermarks(topic.places, kafka.deadline()).values()
+            watermark.count for watermark in cluster.watermarks(topic.places, connection.deadline()).values()
         )
         loss = f"This deletes {topic.name} of {platform.name} with up to {count:,} messages"
         if topic.name in platform.topics:
@@ -173,11 +176,11 @@ def alter(name: TopicName, partitions: Partitions = None, config: Settings = Non
         raise ProjectError(
             f"nothing was changed: name a new value for {name}, such as -p 12 or -c retention.ms=1"
         )
-    platform, cluster = kafka.connect()
-    before = len(kafka.topic(cluster, name).partitions)
+    platform, cluster = connection.connect()
+    before = len(connection.topic(cluster, name).partitions)
     changes = _assignments(config)
-    admin = kafka.own(platform, cluster)
-    kafka.confirm_change(platform, name, yes=yes)
+    admin = connection.own(platform, cluster)
+    connection.confirm_change(platform, name, yes=yes)
     if partitions is not None:
         what = f"{name} has {before} partitions and did not get {partitions}"
         answer(admin.create_partitions([NewPartitions(name, partitions)])[name], what)
@@ -198,14 +201,14 @@ def config_(
     yes: Yes = False,
 ) -> None:
     """Show a topic's settings, or change them."""
-    platform, cluster = kafka.connect()
-    kafka.topic(cluster, name)
+    platform, cluster = connection.connect()
+    connection.topic(cluster, name)
     if change or unset:
         changes = _assignments(change) | dict.fromkeys(unset or ())
-        kafka.confirm_change(platform, name, yes=yes)
+        connection.confirm_change(platform, name, yes=yes)
         output.show_result("\n".join(_set(platform, cluster, name, changes)), topic=name, settings=changes)
         return
-    entries = cluster.topic_config(name, kafka.deadline())
+    entries = cluster.topic_config(name, connection.deadline())
     shown = [entry for entry in entries if every or not entry.default]
     output.show([{"setting": one.name, "value": one.value, "source": one.source} for one in shown])
 
@@ -217,37 +220,37 @@ def trim(
     yes: Yes = False,
 ) -> None:
     """Delete a topic's oldest messages."""
-    from messaging.reading.positions import position  # `list` does not wait for it
+    from messaging.admin.positions import position  # `list` does not wait for it
 
-    platform, cluster = kafka.connect()
-    topic = kafka.topic(cluster, name)
-    marks = cluster.watermarks(topic.places, kafka.deadline())
-    ends = kafka.offsets(cluster, marks, position(before))
+    platform, cluster = connection.connect()
+    topic = connection.topic(cluster, name)
+    marks = cluster.watermarks(topic.places, connection.deadline())
+    ends = connection.offsets(cluster, marks, position(before))
     lost = sum(ends[place] - marks[place].low for place in marks)
-    admin = kafka.own(platform, cluster)
+    admin = connection.own(platform, cluster)
     if not lost:
         output.show_result(f"{name} has no messages before {before}", topic=name, deleted=0)
         return
     output.ask_for(
         name, f"This deletes up to {lost:,} of the oldest messages of {name} in {platform.name}", yes=yes
     )
-    kafka.delete_before(admin, ends)
+    connection.delete_before(admin, ends)
     output.show_result(f"deleted {lost} messages of {name}", topic=name, deleted=lost)
 
 
 @app.command("create-iot-topics")
 def create_iot_topics() -> None:
     """Make again what somebody has deleted of the catalogue's topics, as they were deployed."""
-    platform, cluster = kafka.connect()
-    there = cluster.metadata(kafka.deadline()).topics
-    resources = projects.resources_of(options.stack)
+    platform, cluster = connection.connect()
+    there = cluster.metadata(connection.deadline()).topics
+    resources = project.resources_of(options.stack)
     wanted = {
         one["name"]: NewTopic(
             one["name"], int(one["partitions"]), int(one["replicationFactor"]), config=one.get("config") or {}
         )
         for one in (resource["inputs"] for resource in resources if resource["type"] == _TOPIC)
     }
-    admin = kafka.own(platform, cluster)
+    admin = connection.own(platform, cluster)
     output.each("created", sorted(wanted.keys() - there), lambda name: _create(admin, wanted[name]))
     if options.output is not Form.JSON:
         typer.echo(f"all {len(wanted)} topics of the catalogue are there")
@@ -284,9 +287,9 @@ def _partition(
 
 def _counted(cluster: KafkaReader, marks: Mapping[Place, Watermarks]) -> int | None:
     """How many messages a consumer gets of these partitions; None if they cannot be read."""
-    from messaging.backup import batches
-    from messaging.backup.log import Log
     from messaging.kafka.protocol import NodeError
+    from messaging.operations.backup import batches
+    from messaging.operations.backup.log import Log
 
     count = 0
     with closing(Log(cluster, throttled_seconds=15)) as log:
@@ -307,7 +310,7 @@ def _sizes(cluster: KafkaReader) -> dict[Place, int]:
     from messaging.kafka.protocol import NodeError
 
     found: Counter[Place] = Counter()
-    for broker in cluster.addresses(kafka.deadline()):
+    for broker in cluster.addresses(connection.deadline()):
         try:
             found.update(log_sizes(broker))
         except NodeError as error:
@@ -332,7 +335,7 @@ def _set(platform: Platform, cluster: KafkaReader, name: str, wanted: Mapping[st
         for setting, value in wanted.items()
     ]
     resource = ConfigResource(ResourceType.TOPIC, name, incremental_configs=entries)
-    admin = kafka.own(platform, cluster)  # an answer needs it as long as it is on its way
+    admin = connection.own(platform, cluster)  # an answer needs it as long as it is on its way
     (future,) = admin.incremental_alter_configs([resource]).values()
     answer(future, f"the settings of {name} stay as they are")
     if name in platform.topics:

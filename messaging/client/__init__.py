@@ -5,7 +5,7 @@ from messaging.client.errors import InvalidMessage, SettingsError, Unavailable, 
 from messaging.client.message import Message
 from messaging.client.partition import Event
 from messaging.client.producer import Producer
-from messaging.streams.schema_registry import RegistryError
+from messaging.registry.client import RegistryError
 
 __all__ = [
     "Consumer",

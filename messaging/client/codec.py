@@ -10,17 +10,17 @@ import time
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
+from messaging.avro.decoder import ResolutionError
 from messaging.client.errors import InvalidMessage, SettingsError, Unreadable
 from messaging.client.letters import stream_of
 from messaging.client.refusals import schema_missing
-from messaging.streams import wire
-from messaging.streams.avro_decoder import ResolutionError
-from messaging.streams.schema_registry import RegistryError, UnreachableError
+from messaging.registry import wire
+from messaging.registry.client import RegistryError, UnreachableError
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from messaging.streams.schema_registry import RegistryClient
+    from messaging.registry.client import RegistryClient
 
 PATIENCE = 2.0
 """How long to wait for a missing schema, in seconds: registries with several nodes replicate late."""

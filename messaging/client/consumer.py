@@ -29,8 +29,8 @@ from messaging.client.login import Login
 from messaging.client.partition import PARTITION_END, Left, Partition, Work
 from messaging.client.producer import Producer
 from messaging.client.threads import in_thread
+from messaging.registry.client import RegistryError
 from messaging.streams.dead_letters import queue_names
-from messaging.streams.schema_registry import RegistryError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence

@@ -15,7 +15,7 @@ from confluent_kafka import KafkaError
 from messaging.client import letters, refusals
 from messaging.client.errors import InvalidMessage, Unprocessable, Unreadable
 from messaging.client.message import Message
-from messaging.streams.schema_registry import RegistryError
+from messaging.registry.client import RegistryError
 
 if TYPE_CHECKING:
     from collections.abc import Callable

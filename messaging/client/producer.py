@@ -21,7 +21,7 @@ from messaging.client.errors import SettingsError
 from messaging.client.poller import Poller
 from messaging.client.threads import in_event_loop, in_thread
 from messaging.errors import MessagingError
-from messaging.streams.schema_registry import UnreachableError
+from messaging.registry.client import UnreachableError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence

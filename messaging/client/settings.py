@@ -10,8 +10,8 @@ from urllib.parse import urlsplit
 import confluent_kafka
 
 from messaging.client.errors import SettingsError
+from messaging.registry.client import RegistryClient, UnreachableError
 from messaging.security.credentials import Credentials, Files
-from messaging.streams.schema_registry import RegistryClient, UnreachableError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping

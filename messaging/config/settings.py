@@ -18,7 +18,6 @@ from pulumi.runtime.config import CONFIG, get_config_env, is_config_secret
 import messaging
 from messaging.config import cluster_settings, existing_cluster, hosts, keys, monitoring_settings, rules
 from messaging.config.cluster_settings import Cluster, Java, java
-from messaging.config.documents import DocumentError, read_json, read_yaml_file
 from messaging.config.environments import LEVELS, Level
 from messaging.config.existing_cluster import ExistingCluster
 from messaging.config.fields import Fault, Fields
@@ -28,6 +27,7 @@ from messaging.config.monitoring_settings import SECRETS, Monitoring
 from messaging.config.rules import Key, choice
 from messaging.config.security import DONE, OPEN, PLAIN, Security, read_security
 from messaging.config.site import ADVERTISED_HOST, IMAGE_SOURCE, LOCALHOST, warning
+from messaging.documents import DocumentError, read_json, read_yaml_file
 from messaging.naming import Owner
 from messaging.security.credentials import Login
 

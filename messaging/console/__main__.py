@@ -15,16 +15,16 @@ from pathlib import Path
 
 from waitress import create_server
 
-from messaging.config.documents import DocumentError, read_yaml_file
+from messaging.admin.cluster import KafkaReader
+from messaging.admin.messages import REGISTRY_SECONDS
+from messaging.admin.prometheus import Prometheus
 from messaging.console.app import create_app
 from messaging.console.views import Cluster
+from messaging.documents import DocumentError, read_yaml_file
 from messaging.errors import MessagingError
-from messaging.reading.cluster import KafkaReader
-from messaging.reading.messages import REGISTRY_SECONDS
-from messaging.reading.prometheus import Prometheus
+from messaging.registry.client import RegistryClient
 from messaging.security import client_settings
 from messaging.security.client_settings import ClientSettingsError
-from messaging.streams.schema_registry import RegistryClient
 
 THREADS = 8
 MAX_BODY_BYTES = 64 * 1024  # nothing is ever uploaded

@@ -12,11 +12,11 @@ from typing import Any
 from flask import Blueprint, Flask, Response, abort, make_response, render_template, request, url_for
 from werkzeug.exceptions import HTTPException, MethodNotAllowed
 
+from messaging.admin import coordinators, formats  # noqa: F401 - no page should wait for coordinators to load
+from messaging.admin.dead_letters import SUFFIXES
+from messaging.admin.parts import gather
 from messaging.console import metrics, views
 from messaging.console.views import Cluster, View
-from messaging.reading import coordinators, formats  # noqa: F401 - no page should wait for coordinators to load
-from messaging.reading.dead_letters import SUFFIXES
-from messaging.reading.parts import gather
 
 READS = ("GET", "HEAD")
 HEADERS = {

@@ -13,9 +13,9 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from messaging.reading import formats
-from messaging.reading.parts import Deadline
-from messaging.reading.prometheus import Prometheus
+from messaging.admin import formats
+from messaging.admin.parts import Deadline
+from messaging.admin.prometheus import Prometheus
 
 FOLDER = Path("/etc/dashboards")
 WIDTH, HEIGHT = 600, 180

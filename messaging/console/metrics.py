@@ -8,10 +8,10 @@ from collections.abc import Iterable, Mapping
 from functools import partial
 from itertools import chain
 
-from messaging.reading.cluster import KafkaReader
-from messaging.reading.groups import GroupLag, list_groups
-from messaging.reading.model import Metadata, Place, Watermarks
-from messaging.reading.parts import Deadline, attempt, gather
+from messaging.admin.cluster import KafkaReader
+from messaging.admin.groups import GroupLag, list_groups
+from messaging.admin.model import Metadata, Place, Watermarks
+from messaging.admin.parts import Deadline, attempt, gather
 
 CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8"
 

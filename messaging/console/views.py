@@ -8,15 +8,15 @@ from typing import Any
 
 from flask import abort, request
 
+from messaging.admin import dead_letters, groups, messages, subjects, topics
+from messaging.admin.cluster import KafkaReader
+from messaging.admin.messages import Query
+from messaging.admin.parts import Deadline, attempt
+from messaging.admin.positions import PositionError, moment
+from messaging.admin.prometheus import Prometheus
+from messaging.admin.search import Texts
 from messaging.console import boards
-from messaging.reading import dead_letters, groups, messages, subjects, topics
-from messaging.reading.cluster import KafkaReader
-from messaging.reading.messages import Query
-from messaging.reading.parts import Deadline, attempt
-from messaging.reading.positions import PositionError, moment
-from messaging.reading.prometheus import Prometheus
-from messaging.reading.search import Texts
-from messaging.streams.schema_registry import RegistryClient
+from messaging.registry.client import RegistryClient
 
 Readers = Mapping[str, Callable[[Deadline], Any]]
 

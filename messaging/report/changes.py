@@ -5,7 +5,7 @@ from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from typing import Any, Self
 
-from messaging.config.documents import load_json
+from messaging.documents import load_json
 from messaging.engine_ping import STAND_IN
 from messaging.report import retention
 from messaging.report.preview import (

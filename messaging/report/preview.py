@@ -9,7 +9,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from messaging.config.documents import load_json
+from messaging.documents import load_json
 from messaging.errors import MessagingError
 
 CONTAINER = "docker:index/container:Container"

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from messaging import stack_files
-from messaging.config.documents import read_yaml_strings
+from messaging.documents import read_yaml_strings
 from messaging.report.changes import differences
 from messaging.texts import LimitError, read_bytes, read_text
 

@@ -9,14 +9,15 @@ from graphlib import CycleError, TopologicalSorter
 from pathlib import Path
 from typing import Any
 
-from messaging.config.documents import read_placed_yaml
+from messaging.avro import schema as avro
+from messaging.avro.compatibility import Version, breaches
+from messaging.avro.schema import AvroSchema
 from messaging.config.fields import Fault, Fields
 from messaging.config.rules import FOREVER, RETENTION, read
+from messaging.documents import read_placed_yaml
 from messaging.errors import MessagingError
 from messaging.security.own_users import reserved
-from messaging.streams import avro, schema_history
-from messaging.streams.avro import AvroSchema
-from messaging.streams.avro_compatibility import Version, breaches
+from messaging.streams import schema_history
 from messaging.streams.catalogue_keys import (
     ALL_QUEUES,
     CATALOGUE,

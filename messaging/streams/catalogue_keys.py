@@ -8,6 +8,7 @@ import re
 from decimal import Decimal
 from typing import Any
 
+from messaging.avro.compatibility import LEVELS
 from messaging.config.rules import (
     RETENTION,
     TRUTH,
@@ -23,7 +24,6 @@ from messaging.config.rules import (
     whole,
 )
 from messaging.naming import LONGEST_TOPIC, SERVICE_RULE, TOPIC_RULE
-from messaging.streams.avro_compatibility import LEVELS
 
 ENVIRONMENTS = ("dev", "prod")
 """The environments for which every stream has a size."""

@@ -7,8 +7,9 @@ it, and the components create the topics and subjects.
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from messaging.streams import avro, dead_letters
-from messaging.streams.avro import AvroSchema
+from messaging.avro import schema as avro
+from messaging.avro.schema import AvroSchema
+from messaging.streams import dead_letters
 from messaging.streams.dead_letters import DeadLetterClass
 
 LOW_VOLUME_SEGMENT_MS = 24 * 3_600_000

@@ -7,9 +7,9 @@ changed; it includes the shared types as they were then.
 import json
 from pathlib import Path
 
+from messaging.avro import schema
+from messaging.avro.compatibility import Version
 from messaging.errors import MessagingError
-from messaging.streams import avro
-from messaging.streams.avro_compatibility import Version
 from messaging.streams.model import Subject
 from messaging.texts import read_text
 
@@ -41,8 +41,8 @@ def versions(folder: Path, subject: str) -> tuple[Version, ...]:
     versions, faults = [], []
     for number, name in enumerate(expected, 1):
         try:
-            versions.append(Version(number, avro.read(read_text(place / name), {})))
-        except avro.SchemaError as error:
+            versions.append(Version(number, schema.read(read_text(place / name), {})))
+        except schema.SchemaError as error:
             faults += [(f"{at}/{name}", line, f"cannot be used: {problem}") for line, problem in error.faults]
         except (OSError, ValueError) as error:
             faults.append((f"{at}/{name}", 1, f"cannot be read: {error}"))

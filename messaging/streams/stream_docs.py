@@ -8,8 +8,8 @@ from collections.abc import Iterable, Iterator
 from typing import Any
 from urllib.parse import quote
 
+from messaging.avro import schema as avro
 from messaging.config.rules import DURATION_SECONDS, Key
-from messaging.streams import avro
 from messaging.streams.catalogue_keys import CATALOGUE, json_schema
 from messaging.streams.model import Catalogue, Stream, Subject
 

@@ -13,7 +13,7 @@ from typing import NoReturn
 
 from host import context
 from messaging import backends
-from messaging.config.documents import read_yaml_strings
+from messaging.documents import read_yaml_strings
 from messaging.stack_files import PROJECT_FILE, configuration, file_name, short_name
 from messaging.texts import LimitError
 from plugins.cli import engine, find, passphrase

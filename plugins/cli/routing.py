@@ -10,7 +10,7 @@ from pathlib import Path
 
 from messaging import backends
 from messaging.backends import Backends
-from messaging.config.documents import read_yaml_strings
+from messaging.documents import read_yaml_strings
 from messaging.report.redact import Redactor
 from messaging.stack_files import PROJECT_FILE, short_name
 from plugins.cli import find

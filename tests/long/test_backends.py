@@ -18,7 +18,7 @@ import pytest
 import yaml
 from confluent_kafka.admin import AdminClient
 
-from messaging.cli import interrupted
+from messaging.operations.repair import killed_run
 from tests import backends, harness
 from tests.many_streams import grow_catalogue
 
@@ -120,7 +120,7 @@ def test_a_state_moves_a_colleague_joins_and_a_killed_run_is_repaired(backend, f
             assert refused.code != 0, refused.text
             assert f"pulumi cancel --stack {STACK}" in refused.err
             assert second.environment.get("PGPASSWORD", "no password") not in refused.text
-    assert interrupted.unfinished(second.pulumi("stack", "export").json()["deployment"])
+    assert killed_run.unfinished(second.pulumi("stack", "export").json()["deployment"])
 
     assert "which a killed run left, to the state" in follow(second, "One run at a time").text
     assert first.operations() == []

@@ -14,11 +14,11 @@ import pytest
 from confluent_kafka import Producer
 
 from messaging import client
-from messaging.backup import records as partitions
-from messaging.reading.cluster import KafkaReader
-from messaging.reading.parts import Deadline
-from messaging.reading.scan import scan
-from messaging.streams.schema_registry import RegistryClient, SchemaReference
+from messaging.admin.cluster import KafkaReader
+from messaging.admin.parts import Deadline
+from messaging.admin.scan import scan
+from messaging.operations.backup import records as partitions
+from messaging.registry.client import RegistryClient, SchemaReference
 from tests import cluster, harness
 from tests.platform import letters
 from tests.platform.test_backup_in_use import Kafka

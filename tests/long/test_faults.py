@@ -17,7 +17,7 @@ import pytest
 from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from components.broker_properties import DATA_FOLDER
+from components.plan.broker_properties import DATA_FOLDER
 from messaging.kafka import cluster as kafka
 from messaging.kafka import look
 from tests import harness

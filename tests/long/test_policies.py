@@ -14,7 +14,7 @@ import yaml
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic
 
 from messaging.kafka import wanted_topics
-from messaging.streams.schema_registry import RegistryClient
+from messaging.registry.client import RegistryClient
 from tests import cluster, harness, manual, package
 
 OPEN = {"messaging:listeners": {"bindAddress": "0.0.0.0", "advertisedHost": "localhost"}}  # noqa: S104

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from components import haproxy_config, platform
 from components.dynamic.haproxy import LoadBalancerConfigProvider
+from components.plan import haproxy_config, platform
 from messaging import ports
 from messaging.streams.model import Catalogue
 from tests import harness, machines

@@ -11,9 +11,9 @@ from copy import deepcopy
 from itertools import count
 from unittest.mock import patch
 
-from messaging.backup import batches, snapshot
-from messaging.backup.archive import Reader, Writer
-from messaging.replays import replay
+from messaging.operations.backup import batches, snapshot
+from messaging.operations.backup.archive import Reader, Writer
+from messaging.operations.replay import replay
 from tests.platform.history_kafka import SECONDS, Kafka, Member, number_of, until
 from tests.platform.history_model import (
     ABORTED,

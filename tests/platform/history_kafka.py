@@ -12,15 +12,15 @@ from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, C
 from typer.testing import CliRunner
 
 from messaging import client
-from messaging.backup import quotas
+from messaging.admin.cluster import KafkaReader
+from messaging.admin.parts import Deadline
+from messaging.admin.scan import scan
 from messaging.cli.main import app
 from messaging.cli.output import options
 from messaging.kafka.protocol import CLIENT_ID
-from messaging.reading.cluster import KafkaReader
-from messaging.reading.parts import Deadline
-from messaging.reading.scan import scan
-from messaging.replays import ledger
-from messaging.streams.schema_registry import RegistryClient
+from messaging.operations.backup import quotas
+from messaging.operations.replay import ledger
+from messaging.registry.client import RegistryClient
 from tests.platform.history_model import EVENTS, PARTITIONS, STATES, STREAMS
 
 SECONDS = 60

@@ -12,17 +12,17 @@ import pytest
 from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient
 
-from messaging.backup import batches, records, snapshot
-from messaging.backup.archive import Reader, Writer
-from messaging.backup.log import Log
-from messaging.backup.restoring import Restore
-from messaging.backup.schemas import DELETED, Schemas
-from messaging.changing import topic_setting
+from messaging.admin.alter import topic_setting
+from messaging.admin.cluster import KafkaReader
+from messaging.admin.model import Topic
+from messaging.admin.parts import Deadline
 from messaging.kafka.protocol import Connection, NodeError
-from messaging.reading.cluster import KafkaReader
-from messaging.reading.model import Topic
-from messaging.reading.parts import Deadline
-from messaging.streams.schema_registry import RegistryClient
+from messaging.operations.backup import batches, records, snapshot
+from messaging.operations.backup.archive import Reader, Writer
+from messaging.operations.backup.log import Log
+from messaging.operations.backup.restoring import Restore
+from messaging.operations.backup.schemas import DELETED, Schemas
+from messaging.registry.client import RegistryClient
 from tests.platform import letters
 
 pytestmark = pytest.mark.filterwarnings("ignore:(read|open)_text is deprecated")  # kafka-python's

@@ -10,18 +10,18 @@ import pytest
 from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from messaging.backup import batches, quotas, records, replays, snapshot
-from messaging.backup.archive import Reader, Writer
-from messaging.backup.log import Log, watermarks
-from messaging.backup.restoring import Restore
-from messaging.changing import groups, topic_setting
+from messaging.admin.alter import groups, topic_setting
+from messaging.admin.cluster import KafkaReader
+from messaging.admin.parts import Deadline
 from messaging.errors import MessagingError
 from messaging.kafka import cluster as nodes
 from messaging.kafka import protocol
-from messaging.reading.cluster import KafkaReader
-from messaging.reading.parts import Deadline
-from messaging.replays import ledger
-from messaging.streams.schema_registry import RegistryClient
+from messaging.operations.backup import batches, quotas, records, replays, snapshot
+from messaging.operations.backup.archive import Reader, Writer
+from messaging.operations.backup.log import Log, watermarks
+from messaging.operations.backup.restoring import Restore
+from messaging.operations.replay import ledger
+from messaging.registry.client import RegistryClient
 from tests import harness
 from tests.older_broker import REDPANDA_24_3, OlderBroker
 

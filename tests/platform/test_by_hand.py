@@ -7,7 +7,7 @@ import yaml
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewPartitions
 
-from messaging.cli import interrupted
+from messaging.operations.repair import killed_run
 from tests import harness
 
 TOPIC = "changed-by-hand"
@@ -111,7 +111,7 @@ def test_a_topic_that_a_killed_run_was_creating_comes_into_the_state(project, mo
     monkeypatch.chdir(project.root)
     for name, value in project.variables().items():
         monkeypatch.setenv(name, value)
-    interrupted.add_topics("dev", [TOPIC])
+    killed_run.add_topics("dev", [TOPIC])
 
     project.up("--skip-preview")
     assert project.operations() == []

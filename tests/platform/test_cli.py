@@ -10,7 +10,7 @@ from contextlib import closing, suppress
 import pytest
 from confluent_kafka import Producer
 
-from messaging.streams.schema_registry import RegistryClient
+from messaging.registry.client import RegistryClient
 from tests import harness
 from tests.course import build_node_client
 from tests.platform import applications, letters

@@ -8,8 +8,8 @@ import requests
 from confluent_kafka import KafkaException
 from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic, ResourceType
 
-from messaging.streams.registry_check import refusal, wanted_of
-from messaging.streams.schema_registry import RegistryClient
+from messaging.registry.check import refusal, wanted_of
+from messaging.registry.client import RegistryClient
 from tests import evolution
 from tests.platform.conftest import CONTAINERS
 

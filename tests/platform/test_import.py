@@ -10,8 +10,8 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from messaging.kafka import cluster
 from messaging.kafka.protocol import Address
+from messaging.registry.client import RegistryClient, SchemaReference
 from messaging.streams import catalogue
-from messaging.streams.schema_registry import RegistryClient, SchemaReference
 from messaging.streams.topics import Promises, plan
 from tests import harness, importing
 from tests.platform import readings

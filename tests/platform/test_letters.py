@@ -8,7 +8,7 @@ import pytest
 from confluent_kafka import Producer
 
 from messaging import client
-from messaging.reading.scan import scan
+from messaging.admin.scan import scan
 
 LIMIT = 100_000
 

@@ -7,8 +7,8 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
+from messaging.operations.importing.entries import FoundTopic, stream_entry, topic_entry
 from messaging.streams import catalogue
-from messaging.streams.imported import FoundTopic, stream_entry, topic_entry
 from tests import manual
 
 DEFAULTS = {

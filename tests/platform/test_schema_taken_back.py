@@ -7,9 +7,9 @@ from contextlib import closing
 import pytest
 
 from components.dynamic.subject import SubjectProvider
-from messaging.streams import avro
-from messaging.streams.registry_check import refusal, wanted_of
-from messaging.streams.schema_registry import RegistryClient
+from messaging.avro import schema
+from messaging.registry.check import refusal, wanted_of
+from messaging.registry.client import RegistryClient
 
 DOOR, BATTERY = {"name": "door", "type": "string"}, {"name": "battery", "type": "int", "default": 0}
 
@@ -34,7 +34,7 @@ def test_each_return_is_the_newest_version_and_a_repeated_update_adds_none(platf
             provider.update(name, state, news)  # a run that was killed before it saved the state
             state = provider.update(name, state, news).outs
             newest = registry.latest(name)
-            assert avro.same(newest.text, text)
+            assert schema.same(newest.text, text)
             assert (newest.version, state["version"], state["schemaId"]) == (number, number, newest.id)
 
         provider.delete(name, state)

@@ -8,8 +8,8 @@ from dataclasses import dataclass
 from functools import cache
 from itertools import islice
 
-from messaging.streams import avro
-from messaging.streams.avro_compatibility import unreadable
+from messaging.avro import schema
+from messaging.avro.compatibility import unreadable
 from tests.schema_cases import binary
 from tests.schema_cases.referee import NEEDS_JAVA, Verdict, verdicts
 from tests.schema_cases.schemas import Drawer
@@ -79,7 +79,7 @@ def cases(seed, count):
         for change in changes(seed, count * 3 // 2 + 10)
         if change.verdict.is_compatible
         and not change.verdict.error
-        and not unreadable(avro.read(change.reader), avro.read(change.writer))
+        and not unreadable(schema.read(change.reader), schema.read(change.writer))
     )
     taken = tuple(islice(readable, count))
     assert len(taken) == count, "too many of the drawn changes are incompatible"

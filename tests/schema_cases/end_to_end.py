@@ -9,9 +9,9 @@ import yaml
 from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient
 
-from messaging.reading.cluster import KafkaReader
-from messaging.streams.schema_registry import RegistryClient
-from messaging.streams.wire import HEADER
+from messaging.admin.cluster import KafkaReader
+from messaging.registry.client import RegistryClient
+from messaging.registry.wire import HEADER
 from tests import harness
 from tests.schema_cases import tools
 from tests.schema_cases.binary import shown

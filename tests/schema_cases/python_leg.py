@@ -10,9 +10,9 @@ from uuid import UUID
 
 import pytest
 
+from messaging.avro import schema
+from messaging.avro.compatibility import unreadable
 from messaging.client.codec import Codec
-from messaging.streams import avro
-from messaging.streams.avro_compatibility import unreadable
 from tests.schema_cases import binary
 
 OWN_RULES = ("DECIMAL_MISMATCH", "TIME_UNIT_MISMATCH")
@@ -23,15 +23,15 @@ def check_catalogue(change):
     """It takes the schemas and changes that Java takes, also as files that reference each other."""
     verdict = change.verdict
     if verdict.is_compatible is None:
-        with pytest.raises(avro.SchemaError):
-            avro.parse(change.writer), avro.parse(change.reader)
+        with pytest.raises(schema.SchemaError):
+            schema.parse(change.writer), schema.parse(change.reader)
         return
-    writer, known = avro.parse(change.writer), {}
+    writer, known = schema.parse(change.writer), {}
     for text in change.shared[:-1]:
-        shared = avro.parse(text, known)
+        shared = schema.parse(text, known)
         known[shared.name] = shared
-    assert avro.whole(avro.parse(change.shared[-1], known), known) == writer, change.name
-    reasons = [why for why in unreadable(avro.parse(change.reader), writer) if not _is_own(why)]
+    assert schema.whole(schema.parse(change.shared[-1], known), known) == writer, change.name
+    reasons = [why for why in unreadable(schema.parse(change.reader), writer) if not _is_own(why)]
     assert (not reasons) == verdict.is_compatible, (change.name, reasons)
 
 
@@ -72,10 +72,10 @@ class _Leaf:
 
 def _codec(case, newest):
     """A codec whose registry has the writer's schema with its references, and the reader's."""
-    types = {avro.read(text).name: text for text in case.shared[:-1]}
+    types = {schema.read(text).name: text for text in case.shared[:-1]}
 
     def version(number, text):
-        used = [SimpleNamespace(name=name, subject=name, version=1) for name in avro.read(text).references]
+        used = [SimpleNamespace(name=name, subject=name, version=1) for name in schema.read(text).references]
         return SimpleNamespace(id=number, kind="AVRO", text=text, references=used)
 
     schemas = {1: version(1, case.shared[-1]), 2: version(2, case.reader)}

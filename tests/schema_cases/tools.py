@@ -9,14 +9,15 @@ import re
 from decimal import Decimal
 from functools import cache
 
-from messaging.cli.outgoing import Outgoing
-from messaging.reading import record
-from messaging.reading.codec import TopicCodec
-from messaging.reading.model import Record
-from messaging.streams.wire import HEADER
+from tests.unit.reading.known import Registry
+
+from messaging.admin import record
+from messaging.admin.codec import TopicCodec
+from messaging.admin.model import Record
+from messaging.operations.produce.records import Outgoing
+from messaging.registry.wire import HEADER
 from tests.schema_cases.binary import is_decimal, plain, shown
 from tests.unit.console.conftest import FakeKafka
-from tests.unit.reading.known import Registry
 
 PAGE = "/clusters/c/topics/t/messages?mode=earliest"
 

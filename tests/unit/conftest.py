@@ -17,7 +17,7 @@ from urllib.parse import unquote
 import pytest
 
 from messaging.config import settings as configuration
-from messaging.streams.schema_registry import RegistryClient
+from messaging.registry.client import RegistryClient
 from tests.unit.configured import PINS
 
 if TYPE_CHECKING:

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-from components import platform
-from components.container_spec import arguments, built_from
+from components.plan import platform
+from components.plan.blueprint import arguments, built_from
 from messaging.streams.model import Catalogue
 from tests.conftest import IMAGES, PRODUCTION_IMAGES
 

@@ -36,7 +36,7 @@ for thread in threads:
 sys.exit("; ".join(failures) or 0)
 """
 REGISTRY = (
-    "from messaging.streams.schema_registry import RegistryClient",
+    "from messaging.registry.client import RegistryClient",
     "RegistryClient('http://localhost:1')",
 )
 ENGINE = (

@@ -11,16 +11,18 @@ from pathlib import Path
 
 import pytest
 
-from messaging.backup import archive
-from messaging.cli import input_lines, projects
-from messaging.config import documents, existing_cluster
-from messaging.config.documents import load_json, read_json, read_placed_yaml
+from messaging import documents
+from messaging.avro import schema
+from messaging.config import existing_cluster
 from messaging.config.fields import Fields, shown
+from messaging.documents import load_json, read_json, read_placed_yaml
 from messaging.errors import MessagingError
+from messaging.operations.backup import archive
+from messaging.operations.produce import input_lines
 from messaging.report import sources
 from messaging.security import client_settings
 from messaging.security.credentials import Files
-from messaging.streams import avro
+from messaging.stack import project
 from messaging.texts import MAX_FILE_BYTES, MAX_GENERATED_BYTES, MIB, LimitError, read_bytes
 from policies.guardrails import exceptions
 
@@ -148,7 +150,7 @@ def test_endless_certificates_and_settings_are_refused():
 
     for read in (
         Files(trust=str(ENDLESS)).credentials,
-        lambda: projects.text_in(ENDLESS),
+        lambda: project.text_in(ENDLESS),
         lambda: client_settings.login({"ssl.ca.location": str(ENDLESS)}),
         lambda: client_settings.login({"ssl.keystore.location": str(ENDLESS)}),
     ):
@@ -203,10 +205,10 @@ def test_long_lines_below_the_limit_stay_whole(encoding):
 def test_the_manual_states_the_limits():
     table = (ROOT / "docs" / "configuration.md").read_text().partition("## Limits of files")[2]
     sizes = (MAX_FILE_BYTES, MAX_GENERATED_BYTES, input_lines.MAX_LINE_BYTES, exceptions.MAX_MIB * MIB)
-    sizes += (avro.MAX_SIZE, archive.MAX_DOCUMENT_BYTES, archive.MAX_MEMBER_BYTES)
+    sizes += (schema.MAX_SIZE, archive.MAX_DOCUMENT_BYTES, archive.MAX_MEMBER_BYTES)
     depths = (documents.MAX_YAML_DEPTH, documents.MAX_JSON_DEPTH)
 
     assert all(f"{size // MIB} MiB" in table for size in sizes)
     assert all(f"{depth} levels" in table for depth in depths)
-    counts = (documents.MAX_YAML_VALUES, archive.MAX_DOCUMENT_VALUES, avro.MAX_DEPTH)
+    counts = (documents.MAX_YAML_VALUES, archive.MAX_DOCUMENT_VALUES, schema.MAX_DEPTH)
     assert all(f" {count:,} " in table for count in counts)

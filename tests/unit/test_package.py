@@ -62,7 +62,7 @@ def test_another_package_named_components_is_not_taken_for_a_checkout(unpacked, 
     shutil.copytree(unpacked, tmp_path, dirs_exist_ok=True)
     (tmp_path / "components").mkdir()
 
-    run(tmp_path, "import messaging.components.listeners; assert messaging.DATA.name == 'messaging'")
+    run(tmp_path, "import messaging.components.plan.listeners; assert messaging.DATA.name == 'messaging'")
 
 
 def test_what_a_state_of_the_checkout_names_is_found_in_a_new_project(unpacked):

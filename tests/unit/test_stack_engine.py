@@ -70,7 +70,7 @@ def test_an_empty_clone_with_the_same_id_is_another_engine(monkeypatch):
         containers=lambda **_: [],
         volumes=lambda _: {"Volumes": []},
     )
-    for module in ("messaging.stack_engine", "components.host_facts"):
+    for module in ("messaging.stack_engine", "components.dynamic.preflight_facts"):
         monkeypatch.setattr(f"{module}.connected", lambda _: nullcontext(client))
     claim = {"project": "messaging", "stack": "prod", "instance": "", "engine": "one"}
     guard = (

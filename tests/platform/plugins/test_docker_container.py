@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from components.container_spec import processors
+from components.plan.blueprint import processors
 from tests.platform.plugins.driver import Refused, ours_only
 
 if TYPE_CHECKING:

@@ -1,10 +1,10 @@
 """Platforms whose data is gone with a volume, as their states tell, and what of their Kafka still answers."""
 
-from messaging.cli.stacks import StackOnHost
 from messaging.kafka import cluster
 from messaging.kafka.availability import NO_BROKER, Partition, Quorum
 from messaging.kafka.cluster import Broker, View
 from messaging.kafka.protocol import Address, NodeError
+from messaging.stack.containers import StackOnHost
 from tests.unit.cli.fake_pulumi import CONTAINER, DYNAMIC, TOPIC, VOLUME, docker, resource
 
 

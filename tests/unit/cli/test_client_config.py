@@ -7,9 +7,9 @@ import subprocess
 import pytest
 from typer.testing import CliRunner
 
-from messaging.cli import pulumi as command
 from messaging.cli.main import app
 from messaging.client import settings
+from messaging.stack import pulumi_cli as command
 from tests.unit.cli.fake_pulumi import CONTAINER, docker, resource
 
 CA, OWN, KEY = (f"-----BEGIN {kind}-----\n{kind}\n-----END {kind}-----" for kind in ("CA", "OWN", "KEY"))

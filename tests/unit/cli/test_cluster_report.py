@@ -4,12 +4,12 @@ from dataclasses import replace
 
 import pytest
 
-from messaging.cli.cluster_report import Schemas, Status
-from messaging.cli.cluster_report import judge as judge_of
-from messaging.cli.stack_state import NOTHING
 from messaging.kafka.availability import NO_LEADER, Partition, Quorum
 from messaging.kafka.cluster import Broker, Features, View
 from messaging.kafka.roll import Container, Fact
+from messaging.operations.health.cluster import Schemas, Status
+from messaging.operations.health.cluster import judge as judge_of
+from messaging.stack.declared import NOTHING
 
 BEHIND = Quorum(leader_id=1, voters={1: 9000, 3: 1})
 NAMES = {"kafka-1": 1, "kafka-2": 2, "kafka-3": 3}

@@ -4,11 +4,13 @@ import pytest
 import yaml
 from typer.testing import CliRunner
 
-from messaging.cli import kafka, output, projects, pulumi
+from messaging.cli import output
 from messaging.cli.main import app
 from messaging.cli.output import options
-from messaging.cli.state_files import ProjectError
 from messaging.security.credentials import PasswordAccount
+from messaging.stack import connection, pulumi_cli
+from messaging.stack import project as projects
+from messaging.stack.state_file import ProjectError
 
 SECTION = {"brokers": "b-1.example.org:9096", "login": "scram-sha-512", "user": "platform"}
 
@@ -18,7 +20,7 @@ def stack(project, monkeypatch):
     """Writes the stack's file, of which nothing was made yet; Pulumi has one password."""
     monkeypatch.setenv("PULUMI_BACKEND_URL", project.folder.as_uri())
     passwords = {f"{name}Password": "of pulumi" for name in ("kafka", "schemaRegistry")}
-    monkeypatch.setattr(pulumi, "configuration", lambda _: passwords)
+    monkeypatch.setattr(pulumi_cli, "configuration", lambda _: passwords)
     state = project.folder / ".pulumi" / "stacks" / "messaging" / "dev.json"
     state.parent.mkdir(parents=True)
     state.write_text('{"checkpoint": {"latest": {}}}')
@@ -108,7 +110,7 @@ def test_a_topic_that_the_stack_has_not_made_changes_only_where_a_person_agrees(
     monkeypatch.setattr(output, "ask_for", lambda name, *_, **__: asked.append(name))
     own = projects.Platform(name="theirs", brokers="b:1", is_existing=True, topics=("orders",))
 
-    kafka.confirm_change(own, "orders", yes=False)
-    kafka.confirm_change(own, "payments", yes=False)
+    connection.confirm_change(own, "orders", yes=False)
+    connection.confirm_change(own, "payments", yes=False)
 
     assert (options.stack, asked) == ("dev", ["payments"])

@@ -6,12 +6,12 @@ import pytest
 
 from messaging.cli import health
 from messaging.cli.health import finish, released_levels
-from messaging.cli.hosts import Engine
-from messaging.cli.stacks import KafkaNodes, StackOnHost
-from messaging.cli.state_files import ProjectError
 from messaging.kafka import cluster
 from messaging.kafka.cluster import Features
 from messaging.kafka.protocol import Address, NodeError
+from messaging.stack.containers import KafkaNodes, StackOnHost
+from messaging.stack.engines import Engine
+from messaging.stack.state_file import ProjectError
 from tests.unit.cli.fake_engine import OWNER, STOPPED
 from tests.unit.cli.fake_pulumi import CONTAINER, DYNAMIC, docker, resource
 

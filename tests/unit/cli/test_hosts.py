@@ -6,16 +6,19 @@ from contextlib import contextmanager
 import pytest
 from typer.testing import CliRunner
 
-from messaging.cli import health, hosts, lost_hosts, main, projects, stacks
-from messaging.cli.hosts import engines_of
+from messaging.cli import health, main
 from messaging.cli.repair import mend, settle
-from messaging.cli.stacks import StackOnHost, on_host
-from messaging.cli.state_files import ProjectError, find_project
 from messaging.docker_engine import NoAnswerError
 from messaging.errors import MessagingError
 from messaging.kafka import cluster
 from messaging.kafka.availability import Quorum
 from messaging.kafka.protocol import NodeError
+from messaging.operations.repair import lost_hosts
+from messaging.stack import containers, engines
+from messaging.stack import project as projects
+from messaging.stack.containers import StackOnHost, on_host
+from messaging.stack.engines import engines_of
+from messaging.stack.state_file import ProjectError, find_project
 from tests.unit.cli.fake_engine import Engine
 from tests.unit.cli.fake_pulumi import CONTAINER, DYNAMIC, VOLUME, docker, resource
 from tests.unit.cli.lost_kafka import Kafka
@@ -68,8 +71,8 @@ class Machines:
 @pytest.fixture
 def machines(project, pulumi, monkeypatch):
     made = Machines()
-    monkeypatch.setattr(hosts, "connected", made.connected)
-    monkeypatch.setattr(stacks.options, "stack", "dev")
+    monkeypatch.setattr(engines, "connected", made.connected)
+    monkeypatch.setattr(containers.options, "stack", "dev")
     wanted = json.dumps({name: {"docker": place} for name, place in PLACES.items()})
     (project.folder / "Pulumi.dev.yaml").write_text(f"config:\n  messaging:hosts: {wanted}\n")
     brokers = {str(number): f"kafka-{number}" for number in (1, 2, 3)}
@@ -164,7 +167,7 @@ def test_a_host_that_does_not_answer_makes_only_its_own_nodes_unknown(machines, 
     monkeypatch.setattr(
         StackOnHost,
         "nodes",
-        lambda *_, **__: stacks.KafkaNodes(ids={"kafka-1": 1, "kafka-3": 3}, containers={}),
+        lambda *_, **__: containers.KafkaNodes(ids={"kafka-1": 1, "kafka-3": 3}, containers={}),
     )
 
     with on_host(partly=True) as host:

@@ -6,9 +6,9 @@ import threading
 
 import pytest
 
-from messaging.cli import input_lines
-from messaging.cli.state_files import ProjectError
 from messaging.errors import MessagingError
+from messaging.operations.produce import input_lines
+from messaging.stack.state_file import ProjectError
 
 
 def read(data, *, raw=False):

@@ -4,10 +4,10 @@ import json
 
 import pytest
 
-from messaging.cli import interrupted
-from messaging.cli.hosts import Engine
 from messaging.cli.repair import settle
-from messaging.cli.stacks import StackOnHost
+from messaging.operations.repair import killed_run
+from messaging.stack.containers import StackOnHost
+from messaging.stack.engines import Engine
 from tests.unit.cli.fake_engine import OWNER
 from tests.unit.cli.fake_pulumi import CONTAINER, TOPIC, docker, resource
 from tests.unit.cli.lost_kafka import Kafka
@@ -48,7 +48,7 @@ def test_a_topic_is_added_to_the_state_and_a_container_removed(killed, pulumi):
 def test_the_topic_is_in_the_state_as_if_its_run_had_gone_on(killed, pulumi):
     before = json.loads((pulumi.folder / "state").read_text())["deployment"]
 
-    after = interrupted.with_topics(before, ["readings"])
+    after = killed_run.with_topics(before, ["readings"])
 
     (added,) = [one for one in after["resources"] if one not in before["resources"]]
     assert (added["id"], added["outputs"]) == ("readings", {"name": "readings", "partitions": 1})

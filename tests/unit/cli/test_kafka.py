@@ -5,8 +5,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from messaging.cli import kafka, projects
-from messaging.cli.state_files import ProjectError
+from messaging.stack import connection, project
+from messaging.stack.state_file import ProjectError
 
 
 @pytest.fixture
@@ -18,18 +18,18 @@ def listener(monkeypatch):
         stack = SimpleNamespace(
             brokers=address, operators="", login=None, is_foreign=False, is_existing=False
         )
-        monkeypatch.setattr(projects, "platform_of", lambda _: stack)
+        monkeypatch.setattr(project, "platform_of", lambda _: stack)
         yield taken
 
 
 def test_where_nothing_listens_a_command_says_at_once_how_to_start_the_platform(listener):
     with pytest.raises(ProjectError, match="messaging start"):
-        kafka.connect()
+        connection.connect()
 
 
 def test_a_broker_that_is_still_starting_is_waited_for(listener):
     listener.listen()
 
-    _, reader = kafka.connect()
+    _, reader = connection.connect()
 
     assert reader.client["bootstrap.servers"] == f"127.0.0.1:{listener.getsockname()[1]}"

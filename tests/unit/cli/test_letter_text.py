@@ -1,8 +1,8 @@
 """A dead letter for people: what went wrong first, and nothing that moves a terminal's cursor."""
 
-from messaging.cli.letter_text import MOST_CHARACTERS, text_of
-from messaging.reading.model import Record
-from messaging.reading.record import document
+from messaging.admin.model import Record
+from messaging.admin.record import document
+from messaging.operations.replay.letter_text import MOST_CHARACTERS, text_of
 
 
 def shown(key, value, **headers):

@@ -5,11 +5,11 @@ import time
 import pytest
 
 from messaging.cli import repair as repairs
-from messaging.cli.hosts import Engine
 from messaging.cli.repair import mend as mend_stack
-from messaging.cli.stack_state import Loss
-from messaging.cli.stacks import StackOnHost
-from messaging.cli.state_files import ProjectError
+from messaging.stack.containers import StackOnHost
+from messaging.stack.declared import Loss
+from messaging.stack.engines import Engine
+from messaging.stack.state_file import ProjectError
 from tests.unit.cli.fake_engine import OWNER
 from tests.unit.cli.fake_pulumi import CONTAINER, DYNAMIC, TOPIC, VOLUME, resource, step
 from tests.unit.cli.lost_kafka import Kafka, state_of

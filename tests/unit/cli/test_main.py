@@ -10,8 +10,9 @@ from pathlib import Path
 import pytest
 from typer.testing import CliRunner
 
-from messaging.cli import hosts, main
-from messaging.cli.state_files import ProjectError
+from messaging.cli import main
+from messaging.stack import engines
+from messaging.stack.state_file import ProjectError
 from tests.unit.cli.fake_engine import STOPPED
 from tests.unit.cli.fake_pulumi import CONTAINER, docker, resource
 
@@ -66,7 +67,7 @@ def test_a_shell_completes_commands_and_topics(project, words, place, offered):
 @pytest.fixture
 def host(engine, pulumi, monkeypatch):
     """With two containers, a network and a volume more than the state knows."""
-    monkeypatch.setattr(hosts, "connected", lambda _: nullcontext(engine))
+    monkeypatch.setattr(engines, "connected", lambda _: nullcontext(engine))
     pulumi.knows(resource(CONTAINER, "kafka-dev"))
     return engine
 

@@ -5,18 +5,18 @@ import struct
 from types import SimpleNamespace
 
 import pytest
-
-from messaging.cli import messages
-from messaging.cli.outgoing import Outgoing
-from messaging.errors import MessagingError
-from messaging.reading import messages as pages
-from messaging.reading import record
-from messaging.reading.codec import TopicCodec
-from messaging.reading.model import Record
-from messaging.reading.parts import Deadline
-from messaging.reading.search import Texts
-from tests.unit.console.conftest import FakeKafka
 from tests.unit.reading.known import Registry
+
+from messaging.admin import messages as pages
+from messaging.admin import record
+from messaging.admin.codec import TopicCodec
+from messaging.admin.model import Record
+from messaging.admin.parts import Deadline
+from messaging.admin.search import Texts
+from messaging.cli import messages
+from messaging.errors import MessagingError
+from messaging.operations.produce.records import Outgoing
+from tests.unit.console.conftest import FakeKafka
 
 ORDER = {"type": "record", "name": "shop.Order", "fields": [{"name": "total", "type": "int"}]}
 CUSTOMER = {"type": "record", "name": "shop.Customer", "fields": [{"name": "id", "type": "int"}]}

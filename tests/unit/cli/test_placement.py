@@ -8,10 +8,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from messaging.cli.placement import PlacementError, is_platforms_own, loads, plan
 from messaging.kafka.availability import Partition
 from messaging.kafka.cluster import Broker
-from messaging.replays import ledger
+from messaging.operations.rebalance.placement import PlacementError, is_platforms_own, loads, plan
+from messaging.operations.replay import ledger
 
 ROOT = Path(__file__).parents[3]
 

@@ -5,9 +5,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from messaging.cli import messages, outgoing
+from messaging.cli import messages
 from messaging.errors import MessagingError
-from messaging.streams.wire import Schema
+from messaging.operations.produce import records
+from messaging.registry.wire import Schema
 
 LARGE = 1_000_000
 QUEUE = {"queue.buffering.max.kbytes": 40 * 1024}
@@ -34,12 +35,12 @@ def record(type_):
     ],
 )
 def test_a_key_is_typed_as_it_is(key, typed, data):
-    assert outgoing.message_of(None, typed, None, key) == {"key": b"\0\0\0\0\1" + data, "value": None}
+    assert records.message_of(None, typed, None, key) == {"key": b"\0\0\0\0\1" + data, "value": None}
 
 
 def test_a_key_of_another_type_is_refused_by_its_field():
     with pytest.raises(MessagingError, match="f is"):
-        outgoing.message_of(None, "home", None, record("int"))
+        records.message_of(None, "home", None, record("int"))
 
 
 PRICE = {"type": "bytes", "logicalType": "decimal", "precision": 20, "scale": 2}
@@ -59,7 +60,7 @@ TIME = {"type": "long", "logicalType": "timestamp-millis"}
 )
 def test_numbers_and_times_may_be_typed_as_text(type_, typed, same):
     written = [
-        outgoing.message_of(f'{{"f": {text}}}', None, record(type_), None)["value"] for text in (typed, same)
+        records.message_of(f'{{"f": {text}}}', None, record(type_), None)["value"] for text in (typed, same)
     ]
 
     assert written[0] == written[1]

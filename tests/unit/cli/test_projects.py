@@ -4,9 +4,9 @@ from contextlib import nullcontext
 
 import pytest
 
-from messaging.cli import hosts, stacks
-from messaging.cli.projects import engine_of, owner_of, runs_elsewhere
-from messaging.cli.state_files import ProjectError, find_project
+from messaging.stack import containers, engines
+from messaging.stack.project import engine_of, owner_of, runs_elsewhere
+from messaging.stack.state_file import ProjectError, find_project
 
 
 def test_the_project_is_found_from_anywhere_inside_and_nowhere_else(project, tmp_path):
@@ -37,11 +37,11 @@ def test_an_instance_that_is_no_text_is_refused(project):
 
 def test_commands_ask_the_docker_engine_that_the_stack_is_on(project, monkeypatch):
     asked = []
-    monkeypatch.setattr(hosts, "connected", lambda engine: asked.append(engine) or nullcontext())
-    monkeypatch.setattr(stacks.options, "stack", "dev")
+    monkeypatch.setattr(engines, "connected", lambda engine: asked.append(engine) or nullcontext())
+    monkeypatch.setattr(containers.options, "stack", "dev")
     for config in ("messaging:docker: { host: 'tcp://10.0.0.7:2375' }", "messaging:environment: dev"):
         (project.folder / "Pulumi.dev.yaml").write_text(f"config:\n  {config}\n")
-        with stacks.on_host():
+        with containers.on_host():
             pass
 
     assert asked == ["tcp://10.0.0.7:2375", ""]
@@ -64,8 +64,8 @@ def test_keys_count_with_and_without_the_prefix_in_both_files(project, prefix, f
 
 
 def test_labels_and_files_have_the_last_part_of_a_full_name_and_pulumi_gets_all_of_it(project, monkeypatch):
-    monkeypatch.setattr(hosts, "connected", lambda _: nullcontext())
-    monkeypatch.setattr(stacks.options, "stack", "team/messaging/dev")
+    monkeypatch.setattr(engines, "connected", lambda _: nullcontext())
+    monkeypatch.setattr(containers.options, "stack", "team/messaging/dev")
 
-    with stacks.on_host() as host:
+    with containers.on_host() as host:
         assert (host.owner.stack, host.stack) == ("dev", "team/messaging/dev")

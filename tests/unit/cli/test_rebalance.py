@@ -3,12 +3,12 @@
 import pytest
 
 from messaging.cli import rebalance
-from messaging.cli.stacks import KafkaNodes
 from messaging.kafka import cluster
 from messaging.kafka.availability import Partition
 from messaging.kafka.cluster import Broker, View
 from messaging.kafka.protocol import Address
 from messaging.kafka.roll import Container
+from messaging.stack.containers import KafkaNodes
 
 RATE = {"leader.replication.throttled.rate": "7", "follower.replication.throttled.rate": "7"}
 

@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 from typer.testing import CliRunner
 
-from messaging.cli import pulumi as pulumi_command
 from messaging.cli.main import app
+from messaging.stack import pulumi_cli as pulumi_command
 
 
 @pytest.fixture

@@ -4,7 +4,7 @@ import pytest
 
 from components.dynamic.catalogue import CatalogueCheckProvider
 from messaging.cli.release import released
-from messaging.cli.state_files import ProjectError
+from messaging.stack.state_file import ProjectError
 
 DYNAMIC = "pulumi-python:dynamic/messaging:"
 

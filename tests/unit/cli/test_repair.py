@@ -2,11 +2,11 @@
 
 import pytest
 
-from messaging.cli import stacks
-from messaging.cli.hosts import Engine
 from messaging.cli.repair import mend as mend_stack
-from messaging.cli.stacks import StackOnHost
-from messaging.cli.state_files import ProjectError
+from messaging.stack import containers
+from messaging.stack.containers import StackOnHost
+from messaging.stack.engines import Engine
+from messaging.stack.state_file import ProjectError
 from tests.unit.cli.fake_engine import OWNER, STOPPED
 from tests.unit.cli.fake_pulumi import CONTAINER, DYNAMIC, docker, step
 
@@ -14,7 +14,7 @@ from tests.unit.cli.fake_pulumi import CONTAINER, DYNAMIC, docker, step
 @pytest.fixture
 def host(engine, pulumi, monkeypatch):
     """Three nodes that are healthy together, and a registry; the state knows them."""
-    monkeypatch.setattr(stacks, "HEALTHY_SECONDS", 0.0)
+    monkeypatch.setattr(containers, "HEALTHY_SECONDS", 0.0)
     engine.lose("kafka-dev")
     engine.lose("kafka-ui-dev")
     engine.quorum = {"kafka-1", "kafka-2", "kafka-3"}

@@ -4,10 +4,10 @@ from dataclasses import replace
 
 import pytest
 
-from messaging.cli import stack_state
-from messaging.cli.stack_state import NOTHING, Loss, lost
 from messaging.kafka.availability import NO_BROKER, Partition
 from messaging.kafka.cluster import Broker, View
+from messaging.stack import declared
+from messaging.stack.declared import NOTHING, Loss, lost
 
 DYNAMIC = "pulumi-python:dynamic/messaging"
 PLATFORM = replace(
@@ -46,7 +46,7 @@ def test_a_state_says_what_was_made_and_what_was_to_be_made():
     subject = resource(
         f"{DYNAMIC}:Subject", subject="readings-value", registryUrl="http://r", registryUser="u"
     )
-    found = stack_state.read(
+    found = declared.read(
         [
             topic,
             subject,

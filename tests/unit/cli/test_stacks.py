@@ -5,10 +5,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from messaging.cli import stacks
-from messaging.cli.hosts import Engine
-from messaging.cli.stacks import StackOnHost
-from messaging.cli.state_files import ProjectError
+from messaging.stack import containers
+from messaging.stack.containers import StackOnHost
+from messaging.stack.engines import Engine
+from messaging.stack.state_file import ProjectError
 from tests.unit.cli.fake_engine import OWNER, PAUSED, STOPPED
 from tests.unit.cli.fake_pulumi import CONTAINER, docker
 
@@ -55,7 +55,7 @@ def test_what_another_checkout_has_made_is_left_alone(on_host, engine, pulumi, k
     [("1", 1, ["1"]), ("123", 3, ["1", "23"]), ("12345", 5, ["1", "2", "345"]), ("12", 3, ["12"])],
 )
 def test_brokers_go_one_by_one_while_the_others_are_a_quorum_then_together(brokers, voters, expected):
-    assert ["".join(batch) for batch in stacks.batches(list(brokers), voters=voters)] == expected
+    assert ["".join(batch) for batch in containers.batches(list(brokers), voters=voters)] == expected
 
 
 def test_who_has_no_vote_stops_first_then_who_leads_most_then_the_rest_at_once(on_host, engine, monkeypatch):
@@ -78,7 +78,7 @@ def test_who_has_no_vote_stops_first_then_who_leads_most_then_the_rest_at_once(o
 
 
 def test_nodes_that_need_each_other_are_all_woken_before_any_is_waited_for(on_host, engine, monkeypatch):
-    monkeypatch.setattr(stacks, "HEALTHY_SECONDS", 0.0)
+    monkeypatch.setattr(containers, "HEALTHY_SECONDS", 0.0)
     for name, role in (("kafka-1", "broker"), ("kafka-controller-1", "controller")):
         engine.have(name, role, STOPPED)
     engine.quorum = {"kafka-1", "kafka-controller-1"}
@@ -110,7 +110,7 @@ def test_what_is_removed_is_stopped_first_and_brokers_while_they_have_controller
 
 
 def test_who_does_not_get_healthy_is_named(on_host, engine, monkeypatch):
-    monkeypatch.setattr(stacks, "HEALTHY_SECONDS", 0.0)
+    monkeypatch.setattr(containers, "HEALTHY_SECONDS", 0.0)
     engine.states["kafka-ui-dev"] = STOPPED
 
     with pytest.raises(ProjectError, match="kafka-ui-dev is ended with exit code 0: docker logs") as refused:

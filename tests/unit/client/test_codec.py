@@ -9,7 +9,7 @@ import pytest
 from messaging.client import letters
 from messaging.client.codec import MEMORY, PATIENCE, Codec
 from messaging.client.errors import InvalidMessage, Unreadable
-from messaging.streams.schema_registry import RegistryClient, RegistryError
+from messaging.registry.client import RegistryClient, RegistryError
 from tests.unit.client.conftest import BROKEN, SENSOR_DATA, SENSOR_KEY, record
 
 DEFAULT_KEY = '{"type": "record", "name": "Key", "fields": [{"name": "id", "type": "int", "default": 0}]}'

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from components import broker_properties, topology
+from components.plan import broker_properties, topology
 
 
 def of(settings, number=0):

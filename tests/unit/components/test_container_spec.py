@@ -8,9 +8,9 @@ import pulumi
 import pulumi_docker as docker
 import pytest
 
-from components import platform
 from components.container import container
-from components.container_spec import IN_PLACE, arguments, built_from, fingerprint
+from components.plan import platform
+from components.plan.blueprint import IN_PLACE, arguments, built_from, fingerprint
 from messaging.config.hosts import Host
 from messaging.naming import BUILT_FROM_LABEL, Owner
 from messaging.streams.model import Catalogue

@@ -6,7 +6,7 @@ from itertools import permutations
 
 import pytest
 
-from components import haproxy_config, platform
+from components.plan import haproxy_config, platform
 from messaging.streams.model import Catalogue
 
 

@@ -7,7 +7,7 @@ import threading
 
 import pytest
 
-from components import health
+from components.plan import health_checks
 
 API_VERSIONS = bytes.fromhex("0000000a001200000000" + "0001" + "ffff")
 
@@ -67,10 +67,10 @@ def is_healthy(check):
     ids=["answered", "error", "another request", "no kafka", "closed"],
 )
 def test_a_broker_is_healthy_when_it_answers_a_clients_first_request(serve, answer, healthy):
-    assert is_healthy(health.kafka(serve(answer))) is healthy
+    assert is_healthy(health_checks.kafka(serve(answer))) is healthy
 
 
-@pytest.mark.parametrize("check", [health.http, health.http_by_wget])
+@pytest.mark.parametrize("check", [health_checks.http, health_checks.http_by_wget])
 @pytest.mark.parametrize(("status", "healthy"), [("200 OK", True), ("503 Service Unavailable", False)])
 def test_a_page_is_healthy_when_it_answers_200(serve, check, status, healthy):
     port = serve(f"HTTP/1.0 {status}\r\nContent-Length: 0\r\n\r\n".encode())
@@ -78,6 +78,6 @@ def test_a_page_is_healthy_when_it_answers_200(serve, check, status, healthy):
     assert is_healthy(check(port, "/health")) is healthy
 
 
-@pytest.mark.parametrize("check", [health.kafka(1), health.http(1, "/")])
+@pytest.mark.parametrize("check", [health_checks.kafka(1), health_checks.http(1, "/")])
 def test_nobody_listening_is_unhealthy(check):
     assert not is_healthy(check)

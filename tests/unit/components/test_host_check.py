@@ -4,8 +4,8 @@ from dataclasses import replace
 
 import pytest
 
-from components import platform
-from components.host_check import (
+from components.plan import platform
+from components.plan.host_requirements import (
     HostFacts,
     Port,
     claim,

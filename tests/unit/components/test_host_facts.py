@@ -9,8 +9,9 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 
-from components import host_facts, host_probe, platform
-from components.host_check import Port, claim
+from components.dynamic import preflight_facts, preflight_probe
+from components.plan import platform
+from components.plan.host_requirements import Port, claim
 from messaging.docker_engine import EngineError
 from messaging.streams.model import Catalogue
 
@@ -84,7 +85,7 @@ def publishing(port):
 
 
 def test_names_labels_ports_and_sizes_are_read(wanted):
-    facts = host_facts.observe(wanted)
+    facts = preflight_facts.observe(wanted)
 
     assert facts.engine == "engine-1"
     assert facts.address.startswith("unix://")
@@ -100,45 +101,45 @@ def test_names_labels_ports_and_sizes_are_read(wanted):
 
 
 def test_only_images_that_are_not_there_are_missing(wanted):
-    missing = host_facts.observe(wanted, ["i/kafka:1", "i/public:1"]).missing_images
+    missing = preflight_facts.observe(wanted, ["i/kafka:1", "i/public:1"]).missing_images
     assert missing == {"i/console:1", "i/registry:1", "i/public:1"}
 
 
 def test_only_a_port_that_somebody_has_is_held(wanted):
     with socket.create_server(("127.0.0.1", 0)) as server:
         port = Port("127.0.0.1", server.getsockname()[1])
-        assert host_facts.observe(wanted | publishing(port)).held == {port}
+        assert preflight_facts.observe(wanted | publishing(port)).held == {port}
 
-    assert host_facts.observe(wanted | publishing(port)).held == frozenset()
+    assert preflight_facts.observe(wanted | publishing(port)).held == frozenset()
 
 
 def test_a_container_that_ends_again_and_again_may_have_its_ports(wanted):
     with socket.create_server(("127.0.0.1", 0)) as server:
         port = Port("127.0.0.1", server.getsockname()[1])
         published = {"idle": publishing(port)["published"]["web"]}
-        assert host_facts.observe(wanted | {"published": published}).held == frozenset()
+        assert preflight_facts.observe(wanted | {"published": published}).held == frozenset()
 
 
 def test_an_engine_that_is_not_there_is_named(wanted):
     with pytest.raises(EngineError, match=r"tcp://127\.0\.0\.1:9 does not answer: Connection refused"):
-        host_facts.observe(wanted | {"dockerHost": "tcp://127.0.0.1:9"})
+        preflight_facts.observe(wanted | {"dockerHost": "tcp://127.0.0.1:9"})
 
 
 def elsewhere(monkeypatch, seen=None):
     """The engine counts as one on another machine, where a container sees this."""
-    monkeypatch.setattr(host_facts, "address_of", lambda _: "ssh://ops@10.0.0.1")
+    monkeypatch.setattr(preflight_facts, "address_of", lambda _: "ssh://ops@10.0.0.1")
     asked = []
-    monkeypatch.setattr(host_probe, "look", lambda _client, image: asked.append(image) or seen)
+    monkeypatch.setattr(preflight_probe, "look", lambda _client, image: asked.append(image) or seen)
     return asked
 
 
 def test_a_container_sees_what_another_machine_has(wanted, monkeypatch):
-    seen = host_probe.Seen(listening=(Port(ANYWHERE, 9093),), free_disk_mib=7)
+    seen = preflight_probe.Seen(listening=(Port(ANYWHERE, 9093),), free_disk_mib=7)
     asked = elsewhere(monkeypatch, seen)
     taken, free, published = Port("10.0.0.1", 9093), Port("10.0.0.1", 9094), Port("10.0.0.1", 8081)
     claimed = [{"address": port.address, "port": port.number} for port in (taken, free, published)]
 
-    facts = host_facts.observe(wanted | {"published": {"kafka": claimed}}, probe="i/kafka:1")
+    facts = preflight_facts.observe(wanted | {"published": {"kafka": claimed}}, probe="i/kafka:1")
 
     assert asked == ["i/kafka:1"]
     assert (facts.held, facts.free, facts.free_disk_mib) == ({taken}, {free}, 7)
@@ -148,7 +149,7 @@ def test_a_container_sees_what_another_machine_has(wanted, monkeypatch):
 def test_without_its_image_nobody_looks_at_another_machine(wanted, monkeypatch):
     asked = elsewhere(monkeypatch)
 
-    facts = host_facts.observe(wanted, probe="i/other:1")
+    facts = preflight_facts.observe(wanted, probe="i/other:1")
 
     assert not asked
     assert (facts.held, facts.free_disk_mib, facts.can_probe) == (frozenset(), None, False)
@@ -157,11 +158,11 @@ def test_without_its_image_nobody_looks_at_another_machine(wanted, monkeypatch):
 def test_an_update_pulls_the_image_with_which_it_looks(wanted, monkeypatch, capsys):
     elsewhere(monkeypatch)
     pulled = []
-    monkeypatch.setattr(host_facts, "pull_if_missing", lambda _, image: pulled.append(image))
+    monkeypatch.setattr(preflight_facts, "pull_if_missing", lambda _, image: pulled.append(image))
 
     for pulls in (False, True):
-        host_facts.observe(wanted, ["i/public:1"], probe="i/public:1", pulls=pulls)
-    host_facts.observe(wanted, probe="i/registry:1", pulls=True)
+        preflight_facts.observe(wanted, ["i/public:1"], probe="i/public:1", pulls=pulls)
+    preflight_facts.observe(wanted, probe="i/registry:1", pulls=True)
 
     assert pulled == ["i/public:1"], "no registry has those that were built here"
     assert "pulling i/public:1" in capsys.readouterr().out
@@ -169,14 +170,14 @@ def test_an_update_pulls_the_image_with_which_it_looks(wanted, monkeypatch, caps
 
 def test_images_that_an_update_copies_are_not_missing(wanted, monkeypatch):
     elsewhere(monkeypatch)
-    monkeypatch.setattr(host_facts, "is_elsewhere", bool)
-    monkeypatch.setattr(host_facts, "here", lambda images: images & {"i/console:1"})
+    monkeypatch.setattr(preflight_facts, "is_elsewhere", bool)
+    monkeypatch.setattr(preflight_facts, "here", lambda images: images & {"i/console:1"})
 
-    assert host_facts.observe(wanted).missing_images == {"i/registry:1"}
+    assert preflight_facts.observe(wanted).missing_images == {"i/registry:1"}
 
 
 def test_a_clock_is_known_as_well_as_its_answer_was_quick(wanted):
-    least, most = host_facts.observe(wanted).clock
+    least, most = preflight_facts.observe(wanted).clock
 
     assert 3000 < least <= most <= 3600, "it was an hour ahead when this test began"
 
@@ -194,6 +195,6 @@ SOCKETS = """\
 
 @pytest.mark.skipif(sys.byteorder != "little", reason="these are a little-endian kernel's tables")
 def test_the_kernel_s_tables_say_who_listens():
-    assert host_probe.read(SOCKETS) == host_probe.Seen(
+    assert preflight_probe.read(SOCKETS) == preflight_probe.Seen(
         listening=(Port("10.10.77.11", 9076), Port("::", 8080), Port("127.0.0.1", 8081)), free_disk_mib=5
     )

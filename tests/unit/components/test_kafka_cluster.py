@@ -5,8 +5,8 @@ from dataclasses import replace
 import pulumi
 import pytest
 
-from components import platform
 from components.kafka_cluster import KafkaCluster, KafkaClusterArgs
+from components.plan import platform
 from messaging.naming import BUILT_FROM_LABEL
 from messaging.streams.model import Catalogue
 

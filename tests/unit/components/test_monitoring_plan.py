@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-from components import platform
-from components.container_spec import arguments
+from components.plan import platform
+from components.plan.blueprint import arguments
 from messaging.config.monitoring_settings import Receiver
 from messaging.streams.model import Catalogue
 from tests.conftest import PROJECT

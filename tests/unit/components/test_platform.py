@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from components import platform
+from components.plan import platform
 from messaging.config.hosts import Host
 from messaging.config.keys import KAFKA_UI, LOCAL, REGISTRY
 from messaging.errors import MessagingError

@@ -5,12 +5,12 @@ from dataclasses import replace
 
 import pytest
 
-from components import pages, platform, schema_registry_plan, topology
-from components.container_spec import Blueprint
-from components.service import Service
+from components.plan import pages, platform, schema_registry, topology
+from components.plan.blueprint import Blueprint
+from components.plan.service import Service
 from messaging.cli.endpoints import ADDRESSES
-from messaging.cli.stacks import START_ORDER
 from messaging.security import own_users
+from messaging.stack.containers import START_ORDER
 from messaging.streams.model import Catalogue
 from tests.conftest import IMAGES, PRODUCTION_IMAGES
 
@@ -106,7 +106,7 @@ def test_registries_use_the_new_group_protocol_only_where_brokers_have_it(
     images = replace(prod.images, source=source, kafka_is_chosen=is_chosen)
     settings = replace(prod, images=images, cluster=replace(prod.cluster, kafka_settings=broker_settings))
 
-    registries = schema_registry_plan.service(settings, topology.plan(settings)).containers
+    registries = schema_registry.service(settings, topology.plan(settings)).containers
 
     options = [registry.environment.get("SCHEMA_REGISTRY_OPTS", "") for registry in registries]
     assert ["group.protocol=consumer" in text for text in options] == [uses_it, uses_it]

@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from components import topology
+from components.plan import topology
 from messaging import ports
 from messaging.naming import Owner
 from tests.conftest import places

@@ -2,7 +2,7 @@
 
 import pytest
 
-from components import host_names, listeners, platform, topology
+from components.plan import hosts_file, listeners, platform, topology
 from messaging.streams.model import Catalogue
 from tests.unit.configured import refusal
 
@@ -64,7 +64,7 @@ def test_a_node_finds_itself_at_home_and_the_others_on_their_hosts_first(product
     settings = production()
     cluster = topology.plan(settings)
 
-    lines = host_names.files(cluster, settings.hosts)["kafka-2"].splitlines()
+    lines = hosts_file.files(cluster, settings.hosts)["kafka-2"].splitlines()
 
     assert lines[0].split() == ["127.0.0.1", "kafka-2", "localhost"]
     assert [line.split()[0] for line in lines if line.endswith(" kafka-3")] == [
@@ -75,7 +75,7 @@ def test_a_node_finds_itself_at_home_and_the_others_on_their_hosts_first(product
 
 
 def test_once_all_have_moved_a_node_looks_for_each_other_only_where_it_is(production):
-    lines = host_names.files(topology.plan(production()))["kafka-2"].splitlines()
+    lines = hosts_file.files(topology.plan(production()))["kafka-2"].splitlines()
 
     assert [line.split()[0] for line in lines if line.endswith(" kafka-3")] == ["10.0.0.3"]
 

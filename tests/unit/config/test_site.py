@@ -2,8 +2,8 @@
 
 import re
 
-from components import platform
-from components.container_spec import arguments
+from components.plan import platform
+from components.plan.blueprint import arguments
 from messaging.config import site
 from messaging.streams.model import Catalogue
 

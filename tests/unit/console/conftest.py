@@ -7,13 +7,13 @@ from types import SimpleNamespace
 
 import pytest
 
-from messaging.reading.model import Group, Metadata, Partition, Record, Topic, Watermarks
-from messaging.reading.parts import ReadError
-from messaging.reading.scan import LateError
+from messaging.admin.model import Group, Metadata, Partition, Record, Topic, Watermarks
+from messaging.admin.parts import ReadError
+from messaging.admin.scan import LateError
 
 with warnings.catch_warnings():
     warnings.filterwarnings("ignore", "(read|open)_text is deprecated", DeprecationWarning)
-    import messaging.reading.coordinators  # noqa: F401 - imported here, it is not where warnings are errors
+    import messaging.admin.coordinators  # noqa: F401 - imported here, it is not where warnings are errors
 
 
 @dataclass

@@ -5,10 +5,10 @@ from types import SimpleNamespace
 import pytest
 from kafka.protocol.consumer.metadata import ConsumerProtocolAssignment
 
+from messaging.admin import coordinators, groups
+from messaging.admin.model import Group, Member, Watermarks
+from messaging.admin.parts import Deadline, NotFoundError, ReadError
 from messaging.kafka.protocol import Address, NodeError
-from messaging.reading import coordinators, groups
-from messaging.reading.model import Group, Member, Watermarks
-from messaging.reading.parts import Deadline, NotFoundError, ReadError
 
 ANY = Address(host="k", port=1)
 NOT_COORDINATOR = 16

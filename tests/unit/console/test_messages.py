@@ -4,11 +4,11 @@ import pytest
 from flask import Flask
 from werkzeug.exceptions import BadRequest
 
+from messaging.admin import messages
+from messaging.admin.messages import MAX_HEADERS, MAX_MESSAGES, Query
+from messaging.admin.parts import Deadline, NotFoundError, ReadError
+from messaging.admin.search import Texts
 from messaging.console import views
-from messaging.reading import messages
-from messaging.reading.messages import MAX_HEADERS, MAX_MESSAGES, Query
-from messaging.reading.parts import Deadline, NotFoundError, ReadError
-from messaging.reading.search import Texts
 
 
 def offsets(kafka, wanted, topic="t"):

@@ -3,9 +3,9 @@
 import re
 from types import SimpleNamespace
 
+from messaging.admin.groups import GroupLag, PartitionLag
+from messaging.admin.model import Group, Member, Metadata, Partition, Topic, Watermarks
 from messaging.console.metrics import _of_cluster, _of_group, render
-from messaging.reading.groups import GroupLag, PartitionLag
-from messaging.reading.model import Group, Member, Metadata, Partition, Topic, Watermarks
 
 MARKS = Watermarks(low=2, high=10)
 PARTITIONS = (

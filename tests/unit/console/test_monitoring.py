@@ -4,10 +4,10 @@ import re
 
 import pytest
 
+from messaging.admin.prometheus import Prometheus
 from messaging.console import boards
 from messaging.console.app import create_app
 from messaging.console.views import Cluster
-from messaging.reading.prometheus import Prometheus
 from tests.conftest import PROJECT
 
 PAGE = "/clusters/dev/monitoring"

@@ -5,11 +5,11 @@ import time
 
 import pytest
 
+from messaging.admin import dead_letters, formats, parts, topics
+from messaging.admin.messages import Query, read
+from messaging.admin.model import ConfigEntry, Partition, Topic, Watermarks
+from messaging.admin.parts import Deadline, gather
 from messaging.console.views import overview
-from messaging.reading import dead_letters, formats, parts, topics
-from messaging.reading.messages import Query, read
-from messaging.reading.model import ConfigEntry, Partition, Topic, Watermarks
-from messaging.reading.parts import Deadline, gather
 
 
 def entry(name, value, *, default=True):

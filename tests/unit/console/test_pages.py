@@ -8,9 +8,9 @@ from urllib.parse import quote
 
 import pytest
 
+from messaging.admin.model import ConfigEntry, Group, Member
 from messaging.console.app import create_app
 from messaging.console.views import Cluster
-from messaging.reading.model import ConfigEntry, Group, Member
 
 EVIL = "<script>alert('x')</script>\"><img src=x onerror=alert(1)>"
 SCHEMA = {"type": "record", "name": "R", "doc": EVIL, "fields": [{"name": "a", "type": "string"}]}

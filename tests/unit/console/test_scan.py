@@ -7,10 +7,10 @@ from types import SimpleNamespace
 import pytest
 from confluent_kafka import Producer, TopicPartition
 
-from messaging.reading.cluster import KafkaReader
-from messaging.reading.model import Watermarks
-from messaging.reading.parts import Deadline, ReadError
-from messaging.reading.scan import LateError, scan
+from messaging.admin.cluster import KafkaReader
+from messaging.admin.model import Watermarks
+from messaging.admin.parts import Deadline, ReadError
+from messaging.admin.scan import LateError, scan
 
 TOPIC = "readings"
 

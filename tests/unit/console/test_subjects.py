@@ -2,8 +2,8 @@
 
 import json
 
-from messaging.reading import subjects
-from messaging.reading.parts import Deadline
+from messaging.admin import subjects
+from messaging.admin.parts import Deadline
 
 V1 = {"type": "record", "name": "R", "fields": [{"name": "a", "type": "string"}]}
 V2 = V1 | {"fields": [{"name": "a", "type": "string"}, {"name": "b", "type": "long"}]}

@@ -4,4 +4,4 @@ import warnings
 
 with warnings.catch_warnings():
     warnings.simplefilter("ignore", DeprecationWarning)
-    import messaging.reading.coordinators  # noqa: F401
+    import messaging.admin.coordinators  # noqa: F401

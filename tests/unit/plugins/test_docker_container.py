@@ -10,7 +10,7 @@ from unittest.mock import Mock
 import pytest
 from docker.errors import NotFound
 
-from components.container_spec import processors
+from components.plan.blueprint import processors
 from plugins.docker.container_form import create_body
 from plugins.docker.package import DockerPackage
 from plugins.provider.resource import Call, ProviderError

@@ -9,9 +9,9 @@ import fastavro
 import pytest
 from avro.schema import parse as parse_as_others_do
 
-from messaging.streams import avro
-from messaging.streams.avro_compatibility import unreadable
-from messaging.streams.wire import Schema
+from messaging.avro import schema as avro
+from messaging.avro.compatibility import unreadable
+from messaging.registry.wire import Schema
 
 
 def record(**changes: object) -> str:

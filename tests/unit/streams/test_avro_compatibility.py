@@ -8,17 +8,16 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from messaging.streams import avro
-from messaging.streams import avro_compatibility as compatibility
-from messaging.streams.avro_compatibility import LEVELS, Rule, Version
+from messaging.avro import compatibility, schema
+from messaging.avro.compatibility import LEVELS, Rule, Version
 from tests.evolution import DECIMAL_ROW, ID, INNER, NO_DEFAULT, ROWS, Row, field, of, record
 
 if TYPE_CHECKING:
-    from messaging.streams.avro import AvroSchema
+    from messaging.avro.schema import AvroSchema
 
 
 def typed(document: object) -> AvroSchema:
-    return avro.parse(json.dumps(document))
+    return schema.parse(json.dumps(document))
 
 
 def rules(reader: AvroSchema, writer: AvroSchema) -> set[Rule]:
@@ -89,7 +88,7 @@ def test_a_place_inside_arrays_maps_and_records_is_named() -> None:
 def test_a_change_inside_a_referenced_type_is_found() -> None:
     def naming(symbol: str) -> AvroSchema:
         unit = typed({"type": "enum", "name": "com.example.Unit", "symbols": [symbol]})
-        return avro.whole(avro.read(json.dumps(of("com.example.Unit"))), {unit.name: unit})
+        return schema.whole(schema.read(json.dumps(of("com.example.Unit"))), {unit.name: unit})
 
     old, new = naming("K"), naming("C")
 

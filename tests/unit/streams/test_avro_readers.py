@@ -11,8 +11,8 @@ import fastavro
 import pytest
 from fastavro.utils import generate_one
 
-from messaging.streams import avro
-from messaging.streams.avro_compatibility import unreadable
+from messaging.avro import schema
+from messaging.avro.compatibility import unreadable
 
 if TYPE_CHECKING:
     from random import Random
@@ -88,8 +88,8 @@ def test_what_is_called_readable_is_what_readers_read(seed: int) -> None:
         written = record(chance, 2, set())
         read = json.loads(json.dumps(written).replace(*chance.choice(CHANGES), 1))
         try:
-            schemas = [avro.parse(json.dumps(one)) for one in (read, written)]
-        except avro.SchemaError:
+            schemas = [schema.parse(json.dumps(one)) for one in (read, written)]
+        except schema.SchemaError:
             continue  # the change broke it
         verdicts.append(not unreadable(*schemas))
         assert verdicts[-1] == is_read(written, read), (written, read)

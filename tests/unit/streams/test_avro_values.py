@@ -12,10 +12,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from messaging.streams.avro_decoder import MOST_EMPTY
-from messaging.streams.avro_scalars import FractionWarning
-from messaging.streams.json_encoder import JsonEncoder, SavedEncoder
-from messaging.streams.wire import Schema, WireError
+from messaging.avro.decoder import MOST_EMPTY
+from messaging.avro.from_json import JsonEncoder, SavedEncoder
+from messaging.avro.scalars import FractionWarning
+from messaging.registry.wire import Schema, WireError
 
 AMOUNT = {"type": "bytes", "logicalType": "decimal", "precision": 10, "scale": 2}
 FIXED = {"type": "fixed", "name": "Fixed", "size": 5, "logicalType": "decimal", "precision": 10, "scale": 2}

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 import yaml
 
-from messaging.streams.catalogue_text import PlaceError, added
+from messaging.operations.importing.catalogue_text import PlaceError, added
 
 NEW = {"topics": {"orders": {"owner": "shop", "sizes": {"dev": {"partitions": 1}}}}}
 

@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from guardrails.rule import RULES
 
+from messaging.operations.importing.entries import FoundTopic, obstacles, policy_remark, topic_entry
+from messaging.operations.importing.schemas import FoundSchemas, UnfitError
+from messaging.registry.client import RegistryClient, SchemaReference
 from messaging.streams import catalogue
-from messaging.streams.found_schemas import FoundSchemas, UnfitError
-from messaging.streams.imported import FoundTopic, obstacles, policy_remark, topic_entry
 from messaging.streams.model import Catalogue, Pin, topics
-from messaging.streams.schema_registry import RegistryClient, SchemaReference
 from tests.unit.policies import judging
 
 if TYPE_CHECKING:

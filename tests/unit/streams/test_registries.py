@@ -10,7 +10,7 @@ import pytest
 
 from components.dynamic.catalogue import CatalogueCheckProvider
 from components.dynamic.subject import SubjectProvider
-from messaging.streams import avro
+from messaging.avro import schema
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -58,14 +58,14 @@ def forgetful(registry: FakeRegistry) -> FakeRegistry:
 
 def unit(registry: FakeRegistry, **more: Any) -> dict[str, Any]:
     """A shared type."""
-    text = avro.one_line({"type": "enum", "name": UNIT, "symbols": ["K"], **more})
+    text = schema.one_line({"type": "enum", "name": UNIT, "symbols": ["K"], **more})
     return {"registryUrl": registry.url, "subject": UNIT, "schema": text, "compatibility": "BACKWARD"}
 
 
 def naming(type_: dict[str, Any], *fields: dict[str, Any], **more: Any) -> dict[str, Any]:
     """A stream's schema that names a shared type."""
     named = {"name": "unit", "type": UNIT}
-    text = avro.one_line({"type": "record", "name": "Reading", "fields": [named, *fields], **more})
+    text = schema.one_line({"type": "record", "name": "Reading", "fields": [named, *fields], **more})
     references = [{"name": UNIT, "subject": UNIT, "schema": type_["schema"]}]
     return type_ | {"subject": NAME, "schema": text, "references": references}
 
@@ -77,7 +77,7 @@ def up(registry: FakeRegistry, *wanted: dict[str, Any]) -> list[int]:
     assert CatalogueCheckProvider().check({}, news).failures == []
     made = [SubjectProvider().create(one).outs or {} for one in wanted]
     for one in made:
-        assert avro.same(registry.versions[one["subject"]][int(one["version"]) - 1], one["schema"])
+        assert schema.same(registry.versions[one["subject"]][int(one["version"]) - 1], one["schema"])
         assert SubjectProvider().read(one["subject"], one).outs == one, "a refresh finds no drift"
     return [int(one["version"]) for one in made]
 
@@ -168,7 +168,7 @@ def test_a_default_of_null_reaches_a_registry_that_adds_it_by_itself(registry: F
 
     first, second = (
         unit(registry)
-        | {"subject": NAME, "schema": avro.one_line({"type": "record", "name": "R", "fields": [one]})}
+        | {"subject": NAME, "schema": schema.one_line({"type": "record", "name": "R", "fields": [one]})}
         for one in (note, note | {"default": None})
     )
 
@@ -189,7 +189,7 @@ def test_a_shared_type_may_grow_where_the_first_version_had_it_inside(registry: 
     small, large = unit(registry), unit(registry, symbols=["K", "C"])
     inside = json.loads(naming(small)["schema"])
     inside["fields"][0]["type"] = json.loads(small["schema"])
-    up(registry, small, small | level | {"subject": NAME, "schema": avro.one_line(inside)})
+    up(registry, small, small | level | {"subject": NAME, "schema": schema.one_line(inside)})
     up(registry, small, naming(small) | level)
     overridden(registry, cannot_judge)
 

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from messaging.streams import schema_registry
-from messaging.streams.schema_registry import (
+from messaging.registry import client as schema_registry
+from messaging.registry.client import (
     IncompatibleError,
     RegistryClient,
     RegistryError,

@@ -12,9 +12,10 @@ from typing import TYPE_CHECKING, Any
 import yaml
 
 from components.dynamic.subject import wanted_inputs
-from messaging.streams import catalogue, registry_check, schema_history
+from messaging.registry import check
+from messaging.registry.client import RegistryClient, SchemaReference
+from messaging.streams import catalogue, schema_history
 from messaging.streams.model import Pin
-from messaging.streams.schema_registry import RegistryClient, SchemaReference
 from tests.unit.streams.catalogues import ENTRY, refusal, write
 
 if TYPE_CHECKING:
@@ -212,16 +213,16 @@ def test_a_type_of_others_is_referenced_at_its_version_and_not_managed(
         folder, types={"range.avsc": own, "unit.avsc": own | {"subject": "units-value", "version": 1}}
     )
     range_, _ = catalogue.load(folder).subjects
-    wanted = registry_check.wanted_of(wanted_inputs(range_))
+    wanted = check.wanted_of(wanted_inputs(range_))
 
     with closing(RegistryClient(registry.url)) as client:
-        assert "version 1 of units-value" in (registry_check.refusal(client, wanted) or "")
+        assert "version 1 of units-value" in (check.refusal(client, wanted) or "")
         for symbols in (["K"], ["K", "C"]):
             client.register("units-value", json.dumps(SHARED["unit.avsc"] | {"symbols": symbols}))
 
-        assert registry_check.refusal(client, wanted) is None
-        assert registry_check.registered_references(client, wanted) == (
+        assert check.refusal(client, wanted) is None
+        assert check.registered_references(client, wanted) == (
             SchemaReference(name="com.example.Unit", subject="units-value", version=1),
         )
         edited = replace(wanted, pins={"com.example.Unit": Pin(subject="units-value", version=2)})
-        assert "version 2 of units-value" in (registry_check.refusal(client, edited) or "")
+        assert "version 2 of units-value" in (check.refusal(client, edited) or "")

@@ -8,7 +8,8 @@ from pathlib import Path
 
 import fastavro
 
-from messaging.streams import avro, catalogue, stream_docs
+from messaging.avro import schema
+from messaging.streams import catalogue, stream_docs
 from tests.unit.streams.catalogues import ENTRY
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -41,7 +42,7 @@ def test_asyncapi_has_every_stream_with_its_schema() -> None:
     assert list(document["channels"]) == [stream.name for stream in OURS.streams]
     for stream in OURS.streams:
         (message,) = document["channels"][stream.name]["messages"].values()
-        assert avro.same(json.dumps(message["payload"]["schema"]), stream.subjects[-1].schema.text)
+        assert schema.same(json.dumps(message["payload"]["schema"]), stream.subjects[-1].schema.text)
 
 
 def test_asyncapi_has_shared_types_inside(tmp_path: Path) -> None:

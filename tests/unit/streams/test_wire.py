@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from messaging.streams.schema_registry import RegistryClient, SchemaReference
-from messaging.streams.wire import Codec, WireError, encode, id_of
+from messaging.registry.client import RegistryClient, SchemaReference
+from messaging.registry.wire import Codec, WireError, encode, id_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -2,9 +2,8 @@
 
 import pytest
 
-from components.dynamic import broker_gate
+from components.dynamic import broker_gate, start_check
 from components.dynamic.provider import Refusal
-from messaging.config import start_check
 from messaging.docker_engine import NoAnswerError
 from messaging.kafka import cluster, look
 from messaging.kafka.protocol import NodeError

@@ -4,8 +4,7 @@ from contextlib import contextmanager
 
 import pytest
 
-from components import host_facts
-from components.dynamic import host_images
+from components.dynamic import host_images, preflight_facts
 from components.dynamic.host_images import HostImagesProvider
 from messaging.docker_engine import NoAnswerError
 
@@ -24,7 +23,7 @@ def engines(monkeypatch):
             raise NoAnswerError("nobody answers")
         yield images[address]
 
-    for module in (host_images, host_facts):
+    for module in (host_images, preflight_facts):
         monkeypatch.setattr(module, "connected", connected)
         monkeypatch.setattr(module, "has_image", lambda engine, image: image in engine)
     monkeypatch.setattr(

@@ -5,9 +5,10 @@ from dataclasses import replace
 
 import pytest
 
-from components import host_facts, host_probe, platform
+from components.dynamic import preflight_facts, preflight_probe
 from components.dynamic.preflight import CHECKED_WITH, PreflightProvider
-from components.host_check import HostFacts, Port, claim
+from components.plan import platform
+from components.plan.host_requirements import HostFacts, Port, claim
 from messaging.docker_engine import EngineError, NoAnswerError
 from messaging.streams.model import Catalogue
 from tests.unit.configured import SITE
@@ -27,7 +28,7 @@ def found(monkeypatch, facts):
             raise facts
         return facts
 
-    monkeypatch.setattr(host_facts, "observe", observe)
+    monkeypatch.setattr(preflight_facts, "observe", observe)
 
 
 def test_the_engine_is_remembered_and_is_no_change_afterwards(monkeypatch, inputs):
@@ -91,7 +92,7 @@ def test_an_update_says_all_images_that_cannot_be_pulled_and_pulls_none_for_a_re
     def pull(_engine, image):
         raise EngineError(f"no {image}")
 
-    monkeypatch.setattr(host_facts, "pull", pull)
+    monkeypatch.setattr(preflight_facts, "pull", pull)
     lacking = replace(ROOMY, missing_images=frozenset({"a:1", "b:1"}))
     found(monkeypatch, lacking)
     assert [failure.reason for failure in checked(inputs).failures] == ["no a:1", "no b:1"]
@@ -107,7 +108,7 @@ def test_a_preview_says_which_images_are_missing_that_a_registry_may_have(
 ):
     found(monkeypatch, replace(ROOMY, missing_images=frozenset({"haproxy:3"})))
     pulled = []
-    monkeypatch.setattr(host_facts, "pull", lambda _, image: pulled.append(image))
+    monkeypatch.setattr(preflight_facts, "pull", lambda _, image: pulled.append(image))
 
     checked = PreflightProvider().check({}, inputs | {"previewing": previewing, "images": ["haproxy:3"]})
 
@@ -138,7 +139,7 @@ def on_hosts(monkeypatch, **answers):
             raise answer
         return answer
 
-    monkeypatch.setattr(host_facts, "observe", observe)
+    monkeypatch.setattr(preflight_facts, "observe", observe)
     return asked
 
 
@@ -176,12 +177,12 @@ def test_a_container_looks_around_in_an_update_and_where_a_preview_has_a_new_cla
 
 def test_the_first_host_checks_the_others_which_remember_their_engine(monkeypatch, several):
     asked = on_hosts(monkeypatch, b=replace(ROOMY, memory_mib=1))
-    monkeypatch.setattr(host_facts, "engine", {"ssh://ops@10.0.0.2": "two"}.get)
+    monkeypatch.setattr(preflight_facts, "engine", {"ssh://ops@10.0.0.2": "two"}.get)
     second = several["others"][0] | {CHECKED_WITH: "a", "previewing": True}
 
     made = checked(second)
     assert (made.failures, made.inputs["engine"]) == ([], "two")
-    monkeypatch.setattr(host_facts, "engine", None)
+    monkeypatch.setattr(preflight_facts, "engine", None)
     assert checked(second, made.inputs).inputs == made.inputs
     assert not asked
 
@@ -201,7 +202,9 @@ def test_a_repair_of_the_first_host_is_no_lost_state(monkeypatch, several, dev):
 def test_ports_that_hosts_do_not_reach_are_refused(monkeypatch, several):
     free = frozenset({Port("10.0.0.2", 9093)})
     on_hosts(monkeypatch, **dict.fromkeys("abc", replace(ROOMY, can_probe=True, free=free)))
-    monkeypatch.setattr(host_probe, "unanswered", lambda reaches, _: {"a": list(reaches["a"].places)[:1]})
+    monkeypatch.setattr(
+        preflight_probe, "unanswered", lambda reaches, _: {"a": list(reaches["a"].places)[:1]}
+    )
 
     (failure,) = checked(several).failures
 

@@ -8,7 +8,7 @@ import pytest
 from components.dynamic import subject
 from components.dynamic.provider import Refusal
 from components.dynamic.subject import SubjectProvider
-from messaging.streams.schema_registry import UnreachableError
+from messaging.registry.client import UnreachableError
 
 NAME = "readings-value"
 

@@ -6,7 +6,7 @@ import os
 
 import pytest
 
-from messaging.cli import state_files
+from messaging.stack import state_file
 from plugins.cli import command, find
 
 SHARED = "postgres://team:s3cret@db/states"
@@ -53,7 +53,7 @@ class Checkout:
     def keeps(self, stack):
         """Whether both commands use the checkout's state."""
         by_pulumi = self.is_used_by("up", "--stack", stack)
-        assert (state_files.read_file(self.folder, stack) is not None) == by_pulumi
+        assert (state_file.read_file(self.folder, stack) is not None) == by_pulumi
         return by_pulumi
 
 
@@ -87,7 +87,7 @@ def test_a_state_of_an_earlier_release_stays_unless_it_was_moved(checkout, stack
     choose(checkout)
     checkout.shared_answers(answer)
 
-    assert state_files.read_file(checkout.folder, stack) is None
+    assert state_file.read_file(checkout.folder, stack) is None
     assert checkout.keeps(stack) == is_kept
 
 

@@ -1,0 +1,157 @@
+"""Looks at a Docker host: what has which name, which ports are free, what memory and disk there are."""
+
+from __future__ import annotations
+
+import errno
+import os
+import socket
+import time
+from contextlib import suppress
+from datetime import datetime
+from typing import TYPE_CHECKING, Any
+
+from components.dynamic import preflight_probe
+from components.dynamic.provider import tell
+from components.plan.host_requirements import HostFacts, Port, ports
+from messaging.docker_engine import EngineError, address_of, connected, has_image, pull_if_missing
+from messaging.stack_engine import is_elsewhere
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+
+_MIB = 1024 * 1024
+
+
+def observe(
+    claim: Mapping[str, Any], images: Iterable[str] = (), *, probe: str = "", pulls: bool = False
+) -> HostFacts:
+    """The facts of the Docker host that matter to a claim; ``images`` may be missing besides its own.
+
+    On another machine, a container of the image ``probe`` looks if that is there, or once it ``pulls`` it.
+    """
+    address = address_of(claim["dockerHost"])
+    is_local = address.startswith("unix://")
+    with connected(claim["dockerHost"]) as client:
+        asked = time.time()
+        information = client.info()
+        answered = time.time()
+        containers = {
+            # Legacy links give their targets further names, such as /other/name.
+            name[1:]: container
+            for container in client.containers(all=True)
+            for name in container["Names"]
+            if name.count("/") == 1
+        }
+        named = {
+            "container": containers,
+            "network": {network["Name"]: network for network in client.networks()},
+            "volume": {volume["Name"]: volume for volume in client.volumes()["Volumes"] or ()},
+        }
+        missing = {image for image in {*claim["localImages"], *images} if not has_image(client, image)}
+        if is_local and not claim.get("host"):
+            probe = ""
+        elif pulls and probe in missing.difference(claim["localImages"]):
+            tell(f"pulling {probe} at {address}, to look which ports are free there")
+            pull_if_missing(client, probe)
+            missing.remove(probe)
+        can_probe = bool(probe) and has_image(client, probe)
+        seen = preflight_probe.look(client, probe) if can_probe and not is_local else preflight_probe.UNSEEN
+    if is_elsewhere(claim["dockerHost"]):
+        missing -= here(missing.intersection(claim["localImages"]))
+    published = {
+        name: tuple(
+            Port(port.get("IP", ""), int(port["PublicPort"]))
+            for port in one.get("Ports") or ()
+            if port.get("PublicPort") and port.get("Type") == "tcp"
+        )
+        for name, one in containers.items()
+    }
+    taken = [port for those in published.values() for port in those]
+    # A container that ends again and again has its ports now and then, and Docker lists none of them.
+    restless = {
+        name
+        for name, one in containers.items()
+        if one.get("State") in {"running", "restarting"} and not one.get("Ports")
+    }
+    free = {
+        port
+        for port, name in ports(claim)
+        if name not in restless and not any(port.clashes(other) for other in taken)
+    }
+    data_root = str(information.get("DockerRootDir", ""))
+    if is_local:
+        held, free_disk = {port for port in free if not _can_bind(port)}, _free_disk(data_root)
+    else:
+        held = {port for port in free if any(port.clashes(other) for other in seen.listening)}
+        free_disk = seen.free_disk_mib
+    return HostFacts(
+        engine=str(information.get("ID", "")),
+        address=address,
+        labels={
+            (kind, name): one.get("Labels") or {}
+            for kind, those in named.items()
+            for name, one in those.items()
+        },
+        published=published,
+        held=frozenset(held),
+        free=frozenset(free - held),
+        missing_images=frozenset(missing),
+        memory_mib=int(information["MemTotal"]) // _MIB,
+        data_root=data_root,
+        free_disk_mib=free_disk,
+        clock=_ahead(str(information.get("SystemTime", "")), asked, answered),
+        can_probe=can_probe,
+        unseen=seen.problem,
+    )
+
+
+def engine(docker_host: str) -> str:
+    """The id of the Docker engine at an address; empty if it does not answer."""
+    with suppress(EngineError), connected(docker_host) as client:
+        return str(client.info().get("ID", ""))
+    return ""
+
+
+def pull(docker_host: str, image: str) -> None:
+    """Pulls an image with the operator's `docker login`; an EngineError says why that failed."""
+    with connected(docker_host) as client:
+        pull_if_missing(client, image)
+
+
+def here(images: Iterable[str]) -> frozenset[str]:
+    """Those images that the operator's own engine has, from which other hosts get them; none without one."""
+    wanted = list(images)
+    with suppress(EngineError):
+        if wanted:
+            with connected() as client:
+                return frozenset(image for image in wanted if has_image(client, image))
+    return frozenset()
+
+
+def _ahead(there: str, asked: float, answered: float) -> tuple[float, float] | None:
+    """By how much a clock is ahead that showed a time between two others of this machine."""
+    try:
+        shown = datetime.fromisoformat(there).timestamp()
+    except ValueError:
+        return None
+    return shown - answered, shown - asked
+
+
+def _can_bind(port: Port) -> bool:
+    with socket.socket() as probe:
+        # As Docker does: a connection that is only waiting to be forgotten does not count.
+        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        try:
+            probe.bind(port)
+        except OSError as error:
+            return error.errno != errno.EADDRINUSE
+        return True
+
+
+def _free_disk(folder: str) -> int | None:
+    try:
+        status = os.statvfs(folder)
+    except OSError:
+        # Docker Desktop keeps its data inside a machine of its own; other users may not look at all.
+        return None
+    return status.f_bavail * status.f_frsize // _MIB

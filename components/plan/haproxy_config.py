@@ -1,0 +1,336 @@
+"""The load balancer's configuration, as HAProxy reads it. Pure.
+
+Two frontends serve bootstrap, one for each kind of client: whoever asks is answered by a broker's listener
+whose advertised addresses that client can reach. In proxy mode there is a port for each broker besides, and
+the brokers advertise those.
+
+On a secured platform, pages have doors: each encrypts, and asks who comes where there are users. The
+platform's own programs have a port of their own there, and show their certificate.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, NamedTuple
+
+from components.plan import listeners
+from components.plan.topology import is_proxied
+from messaging import ports
+from messaging.config.security import DONE, MTLS, PLAIN
+from messaging.naming import SCHEMA_REGISTRY
+from messaging.security.credentials import FOLDER as SECRETS
+from messaging.security.credentials import OWN_FILE, OWN_TRUST_FILE
+
+if TYPE_CHECKING:
+    from components.plan.blueprint import Blueprint
+    from components.plan.pages import Page
+    from components.plan.platform import Platform
+    from components.plan.topology import Node, Topology
+    from messaging.config.hosts import Host
+    from messaging.config.security import Security
+    from messaging.config.settings import Settings
+
+INSIDE_PORT = 9095
+"""Bootstrap for applications on the Docker network."""
+OUTSIDE_PORT = 19095
+"""Bootstrap for applications on the host and beyond; published under another number."""
+HEALTH_PATH = "/healthz"
+VERSION_PATH = "/version"
+
+FOLDER = "/etc/kafka-lb"
+"""The volume's place: none of the image's own, so that nothing of the image is hidden."""
+FILE = f"{FOLDER}/haproxy.cfg"
+# Started before it has a configuration, it waits; afterwards HAProxy is process 1 and gets the signals.
+START_COMMAND = (
+    "bash",
+    "-c",
+    (
+        f"trap 'exit 0' TERM USR1; until [ -s {FILE} ]; do sleep 0.2 & wait $!; done; "
+        f"exec haproxy -W -db -f {FILE}"
+    ),
+)
+
+_FILES_OF_A_CONNECTION = 3
+"""Two sockets, and one to spare while an old process still serves what it has."""
+_HEADROOM = 400
+
+OPERATORS_FILE, USERS_FILE = "operators", "users"
+"""Whom doors let in: what each sends as ``Authorization``, a line each."""
+_WAYS = {PLAIN: (False,), DONE: (True,)}
+"""Whether clients get to the brokers by secure listeners; in between, both are there."""
+
+
+class Config(NamedTuple):
+    """A configuration with its version."""
+
+    text: str
+    version: str
+
+
+def render(planned: Platform, host: Host | None = None) -> Config:
+    """The configuration for what stands behind, on a host: the platform's first one unless given."""
+    settings, host = planned.settings, host or planned.settings.host
+    parts = [_general(settings)]
+    for secure in _WAYS.get(settings.security.step, (False, True)):
+        parts += _brokers(planned.topology, settings, secure=secure)
+    parts.append(_registry(planned, host))
+    if planned.topology.is_spread:
+        parts += (_between_hosts(planned, host), *_other_registry(planned, host))
+    if settings.security.is_on:
+        parts += (_door(page, settings.security) for page in planned.pages if page.is_on(host))
+    body = "\n".join(parts)
+    version = hashlib.sha256((body + _statistics("")).encode()).hexdigest()[:16]
+    return Config(text=body + "\n" + _statistics(version), version=version)
+
+
+def _general(settings: Settings) -> str:
+    connections = min(4_000, (settings.level.open_files - _HEADROOM) // _FILES_OF_A_CONNECTION)
+    drain_seconds = settings.load_balancer.drain_seconds if settings.load_balancer else 0
+    return f"""\
+# Written by pulumi; a change here is undone by the next `pulumi up`.
+global
+  log stdout format raw local0 info
+  maxconn {connections}
+  hard-stop-after {drain_seconds}s
+  # For a name that no container has now, Docker asks the host's name servers. Where those never answer, each
+  # such server below would hold up the start for 20 s; this way it does for 2.
+  setenv RES_OPTIONS "timeout:1 attempts:1"
+
+defaults
+  mode tcp
+  log global
+  option dontlognull
+  option dontlog-normal
+  option log-health-checks
+  option clitcpka
+  option srvtcpka
+  option redispatch 1
+  retries 3
+  timeout connect 5s
+  # Above the 10 minutes after which brokers close idle connections, so that it is always they who do.
+  timeout client 1h
+  timeout server 1h
+  timeout client-fin 30s
+  timeout check 3s
+  default-server inter 2s fastinter 500ms downinter 1s rise 2 fall 2 init-addr last,libc,none resolvers docker
+
+# A container that is replaced gets another address: names are asked for again and again.
+resolvers docker
+  nameserver engine 127.0.0.11:53
+  resolve_retries 3
+  timeout resolve 1s
+  timeout retry 500ms
+  hold valid 1s
+  hold obsolete 5s
+"""
+
+
+_API_VERSIONS = """\
+  # An ApiVersions request; the answer repeats the correlation id 1 and says error 0.
+  option tcp-check
+  tcp-check connect
+  tcp-check send-binary 0000000a0012000000000001ffff
+  tcp-check expect binary 000000010000
+"""
+
+
+def _brokers(cluster: Topology, settings: Settings, *, secure: bool) -> Iterator[str]:
+    """What clients say is passed on unread; only HAProxy's own checks need a certificate."""
+    above, suffix = (listeners.SECURE, "-secure") if secure else (0, "")
+    check = _API_VERSIONS.replace("connect", "connect ssl", 1) if secure else _API_VERSIONS
+
+    def server(node: Node, port: int) -> str:
+        address, checked = f"{node.name}:{port + above}", listeners.INTERNAL_PORT + above
+        if cluster.spread != PLAIN:
+            # The brokers' own ports change one by one.
+            checked = listeners.EXTERNAL_PORT + listeners.OPERATOR
+        if cluster.is_spread:
+            # Those on other hosts have no name here.
+            address = f"{node.advertised_host}:{node.external_port + above}"
+            checked = node.external_port + listeners.OPERATOR
+        tls = f" port {checked} verify required ca-file {SECRETS}/{OWN_TRUST_FILE}"
+        tls += f" verifyhost {node.name} crt {SECRETS}/{OWN_FILE}"
+        return f"  server {node.name} {address} check{tls if secure else ''}"
+
+    for kind, port, behind in (
+        ("inside", INSIDE_PORT, listeners.CLIENT_PORT),
+        ("outside", OUTSIDE_PORT, listeners.EXTERNAL_PORT),
+    ):
+        servers = "".join(f"{server(node, behind)}\n" for node in cluster.brokers)
+        yield f"""\
+frontend bootstrap-{kind}{suffix}
+  bind :{port + above}
+  option tcplog
+  default_backend brokers-{kind}{suffix}
+
+backend brokers-{kind}{suffix}
+  balance leastconn
+{check}{servers}"""
+    for node in cluster.brokers if is_proxied(settings) else ():
+        yield f"""\
+listen {node.name}{suffix}
+  bind :{node.external_port - settings.port_offset + above}
+  option tcplog
+{check}{server(node, listeners.EXTERNAL_PORT)} on-marked-down shutdown-sessions
+"""
+
+
+def _registry(planned: Platform, host: Host) -> str:
+    """One registry serves everyone as long as it can: who has just written reads the same one."""
+    # A request that failed is sent to the other one; shutting down sessions would end it first.
+    watch = "check observe layer4 error-limit 1 on-error mark-down"
+    servers = ""
+    for number, registry in enumerate(planned.containers_of(SCHEMA_REGISTRY)):
+        address, tls = _route(registry, host, planned.settings)
+        servers += f"  server {registry.name} {address} {watch}{tls}{' backup' if number else ''}\n"
+    return f"""\
+frontend registry
+  mode http
+  bind :{ports.SCHEMA_REGISTRY}
+  option httplog
+  timeout client 60s
+  default_backend registries
+
+backend registries
+{_REGISTRIES}{servers}"""
+
+
+def _other_registry(planned: Platform, host: Host) -> Iterator[str]:
+    """Yields the route by which this host's registry forwards writes to the one on another host, if any."""
+    registries = planned.containers_of(SCHEMA_REGISTRY)
+    others = [registry for registry in registries if registry.host.name != host.name]
+    if len(others) == 1 < len(registries):
+        address, tls = _route(others[0], host, planned.settings)
+        yield f"""\
+listen other-registry
+  mode http
+  bind :{ports.OTHER_REGISTRY}
+  timeout client 60s
+  timeout server 60s
+  server {others[0].name} {address}{tls}
+"""
+
+
+def _route(registry: Blueprint, host: Host, settings: Settings) -> tuple[str, str]:
+    """Returns the address at which a host's load balancer reaches a registry, and the options for TLS."""
+    if registry.host.name == host.name:
+        return f"{registry.name}:{ports.SCHEMA_REGISTRY}", ""
+    address = f"{registry.host.address}:{ports.BETWEEN_HOSTS + settings.port_offset}"
+    return address, _OWN_TLS if settings.security.is_on else ""
+
+
+_OWN_TLS = f" ssl crt {SECRETS}/{OWN_FILE} ca-file {SECRETS}/{OWN_TRUST_FILE} verify required"
+_REGISTRIES = """\
+  mode http
+  timeout server 60s
+  option httpchk
+  http-check send meth GET uri /subjects ver HTTP/1.1 hdr Host localhost
+  http-check expect status 200
+  # A registration may be sent again: it is the same by its content.
+  retry-on conn-failure empty-response junk-response 502 503
+"""
+
+
+def _between_hosts(planned: Platform, host: Host) -> str:
+    """What load balancers and Prometheus of other hosts reach here: this host's registries and metrics."""
+    here = {blueprint.name for blueprint in planned.containers if blueprint.host.name == host.name}
+    registries = [one.name for one in planned.containers_of(SCHEMA_REGISTRY) if one.name in here]
+    addresses = [
+        address
+        for service in planned.services.values()
+        for some in service.metrics.values()
+        for address in some
+    ]
+    metrics = {name: address for address in addresses if (name := address.partition(":")[0]) in here}
+    tls = _OWN_TLS if planned.settings.security.is_on else ""
+    uses = "".join(f"  use_backend metrics-{name} if {{ path /metrics/{name} }}\n" for name in metrics)
+    servers = "".join(f"  server {name} {name}:{ports.SCHEMA_REGISTRY} check\n" for name in registries)
+    backends = "".join(
+        f"""
+backend metrics-{name}
+  mode http
+  http-request set-path /metrics
+  server {name} {address}
+"""
+        for name, address in metrics.items()
+    )
+    return f"""\
+frontend between-hosts
+  mode http
+  timeout client 60s
+  bind :{ports.BETWEEN_HOSTS}{tls}
+{uses}  default_backend registries-here
+
+backend registries-here
+{_REGISTRIES}{servers}{backends}"""
+
+
+def _statistics(version: str) -> str:
+    return f"""\
+frontend statistics
+  mode http
+  bind :{ports.STATISTICS}
+  no log
+  timeout client 60s
+  monitor-uri {HEALTH_PATH}
+  http-request use-service prometheus-exporter if {{ path /metrics }}
+  http-request return status 200 content-type text/plain string "{version}" if {{ path {VERSION_PATH} }}
+{PAGE}"""
+
+
+PAGE = """\
+  stats enable
+  stats uri /stats
+  stats refresh 10s
+  stats show-legends
+"""
+"""Its own page, as lines of a frontend."""
+
+_WORDS = '{"error_code":40301,"message":"services register no schemas: pulumi up does, from git"}'
+_REFUSAL = f"status 403 content-type application/json string '{_WORDS}'"
+_OF_SERVICES = f"""\
+  acl user req.fhdr(authorization) -m str -f {SECRETS}/{USERS_FILE}
+  acl user ssl_c_used
+  http-request auth unless operator or user
+  # Services ask for schemas, and whether one would do.
+  acl question path_reg ^/(subjects/[^/]+|compatibility/.+)$
+  http-request return {_REFUSAL} unless operator or METH_GET or METH_POST question
+"""
+_BEHIND = {
+    ports.SCHEMA_REGISTRY: "  default_backend registries\n",
+    ports.STATISTICS: PAGE,
+}
+"""What the load balancer has anyway."""
+
+
+def _door(page: Page, security: Security) -> str:
+    port, server = page.port, page.container
+    own = port + listeners.OPERATOR
+    asked = (
+        f" ca-file {SECRETS}/{listeners.CLIENTS_TRUST_FILE} verify optional"
+        if security.profile == MTLS
+        else ""
+    )
+    allowed = _OF_SERVICES if port == ports.SCHEMA_REGISTRY else "  http-request auth unless operator\n"
+    login = f"""\
+  acl operator dst_port {own}
+  acl operator req.fhdr(authorization) -m str -f {SECRETS}/{OPERATORS_FILE}
+{allowed}  http-request del-header authorization
+"""
+    behind = f"""\
+  default_backend page-{port}
+
+backend page-{port}
+  mode http
+  timeout server 60s
+  server {server} {server}:{port} check
+"""
+    return f"""\
+frontend door-{port}
+  mode http
+  option httplog
+  timeout client 60s
+  bind :{port + listeners.SECURE} ssl crt {SECRETS}/{listeners.CLIENTS_FILE}{asked}
+  bind :{own} ssl crt {SECRETS}/{OWN_FILE} ca-file {SECRETS}/{OWN_TRUST_FILE} verify required
+{login if security.has_users else ""}{_BEHIND.get(port, behind)}"""

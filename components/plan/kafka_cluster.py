@@ -1,0 +1,66 @@
+"""The container of each Kafka node. Pure."""
+
+from components.plan import broker_properties, health_checks, hosts_file, listeners, topology
+from components.plan.blueprint import Blueprint
+from components.plan.topology import Node, Topology
+from messaging.config.hosts import is_loopback
+from messaging.config.keys import LOCAL
+from messaging.config.security import DONE, PLAIN
+from messaging.config.settings import Settings
+from messaging.naming import BROKER, CONTROLLER, data_volume
+from messaging.security import own_users
+from messaging.security.credentials import FOLDER, OWN_FILE
+
+
+def blueprint(node: Node, cluster: Topology, settings: Settings) -> Blueprint:
+    """What a node of the cluster runs in."""
+    proxied = topology.is_proxied(settings)
+    published = {
+        listener.port: node.external_port + listener.outside
+        for listener in listeners.of_host(node, cluster)
+        if listener.outside is not None
+        and node.is_broker
+        # In proxy mode, clients go through the load balancer; operators still reach brokers directly.
+        and (listener.outside == listeners.OPERATOR or not proxied)
+    }
+    published |= {
+        listener.port: listener.port
+        for listener in listeners.of_host(node, cluster)
+        if listener.between_hosts and (node.is_controller if listener.of_controllers else node.is_broker)
+    }
+    jmx = {node.jmx_port: node.jmx_port}
+    # JMX asks nobody for a login, and sends everybody on to localhost.
+    is_open = not is_loopback(node.host.bind_address)
+    return Blueprint(
+        name=node.name,
+        role=BROKER if node.is_broker else CONTROLLER,
+        image=settings.images.kafka,
+        network=cluster.network,
+        host=node.host,
+        memory_mib=(settings.cluster.kafka if node.is_broker else settings.cluster.controller).memory_mib,
+        cpus=settings.level.cpus,
+        health=_health(node, cluster),
+        environment=broker_properties.environment(node, cluster, settings),
+        command=broker_properties.start_command(node, cluster, settings),
+        ports=published if is_open else published | jmx,
+        local_ports=jmx if is_open else {},
+        names_volume=hosts_file.volume(cluster) if cluster.spread != PLAIN else "",
+        open_files=settings.level.open_files,
+        data_volume=data_volume(node.name),
+        data_folder=broker_properties.DATA_FOLDER,
+        user=own_users.NODE if settings.security.is_on else "",
+        is_confined=settings.images.source == LOCAL,
+        scratch=("/tmp", "/etc/kafka"),  # noqa: S108 - inside the container
+    )
+
+
+def _health(node: Node, cluster: Topology) -> tuple[str, ...]:
+    security = cluster.security
+    if node.is_broker:
+        if security.is_on:
+            return health_checks.kafka(listeners.HEALTH_PORT)
+        return health_checks.kafka(node.peer_port or listeners.INTERNAL_PORT)
+    port = node.voter_port or listeners.CONTROLLER_PORT
+    if security.step == DONE:
+        return health_checks.kafka_tls(port + listeners.SECURE, f"{FOLDER}/{OWN_FILE}")
+    return health_checks.kafka(port)

@@ -1,0 +1,87 @@
+"""The web page for people: Kafka UI, or the project's own console, which takes the same environment. Pure."""
+
+from components.plan import health_checks, login_files, monitoring, monitoring_files, pages, schema_registry
+from components.plan.blueprint import Blueprint
+from components.plan.pages import Page
+from components.plan.service import JAVA_TLS, Service
+from components.plan.topology import Topology
+from messaging import ports
+from messaging.config.keys import CONSOLE, KAFKA_UI, LOCAL
+from messaging.config.security import SWITCHED
+from messaging.config.settings import Settings
+from messaging.naming import UI
+from messaging.security import own_users
+from messaging.streams import rights
+from messaging.streams.rights import Rule
+
+_HEALTH_PATH = "/actuator/health"
+_KAFKA_UI = {"JAVA_OPTS": "-XX:MaxRAMPercentage=60", "GITHUB_RELEASE_INFO_ENABLED": "false"}
+_RULES = (
+    Rule(own_users.UI, rights.TOPIC, "*", "Read"),
+    Rule(own_users.UI, rights.TOPIC, "*", "DescribeConfigs"),
+    Rule(own_users.UI, rights.GROUP, "*", "Describe"),
+    Rule(own_users.UI, rights.CLUSTER, "kafka-cluster", "DescribeConfigs"),
+)
+
+
+def service(settings: Settings, cluster: Topology) -> Service:
+    """The page that the settings ask for."""
+    page = _page(cluster, settings)
+    return Service(
+        containers=(page,),
+        pages=(Page(port=ports.UI, container=page.name, host=page.host, output="uiUrl", is_for_tools=False),),
+        metrics={"offsets": (f"{page.name}:{ports.UI}",)} if settings.ui_product == CONSOLE else {},
+        rules=_RULES,
+    )
+
+
+def _page(cluster: Topology, settings: Settings) -> Blueprint:
+    has_dashboards = settings.ui_product == CONSOLE and settings.monitoring is not None
+    check = health_checks.http(ports.UI, _HEALTH_PATH)
+    if settings.ui_product == KAFKA_UI:
+        check = health_checks.http_by_wget(ports.UI, _HEALTH_PATH)
+    return Blueprint(
+        name=settings.owner.name(f"kafka-ui{settings.level.suffix}"),
+        role=UI,
+        image=settings.images.ui,
+        network=cluster.network,
+        host=pages.host(settings),
+        memory_mib=settings.ui_memory_mib,
+        health=check,
+        environment=dict(sorted(_variables(cluster, settings).items())),
+        files=monitoring_files.dashboards(are_own=settings.existing is None) if has_dashboards else {},
+        secret_files=_files(cluster, settings),
+        user=own_users.UI if settings.security.is_on else "",
+        is_confined=settings.images.source == LOCAL,
+        ports=pages.published(ports.UI, settings),
+    )
+
+
+def _files(cluster: Topology, settings: Settings) -> dict[str, str]:
+    """How to log in to a cluster that runs elsewhere; nothing on a platform with its own."""
+    if settings.existing is None:
+        return {}
+    has_prometheus = settings.ui_product == CONSOLE and settings.monitoring
+    prometheus = monitoring.address(settings) if has_prometheus else ""
+    return login_files.of_page(cluster.network, settings.existing, settings.registry_access, prometheus)
+
+
+def _variables(cluster: Topology, settings: Settings) -> dict[str, str]:
+    if settings.existing:
+        own = _KAFKA_UI if settings.ui_product == KAFKA_UI else {}
+        return {"SPRING_CONFIG_ADDITIONAL_LOCATION": login_files.CLUSTERS, **own}
+    of_cluster = {
+        "BOOTSTRAPSERVERS": ",".join(cluster.service_bootstrap),
+        "NAME": cluster.network,
+        "SCHEMAREGISTRY": schema_registry.address(settings, pages.host(settings)),
+    }
+    if settings.security.step in SWITCHED:
+        of_cluster |= {f"PROPERTIES_{name}": value for name, value in JAVA_TLS.items()}
+    if settings.ui_product == CONSOLE:
+        if settings.monitoring:
+            of_cluster["PROMETHEUS"] = monitoring.address(settings)
+    elif settings.level.protect_data:
+        # It asks nobody who they are, and deletes a topic at two clicks.
+        of_cluster["READONLY"] = "true"
+    variables = {f"KAFKA_CLUSTERS_0_{name}": value for name, value in of_cluster.items()}
+    return variables | (_KAFKA_UI if settings.ui_product == KAFKA_UI else {})

@@ -1,0 +1,91 @@
+"""HAProxy before brokers, Schema Registries and, on a secured platform, all web pages: one a host. Pure."""
+
+from collections.abc import Iterable
+from dataclasses import replace
+
+from components.plan import haproxy_config, health_checks, listeners, topology
+from components.plan.blueprint import Blueprint
+from components.plan.pages import Page
+from components.plan.service import Service
+from components.plan.topology import Topology
+from messaging import ports
+from messaging.config.hosts import Host
+from messaging.config.security import DONE
+from messaging.config.settings import Settings
+from messaging.naming import LOAD_BALANCER
+from messaging.security import own_users
+
+
+def name(settings: Settings, host: Host) -> str:
+    """What the container on a host is called; empty for a platform without one."""
+    suffix = f"{settings.level.suffix}{host.suffix}"
+    return settings.owner.name(f"kafka-lb{suffix}") if settings.load_balancer else ""
+
+
+def service(settings: Settings, cluster: Topology) -> Service | None:
+    """The load balancers that the settings ask for, one on each host, if any."""
+    if settings.load_balancer is None:
+        return None
+    hosts = settings.hosts if cluster.is_spread else (settings.host,)
+    containers = tuple(_balancer(host, cluster, settings) for host in hosts)
+    page = Page(port=ports.STATISTICS, container=containers[0].name, output="loadBalancerUrl", path="/stats")
+    metrics = {"load-balancer": tuple(f"{one.name}:{ports.STATISTICS}" for one in containers)}
+    return Service(containers=containers, pages=(page,), metrics=metrics)
+
+
+def _balancer(host: Host, cluster: Topology, settings: Settings) -> Blueprint:
+    balancer = name(settings, host)
+    return Blueprint(
+        name=balancer,
+        role=LOAD_BALANCER,
+        image=settings.images.load_balancer,
+        network=cluster.network,
+        host=host,
+        memory_mib=settings.load_balancer.memory_mib if settings.load_balancer else 0,
+        health=health_checks.http(ports.STATISTICS, haproxy_config.HEALTH_PATH),
+        command=haproxy_config.START_COMMAND,
+        ports=_published(cluster, settings),
+        open_files=settings.level.open_files,
+        data_volume=f"{balancer}-config",
+        data_folder=haproxy_config.FOLDER,
+        user=own_users.BALANCER if settings.security.is_on else "",
+    )
+
+
+def before(pages: Iterable[Page], balancer: Service, settings: Settings) -> Service:
+    """The load balancers with two encrypted ports for each web page: for people, and for the platform."""
+    if not settings.security.is_on:
+        return balancer
+    pages = tuple(pages)
+
+    def with_doors(blueprint: Blueprint) -> Blueprint:
+        numbers = [
+            page.port + above
+            for page in pages
+            if page.is_on(blueprint.host)
+            for above in (listeners.SECURE, listeners.OPERATOR)
+        ]
+        published = {number: number + settings.port_offset for number in numbers}
+        return replace(blueprint, ports={**blueprint.ports, **published})
+
+    return replace(balancer, containers=tuple(map(with_doors, balancer.containers)))
+
+
+def _published(cluster: Topology, settings: Settings) -> dict[int, int]:
+    """The ports for clients of Kafka and, on a platform that is open to everybody, for pages."""
+    offset = settings.port_offset
+    # The same number inside and outside, before the offset: it is what brokers advertise.
+    is_proxied = topology.is_proxied(settings)
+    proxied = [node.external_port - offset for node in cluster.brokers] if is_proxied else []
+    published = {
+        haproxy_config.OUTSIDE_PORT: ports.LOAD_BALANCER,
+        **{port: port for port in (ports.SCHEMA_REGISTRY, ports.STATISTICS, *proxied)},
+    }
+    if settings.security.is_on:
+        above = listeners.SECURE
+        clients = (haproxy_config.OUTSIDE_PORT, *proxied)
+        secure = {port + above: published[port] + above for port in clients}
+        published = secure if settings.security.step == DONE else published | secure
+    if cluster.is_spread:
+        published = {**published, ports.BETWEEN_HOSTS: ports.BETWEEN_HOSTS}
+    return {inside: outside + offset for inside, outside in published.items()}

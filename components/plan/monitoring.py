@@ -1,0 +1,256 @@
+"""Monitoring: Prometheus, Alertmanager, exporters and, where there is an image, Grafana. Pure."""
+
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import replace
+from typing import Any
+
+from components.plan import broker_properties, health_checks, login_files, monitoring_files, pages
+from components.plan.blueprint import Blueprint
+from components.plan.pages import Page
+from components.plan.service import Service
+from components.plan.topology import Topology
+from messaging import ports
+from messaging.config.hosts import Host
+from messaging.config.keys import CONSOLE
+from messaging.config.monitoring_settings import Monitoring
+from messaging.config.security import SWITCHED
+from messaging.config.settings import Settings
+from messaging.naming import MONITORING
+from messaging.security import own_users
+from messaging.security.credentials import FOLDER, OWN_FILE, OWN_TRUST_FILE
+
+_PROMETHEUS, _ALERTMANAGER, _NODE_EXPORTER, _KAFKA_EXPORTER, _GRAFANA = 9090, 9093, 9100, 9308, 3000
+_SMALL_MIB, _GRAFANA_MIB = 64, 768
+_TLS = (
+    "--tls.enabled",
+    f"--tls.ca-file={FOLDER}/{OWN_TRUST_FILE}",
+    f"--tls.cert-file={FOLDER}/{OWN_FILE}",
+    f"--tls.key-file={FOLDER}/{OWN_FILE}",
+)
+_GRAFANA_SETTINGS = {
+    # Whoever reaches it may look, and nobody may change anything: there is no password to lose.
+    "GF_AUTH_ANONYMOUS_ENABLED": "true",
+    "GF_AUTH_ANONYMOUS_ORG_ROLE": "Viewer",
+    "GF_AUTH_DISABLE_LOGIN_FORM": "true",
+    "GF_SECURITY_DISABLE_INITIAL_ADMIN_CREATION": "true",
+    "GF_ANALYTICS_REPORTING_ENABLED": "false",
+    "GF_ANALYTICS_CHECK_FOR_UPDATES": "false",
+    "GF_ANALYTICS_CHECK_FOR_PLUGIN_UPDATES": "false",
+    "GF_NEWS_NEWS_FEED_ENABLED": "false",
+    "GF_SECURITY_DISABLE_GRAVATAR": "true",
+    # The Prometheus data source and the panels in use are part of Grafana itself.
+    "GF_PLUGINS_PREINSTALL_DISABLED": "true",
+    "GF_PLUGINS_PLUGIN_ADMIN_ENABLED": "false",
+    "GF_PLUGINS_PUBLIC_KEY_RETRIEVAL_DISABLED": "true",
+    "GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH": f"{monitoring_files.DASHBOARDS}/overview.json",
+}
+
+
+def service(
+    settings: Settings, cluster: Topology, others: Collection[Service], topics: Sequence[str] = ()
+) -> Service | None:
+    """What watches Kafka's nodes and the other services, Prometheus first; None where a stack wants none.
+
+    ``topics`` are the only ones that it watches, where others may be in the cluster.
+    """
+    chosen = settings.monitoring
+    if chosen is None:
+        return None
+    host = pages.host(settings)
+    page = Page(
+        port=ports.PROMETHEUS, container=_name("prometheus", settings), host=host, output="prometheusUrl"
+    )
+    alertmanager = _alertmanager(chosen, page, cluster, settings)
+    # Only the disks of own brokers matter.
+    watched = () if settings.existing else settings.hosts if cluster.is_spread else (host,)
+    exporters = tuple(_node_exporter(one, cluster, settings) for one in watched)
+    lag = _kafka_exporter(cluster, settings)
+    targets: dict[str, Sequence[str]] = {
+        "kafka": [f"{node.name}:{broker_properties.METRICS_PORT}" for node in cluster.nodes],
+        "host": [f"{exporter.name}:{_NODE_EXPORTER}" for exporter in exporters],
+        "alertmanager": [f"{alertmanager.name}:{_ALERTMANAGER}"],
+        "offsets": [f"{exporter.name}:{_KAFKA_EXPORTER}" for exporter in lag],
+    }
+    for other in others:
+        targets |= other.metrics
+    places = {blueprint.name: blueprint.host for other in others for blueprint in other.containers}
+    places |= {node.name: node.host for node in cluster.nodes}
+    places |= {exporter.name: exporter.host for exporter in exporters}
+    elsewhere = {
+        name: f"{place.address}:{ports.BETWEEN_HOSTS + settings.port_offset}"
+        for name, place in places.items()
+        if place.name != host.name
+    }
+    is_secure = settings.security.is_on
+    config = monitoring_files.prometheus(
+        cluster.network, targets, topics, elsewhere=elsewhere, is_secure=is_secure
+    )
+    prometheus = _prometheus(chosen, config, page, cluster, settings)
+    if elsewhere and is_secure:
+        # Other hosts ask it for a certificate.
+        prometheus = replace(prometheus, user=own_users.NOBODY)
+    grafana = _grafana(cluster, settings)
+    return Service(
+        containers=(prometheus, alertmanager, *exporters, *lag, *grafana),
+        pages=(*(_grafana_page(blueprint) for blueprint in grafana), page),
+        metrics={job: tuple(addresses) for job, addresses in targets.items()},
+    )
+
+
+def address(settings: Settings) -> str:
+    """Where containers on the Docker network find Prometheus."""
+    return f"http://{_name('prometheus', settings)}:{_PROMETHEUS}"
+
+
+def _prometheus(
+    chosen: Monitoring,
+    config: str,
+    page: Page,
+    cluster: Topology,
+    settings: Settings,
+) -> Blueprint:
+    return _blueprint(
+        "prometheus",
+        _PROMETHEUS,
+        "/-/ready",
+        cluster,
+        settings,
+        memory_mib=chosen.memory_mib,
+        entrypoint="/bin/prometheus",
+        command=(
+            "--config.file=/etc/prometheus/prometheus.yml",
+            "--storage.tsdb.path=/prometheus",
+            f"--storage.tsdb.retention.time={chosen.retention_seconds}s",
+            f"--storage.tsdb.retention.size={chosen.disk_mib}MB",
+            f"--web.external-url={page.url(settings)}",
+        ),
+        files={
+            "/etc/prometheus/prometheus.yml": config,
+            "/etc/prometheus/rules/limits.yaml": monitoring_files.limits(chosen),
+            "/etc/prometheus/rules/alerts.yaml": monitoring_files.alerts(are_own=settings.existing is None),
+        },
+        ports=pages.published(ports.PROMETHEUS, settings),
+        data_volume=f"{page.container}-data",
+        data_folder="/prometheus",
+    )
+
+
+def _alertmanager(chosen: Monitoring, page: Page, cluster: Topology, settings: Settings) -> Blueprint:
+    receivers = chosen.receivers
+    return _blueprint(
+        "alertmanager",
+        _ALERTMANAGER,
+        "/-/ready",
+        cluster,
+        settings,
+        entrypoint="/bin/alertmanager",
+        command=(
+            "--config.file=/etc/alertmanager/alertmanager.yml",
+            "--storage.path=/alertmanager",
+            "--cluster.listen-address=",  # it is alone
+            # What people are sent has links, and of the two only Prometheus has a page for them.
+            f"--web.external-url={page.url(settings)}/alerts",
+            "--web.route-prefix=/",
+        ),
+        files={"/etc/alertmanager/alertmanager.yml": monitoring_files.alertmanager(receivers)},
+        secret_files={
+            monitoring_files.secret_file(receiver): receiver.secret
+            for receiver in receivers
+            if receiver.secret
+        },
+        data_volume=f"{_name('alertmanager', settings)}-data",
+        data_folder="/alertmanager",
+    )
+
+
+def _node_exporter(host: Host, cluster: Topology, settings: Settings) -> Blueprint:
+    secured = settings.security.is_on
+    return _blueprint(
+        "node-exporter",
+        _NODE_EXPORTER,
+        "/",
+        cluster,
+        settings,
+        entrypoint="/bin/node_exporter",
+        name=f"{_name('node-exporter', settings)}{host.suffix}",
+        host=host,
+        # When certificates end is in a file among its secrets.
+        command=(f"--collector.textfile.directory={FOLDER}",) if secured else (),
+        user=own_users.NOBODY if secured else "",
+    )
+
+
+def _kafka_exporter(cluster: Topology, settings: Settings) -> tuple[Blueprint, ...]:
+    """Tells groups' offsets and lag where the console does not; none where there is no image."""
+    if settings.ui_product == CONSOLE or "kafkaExporter" not in settings.images.monitoring:
+        return ()
+    arguments: tuple[str, ...] = tuple(f"--kafka.server={address}" for address in cluster.service_bootstrap)
+    login: Mapping[str, str] = {}
+    if settings.existing:
+        arguments, login = (f"@{login_files.EXPORTER}",), login_files.of_exporter(settings.existing)
+    exporter = _blueprint(
+        "kafka-exporter",
+        _KAFKA_EXPORTER,
+        "/healthz",
+        cluster,
+        settings,
+        command=(
+            *arguments,
+            "--concurrent.enable",  # without it, one group's lag is missing from some scrapes
+            *(_TLS if settings.security.step in SWITCHED else ()),
+        ),
+        secret_files=login,
+        user=own_users.UI if settings.security.is_on else "",
+    )
+    return (exporter,)
+
+
+def _grafana(cluster: Topology, settings: Settings) -> tuple[Blueprint, ...]:
+    """None where there is no image."""
+    if "grafana" not in settings.images.monitoring:
+        return ()
+    grafana = _blueprint(
+        "grafana",
+        _GRAFANA,
+        "/api/health",
+        cluster,
+        settings,
+        memory_mib=_GRAFANA_MIB,
+        environment=_GRAFANA_SETTINGS,
+        files={
+            **monitoring_files.grafana(address(settings)),
+            **monitoring_files.dashboards(are_own=settings.existing is None),
+        },
+        ports=pages.published(ports.GRAFANA, settings),
+    )
+    return (grafana,)
+
+
+def _grafana_page(grafana: Blueprint) -> Page:
+    return Page(
+        port=ports.GRAFANA,
+        container=grafana.name,
+        host=grafana.host,
+        output="grafanaUrl",
+        is_for_tools=False,
+    )
+
+
+def _name(kind: str, settings: Settings) -> str:
+    return settings.owner.name(f"{kind}{settings.level.suffix}")
+
+
+def _blueprint(
+    kind: str, port: int, health_path: str, cluster: Topology, settings: Settings, **more: Any
+) -> Blueprint:
+    first, _, second = kind.partition("-")
+    given: dict[str, Any] = {
+        "name": _name(kind, settings),
+        "role": MONITORING,
+        "image": settings.images.monitoring[first + second.title()],  # `nodeExporter` for a node-exporter
+        "network": cluster.network,
+        "host": pages.host(settings),
+        "health": health_checks.http_by_wget(port, health_path),
+        "memory_mib": _SMALL_MIB,
+    }
+    return Blueprint(**given | more)

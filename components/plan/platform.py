@@ -1,0 +1,151 @@
+"""The whole platform before it exists: which containers and topics there are, what each is told. Pure."""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, replace
+from typing import Any
+
+from components.plan import kafka_cluster, kafka_ui, listeners, load_balancer, schema_registry, topology
+from components.plan import monitoring as monitoring_plan
+from components.plan.blueprint import Blueprint
+from components.plan.broker_properties import JMX_HOST
+from components.plan.pages import Page, are_behind_balancer
+from components.plan.service import Service
+from components.plan.topology import Topology
+from messaging import ports
+from messaging.config.settings import Settings
+from messaging.naming import LOAD_BALANCER, MONITORING, SCHEMA_REGISTRY, UI
+from messaging.security.credentials import Login
+from messaging.streams import model, topics
+from messaging.streams.model import Catalogue, Topic
+from messaging.streams.rights import Rule
+
+SERVICES = {
+    SCHEMA_REGISTRY: schema_registry.service,
+    LOAD_BALANCER: load_balancer.service,
+    UI: kafka_ui.service,
+}
+"""What there is beside Kafka's nodes and what watches all of them, by the role of its containers."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Platform:
+    """Everything that runs, before it runs."""
+
+    settings: Settings
+    topology: Topology
+    nodes: tuple[Blueprint, ...]
+    """Of Kafka, in the order of the topology's nodes."""
+    services: Mapping[str, Service]
+    """By the role of their containers."""
+    streams: Mapping[str, tuple[Topic, ...]]
+    """The topics of each, and of each plain topic."""
+
+    @property
+    def containers(self) -> tuple[Blueprint, ...]:
+        """All containers."""
+        others = (
+            blueprint
+            for role, service in self.services.items()
+            if role != LOAD_BALANCER
+            for blueprint in service.containers
+        )
+        return (*self.containers_of(LOAD_BALANCER), *self.nodes, *others)
+
+    def containers_of(self, role: str) -> tuple[Blueprint, ...]:
+        """Those of one service; none where the platform does without it."""
+        return self.services[role].containers if role in self.services else ()
+
+    @property
+    def pages(self) -> tuple[Page, ...]:
+        """All web pages."""
+        return tuple(page for service in self.services.values() for page in service.pages)
+
+    @property
+    def rules(self) -> tuple[Rule, ...]:
+        """What the platform's own services may do in Kafka."""
+        return tuple(rule for service in self.services.values() for rule in service.rules)
+
+    @property
+    def topics(self) -> tuple[Topic, ...]:
+        """All topics of all streams."""
+        return tuple(topic for topics in self.streams.values() for topic in topics)
+
+    @property
+    def outputs(self) -> dict[str, Any]:
+        """What the stack tells its users, all addresses as clients outside the Docker network need them."""
+        settings, brokers = self.settings, ",".join(self.topology.external_bootstrap)
+        kafka = {"bootstrapServers": brokers}
+        if settings.load_balancer:
+            port = ports.LOAD_BALANCER + (listeners.SECURE if settings.security.is_on else 0)
+            hosts = dict.fromkeys(balancer.host.address for balancer in self.containers_of(LOAD_BALANCER))
+            addresses = ",".join(f"{host}:{port + settings.port_offset}" for host in hosts)
+            kafka = {"bootstrapServers": addresses, "brokers": brokers}
+        return {
+            **kafka,
+            **{page.output: page.url(settings) for page in self.pages if page.output},
+            **({"schemaRegistryUrls": ",".join(self._registries())} if settings.other_hosts else {}),
+            "jmx": ",".join(f"{JMX_HOST}:{node.jmx_port}" for node in self.topology.nodes),
+            "clusterId": self.topology.cluster_id,
+            "topics": [topic.name for topic in self.topics],
+        }
+
+    def _registries(self, *, own: bool = False) -> Iterator[str]:
+        """Where applications, or the platform's own programs, find a registry on any of several hosts."""
+        role = LOAD_BALANCER if are_behind_balancer(self.settings) else SCHEMA_REGISTRY
+        (page,) = (page for page in self.pages if page.output == "schemaRegistryUrl")
+        for container in self.containers_of(role):
+            yield replace(page, host=container.host).url(self.settings, own=own)
+
+    @property
+    def login(self) -> Login:
+        """How the platform's own programs log in: with a certificate that a broker on each host has."""
+        containers: dict[str, str] = {}
+        for node in self.topology.brokers:
+            containers.setdefault(node.host.engine, node.name)
+        return Login(",".join(containers), ",".join(containers.values()))
+
+    @property
+    def own_urls(self) -> dict[str, str]:
+        """Where the platform's own programs find its pages, by the names of the outputs.
+
+        The Schema Registry has an address on each of several hosts, separated by commas.
+        """
+        pages = (page for page in self.pages if page.output and page.is_for_tools)
+        urls = {page.output: page.url(self.settings, own=True) for page in pages}
+        if self.settings.other_hosts:
+            urls["schemaRegistryUrl"] = ",".join(self._registries(own=True))
+        return urls
+
+
+def plan(settings: Settings, catalogue: Catalogue) -> Platform:
+    """The platform that the settings and the stream catalogue ask for."""
+    cluster = topology.plan(settings)
+    return Platform(
+        settings=settings,
+        topology=cluster,
+        nodes=tuple(kafka_cluster.blueprint(node, cluster, settings) for node in cluster.nodes),
+        services=_services(cluster, settings),
+        streams=topics.plan(catalogue.entries, settings.environment, _promises(settings)),
+    )
+
+
+def _services(cluster: Topology, settings: Settings) -> dict[str, Service]:
+    services = {role: made for role, make in SERVICES.items() if (made := make(settings, cluster))}
+    if monitoring := monitoring_plan.service(settings, cluster, services.values()):
+        services[MONITORING] = monitoring
+    if LOAD_BALANCER in services:
+        pages = [page for service in services.values() for page in service.pages]
+        services[LOAD_BALANCER] = load_balancer.before(pages, services[LOAD_BALANCER], settings)
+    return services
+
+
+def _promises(settings: Settings) -> topics.Promises:
+    level = settings.level
+    largest = settings.cluster.kafka_settings.get("message.max.bytes", model.LARGEST_BYTES)
+    return topics.Promises(
+        brokers=level.brokers,
+        replication_factor=level.replication_factor,
+        min_insync_replicas=level.min_insync_replicas,
+        is_durable=level.durable,
+        largest_bytes=int(float(largest)),
+    )

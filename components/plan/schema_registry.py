@@ -1,0 +1,134 @@
+"""The Schema Registry: one container or several that share a topic. Pure."""
+
+from collections.abc import Mapping, Sequence
+
+from components.plan import health_checks, load_balancer, pages
+from components.plan.blueprint import Blueprint
+from components.plan.pages import Page
+from components.plan.service import JAVA_TLS, Service
+from components.plan.topology import Topology
+from messaging import ports
+from messaging.config.cluster_settings import in_turn
+from messaging.config.hosts import Host
+from messaging.config.keys import LOCAL, REGISTRY
+from messaging.config.security import SWITCHED
+from messaging.config.settings import Settings
+from messaging.naming import SCHEMA_REGISTRY, numbered
+from messaging.security import own_users
+from messaging.streams import rights
+from messaging.streams.rights import Rule
+
+_SHORTEST_SESSION_MS = 6000
+"""Of a consumer group's member, unless group.min.session.timeout.ms says otherwise."""
+_RULES = (
+    *(
+        Rule(own_users.REGISTRY, rights.TOPIC, "_schemas", operation, rights.PREFIXED)
+        for operation in ("Read", "Write", "Create", "DescribeConfigs")
+    ),
+    # Apicurio's groups have random names behind this; Confluent's registry calls its own like this.
+    *(
+        Rule(own_users.REGISTRY, rights.GROUP, name, "Read", rights.PREFIXED)
+        for name in ("apicurio-", "schema-registry")
+    ),
+)
+
+
+def service(settings: Settings, cluster: Topology) -> Service:
+    """The registries that the settings ask for."""
+    names = _names(settings)
+    hosts = in_turn(settings.hosts if cluster.is_spread else (pages.host(settings),), len(names))
+    return Service(
+        containers=tuple(
+            _registry(name, host, _advertised(name, host, hosts, cluster, settings), cluster, settings)
+            for name, host in zip(names, hosts, strict=True)
+        ),
+        pages=(Page(port=ports.SCHEMA_REGISTRY, container=names[0], output="schemaRegistryUrl"),),
+        rules=_RULES,
+    )
+
+
+def address(settings: Settings, host: Host) -> str:
+    """Where containers on the Docker network of a host find it."""
+    return f"http://{load_balancer.name(settings, host) or _names(settings)[0]}:{ports.SCHEMA_REGISTRY}"
+
+
+def _names(settings: Settings) -> list[str]:
+    level = settings.level
+    return [settings.owner.name(name) for name in numbered("schema-registry", level.registries, level.suffix)]
+
+
+def _skips_rebalance_delays(settings: Settings) -> bool:
+    """Whether the registry's consumers use the group protocol of Kafka 4 (KIP-848).
+
+    Apicurio's registry joins three new consumer groups before it answers. With the classic protocol, each
+    of them waits for ``group.initial.rebalance.delay.ms``. Brokers with another image may not offer the new
+    one whatever their tag says: after an upgrade from Kafka 3, it is off until the upgrade is finished.
+    """
+    return (
+        settings.images.source == LOCAL
+        and settings.level.rebalance_delay_ms > 0
+        and not settings.images.kafka_is_chosen
+        and "group.coordinator.rebalance.protocols" not in settings.cluster.kafka_settings
+    )
+
+
+def _advertised(
+    name: str, host: Host, hosts: Sequence[Host], cluster: Topology, settings: Settings
+) -> dict[str, str]:
+    """Returns the variables that tell the other registry where to reach this one.
+
+    Confluent's registries elect a leader, and the follower forwards writes to that address. Across hosts it
+    is a port of the follower's own load balancer, which has the route and the certificate for the other host.
+    """
+    others = [other for other in hosts if other.name != host.name]
+    if not others or settings.images.source != REGISTRY:
+        return {"SCHEMA_REGISTRY_HOST_NAME": host.address if cluster.is_spread else name}
+    (other,) = others
+    return {
+        "SCHEMA_REGISTRY_HOST_NAME": load_balancer.name(settings, other),
+        "SCHEMA_REGISTRY_HOST_PORT": str(ports.OTHER_REGISTRY),
+    }
+
+
+def _registry(
+    name: str, host: Host, advertised: Mapping[str, str], cluster: Topology, settings: Settings
+) -> Blueprint:
+    heap = settings.schema_registry.heap_mib
+    secure = settings.security.step in SWITCHED
+    variables = {
+        "SCHEMA_REGISTRY_HEAP_OPTS": f"-Xms{heap}m -Xmx{heap}m",
+        **advertised,
+        "SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS": ",".join(
+            f"{'SSL' if secure else 'PLAINTEXT'}://{address}" for address in cluster.service_bootstrap
+        ),
+        "SCHEMA_REGISTRY_KAFKASTORE_TOPIC_REPLICATION_FACTOR": str(settings.level.replication_factor),
+        "SCHEMA_REGISTRY_LISTENERS": f"http://0.0.0.0:{ports.SCHEMA_REGISTRY}",
+        "SCHEMA_REGISTRY_SCHEMA_COMPATIBILITY_LEVEL": "backward",
+    }
+    if settings.images.source == REGISTRY and settings.level.registries > 1:
+        # Confluent's leave writing to one of them. When that one dies, another follows after the shortest
+        # time that brokers allow instead of 10 s.
+        least = int(settings.cluster.kafka_settings.get("group.min.session.timeout.ms", 0))
+        session = max(least, _SHORTEST_SESSION_MS)
+        variables |= {
+            "SCHEMA_REGISTRY_KAFKAGROUP_HEARTBEAT_INTERVAL_MS": str(session // 3),
+            "SCHEMA_REGISTRY_KAFKAGROUP_SESSION_TIMEOUT_MS": str(session),
+        }
+    if _skips_rebalance_delays(settings):
+        variables["SCHEMA_REGISTRY_OPTS"] = "-Dapicurio.kafkasql.consumer.group.protocol=consumer"
+    if secure:
+        variables |= {f"SCHEMA_REGISTRY_KAFKASTORE_{name}": value for name, value in JAVA_TLS.items()}
+    return Blueprint(
+        name=name,
+        role=SCHEMA_REGISTRY,
+        image=settings.images.schema_registry,
+        network=cluster.network,
+        host=host,
+        memory_mib=settings.schema_registry.memory_mib,
+        health=health_checks.http(ports.SCHEMA_REGISTRY, "/subjects"),
+        environment=variables,
+        ports={} if settings.load_balancer else pages.published(ports.SCHEMA_REGISTRY, settings),
+        user=own_users.REGISTRY if settings.security.is_on else "",
+        is_confined=settings.images.source == LOCAL,
+        scratch=("/tmp", "/etc/schema-registry"),  # noqa: S108 - inside the container
+    )

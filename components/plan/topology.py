@@ -1,0 +1,170 @@
+"""Which Kafka nodes there are, how they are called and where they are reached. Pure.
+
+Every address is a plain string that is known before any container exists, so no container is built from
+another's output.
+"""
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from components.plan import listeners
+from messaging import ports
+from messaging.config.cluster_settings import in_turn
+from messaging.config.hosts import Host
+from messaging.config.keys import PROXY
+from messaging.config.security import DONE, OPEN, PLAIN, SWITCHED, Security
+from messaging.config.settings import Settings
+from messaging.naming import numbered
+
+FIRST_CONTROLLER_ID = 101
+"""``node.id`` of the first controller that is no broker: far enough for brokers to be added."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Node:
+    """One process of Kafka: a broker, a controller, or both."""
+
+    id: int
+    """Kafka's ``node.id``: brokers from 1, controllers of their own from :data:`FIRST_CONTROLLER_ID`."""
+    name: str
+    is_broker: bool
+    is_controller: bool
+    advertised_host: str
+    external_port: int
+    """The host's port that leads to the EXTERNAL listener; 0 for a node that is no broker."""
+    jmx_port: int
+    """Remote JMX, the same number inside and outside: RMI tells clients which port to come back to."""
+    rack: str
+    host: Host
+    peer_port: int = 0
+    """Where nodes on other hosts reach its INTERNAL listener, the same number inside; 0 on a single host."""
+    voter_port: int = 0
+    """The same for the listener of the quorum."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Topology:
+    """All Kafka nodes of a cluster."""
+
+    cluster_id: str
+    network: str
+    """Of Docker; the platform is called so, too."""
+    nodes: tuple[Node, ...]
+    """In the order in which they are replaced: controllers of their own before the brokers."""
+    security: Security = OPEN
+    spread: str = PLAIN
+    """How far the nodes use listeners that other hosts reach, in the steps of security."""
+
+    @property
+    def brokers(self) -> tuple[Node, ...]:
+        """The nodes that keep topics."""
+        return tuple(node for node in self.nodes if node.is_broker)
+
+    @property
+    def controllers(self) -> tuple[Node, ...]:
+        """The members of the quorum."""
+        return tuple(node for node in self.nodes if node.is_controller)
+
+    @property
+    def voters(self) -> tuple[str, ...]:
+        """The members of the quorum, each as ``id@host:port``."""
+        usual = listeners.CONTROLLER_PORT
+        return tuple(
+            f"{node.id}@{node.name}:{self._above + (node.voter_port if self.is_spread else usual)}"
+            for node in self.controllers
+        )
+
+    @property
+    def external_bootstrap(self) -> tuple[str, ...]:
+        """The brokers' own addresses for clients outside the Docker network."""
+        return self._published(listeners.SECURE if self.security.is_on else 0)
+
+    @property
+    def service_bootstrap(self) -> tuple[str, ...]:
+        """Where the platform's own services begin."""
+        if self.is_spread:  # there is no Docker network over all hosts
+            return self._published(listeners.OPERATOR if self._above else 0)
+        if not self._above:
+            return tuple(f"{node.name}:{listeners.CLIENT_PORT}" for node in self.brokers)
+        return tuple(
+            f"{node.name}:{(node.peer_port or listeners.INTERNAL_PORT) + self._above}"
+            for node in self.brokers
+        )
+
+    @property
+    def is_spread(self) -> bool:
+        """Whether nodes and services find brokers by their hosts' addresses."""
+        return self.spread in SWITCHED
+
+    @property
+    def _above(self) -> int:
+        """What the ports that are in use are above the plain ones."""
+        return listeners.SECURE if self.security.step in SWITCHED else 0
+
+    def _published(self, above: int) -> tuple[str, ...]:
+        return tuple(f"{node.advertised_host}:{node.external_port + above}" for node in self.brokers)
+
+
+def plan(settings: Settings) -> Topology:
+    """The nodes that the settings ask for."""
+    return Topology(
+        cluster_id=settings.owner.cluster_id(),
+        network=settings.owner.name(f"iot-platform-{settings.environment}"),
+        nodes=(*_controllers(settings), *_brokers(settings)),
+        security=settings.security,
+        spread=settings.spread,
+    )
+
+
+def is_proxied(settings: Settings) -> bool:
+    """Whether everything that clients on the host send and receive goes through the load balancer."""
+    return settings.load_balancer is not None and settings.load_balancer.mode == PROXY
+
+
+def _brokers(settings: Settings) -> Iterator[Node]:
+    """All brokers; the first ones are controllers, too, and those added later leave the quorum as it was."""
+    level, offset, proxied = settings.level, settings.port_offset, is_proxied(settings)
+    voters = 0 if settings.cluster.dedicated else level.controllers
+    names = numbered("kafka", level.brokers, level.suffix)
+    for number, (name, place) in enumerate(zip(names, settings.cluster.places, strict=True), start=1):
+        yield Node(
+            id=number,
+            name=settings.owner.name(name),
+            is_broker=True,
+            is_controller=number <= voters,
+            advertised_host=place.advertised_host,
+            external_port=(ports.FIRST_PROXIED + number - 1 if proxied else place.port) + offset,
+            jmx_port=place.jmx_port + offset,
+            rack=place.rack,
+            host=place.host if settings.other_hosts else settings.host,
+            **_between_hosts(number, settings),
+        )
+
+
+def _controllers(settings: Settings) -> Iterator[Node]:
+    """Those that are no brokers."""
+    level = settings.level
+    count = level.controllers if settings.cluster.dedicated else 0
+    hosts = in_turn(settings.hosts, count) if settings.spread in (PLAIN, DONE) else [settings.host] * count
+    names = numbered("kafka-controller", count, level.suffix)
+    for number, (name, host) in enumerate(zip(names, hosts, strict=True)):
+        yield Node(
+            id=FIRST_CONTROLLER_ID + number,
+            name=settings.owner.name(name),
+            is_broker=False,
+            is_controller=True,
+            advertised_host=host.address,
+            external_port=0,
+            jmx_port=ports.FIRST_CONTROLLER_JMX + number + settings.port_offset,
+            rack="",
+            host=host,
+            **_between_hosts(ports.MOST_BROKERS + 1 + number, settings),
+        )
+
+
+def _between_hosts(number: int, settings: Settings) -> dict[str, int]:
+    """The ports of a node's own that other hosts reach; none on a single host."""
+    if settings.spread == PLAIN:
+        return {}
+    place = number - 1 + settings.port_offset
+    return {"peer_port": ports.FIRST_PEER + place, "voter_port": ports.FIRST_VOTER + place}

@@ -1,0 +1,22 @@
+"""What Kafka answers to a request of librdkafka's admin client."""
+
+from concurrent.futures import Future
+from typing import Any
+
+from confluent_kafka import KafkaException
+
+from messaging.admin.cluster import words
+from messaging.errors import MessagingError
+
+SECONDS = 30.0
+"""Time limit of a request, and of a command's questions together."""
+
+
+def answer(future: Future[Any], problem: str) -> Any:
+    """The result of a request. `problem` begins the message if Kafka refuses it."""
+    try:
+        return future.result(timeout=SECONDS)
+    except KafkaException as error:
+        raise MessagingError(f"{problem}: {words(error)}") from None
+    except TimeoutError:
+        raise MessagingError(f"{problem}: Kafka gave no answer in {SECONDS:.0f} s") from None

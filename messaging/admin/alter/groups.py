@@ -1,0 +1,75 @@
+"""Commits the offsets of consumer groups, and deletes groups.
+
+The coordinator is asked without librdkafka, which may end the whole process while a coordinator changes.
+"""
+
+import time
+from collections.abc import Callable, Mapping
+from functools import partial
+from itertools import groupby
+from typing import Any
+
+from messaging.admin.alter.answers import SECONDS
+from messaging.admin.cluster import KafkaReader
+from messaging.admin.model import Place
+from messaging.admin.parts import Deadline, ReadError
+from messaging.errors import MessagingError
+from messaging.kafka.protocol import Address, NodeError, ask, call, error_name, first
+
+IDLE = ("empty", "dead")
+"""States of groups without members: only their offsets can be changed."""
+_CALL_SECONDS = 10.0
+_PAUSE_SECONDS = 0.2
+_PASSING = frozenset({3, 7, 14, 15, 16})
+"""Kafka's errors while a coordinator starts or moves."""
+_NO_GROUP = 69
+
+
+def commit(cluster: KafkaReader, group: str, offsets: Mapping[Place, int], note: str = "") -> None:
+    """Sets where a group goes on; Kafka keeps the note beside each offset."""
+    from kafka.protocol.consumer import OffsetCommitRequest, OffsetCommitResponse
+
+    topics = [
+        (topic, [(number, offset, -1, note) for (_, number), offset in partitions])
+        for topic, partitions in groupby(sorted(offsets.items()), key=lambda item: item[0][0])
+    ]
+
+    def send(coordinator: Address) -> set[int]:
+        content = {"group_id": group, "generation_id_or_member_epoch": -1, "member_id": "", "topics": topics}
+        request = OffsetCommitRequest(**content, version=7)
+        response = ask(coordinator, request, OffsetCommitResponse, timeout=_CALL_SECONDS)
+        return {partition.error_code for topic in response.topics for partition in topic.partitions}
+
+    if offsets:
+        _change(cluster, group, send)
+
+
+def forget(cluster: KafkaReader, group: str) -> None:
+    """Deletes a group, if there is one."""
+
+    def send(coordinator: Address) -> set[int]:
+        response = call(coordinator, "DeleteGroups", timeout=_CALL_SECONDS, groups_names=[group], version=1)
+        return {result.error_code for result in response.results} - {_NO_GROUP}
+
+    _change(cluster, group, send)
+
+
+def _change(cluster: KafkaReader, group: str, send: Callable[[Address], set[int]]) -> None:
+    """Sends a request to a group's coordinator until it succeeds; `send` returns Kafka's error codes."""
+    deadline = Deadline(SECONDS)
+    query: dict[str, Any] = {"key_type": 0, "coordinator_keys": [group], "version": 4}
+    find = partial(call, name="FindCoordinator", timeout=_CALL_SECONDS / 2, **query)
+    while True:
+        try:
+            (coordinator,) = first(cluster.addresses(deadline), find).coordinators
+            address = Address(host=coordinator.host, port=coordinator.port, login=cluster.login)
+            errors = {coordinator.error_code} - {0} or send(address) - {0}
+        except (NodeError, ReadError) as error:
+            problem, may_pass = str(error), True
+        else:
+            if not errors:
+                return
+            problem, may_pass = error_name(max(errors)), errors <= _PASSING
+        if not may_pass or not deadline.left():
+            raise MessagingError(f"the offsets of {group} were not changed: {problem}")
+        time.sleep(_PAUSE_SECONDS)

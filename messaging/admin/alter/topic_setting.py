@@ -1,0 +1,96 @@
+"""A temporary value for a setting of a topic, while a command needs it.
+
+The previous value is kept in Kafka, as the metadata of a group's offset in that topic: if a command is
+killed, the next one restores it.
+"""
+
+from __future__ import annotations
+
+import json
+import time
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from messaging.admin.alter import groups
+from messaging.admin.alter.answers import SECONDS
+from messaging.admin.parts import Deadline, ReadError
+from messaging.errors import MessagingError
+from messaging.kafka import cluster as nodes
+from messaging.kafka.protocol import Address, NodeError, first
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from messaging.admin.cluster import KafkaReader
+
+GROUPS = "messaging-setting."
+"""The prefix of the groups that keep previous values."""
+_OF_TOPIC = "dynamic topic config"
+_PAUSE_SECONDS = 0.1
+
+
+def change(cluster: KafkaReader, topic: str, name: str, value: str) -> None:
+    """Changes the setting until `put_back`, if the cluster has it, and waits until the brokers use it."""
+    today = {entry.name: entry for entry in cluster.topic_config(topic, Deadline(SECONDS))}.get(name)
+    if today is None or today.value == value:
+        return
+    if not _noted(cluster, topic, name):
+        before = today.value if today.source == _OF_TOPIC else None
+        groups.commit(cluster, _group(topic, name), {(topic, 0): 0}, json.dumps(before))
+    _set(cluster, topic, name, value)
+
+
+def put_back(cluster: KafkaReader, topic: str, name: str) -> None:
+    """Restores the value from before `change`, if there is one, and waits until the brokers use it."""
+    if noted := _noted(cluster, topic, name):
+        _set(cluster, topic, name, json.loads(noted))
+        groups.forget(cluster, _group(topic, name))
+
+
+def previous(cluster: KafkaReader, topic: str, known: Iterable[str]) -> dict[str, str | None]:
+    """The values that `put_back` would restore, by setting; `known` are the names of the cluster's groups."""
+    prefix = _group(topic, "")
+    notes = {
+        group.removeprefix(prefix): cluster.notes(group, Deadline(SECONDS))
+        for group in known
+        if group.startswith(prefix)
+    }
+    return {name: json.loads(note[topic, 0]) for name, note in notes.items() if (topic, 0) in note}
+
+
+def _group(topic: str, name: str) -> str:
+    return f"{GROUPS}{topic}.{name}"
+
+
+def _noted(cluster: KafkaReader, topic: str, name: str) -> str | None:
+    # Earlier releases committed the offset in __consumer_offsets, so any partition counts.
+    return next(iter(cluster.notes(_group(topic, name), Deadline(SECONDS)).values()), None)
+
+
+def _set(cluster: KafkaReader, topic: str, name: str, value: str | None) -> None:
+    brokers = cluster.addresses(Deadline(SECONDS))
+    first(brokers, lambda broker: nodes.configure(broker, nodes.TOPIC, {topic: {name: value}}))
+    deadline = Deadline(SECONDS)
+    while not _is_known(cluster, topic, name, value):
+        if not deadline.left():
+            raise MessagingError(f"not all brokers know the new {name} of {topic} yet. Run the command again")
+        time.sleep(_PAUSE_SECONDS)
+
+
+def _is_known(cluster: KafkaReader, topic: str, name: str, value: str | None) -> bool:
+    """Whether the topic's leaders have the value, and all other brokers that answer. None is the default."""
+    try:
+        metadata = cluster.metadata(Deadline(SECONDS), fresh=True)
+    except ReadError:
+        return False
+    if topic not in metadata.topics:
+        return True
+    waiting = {partition.leader for partition in metadata.topics[topic].partitions}
+    for broker in metadata.brokers:
+        address = Address(host=broker.host, port=broker.port, login=cluster.login)
+        with suppress(NodeError):
+            settings = nodes.configuration(address, nodes.TOPIC, [topic], keys=[name], dynamic=value is None)
+            if settings.get(topic, {}).get(name) != value:
+                return False
+            waiting.discard(broker.id)
+    return not waiting

@@ -1,0 +1,269 @@
+"""Reads one Kafka cluster and returns plain values; nothing here changes anything in Kafka.
+
+Each call has a time limit and turns the client's exceptions into ReadError. Other modules derive lag, dead
+letters and a topic's health from these values.
+"""
+
+import threading
+import time
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from concurrent.futures import Future
+from contextlib import closing
+from typing import Any
+
+from confluent_kafka import KafkaError, KafkaException, TopicPartition
+from confluent_kafka.admin import AdminClient, ConfigResource, ConfigSource, OffsetSpec, ResourceType
+
+from messaging.admin import model
+from messaging.admin.model import Described, Offsets, Place, Settings, Watermarks
+from messaging.admin.parts import Deadline, ReadError
+from messaging.kafka.protocol import Address, Connection, NodeError, first, load
+from messaging.security.credentials import Credentials
+
+CALL_SECONDS = 2.5
+METADATA_SECONDS = 1.0
+SLACK_SECONDS = 0.2
+_LIST_OFFSETS, _WITH_MAX_TIMESTAMP = 2, 7
+_TAIL = 20
+"""Offsets at the end of a partition that are read for its latest timestamp."""
+
+_PAGE_READS = {
+    "isolation.level": "read_uncommitted",  # show records of open transactions, too
+    "fetch.wait.max.ms": 10,
+    "fetch.max.bytes": 1024 * 1024,
+    "max.partition.fetch.bytes": 1024 * 1024,
+    "queued.max.messages.kbytes": 4 * 1024,
+}
+
+
+class KafkaReader:
+    """A Kafka cluster, read only. Methods are thread-safe and raise ReadError."""
+
+    def __init__(
+        self, bootstrap: str, login: Credentials | None = None, *, call_seconds: float = CALL_SECONDS
+    ) -> None:
+        """Does not connect yet; `bootstrap` is a comma-separated list of ``host:port``."""
+        self.login = login
+        """For requests that are not made here."""
+        self.client: dict[str, Any] = {
+            "bootstrap.servers": bootstrap,
+            "client.id": "console",
+            "socket.connection.setup.timeout.ms": 2000,
+            "reconnect.backoff.ms": 1,  # applies to the first connection, too
+            "reconnect.backoff.max.ms": 1000,  # a restarted broker is found quickly
+            "metadata.recovery.strategy": "none",  # a client that lost all brokers is replaced
+            "topic.metadata.refresh.interval.ms": -1,  # metadata are requested when a page needs them
+            "log_level": 0,  # errors are shown on the page instead
+            "log.connection.close": False,
+            **(login.librdkafka() if login else {}),
+        }
+        """librdkafka's settings to connect to the cluster."""
+        self._call_seconds = call_seconds
+        self._lock = threading.Lock()
+        self._admin: AdminClient | None = None
+        self._has_max_timestamp: bool | None = None
+        self._known: tuple[float, model.Metadata | None] = (0.0, None)
+
+    def metadata(self, deadline: Deadline, *, fresh: bool = False) -> model.Metadata:
+        """Brokers and topics, at most METADATA_SECONDS old, or `fresh`."""
+        until, known = self._known
+        if fresh or known is None or until < time.monotonic():
+            try:
+                known = self._read_metadata(deadline)
+            except ReadError:
+                # After an answer without brokers, as from one that was just unfrozen, the client finds none
+                # again; a new client starts from the bootstrap list.
+                self._admin = None
+                raise
+            self._known = (time.monotonic() + METADATA_SECONDS, known)
+        return known
+
+    def topic_config(self, topic: str, deadline: Deadline) -> Settings:
+        """The effective configuration of `topic`, by name."""
+        return self._configs(ResourceType.TOPIC, [topic], deadline)[topic]
+
+    def broker_configs(self, brokers: Iterable[int], deadline: Deadline) -> dict[int, Settings]:
+        """The effective configuration of each broker; brokers that do not answer are left out."""
+        return self._configs(ResourceType.BROKER, brokers, deadline)
+
+    def watermarks(self, places: Sequence[Place], deadline: Deadline) -> dict[Place, Watermarks]:
+        """First and next offset of each partition; partitions that do not answer are left out."""
+        lows = self._at(places, OffsetSpec.earliest(), deadline)
+        highs = self._at(places, OffsetSpec.latest(), deadline)
+        return {place: Watermarks(low=lows[place], high=highs[place]) for place in highs if place in lows}
+
+    def newest(self, places: Sequence[Place], deadline: Deadline) -> dict[Place, int]:
+        """Latest timestamp (ms since 1970) of each partition that has records."""
+        if not places or self._offers_max_timestamp(deadline):
+            answers = self._offsets(places, OffsetSpec.max_timestamp(), deadline)
+            return {place: answer.timestamp for place, answer in answers.items()}
+        marks = self.watermarks(places, deadline)
+        begin = {place: max(mark.low, mark.high - _TAIL) for place, mark in marks.items()}
+        end = {place: mark.high for place, mark in marks.items()}
+        records = sorted(
+            (record.timestamp or 0, (record.topic, record.partition))
+            for record in self.scan(begin, end, deadline, float("inf"))
+        )
+        return {place: timestamp for timestamp, place in records}
+
+    def offsets_at(self, places: Sequence[Place], timestamp: int, deadline: Deadline) -> dict[Place, int]:
+        """First offset at or after `timestamp` (ms since 1970) of each partition that has one."""
+        return self._at(places, OffsetSpec.for_timestamp(timestamp), deadline)
+
+    def groups(self, deadline: Deadline) -> Described:
+        """All consumer groups without their members, and what could not be read."""
+        listing = _answer(self._ask("list_consumer_groups", deadline), deadline)
+        problems = sorted({_failure(error) for error in listing.errors or ()})
+        if problems and not listing.valid:
+            raise ReadError(problems[0])
+        states = {group.group_id: group.state.name.lower() for group in listing.valid or ()}
+        return [model.Group(id=name, state=state) for name, state in sorted(states.items())], problems
+
+    def addresses(self, deadline: Deadline) -> list[Address]:
+        """The address of each broker."""
+        brokers = self.metadata(deadline).brokers
+        return [Address(host=broker.host, port=broker.port, login=self.login) for broker in brokers]
+
+    def describe(self, groups: Sequence[str], deadline: Deadline) -> Described:
+        """These groups with their members, and what could not be read; an unknown group is dead."""
+        from messaging.admin import coordinators  # loads for half a second
+
+        return coordinators.describe(self.addresses(deadline), groups, deadline) if groups else ([], [])
+
+    def committed(self, groups: Sequence[str], deadline: Deadline) -> dict[str, Offsets]:
+        """Committed offsets of each group; groups whose coordinator does not answer are left out."""
+        from messaging.admin import coordinators  # loads for half a second
+
+        return coordinators.committed(self.addresses(deadline), groups, deadline) if groups else {}
+
+    def notes(self, group: str, deadline: Deadline) -> dict[Place, str]:
+        """The metadata that was committed with the offsets of a group."""
+        from messaging.admin import coordinators  # loads for half a second
+
+        return coordinators.notes(self.addresses(deadline), group, deadline)
+
+    def scan(self, begin: Offsets, end: Offsets, deadline: Deadline, most: float) -> Iterator[model.Record]:
+        """The records of partitions, as :func:`scan` reads them, with small buffers."""
+        from messaging.admin.scan import scan  # most commands read no messages
+
+        return scan(self.client | _PAGE_READS, begin, end, deadline, most)
+
+    def _offers_max_timestamp(self, deadline: Deadline) -> bool:
+        def ask(broker: Address) -> bool:
+            with closing(Connection(broker, max(0.1, deadline.left() / 4))) as connection:
+                return _WITH_MAX_TIMESTAMP in connection.offered.get(_LIST_OFFSETS, ())
+
+        if self._has_max_timestamp is None:
+            load()
+            try:
+                self._has_max_timestamp = first(self.addresses(deadline), ask)
+            except NodeError as error:
+                raise ReadError(str(error)) from None
+        return self._has_max_timestamp
+
+    def _read_metadata(self, deadline: Deadline) -> model.Metadata:
+        # Always all topics: a request for a single name may create the topic.
+        listed = self._call("list_topics", deadline, seconds="timeout")
+        if not listed.brokers:
+            raise ReadError(f"Kafka named no broker (bootstrap {self.client['bootstrap.servers']})")
+        return model.Metadata(
+            cluster_id=listed.cluster_id,
+            brokers=tuple(sorted(listed.brokers.values(), key=lambda broker: broker.id)),
+            topics={name: _topic(topic) for name, topic in sorted(listed.topics.items())},
+        )
+
+    def _configs(self, kind: ResourceType, names: Iterable[Any], deadline: Deadline) -> dict[Any, Settings]:
+        # Each broker knows only its own configuration, so all are asked, at the same time.
+        futures = {}
+        for name in names:
+            answers = self._ask("describe_configs", deadline, [ConfigResource(kind, str(name))])
+            (futures[name],) = answers.values()
+        return {name: _entries(answer) for name, answer in _answers(futures, deadline).items()}
+
+    def _offsets(self, places: Sequence[Place], spec: OffsetSpec, deadline: Deadline) -> dict[Place, Any]:
+        """The answers that arrived; the client uses a negative offset for those that did not."""
+        requests = {TopicPartition(*place): spec for place in places}
+        answers = _answers(self._ask("list_offsets", deadline, requests) if requests else {}, deadline)
+        valid = ((place, answer) for place, answer in answers.items() if answer.offset >= 0)
+        return {(place.topic, place.partition): answer for place, answer in valid}
+
+    def _at(self, places: Sequence[Place], spec: OffsetSpec, deadline: Deadline) -> dict[Place, int]:
+        return {place: answer.offset for place, answer in self._offsets(places, spec, deadline).items()}
+
+    def _ask(self, method: str, deadline: Deadline, *arguments: Any) -> Any:
+        """Calls a `method` of the admin client, if the cluster answers at all."""
+        self.metadata(deadline)
+        return self._call(method, deadline, *arguments)
+
+    def _call(self, name: str, deadline: Deadline, *arguments: Any, seconds: str = "request_timeout") -> Any:
+        """Calls a method of the admin client; `seconds` is the name of its timeout."""
+        # The client must give up before the deadline, to return the answers that arrived until then.
+        left = min(self._call_seconds, deadline.left() - SLACK_SECONDS)
+        if left <= 0:
+            raise ReadError("no answer in time")
+        try:
+            with self._lock:
+                if self._admin is None:  # an idle client is falsy
+                    self._admin = AdminClient(self.client)
+                admin = self._admin
+            return getattr(admin, name)(*arguments, **{seconds: left})
+        except KafkaException as error:
+            raise ReadError(f"{_failure(error)} (bootstrap {self.client['bootstrap.servers']})") from error
+
+
+def _topic(topic: Any) -> model.Topic:
+    partitions = (
+        model.Partition(
+            id=partition.id,
+            leader=partition.leader if partition.leader >= 0 else None,
+            replicas=tuple(partition.replicas),
+            isr=tuple(sorted(partition.isrs)),
+        )
+        for _, partition in sorted(topic.partitions.items())
+    )
+    return model.Topic(name=topic.topic, partitions=tuple(partitions))
+
+
+def _entries(answer: Mapping[str, Any]) -> Settings:
+    return tuple(
+        model.ConfigEntry(
+            name=entry.name,
+            value=None if entry.is_sensitive else entry.value,
+            source=ConfigSource(entry.source).name.lower().replace("_", " "),
+            default=bool(entry.is_default),
+            read_only=bool(entry.is_read_only),
+        )
+        for _, entry in sorted(answer.items())
+    )
+
+
+def _answer(future: Future[Any], deadline: Deadline) -> Any:
+    try:
+        return future.result(timeout=deadline.left())
+    except KafkaException as error:
+        raise ReadError(_failure(error)) from error
+    except TimeoutError as error:
+        raise ReadError("Kafka gave no answer in time") from error
+
+
+def _answers(futures: Mapping[Any, Future[Any]], deadline: Deadline) -> dict[Any, Any]:
+    """The answers that arrived; a ReadError if there is none."""
+    answers, error = {}, None
+    for key, future in futures.items():
+        try:
+            answers[key] = _answer(future, deadline)
+        except ReadError as failed:
+            error = failed
+    if error is not None and not answers:
+        raise error
+    return answers
+
+
+def _failure(error: KafkaException | KafkaError) -> str:
+    return f"Kafka did not answer: {words(error)}"
+
+
+def words(error: KafkaException | KafkaError) -> str:
+    """Kafka's words for an error."""
+    cause = error.args[0] if isinstance(error, KafkaException) else error
+    return str((isinstance(cause, KafkaError) and cause.str()) or cause).rstrip(".")

@@ -1,0 +1,198 @@
+"""Asks the coordinators of consumer groups for members and committed offsets.
+
+Each broker gets its own request: librdkafka 2.16 may end the whole process when a coordinator leaves or
+returns (its issues 4605 and 3663), even with a new client, and it needs a request for each group.
+"""
+
+import re
+import time
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
+from typing import Any
+
+from kafka.protocol import admin
+from kafka.protocol.api_message import ApiMessage
+from kafka.protocol.consumer import OffsetFetchRequest, OffsetFetchResponse
+from kafka.protocol.consumer.metadata import ConsumerProtocolAssignment
+
+from messaging.admin.model import Described, Group, Member, Offsets, Place
+from messaging.admin.parts import Deadline, ReadError
+from messaging.kafka.protocol import Address, NodeError, UnknownRequestError, ask, call, error_name, first
+
+_PAUSE_SECONDS = 0.1
+_NO_SUCH_GROUP = 69
+_NO_SUCH_KIND = 35
+"""The broker knows the request for new groups, but its cluster has not enabled them."""
+_ELSEWHERE = (_NO_SUCH_GROUP, _NO_SUCH_KIND)
+_Answers = tuple[list[tuple[int, Any]], set[str]]
+"""Groups with the id of the broker that answered, and what could not be read."""
+
+
+def committed(brokers: Sequence[Address], groups: Sequence[str], deadline: Deadline) -> dict[str, Offsets]:
+    """Committed offsets of each group; groups whose coordinator does not answer are left out."""
+    return {
+        group: {place: offset.committed_offset for place, offset in places.items()}
+        for group, places in _committed(brokers, groups, deadline).items()
+    }
+
+
+def notes(brokers: Sequence[Address], group: str, deadline: Deadline) -> dict[Place, str]:
+    """The metadata that was committed with the offsets of a group."""
+    places = _committed(brokers, [group], deadline).get(group, {})
+    # confluent-kafka also sends the zero at the end of the string.
+    return {place: offset.metadata.rstrip("\0") for place, offset in places.items() if offset.metadata}
+
+
+def _committed(
+    brokers: Sequence[Address], groups: Sequence[str], deadline: Deadline
+) -> dict[str, dict[Place, Any]]:
+    def offsets(names: Sequence[str]) -> Any:
+        return OffsetFetchRequest(groups=[(name, None) for name in names], version=8)
+
+    answers, problems = _ask(brokers, groups, deadline, offsets, OffsetFetchResponse)
+    if problems and not answers:
+        raise ReadError("; ".join(sorted(problems)))
+    return {
+        group.group_id: {
+            (topic.name, partition.partition_index): partition
+            for topic in group.topics or ()
+            for partition in topic.partitions
+            if partition.committed_offset >= 0
+        }
+        for _, group in answers
+    }
+
+
+def describe(brokers: Sequence[Address], groups: Sequence[str], deadline: Deadline) -> Described:
+    """The groups with their members, and what could not be read; an unknown group is dead."""
+
+    def new(names: Sequence[str]) -> Any:
+        return DescribeGroupsRequest(group_ids=names, include_authorized_operations=False, version=0)
+
+    def classic(names: Sequence[str]) -> Any:
+        return admin.DescribeGroupsRequest(groups=names, include_authorized_operations=False, version=5)
+
+    answers, problems = _ask(brokers, groups, deadline, new, DescribeGroupsResponse)
+    # Kafka has two kinds of groups, each with a request of its own; before 3.7 it has one.
+    if others := [group.group_id for _, group in answers if group.error_code in _ELSEWHERE]:
+        more, faults = _ask(brokers, others, deadline, classic, admin.DescribeGroupsResponse)
+        answers = [answer for answer in answers if answer[1].error_code not in _ELSEWHERE] + more
+        problems |= faults
+    return [_group(broker, group) for broker, group in answers], sorted(problems)
+
+
+def _ask(
+    brokers: Sequence[Address],
+    groups: Sequence[str],
+    deadline: Deadline,
+    request: Callable[[Sequence[str]], Any],
+    response: Any,
+) -> _Answers:
+    """The coordinators' answers; if one of them moves, all are asked again, for half of the time."""
+    again = deadline.share(0.5)
+    while True:
+        # A broker that hangs must not use up the time of the others.
+        limit = max(0.1, deadline.left() * 0.4)
+        query: dict[str, Any] = {"key_type": 0, "coordinator_keys": list(groups), "version": 4}
+        look = partial(call, name="FindCoordinator", timeout=limit, **query)
+        answers, problems = [], set()
+        of_broker: dict[tuple[int, Address], list[str]] = defaultdict(list)
+        try:
+            for coordinator in first(brokers, look).coordinators:
+                if coordinator.error_code:
+                    problems.add(f"Not all groups have a coordinator: {error_name(coordinator.error_code)}")
+                else:
+                    place = Address(host=coordinator.host, port=coordinator.port, login=brokers[0].login)
+                    of_broker[coordinator.node_id, place].append(coordinator.key)
+        except NodeError as error:
+            problems.add(f"Kafka did not tell of its groups: {error}")
+        for (broker, place), names in of_broker.items():
+            try:
+                answer = ask(place, request(names), response, timeout=limit).groups
+            except NodeError as error:
+                if not (isinstance(error, UnknownRequestError) and response is DescribeGroupsResponse):
+                    problems.add(f"Broker {broker} did not tell of its groups: {error}")
+                    continue
+                answer = [response.Group(group_id=name, error_code=_NO_SUCH_KIND) for name in names]
+            answers += [(broker, result) for result in answer if result.error_code in (0, *_ELSEWHERE)]
+            faults = {result.error_code for result in answer} - {0, *_ELSEWHERE}
+            problems |= {f"Broker {broker} did not tell of all: {error_name(fault)}" for fault in faults}
+        if not problems or not again.left():
+            return answers, problems
+        time.sleep(_PAUSE_SECONDS)
+
+
+def _group(broker: int, group: Any) -> Group:
+    """A group of either kind; members that do not consume, such as Connect's, have no partitions."""
+    consumes = getattr(group, "protocol_type", "consumer") == "consumer"
+    members = tuple(
+        Member(
+            id=member.member_id,
+            client_id=member.client_id,
+            host=member.client_host,
+            assigned=tuple(_assigned(member)) if consumes else (),
+        )
+        for member in group.members
+    )
+    return Group(
+        id=group.group_id,
+        # "PreparingRebalance" has two words; a group that Kafka does not know has no state.
+        state=re.sub(r"(?<=[a-z])(?=[A-Z])", " ", group.group_state).lower() or "dead",
+        assignor=group.assignor_name if hasattr(group, "assignor_name") else group.protocol_data,
+        coordinator=broker,
+        members=members,
+    )
+
+
+def _assigned(member: Any) -> Iterator[Place]:
+    if hasattr(member, "assignment"):
+        topics = [
+            (partition.topic_name, partition.partitions) for partition in member.assignment.topic_partitions
+        ]
+    elif member.member_assignment:
+        assignment = ConsumerProtocolAssignment.decode(member.member_assignment)
+        topics = [(partition.topic, partition.partitions) for partition in assignment.assigned_partitions]
+    else:
+        return
+    for topic, partitions in sorted(topics):
+        yield from ((topic, number) for number in sorted(partitions))
+
+
+# --- ConsumerGroupDescribe (KIP-848), of which kafka-python has only the number ---
+
+
+def _fields(text: str, **inner: list[dict[str, Any]]) -> list[dict[str, Any]]:
+    """Fields by name and type, as in Kafka's protocol; a question mark follows those that may be null."""
+    fields = []
+    for name, kind in (field.split() for field in text.split(",")):
+        null = {"nullableVersions": "0+"} if kind.endswith("?") else {}
+        more = {"fields": inner[name]} if name in inner else {}
+        fields.append({"name": name, "type": kind.rstrip("?"), "versions": "0+"} | null | more)
+    return fields
+
+
+def _message(kind: str, fields: list[dict[str, Any]]) -> Any:
+    """The class of a message. kafka-python reads its fields from a JSON file, which this replaces."""
+    head = {"apiKey": 69, "type": kind, "name": "ConsumerGroupDescribe", "validVersions": "0"}
+    content = head | {"flexibleVersions": "0+", "fields": fields}
+    methods = {"json_patch": classmethod(lambda *_: content)}
+    return type(f"DescribeGroups{kind.title()}", (ApiMessage,), methods)
+
+
+_TOPICS = _fields("TopicId uuid, TopicName string, Partitions []int32")
+_ASSIGNMENT = _fields("TopicPartitions []Topic", TopicPartitions=_TOPICS)
+_MEMBERS = _fields(
+    "MemberId string, InstanceId string?, RackId string?, MemberEpoch int32, ClientId string,"
+    "ClientHost string, SubscribedTopicNames []string, SubscribedTopicRegex string?,"
+    "Assignment One, TargetAssignment One",
+    Assignment=_ASSIGNMENT,
+    TargetAssignment=_ASSIGNMENT,
+)
+_GROUPS = _fields(
+    "ErrorCode int16, ErrorMessage string?, GroupId string, GroupState string, GroupEpoch int32,"
+    "AssignmentEpoch int32, AssignorName string, Members []Member, AuthorizedOperations int32",
+    Members=_MEMBERS,
+)
+DescribeGroupsRequest = _message("request", _fields("GroupIds []string, IncludeAuthorizedOperations bool"))
+DescribeGroupsResponse = _message("response", _fields("ThrottleTimeMs int32, Groups []Group", Groups=_GROUPS))

@@ -1,0 +1,142 @@
+"""Consumer groups and their lag.
+
+Lag is the high watermark minus the committed offset, and never negative.
+"""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from messaging.admin.cluster import KafkaReader
+from messaging.admin.model import Group, Watermarks
+from messaging.admin.parts import Deadline, NotFoundError, ReadError, attempt
+
+MAX_GROUPS = 1_000
+
+
+@dataclass(frozen=True, kw_only=True)
+class PartitionLag:
+    """A group's offset in one partition; None for what is not known."""
+
+    topic: str
+    partition: int
+    committed: int | None
+    offsets: Watermarks | None
+    client_id: str | None = None
+
+    @property
+    def lag(self) -> int | None:
+        """Records that the group has not read yet."""
+        if self.committed is None or self.offsets is None:
+            return None
+        return max(0, self.offsets.high - self.committed)
+
+    @property
+    def lost(self) -> int:
+        """Records that retention deleted before the group read them."""
+        if self.committed is None or self.offsets is None:
+            return 0
+        return max(0, self.offsets.low - self.committed)
+
+
+@dataclass(frozen=True, kw_only=True)
+class GroupLag:
+    """A group and its offsets; `lag` is the sum of what is known, None if nothing is."""
+
+    group: Group
+    partitions: tuple[PartitionLag, ...]
+
+    @property
+    def topics(self) -> tuple[str, ...]:
+        """Topics with committed offsets or assigned members."""
+        return tuple(sorted({partition.topic for partition in self.partitions}))
+
+    @property
+    def internal(self) -> bool:
+        """Whether it reads only internal topics, as the registry's group does."""
+        return bool(self.topics) and all(topic.startswith("_") for topic in self.topics)
+
+    @property
+    def lag(self) -> int | None:
+        """Records in all partitions that the group has not read yet."""
+        lags = [partition.lag for partition in self.partitions if partition.lag is not None]
+        return sum(lags) if lags else None
+
+    @property
+    def lost(self) -> int:
+        """Records that retention deleted before the group read them."""
+        return sum(partition.lost for partition in self.partitions)
+
+
+@dataclass(frozen=True, kw_only=True)
+class GroupList:
+    """Groups; `more` is how many were left out, `problems` says what could not be read."""
+
+    rows: Sequence[GroupLag]
+    more: int
+    problems: Sequence[str]
+
+
+def list_groups(cluster: KafkaReader, deadline: Deadline, *, most: int = MAX_GROUPS) -> GroupList:
+    """The first `most` groups by id; internal groups come last."""
+    # A broker that has just stopped must not use up the time of the others.
+    listed, unlisted = cluster.groups(deadline.share(0.3))
+    rows, problems = _standings(cluster, listed, deadline)
+    ordered = sorted(rows, key=lambda row: row.internal)
+    problems = sorted({*unlisted, *problems})
+    return GroupList(rows=ordered[:most], more=len(ordered[most:]), problems=problems)
+
+
+def detail(cluster: KafkaReader, group: str, deadline: Deadline) -> GroupLag:
+    """A group with its members and its lag in each partition; a NotFoundError if there is none."""
+    standing = standing_of(cluster, group, deadline)
+    if standing.group.state == "dead" and not standing.partitions:
+        raise NotFoundError(f"the cluster has no consumer group {group!r}")
+    return standing
+
+
+def standing_of(cluster: KafkaReader, group: str, deadline: Deadline) -> GroupLag:
+    """The same; if there is no such group, it is dead and has no partitions."""
+    (standing,), problems = _standings(cluster, [Group(id=group, state="unknown")], deadline)
+    if problems and not standing.partitions:
+        raise ReadError("; ".join(problems))
+    return standing
+
+
+def _standings(
+    cluster: KafkaReader, groups: Sequence[Group], deadline: Deadline
+) -> tuple[list[GroupLag], list[str]]:
+    """Offsets and lag of `groups`, and what could not be read."""
+    names = [group.id for group in groups]
+    offsets, no_offsets = attempt(lambda: cluster.committed(names, deadline.share(0.5)))
+    committed = offsets or {}
+    answer, no_members = attempt(lambda: cluster.describe(names, deadline.share(0.5)))
+    members, silent_brokers = answer or ([], [])
+    by_id = {member.id: member for member in members}
+    described = [by_id.get(group.id, group) for group in groups]
+    in_use = {place for places in committed.values() for place in places}
+    in_use |= {place for group in described for member in group.members for place in member.assigned}
+    leaders = {place for topic in cluster.metadata(deadline).topics.values() for place in topic.places}
+    marks, no_marks = attempt(lambda: cluster.watermarks(sorted(in_use & leaders), deadline))
+    silent = len(groups) - len(committed)
+    problems = [*silent_brokers, no_offsets, no_members, no_marks]
+    problems += (
+        [f"the committed offsets of {silent} groups could not be read"]
+        if silent and offsets is not None
+        else []
+    )
+    rows = []
+    for group in described:
+        stands = committed.get(group.id, {})
+        holders = {place: member.client_id for member in group.members for place in member.assigned}
+        partitions = tuple(
+            PartitionLag(
+                topic=place[0],
+                partition=place[1],
+                committed=stands.get(place),
+                offsets=(marks or {}).get(place),
+                client_id=holders.get(place),
+            )
+            for place in sorted({*stands, *holders})
+        )
+        rows.append(GroupLag(group=group, partitions=partitions))
+    return rows, [problem for problem in problems if problem]

@@ -1,0 +1,250 @@
+"""Reads the messages of a topic: the query, the search in the log, and the decoded result."""
+
+import time
+from collections import deque
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from functools import cache
+from operator import itemgetter
+from typing import Any
+
+from messaging.admin.cluster import KafkaReader
+from messaging.admin.codec import JsonSchema, TopicCodec
+from messaging.admin.decode import MAX_TEXT, SchemaLookup, Schemas, decode
+from messaging.admin.model import Offsets, Place, Record, Watermarks
+from messaging.admin.parts import Deadline, NotFoundError, ReadError, attempt
+from messaging.admin.scan import LateError
+from messaging.admin.search import Search, Texts
+from messaging.admin.topics import find
+from messaging.registry.client import RegistryClient
+from messaging.registry.wire import HEADER, Schema, id_of
+
+DEFAULT_LIMIT = 50
+MAX_MESSAGES = 500
+# Limit for all values of a page together: in HTML they need many times this memory.
+MAX_PAGE_TEXT = 1024 * 1024
+MAX_HEADERS = 50
+MAX_HEADER_TEXT = 2_000
+REGISTRY_SECONDS = 2.0
+"""Time limit of each request to a Schema Registry."""
+
+_GROWTH = 8
+"""Factor by which the next range is larger when one had too few records."""
+
+_Shown = dict[str, Any]
+
+
+@dataclass(frozen=True, kw_only=True)
+class Query:
+    """Which messages to read: at most `limit` from each partition, or from a single `partition`.
+
+    The mode ``newest`` reads the end of the range, others its beginning. The range begins at `offset` and
+    `since`, and ends before `until`, both in ms since 1970 (UTC). `texts` filters messages; such a search
+    continues at `rest`, which has offsets by partition.
+    """
+
+    mode: str = "newest"
+    partition: int | None = None
+    offset: int | None = None
+    since: int | None = None
+    until: int | None = None
+    limit: int = DEFAULT_LIMIT
+    texts: Texts | None = None
+    rest: Mapping[int, int] | None = None
+
+    @property
+    def start(self) -> int | None:
+        """The beginning of the range as a single number, for programs."""
+        return {"offset": self.offset, "time": self.since}.get(self.mode)
+
+
+def read(
+    cluster: KafkaReader, registry: RegistryClient | None, name: str, query: Query, deadline: Deadline
+) -> _Shown:
+    """The messages of a `query`, the latest first for ``newest``, otherwise the earliest.
+
+    ``limit`` is the number of messages read from each partition at most, ``unread`` has partitions without an
+    answer, and ``searched`` the progress of a search for texts.
+    """
+    topic = find(cluster, name, deadline)
+    partitions = [partition for partition in topic.partitions if query.partition in (None, partition.id)]
+    if not partitions:
+        raise NotFoundError(f"{name} has no partition {query.partition}; it has {len(topic.partitions)}")
+    places = [place for place in topic.places if query.partition in (None, place[1])]
+    marks = _range(cluster, places, query, deadline)
+    share = max(1, min(query.limit, MAX_MESSAGES // max(1, len(marks))))
+    text = min(MAX_TEXT, MAX_PAGE_TEXT // (share * max(1, len(marks))))
+    # without a registry, the wire format has no meaning
+    schemas = _schemas(registry, deadline) if registry else Schemas()
+    is_newest = query.mode == "newest"
+    search = Search(query.texts, schemas, marks, backwards=is_newest) if query.texts else None
+
+    def stretch(begin: Offsets, end: Offsets, most: float = float("inf")) -> Iterator[_Shown]:
+        records = cluster.scan(begin, end, deadline, float("inf") if search else most)
+        fitting = search.fitting(records, begin, end) if search else records
+        return (_message(record, schemas, text) for record in fitting)
+
+    if is_newest:
+        # Begins with the last record and its transaction marker: when time runs out, the newest are read.
+        messages, late = newest(stretch, marks, share, at_once=2, deadline=deadline)
+    else:
+        messages, late = _earliest(stretch, marks, share, deadline, at_once=_GROWTH if search else None)
+    searched = search.progress(messages, share) if search else None
+    if late and not (messages or (searched and searched["messages"])):
+        raise ReadError("Kafka gave no records in time")
+    # Within a partition the offset gives the order: producers may set any timestamp.
+    messages.sort(key=itemgetter("partition", "offset"))
+    if len(marks) > 1:
+        messages.sort(key=lambda message: message["timestamp"] or 0)
+    return {
+        "messages": messages[::-1] if is_newest else messages,
+        "limit": share,
+        "stopped_by": "time" if late else None,
+        "searched": searched,
+        "unread": [partition.id for partition in partitions if (topic.name, partition.id) not in marks],
+    }
+
+
+def _range(
+    cluster: KafkaReader, places: Sequence[Place], query: Query, deadline: Deadline
+) -> dict[Place, Watermarks]:
+    """First and last offset of the query in each partition."""
+
+    def at(time: int | None) -> Offsets | None:
+        return None if time is None else cluster.offsets_at(places, time, deadline)
+
+    marks = cluster.watermarks(places, deadline)
+    begin, end = at(query.since), at(query.until)
+    ranges = {}
+    for place, mark in marks.items():
+        high = mark.high if end is None else min(end.get(place, mark.high), mark.high)
+        low = mark.low if begin is None else begin.get(place, mark.high)
+        low = max(low, mark.low, query.offset or 0)
+        if query.rest is not None:
+            rest = query.rest.get(place[1])
+            if query.mode == "newest":
+                high = low if rest is None else min(high, rest)
+            else:
+                low = high if rest is None else max(low, rest)
+        ranges[place] = Watermarks(low=min(low, high), high=high)
+    return ranges
+
+
+def newest(
+    read: Callable[[Offsets, Offsets], Iterator[_Shown]],
+    marks: Mapping[Place, Watermarks],
+    most: int,
+    at_once: int,
+    deadline: Deadline | None = None,
+) -> tuple[list[_Shown], bool]:
+    """The last `most` messages of each partition, and whether time ran out.
+
+    Offsets do not tell how many records there are, or how large. So ranges are read backwards from the end,
+    each longer than the last, beginning with `at_once` offsets and limited by the remaining time.
+    """
+    shown: dict[Place, list[_Shown]] = {place: [] for place in marks}
+    begin = {place: mark.high for place, mark in marks.items()}
+    length, late, is_first = at_once, False, True
+    while not late:
+        started = time.monotonic()
+        left = [place for place in marks if len(shown[place]) < most and begin[place] > marks[place].low]
+        if not left:
+            break
+        end = {place: begin[place] for place in left}
+        begin |= {place: max(marks[place].low, last - length) for place, last in end.items()}
+        more: dict[Place, deque[_Shown]] = {place: deque(maxlen=most - len(shown[place])) for place in end}
+        try:
+            for message in read({place: begin[place] for place in end}, end):
+                more[message["topic"], message["partition"]].append(message)
+        except LateError:
+            late = True
+        if not late or is_first:  # if a later range is short, it lacks its newest
+            shown |= {place: [*older, *shown[place]] for place, older in more.items()}
+        is_first = False
+        length = _longer(length, started, deadline)
+    return [message for messages in shown.values() for message in messages], late
+
+
+def _earliest(
+    read: Callable[..., Iterator[_Shown]],
+    marks: Mapping[Place, Watermarks],
+    most: int,
+    deadline: Deadline,
+    at_once: int | None,
+) -> tuple[list[_Shown], bool]:
+    """The first `most` messages of each partition, and whether time ran out.
+
+    Partitions are read in ranges of at least `at_once` offsets, so that none gets far ahead of the others.
+    """
+    shown: dict[Place, list[_Shown]] = {place: [] for place in marks}
+    end = {place: mark.low for place, mark in marks.items()}
+    length, late = at_once or max((mark.count for mark in marks.values()), default=0), False
+    while not late:
+        left = [place for place in marks if len(shown[place]) < most and end[place] < marks[place].high]
+        if not left:
+            break
+        started = time.monotonic()
+        begin = {place: end[place] for place in left}
+        end |= {place: min(marks[place].high, first + length) for place, first in begin.items()}
+        try:
+            for message in read(begin, {place: end[place] for place in left}, most):
+                messages = shown[message["topic"], message["partition"]]
+                messages += [message] if len(messages) < most else []
+        except LateError:
+            late = True
+        length = _longer(length, started, deadline)
+    return [message for messages in shown.values() for message in messages], late
+
+
+def _longer(length: int, started: float, deadline: Deadline | None) -> int:
+    """The length of the next range, from the time that the last one took since `started`."""
+    has_time = deadline is None or (time.monotonic() - started) * _GROWTH < deadline.left()
+    return length * _GROWTH if has_time else length
+
+
+def _schemas(registry: RegistryClient, deadline: Deadline) -> Schemas:
+    codec = TopicCodec(registry)
+
+    @cache
+    def look(number: int) -> tuple[Schema | JsonSchema | None, str | None]:
+        # A partition that does not answer may use up its time once, not the page's.
+        if deadline.left() < REGISTRY_SECONDS:
+            return None, f"schema {number} could not be read in time"
+        return attempt(lambda: codec.reader(number))
+
+    asked: set[bytes] = set()
+    problem = None
+
+    def of_key(record: Record) -> SchemaLookup | None:
+        nonlocal problem
+        if not (record.key and id_of(record.key)):
+            return None
+        if problem is None and deadline.left() < REGISTRY_SECONDS and record.key[:HEADER] not in asked:
+            problem = "the schema of the key could not be read in time"
+        asked.add(record.key[:HEADER])
+        if problem is None:  # after a failure, further requests would only take time
+            has_schema, problem = attempt(lambda: codec.has_key_schema(record))
+            if problem is None:
+                return look if has_schema else None
+        return lambda _: (None, problem)
+
+    return Schemas(of_key=of_key, of_values=look)
+
+
+def _message(record: Record, schemas: Schemas, most: int) -> _Shown:
+    """`record` for people. Headers never have the registry's wire format; names may repeat."""
+    texts = (record.key, record.value, *(value for _, value in record.headers))
+    return {
+        "topic": record.topic,
+        "partition": record.partition,
+        "offset": record.offset,
+        "timestamp": record.timestamp,
+        "size": sum(len(text or b"") for text in texts) + sum(len(name) for name, _ in record.headers),
+        "key": decode(record.key, schemas.of_key(record), most=most, is_key=True),
+        "value": decode(record.value, schemas.of_values, most=most),
+        "headers": [
+            {"name": name[:MAX_HEADER_TEXT], "value": decode(value, most=MAX_HEADER_TEXT)}
+            for name, value in record.headers[:MAX_HEADERS]
+        ],
+        "more_headers": len(record.headers[MAX_HEADERS:]),
+    }

@@ -1,0 +1,87 @@
+"""Searches records for texts and reports the progress, as one page has no time for a whole log."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from messaging.admin.decode import Schemas, has
+from messaging.admin.model import Offsets, Place, Record, Watermarks
+
+
+@dataclass(frozen=True, kw_only=True)
+class Texts:
+    """Texts that a key, a value and a header must contain; an empty text matches everything."""
+
+    key: str = ""
+    value: str = ""
+    header: str = ""
+    """As ``name=value``."""
+
+    def are_in(self, record: Record, schemas: Schemas, problems: set[str]) -> bool:
+        """Whether a record contains all texts; `problems` gets the reason if it could not be decoded."""
+        headers = (f"{name}={(value or b'').decode(errors='replace')}" for name, value in record.headers)
+        return (
+            (not self.key or has(record.key, self.key, schemas.of_key(record), problems))
+            and (not self.value or has(record.value, self.value, schemas.of_values, problems))
+            and (not self.header or any(self.header in header for header in headers))
+        )
+
+
+class Search:
+    """A search through ranges of partitions, forwards or backwards."""
+
+    def __init__(
+        self,
+        texts: Texts,
+        schemas: Schemas,
+        marks: Mapping[Place, Watermarks],
+        *,
+        backwards: bool,
+    ) -> None:
+        self._texts = texts
+        self._schemas = schemas
+        self._backwards = backwards
+        self._start = {place: mark.high if backwards else mark.low for place, mark in marks.items()}
+        self._goal = {place: mark.low if backwards else mark.high for place, mark in marks.items()}
+        self._reached = dict(self._start)
+        self._problems: set[str] = set()
+        self._times: dict[Place, int | None] = {}
+        """The timestamp of the last record that was searched in each partition."""
+
+    def fitting(self, records: Iterator[Record], begin: Offsets, end: Offsets) -> Iterator[Record]:
+        """The matching records between two offsets of each partition."""
+        first: dict[Place, int | None] = {}
+        for record in records:
+            place = (record.topic, record.partition)
+            first.setdefault(place, record.timestamp)
+            if not self._backwards:
+                self._reached[place], self._times[place] = record.offset + 1, record.timestamp
+            if self._texts.are_in(record, self._schemas, self._problems):
+                yield record
+        self._reached |= begin if self._backwards else end
+        self._times |= first if self._backwards else {}
+
+    def progress(self, page: Sequence[Mapping[str, Any]], most: int) -> dict[str, Any]:
+        """The progress, if at most `most` messages of each partition were returned.
+
+        ``messages`` is the number of searched records, ``time`` the timestamp that was reached (ms since
+        1970). ``rest`` has the partitions and offsets to continue from, None at the end. ``problem`` says why
+        records could not be decoded.
+        """
+        shown: dict[Place, list[Mapping[str, Any]]] = {}
+        for message in page:
+            shown.setdefault((message["topic"], message["partition"]), []).append(message)
+        for place, messages in shown.items():
+            if len(messages) >= most:  # more matches may follow, which were left out
+                ends = sorted(messages, key=lambda message: int(message["offset"]))
+                last = ends[0 if self._backwards else -1]
+                self._reached[place] = last["offset"] + (not self._backwards)
+                self._times[place] = last["timestamp"]
+        left = {place: offset for place, offset in self._reached.items() if offset != self._goal[place]}
+        times = [time for place in left if (time := self._times.get(place)) is not None]
+        return {
+            "messages": sum(abs(offset - self._start[place]) for place, offset in self._reached.items()),
+            "time": (max if self._backwards else min)(times, default=None),
+            "problem": min(self._problems, default=None),
+            "rest": ",".join(f"{partition}:{offset}" for (_, partition), offset in left.items()) or None,
+        }

@@ -1,0 +1,88 @@
+"""Topics: the list with search and pages, and single topics in detail."""
+
+from collections.abc import Mapping, Sequence
+from fnmatch import fnmatchcase
+from typing import Any
+
+from messaging.admin import dead_letters
+from messaging.admin.cluster import KafkaReader
+from messaging.admin.model import ConfigEntry, Place, Topic, Watermarks
+from messaging.admin.parts import Deadline, NotFoundError, attempt
+
+PAGE_ROWS = 100
+
+
+def fits(text: str, pattern: str) -> bool:
+    """Whether a text matches a pattern such as ``sensor*``; without a star, it must contain the pattern."""
+    return fnmatchcase(text, pattern) if "*" in pattern else pattern in text
+
+
+def list_topics(
+    cluster: KafkaReader,
+    search: str,
+    number: int,
+    deadline: Deadline,
+    *,
+    internal: bool,
+    queues: bool = True,
+) -> dict[str, Any]:
+    """Page `number` of the topics that match `search`; only the offsets of this page are read.
+
+    Dead letter queues of listed streams are left out unless `queues` is set.
+    """
+    existing = cluster.metadata(deadline).topics
+    fitting = [topic for topic in existing.values() if fits(topic.name.lower(), search.lower())]
+    every = [topic for topic in fitting if internal or not topic.internal]
+    topics = every if queues else dead_letters.without_queues(every)
+    pages = max(1, -(-len(topics) // PAGE_ROWS))
+    number = min(number, pages)
+    shown = topics[(number - 1) * PAGE_ROWS : number * PAGE_ROWS]
+    letters = {topic.name: dead_letters.queues_of(topic.name, existing) for topic in shown}
+    places = {place for topic in shown for owner in (topic, *letters[topic.name]) for place in owner.places}
+    marks, problem = attempt(lambda: cluster.watermarks(sorted(places), deadline))
+    rows = [
+        {
+            "name": topic.name,
+            "internal": topic.internal,
+            "partitions": len(topic.partitions),
+            "replication": topic.replication,
+            "under_replicated": topic.under_replicated,
+            "offline": topic.offline,
+            "messages": messages_in([topic], marks or {}),
+            "dead_letters": messages_in(letters[topic.name], marks or {}),
+        }
+        for topic in shown
+    ]
+    counts = {"found": len(topics), "hidden": len(fitting) - len(every), "queues": len(every) - len(topics)}
+    return {"rows": rows, "page": number, "pages": pages, "problem": problem} | counts
+
+
+def find(cluster: KafkaReader, name: str, deadline: Deadline) -> Topic:
+    """The topic `name`; a NotFoundError if there is none."""
+    topic = cluster.metadata(deadline).topics.get(name)
+    if topic is None:
+        raise NotFoundError(f"the cluster has no topic {name!r}")
+    return topic
+
+
+def detail(cluster: KafkaReader, name: str, deadline: Deadline) -> dict[str, Any]:
+    """The topic `name` with the offsets of its partitions; a NotFoundError if there is none."""
+    topic = find(cluster, name, deadline)
+    read, problem = attempt(lambda: cluster.watermarks(topic.places, deadline))
+    marks = read or {}
+    rows = [
+        {"partition": partition, "offsets": marks.get((name, partition.id))} for partition in topic.partitions
+    ]
+    return {"topic": topic, "partitions": rows, "messages": messages_in([topic], marks), "problem": problem}
+
+
+def configuration(cluster: KafkaReader, name: str, deadline: Deadline) -> tuple[ConfigEntry, ...]:
+    """A topic's configuration: first its own settings, then the rest, by name; raises as :func:`find`."""
+    find(cluster, name, deadline)
+    return tuple(sorted(cluster.topic_config(name, deadline), key=lambda entry: (entry.default, entry.name)))
+
+
+def messages_in(topics: Sequence[Topic], marks: Mapping[Place, Watermarks]) -> int | None:
+    """Number of messages in topics, by their offsets; None without topics, or if a partition is silent."""
+    counts = [marks[place].count for topic in topics for place in topic.places if place in marks]
+    return sum(counts) if topics and len(counts) == sum(len(topic.partitions) for topic in topics) else None

@@ -1,0 +1,155 @@
+"""Whether schemas can read each other's data, and the compatibility levels built on that. Pure.
+
+The rules are those of Avro's own checker, and two more for what readers would misread: the scale of a
+decimal and the unit of a time. The checker of Avro's Python library takes many seconds for a large schema.
+"""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from enum import Enum
+from typing import Any
+
+from messaging.avro import matching, rules
+from messaging.avro.logical import logical_type
+from messaging.avro.matching import Type
+from messaging.avro.scalars import definition
+from messaging.avro.schema import INSIDE, NAMED, AvroSchema, SchemaError, describe
+
+LEVELS = (
+    "BACKWARD",
+    "BACKWARD_TRANSITIVE",
+    "FORWARD",
+    "FORWARD_TRANSITIVE",
+    "FULL",
+    "FULL_TRANSITIVE",
+    "NONE",
+)
+"""Compatibility levels. Without TRANSITIVE, only the newest version counts."""
+
+
+class Rule(Enum):
+    """Rules of compatibility, named as in Avro's checker, with their messages; the last two are our own."""
+
+    NAME_MISMATCH = "was {writer} and is {reader}. Keep the name, or add the old one to its aliases"
+    TYPE_MISMATCH = "was written as {writer} and would be read as {reader}"
+    FIXED_SIZE_MISMATCH = "had another size. A fixed type keeps its size"
+    MISSING_ENUM_SYMBOLS = "has no {lost}. Keep the symbols, or give the enum a default for unknown ones"
+    MISSING_UNION_BRANCH = "was {writer}, which is none of {reader}. Keep a type that reads it"
+    READER_FIELD_MISSING_DEFAULT_VALUE = (
+        "is not in the writer's {record} and has no default. Give it one, or if it was renamed, name the old "
+        "field in its aliases"
+    )
+    DECIMAL_MISMATCH = "was {writer} and is {reader}. A decimal keeps its precision and scale"
+    TIME_UNIT_MISMATCH = "was {writer} and is {reader}. A time keeps its unit"
+
+
+@dataclass(frozen=True, slots=True)
+class Version:
+    """A registered version of a subject."""
+
+    number: int
+    schema: AvroSchema
+    """With all types that it references."""
+
+
+def breaches(level: str, new: AvroSchema, versions: Sequence[Version]) -> list[str]:
+    """Why a schema is incompatible with earlier versions; empty if it is compatible.
+
+    The versions come oldest first; all schemas include the types that they reference.
+    """
+    direction, _, transitive = level.partition("_")
+    faults: list[str] = []
+    for version in versions if transitive else versions[-1:]:
+        old, name = version.schema, f"version {version.number}"
+        if direction in {"BACKWARD", "FULL"}:
+            faults += [f"the new schema cannot read what {name} wrote: {why}" for why in unreadable(new, old)]
+        if direction in {"FORWARD", "FULL"}:
+            faults += [f"{name} cannot read what the new schema wrote: {why}" for why in unreadable(old, new)]
+    return faults
+
+
+def unreadable(reader: AvroSchema, writer: AvroSchema) -> list[str]:
+    """Why the reader's schema cannot read data of the writer's; empty if it can.
+
+    The outermost reasons come first; each record is reported once.
+    """
+    for type_ in (*reader.types.values(), *writer.types.values()):
+        for problem in rules.of_definition(type_):  # a registry may hold anything
+            raise SchemaError([(1, f"not Avro: a type {problem}")])
+    reasons: list[str] = []
+    seen: set[tuple[str, str]] = set()
+    waiting: list[tuple[Any, Any, str]] = [(reader.type, writer.type, "the schema")]
+    for read_type, written_type, place in waiting:
+        read, written = definition(read_type, reader.types), definition(written_type, writer.types)
+        if isinstance(read, list):
+            union = matching.Union(read, reader.types)
+            for branch in written if isinstance(written, list) else [written]:
+                if fitting := union.branch(type_ := definition(branch, writer.types)):
+                    waiting.append((fitting, type_, place))
+                else:
+                    reasons.append(_reason(Rule.MISSING_UNION_BRANCH, read, type_, place))
+        elif isinstance(written, list):
+            waiting += [(read, branch, place) for branch in written]
+        elif rule := _broken(read, written):
+            reasons.append(_reason(rule, read, written, place))
+        elif inner := INSIDE.get(read["type"]):
+            waiting.append((read[inner], written[inner], place + ("[]" if inner == "items" else "{}")))
+        elif read["type"] == "record" and (read["name"], written["name"]) not in seen:
+            seen.add((read["name"], written["name"]))
+            origins = _origins(read, written)
+            for field in read["fields"]:
+                inside = f"field {field['name']}" if place == "the schema" else f"{place}.{field['name']}"
+                if field["name"] in origins:
+                    waiting.append((field["type"], origins[field["name"]], inside))
+                elif "default" not in field:
+                    reasons.append(_reason(Rule.READER_FIELD_MISSING_DEFAULT_VALUE, read, written, inside))
+    return list(dict.fromkeys(reasons))
+
+
+def _origins(read: Type, written: Type) -> dict[str, Any]:
+    """For each of the reader's fields that the writer has, the writer's type."""
+    targets = matching.targets(written, read)
+    return {targets[f["name"]]["name"]: f["type"] for f in written["fields"] if f["name"] in targets}
+
+
+def _broken(read: Type, written: Type) -> Rule | None:
+    """The rule that two types break, without the types inside them."""
+    kind = read["type"]
+    if kind != written["type"] and not matching.is_promoted(written, read):
+        return Rule.TYPE_MISMATCH
+    if kind in NAMED and not matching.has_name(written, read):
+        return Rule.NAME_MISMATCH
+    if kind == "fixed" and read["size"] != written["size"]:
+        return Rule.FIXED_SIZE_MISMATCH
+    if kind == "enum" and read.get("default") is None and _lost(read, written):
+        return Rule.MISSING_ENUM_SYMBOLS
+    if _unit(read) and _unit(written) and _unit(read) != _unit(written):
+        return Rule.DECIMAL_MISMATCH if logical_type(read) == "decimal" else Rule.TIME_UNIT_MISMATCH
+    return None
+
+
+def _lost(read: Type, written: Type) -> list[str]:
+    kept = set(read["symbols"])
+    return [symbol for symbol in written["symbols"] if symbol not in kept]
+
+
+def _unit(type_: Type) -> str:
+    """The unit or scale of a logical type's numbers; empty if it has none."""
+    logical = logical_type(type_)
+    return (
+        describe(type_) if logical == "decimal" else "" if logical == "uuid" else logical.rpartition("-")[2]
+    )
+
+
+def _reason(rule: Rule, read: Any, written: Type, place: str) -> str:
+    reader, writer = (
+        type_["name"]
+        if isinstance(type_, dict) and type_["type"] in NAMED and rule is not Rule.DECIMAL_MISMATCH
+        else describe(type_)
+        for type_ in (read, written)
+    )
+    lost = _lost(read, written) if rule is Rule.MISSING_ENUM_SYMBOLS else ()
+    problem = rule.value.format(
+        reader=reader, writer=writer, record=str(writer).rpartition(".")[2], lost=", ".join(lost)
+    )
+    return f"{place} {problem} ({rule.name})"

@@ -1,0 +1,245 @@
+"""Encodes values as Avro data exactly: values that do not fit their type are refused, never converted.
+
+Each type becomes a function once, which is also faster than fastavro's writer. Fastavro would write true for
+"false", and choose the first record of a union with the same fields.
+"""
+
+from __future__ import annotations
+
+import copy
+import difflib
+from collections.abc import Collection, Mapping
+from typing import TYPE_CHECKING, Any
+
+from messaging.avro import logical, scalars
+from messaging.avro.defaults import Defaults
+from messaging.avro.fit import Fit, fit_of, python_type
+from messaging.avro.scalars import MisfitError, definition, misfit, name_of, varint, write_integer
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Container
+
+    from messaging.avro.scalars import Encode
+
+
+_NAMING = (dict, tuple)
+_NO_LISTS = (str, bytes, bytearray, memoryview, Mapping)
+
+
+class Record(dict[str, Any]):
+    """A record that remembers how it was read, so that it can be written the same way."""
+
+    __slots__ = ("branch", "data")
+
+    def __init__(self, values: Mapping[str, Any], *, branch: str = "", data: bytes = b"") -> None:
+        """Takes the full name of its type in a union, or the message that it was read from."""
+        super().__init__(values)
+        self.branch = branch
+        self.data = data
+
+
+class Encoder:
+    """Creates functions that encode values of the types of a schema."""
+
+    def __init__(self, named: Mapping[str, Any]) -> None:
+        """``named`` are the named types by full name."""
+        self._named = named
+        self._defaults = Defaults(named)
+        self._known: dict[tuple[str, Fit], Encode] = {}
+        self._fit = Fit.ANY
+        """How well values must fit; stricter only while a union looks for its best branch."""
+
+    def of(self, type_: Any) -> Encode:
+        """The function that encodes values of a type."""
+        if isinstance(type_, list):
+            return self._union(type_)
+        type_ = definition(type_, self._named)
+        if type_["type"] == "record":
+            return self._known.get((type_["name"], self._fit)) or self._record(type_)
+        if type_["type"] in {"array", "map"}:
+            return self._array(type_) if type_["type"] == "array" else self._map(type_)
+        encode = self._defined(type_)
+        return encode if self._fit is Fit.ANY else _strict(fit_of(type_), self._fit, encode)
+
+    def _defined(self, type_: Mapping[str, Any]) -> Encode:
+        """The function for a type that holds no others."""
+        if scalars.is_decimal(type_):
+            return scalars.decimal(type_)
+        encode, prepare = scalars.BY_TYPE[type_["type"]](type_), logical.from_python(type_)
+        return _prepared(type_, prepare, encode) if prepare else encode
+
+    def _at(self, fit: Fit) -> Encoder:
+        """This encoder, for values that fit at least so well."""
+        encoder = copy.copy(self)
+        encoder._fit = fit  # noqa: SLF001 - a copy of itself
+        return encoder
+
+    def _record(self, type_: Mapping[str, Any]) -> Encode:
+        names = [field["name"] for field in type_["fields"]]
+        parts: list[tuple[str, Encode, bytes | None]] = []
+        is_trial, known = self._fit is not Fit.ANY, frozenset(names)
+        needed = {f["name"] for f in type_["fields"] if self._fit is Fit.COMPLETE or "default" not in f}
+
+        def encode(out: bytearray, value: Any) -> None:
+            is_mapping = type(value) is dict or isinstance(value, Mapping)
+            if is_trial and not (is_mapping and needed <= set(value) <= known):
+                raise MisfitError
+            if not is_mapping:
+                raise misfit(value, type_)
+            faults: list[tuple[str, str]] = []
+            written = 0
+            for name, encode_part, default in parts:
+                if name in value:
+                    written += 1
+                    try:
+                        encode_part(out, value[name])
+                    except MisfitError as error:
+                        if is_trial:
+                            raise
+                        faults += error.at(name)
+                elif default is None:
+                    faults.append((name, "is missing"))
+                else:
+                    out += default
+            if written < len(value):
+                faults += [(str(name), _unknown(str(name), names)) for name in value if name not in names]
+            if faults:
+                raise MisfitError(*faults)
+
+        # known before its fields are, since they may hold the record itself
+        self._known[type_["name"], self._fit] = encode
+        for field in type_["fields"]:
+            parts.append((field["name"], self.of(field["type"]), self._defaults.of(field)))  # noqa: PERF401
+        return encode
+
+    def _array(self, type_: Mapping[str, Any]) -> Encode:
+        encode_item = self.of(type_["items"])
+
+        def encode(out: bytearray, value: Any) -> None:
+            if type(value) is not list and (
+                isinstance(value, _NO_LISTS) or not isinstance(value, Collection)
+            ):
+                raise misfit(value, type_)
+            if len(value):
+                write_integer(out, len(value))
+                for number, item in enumerate(value):
+                    try:
+                        encode_item(out, item)
+                    except MisfitError as error:
+                        raise MisfitError(*error.at(number)) from None
+            out.append(0)
+
+        return encode
+
+    def _map(self, type_: Mapping[str, Any]) -> Encode:
+        encode_name, encode_value = self.of("string"), self.of(type_["values"])
+
+        def encode(out: bytearray, value: Any) -> None:
+            if type(value) is not dict and not isinstance(value, Mapping):
+                raise misfit(value, type_)
+            if len(value):
+                write_integer(out, len(value))
+                for name, inner in value.items():
+                    try:
+                        encode_name(out, name)
+                        encode_value(out, inner)
+                    except MisfitError as error:
+                        raise MisfitError(*error.at(name)) from None
+            out.append(0)
+
+        return encode
+
+    def _union(self, types: list[Any]) -> Encode:
+        """Takes the branch that a value names, else the first of those that it fits best."""
+        names = {name_of(branch): number for number, branch in enumerate(types)}
+        null = varint(names["null"]) if "null" in names else None
+        indexes = [varint(number) for number in range(len(types))]
+        pythons = [python_type(definition(branch, self._named)) for branch in types]
+        has_choice = len(types) - ("null" in names) > 1
+        fits = [fit for fit in Fit if fit is self._fit or (has_choice and fit < self._fit)]
+        rounds = [list(map((self if fit is self._fit else self._at(fit)).of, types)) for fit in fits]
+        orders: dict[type, list[tuple[int, Encode]]] = {}
+
+        def order(kind: type) -> list[tuple[int, Encode]]:
+            """The attempts for a Python type: in each round its own branches first, float after double."""
+            line = kind.__mro__
+            distances = [
+                (line.index(python) if python in line else len(line), name_of(branch) == "float")
+                for python, branch in zip(pythons, types, strict=True)
+            ]
+            numbers = sorted(set(range(len(types))) - {names.get("null")}, key=lambda n: (distances[n], n))
+            return [(number, encoders[number]) for encoders in rounds for number in numbers]
+
+        def encode(out: bytearray, value: Any) -> None:
+            if value is None and null is not None:
+                out += null
+                return None
+            kind = type(value)
+            if kind not in orders:
+                orders[kind] = order(kind)
+            before, misfits, of_named = len(out), {}, None
+            name, inner = self._named_branch(value, names) if isinstance(value, _NAMING) else ("", value)
+            if name:
+                try:
+                    out += indexes[names[name]]
+                    return rounds[-1][names[name]](out, inner)
+                except MisfitError as error:
+                    del out[before:]
+                    if kind is not dict:  # only there may the name be a field or the key of a map
+                        raise
+                    of_named = error
+            for number, encode_branch in orders[kind]:
+                try:
+                    out += indexes[number]
+                    return encode_branch(out, value)
+                except MisfitError as error:
+                    del out[before:]
+                    misfits[number] = error
+            near = [error for number, error in misfits.items() if isinstance(value, pythons[number])]
+            reasons = [of_named] if of_named else near or list(misfits.values())
+            raise reasons[0] if len(reasons) == 1 else misfit(value, types)
+
+        return encode
+
+    def _named_branch(self, value: Any, names: Container[str]) -> tuple[str, Any]:
+        """The branch that a value names, and the value itself; empty if it names none.
+
+        Avro's JSON has ``{"full.Name": {...}}``, fastavro ``("full.Name", {...})``.
+        """
+        if isinstance(value, Record) and value.branch in names:
+            return value.branch, value
+        if isinstance(value, tuple) and len(value) == 2 and isinstance(value[0], str) and value[0] in names:  # noqa: PLR2004
+            return value
+        if isinstance(value, dict) and len(value) == 1:
+            ((name, inner),) = value.items()
+            if name in names and self._named.get(name, {}).get("type") == "record":
+                return name, inner
+        return "", value
+
+
+def _strict(fit_of_value: Callable[[Any], Fit], needed: Fit, encode: Encode) -> Encode:
+    def encode_fitting(out: bytearray, value: Any) -> None:
+        if fit_of_value(value) > needed:
+            raise MisfitError
+        encode(out, value)
+
+    return encode_fitting
+
+
+def _prepared(type_: Mapping[str, Any], prepare: Callable[[Any], Any], encode: Encode) -> Encode:
+    """Accepts Python's times, dates and UUIDs besides the underlying values."""
+    is_number = type_["type"] != "string"
+
+    def encode_logical(out: bytearray, value: Any) -> None:
+        try:
+            plain = value if is_number and type(value) is int else prepare(value)
+        except (ValueError, TypeError, OverflowError):
+            raise misfit(value, type_) from None
+        encode(out, plain)
+
+    return encode_logical
+
+
+def _unknown(name: str, names: list[str]) -> str:
+    near = difflib.get_close_matches(name, names, n=1)
+    return f"is no field. Did you mean {near[0]}?" if near else f"is no field. There are: {', '.join(names)}"

@@ -1,0 +1,124 @@
+"""Encodes JSON as Avro data: JSON written by people, saved records, and JSON by Avro's specification."""
+
+from __future__ import annotations
+
+import re
+from datetime import UTC, datetime, time
+from typing import TYPE_CHECKING, Any
+
+from messaging.avro import scalars
+from messaging.avro.encoder import Encoder
+from messaging.avro.logical import logical_type
+from messaging.avro.scalars import MisfitError, misfit, name_of, varint
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping
+
+    from messaging.avro.scalars import Encode
+
+_NUMBER = re.compile(r"[+-]?\d+(\.\d+)?([eE][+-]?\d+)?", re.ASCII)
+_AMOUNT = re.compile(r"\d[.,]\d\d", re.ASCII)
+"""Bytes hardly ever have this inside; "£12.34" does."""
+
+
+class JsonEncoder(Encoder):
+    """For JSON written by people: dates and times may be ISO strings."""
+
+    def _defined(self, type_: Mapping[str, Any]) -> Encode:
+        encode = super()._defined(type_)
+        parse = _TIMES.get(logical_type(type_))
+        return _parsed(type_, parse, encode) if parse else encode
+
+
+class SavedEncoder(JsonEncoder):
+    """For saved records, whose decimals may be bytes, as in files of an earlier release."""
+
+    def _defined(self, type_: Mapping[str, Any]) -> Encode:
+        if logical_type(type_) == "uuid":  # a copy keeps whatever text the original has
+            return scalars.string(type_)
+        encode = super()._defined(type_)
+        return _saved_decimal(type_, encode) if scalars.is_decimal(type_) else encode
+
+
+class AvroJsonEncoder(Encoder):
+    """For JSON by Avro's specification: unions name their branch, and decimals are bytes."""
+
+    def _defined(self, type_: Mapping[str, Any]) -> Encode:
+        return scalars.binary(type_) if scalars.is_decimal(type_) else super()._defined(type_)
+
+    def _union(self, types: list[Any]) -> Encode:
+        branches = {name_of(type_): (varint(number), self.of(type_)) for number, type_ in enumerate(types)}
+        # Avro's C library leaves out namespaces
+        short = {name.rpartition(".")[2]: branch for name, branch in branches.items()}
+        named = short | branches if len(short) == len(branches) else branches
+
+        def encode(out: bytearray, value: Any) -> None:
+            name, inner = "null", value
+            if isinstance(value, dict) and len(value) == 1:
+                ((name, inner),) = value.items()
+            if name not in named:
+                raise misfit(value, types)
+            number, encode_inner = named[name]
+            out += number
+            encode_inner(out, inner)
+
+        return encode
+
+
+def _utc(text: str) -> datetime:
+    when = datetime.fromisoformat(text)
+    return when if when.tzinfo else when.replace(tzinfo=UTC)
+
+
+_TIMES: Mapping[str, Callable[[str], datetime | time]] = {
+    "time-millis": time.fromisoformat,
+    "time-micros": time.fromisoformat,
+    "timestamp-millis": _utc,
+    "timestamp-micros": _utc,
+    "local-timestamp-millis": datetime.fromisoformat,
+    "local-timestamp-micros": datetime.fromisoformat,
+}
+
+
+def _parsed(type_: Mapping[str, Any], parse: Callable[[str], datetime | time], encode: Encode) -> Encode:
+    def encode_text(out: bytearray, value: Any) -> None:
+        if isinstance(value, str):
+            try:
+                value = parse(value)
+            except ValueError:
+                raise misfit(value, type_) from None
+        encode(out, value)
+
+    return encode_text
+
+
+def _saved_decimal(type_: Mapping[str, Any], encode: Encode) -> Encode:
+    """A decimal in a saved record: a number as text, or as earlier releases wrote it, one character a byte.
+
+    A text that could be either is refused, unless it has exactly the form that is written today; without
+    decimal places, that form is too short to decide.
+    """
+    binary = scalars.binary(type_)
+    scale, size = type_.get("scale", 0), type_.get("size")
+    saved_today = re.compile(rf"-?\d+\.\d{{{scale}}}", re.ASCII)
+
+    def may_be_bytes(text: str) -> bool:
+        try:
+            data = text.encode("latin-1")
+        except UnicodeEncodeError:
+            return False
+        number = abs(int.from_bytes(data, "big", signed=True))
+        return len(data) == (size or len(data) or 1) and number < 10 ** type_["precision"]
+
+    def encode_saved(out: bytearray, value: Any) -> None:
+        if not isinstance(value, str) or not may_be_bytes(value) or (scale and saved_today.fullmatch(value)):
+            encode(out, value)
+        elif _NUMBER.fullmatch(value):
+            problem = f'is "{value}", a number or its bytes: for the number, write {value} without quotes'
+            raise MisfitError(("", problem))
+        elif _AMOUNT.search(value):
+            raise misfit(value, type_)
+        else:
+            binary(out, value)
+
+    return encode_saved

@@ -1,0 +1,77 @@
+"""Which of a reader's types and fields reads a writer's, by the rules of Java's Avro. Pure.
+
+The check of a change and the decoder share these rules, so that what the first accepts, the second reads.
+"""
+
+from collections import defaultdict
+from collections.abc import Mapping
+from typing import Any, TypeAlias
+
+from messaging.avro.scalars import definition
+
+Type: TypeAlias = Mapping[str, Any]
+
+_NAMED = ("record", "enum", "fixed")
+_PROMOTIONS = {
+    "int": ("long", "float", "double"),
+    "long": ("float", "double"),
+    "float": ("double",),
+    "string": ("bytes",),
+    "bytes": ("string",),
+}
+
+
+def is_promoted(written: Type, read: Type) -> bool:
+    """Whether the reader's type is another one that holds the writer's values."""
+    return read["type"] in _PROMOTIONS.get(written["type"], ())
+
+
+def has_name(written: Type, read: Type) -> bool:
+    """Whether the reader's type has the writer's name, in any namespace or as an alias."""
+    return _short(written["name"]) == _short(read["name"]) or written["name"] in read.get("aliases", ())
+
+
+def may_have_name(written: Type, read: Type) -> bool:
+    """Like `has_name`, but an alias counts in any namespace, too: messages are read wherever they can be."""
+    return _short(written["name"]) in map(_short, (read["name"], *read.get("aliases", ())))
+
+
+class Union:
+    """A reader's union."""
+
+    def __init__(self, branches: list[Any], named: Mapping[str, Any]) -> None:
+        """``named`` are the named types by full name."""
+        self.branches: list[Type] = [definition(branch, named) for branch in branches]
+        self._by_name: dict[tuple[str, str], list[Type]] = defaultdict(list)
+        for branch in self.branches:
+            names = (branch["name"], *branch.get("aliases", ())) if branch["type"] in _NAMED else ("",)
+            for name in names:
+                self._by_name[branch["type"], _short(name)].append(branch)
+
+    def branch(self, written: Type) -> Type | None:
+        """The branch that reads a type: the same type with the closest name, else the first promotion."""
+        name = written["name"] if written["type"] in _NAMED else ""
+        same = self._by_name.get((written["type"], _short(name)))
+        if not same:
+            return next((branch for branch in self.branches if is_promoted(written, branch)), None)
+        if not name:
+            return same[0]
+        return max(
+            same,
+            key=lambda read: (read["name"] == name, name in read.get("aliases", ()), has_name(written, read)),
+        )
+
+
+def targets(written: Type, read: Type) -> dict[str, Type]:
+    """For the name of each field of the writer's record, the reader's field: by name, else by an alias."""
+    names = {field["name"] for field in written["fields"]}
+    fields = {field["name"]: field for field in read["fields"] if field["name"] in names}
+    for field in read["fields"]:
+        aliases = [name for name in field.get("aliases", ()) if name in names and name not in fields]
+        if aliases and field["name"] not in names:
+            fields[aliases[0]] = field
+    return fields
+
+
+def _short(name: str) -> str:
+    return name.rpartition(".")[2]

@@ -1,0 +1,81 @@
+"""Writes restored batches into a topic whose settings would refuse or change them.
+
+A topic may have stored records that it would not take today: they have grown old, or its limits were lowered.
+A limit is lifted only when Kafka refuses a batch, and is set back afterwards.
+"""
+
+from __future__ import annotations
+
+import time
+from contextlib import ExitStack
+from typing import TYPE_CHECKING, Self
+
+from messaging.admin.alter import topic_setting
+from messaging.admin.alter.answers import SECONDS
+from messaging.admin.parts import Deadline
+from messaging.operations.backup.log import TimestampError, TooLargeError
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from messaging.admin.cluster import KafkaReader
+    from messaging.admin.model import Place
+    from messaging.operations.backup.log import Log
+
+_STAMPS, _SIZE = "message.timestamp.type", "max.message.bytes"
+_AGES = tuple(f"message.timestamp.{name}.max.ms" for name in ("before", "after", "difference"))
+_ANY_AGE = str((1 << 63) - 1)
+_LARGEST = (1 << 31) - 1
+_ATTEMPTS = 16
+_PAUSE_SECONDS = 0.1
+
+
+class Filling:
+    """One topic while it is restored."""
+
+    def __init__(self, cluster: KafkaReader, log: Log, topic: str, tell: Callable[[str], None]) -> None:
+        """Changes nothing before it is entered."""
+        self._cluster, self._log, self._topic, self._tell = cluster, log, topic, tell
+        self._afterwards = ExitStack()
+        self._size = self.limit = _LARGEST
+        """Bytes of the largest batch that the topic takes."""
+
+    def __enter__(self) -> Self:
+        """Sets back what a killed restore has lifted, and makes the topic keep the records' timestamps."""
+        for name in (_SIZE, *_AGES):
+            topic_setting.put_back(self._cluster, self._topic, name)
+        settings = self._cluster.topic_config(self._topic, Deadline(SECONDS))
+        sizes = {
+            entry.name: int(entry.value)
+            for entry in settings
+            if entry.name in (_SIZE, "segment.bytes") and entry.value
+        }
+        self._size, self.limit = sizes.get(_SIZE, _LARGEST), min(sizes.values(), default=_LARGEST)
+        self._change(_STAMPS, "CreateTime")
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        """Sets all settings back."""
+        self._afterwards.close()
+
+    def write(self, place: Place, data: bytes, producer: int, sequence: int) -> None:
+        """Appends one batch, as :meth:`Log.write` does."""
+        for _ in range(_ATTEMPTS):
+            try:
+                return self._log.write(place, data, producer, sequence)
+            except TimestampError:
+                self._tell(f"{self._topic} takes any timestamp until it is filled")
+                for name in _AGES:
+                    self._change(name, _ANY_AGE)
+            except TooLargeError:
+                # How large the batch is with the topic's own compression, only the broker knows.
+                is_above = len(data) > self._size
+                self._size = min(len(data) + len(data) // 16 if is_above else self._size * 2, _LARGEST)
+                self._tell(f"{self._topic} has {_SIZE}={self._size} until it is filled")
+                self._change(_SIZE, str(self._size))
+            time.sleep(_PAUSE_SECONDS)
+        return self._log.write(place, data, producer, sequence)
+
+    def _change(self, name: str, value: str) -> None:
+        self._afterwards.callback(topic_setting.put_back, self._cluster, self._topic, name)
+        topic_setting.change(self._cluster, self._topic, name, value)

@@ -1,0 +1,213 @@
+"""Reads and writes record batches of partitions, each at the broker that leads it."""
+
+from __future__ import annotations
+
+import time
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from messaging.admin.parts import Deadline, ReadError
+from messaging.kafka.protocol import CLIENT_ID, Address, Connection, NodeError, error_name
+from messaging.operations.backup import batches
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+    from confluent_kafka.admin import BrokerMetadata
+
+    from messaging.admin.cluster import KafkaReader
+    from messaging.admin.model import Place, Watermarks
+    from messaging.operations.backup.batches import Batch
+
+BYTES = 16 * 1024 * 1024
+"""Limit of one response; a larger batch still comes as a whole."""
+ANSWER_SECONDS = 30.0
+PATIENCE_SECONDS = 60.0
+"""How long to wait for a partition without a leader."""
+THROTTLED_SECONDS = 300.0
+"""How long to wait for one batch that a quota holds back."""
+_FEWEST_BYTES = 1024
+_PAUSE_SECONDS = 0.5
+_COMMITTED = 1
+_ALL = -1
+_MOVED = frozenset({3, 5, 6, 7, 9, 14, 15, 16, 19, 20, 74, 75, 76, 78})
+"""Temporary errors: no leader, a new leader, or not enough in-sync replicas."""
+_NO_LEADER = 5
+_SEQUENCES = 1 << 31
+
+
+class GoneError(NodeError):
+    """The log no longer has this offset."""
+
+
+class TooLargeError(NodeError):
+    """The batch is above the topic's ``max.message.bytes``."""
+
+
+class TimestampError(NodeError):
+    """A timestamp is further from now than the topic allows."""
+
+
+_REFUSALS = {1: GoneError, 10: TooLargeError, 32: TimestampError}
+
+
+class Fetched(NamedTuple):
+    """A piece of a partition."""
+
+    batches: list[Batch]
+    """Those that consumers see: no aborted ones, no markers."""
+    following: int
+    """The next offset to read."""
+    stable: int
+    """The last stable offset, where the first open transaction begins."""
+    is_compacted: bool
+    """Whether compaction removed records from this piece."""
+
+
+def watermarks(cluster: KafkaReader, places: Sequence[Place]) -> dict[Place, Watermarks]:
+    """First and next offset of all these partitions; waits while one has no leader."""
+    patience = Deadline(PATIENCE_SECONDS)
+    marks: dict[Place, Watermarks] = {}
+    while True:
+        with suppress(ReadError):
+            marks |= cluster.watermarks(
+                [place for place in places if place not in marks], Deadline(ANSWER_SECONDS)
+            )
+        missing = [f"{topic}-{number}" for topic, number in places if (topic, number) not in marks]
+        if not missing:
+            return marks
+        if not patience.left():
+            raise NodeError(f"no leader answers for {', '.join(missing)}. Run the same command again")
+        time.sleep(_PAUSE_SECONDS)
+
+
+class Log:
+    """The partitions of one cluster."""
+
+    def __init__(self, cluster: KafkaReader, throttled_seconds: float = THROTTLED_SECONDS) -> None:
+        self._cluster, self._throttled_seconds = cluster, throttled_seconds
+        self._connections: dict[Address, Connection] = {}
+        self._bytes = BYTES
+
+    def close(self) -> None:
+        """Closes the connections."""
+        for connection in self._connections.values():
+            connection.close()
+        self._connections.clear()
+
+    def read(self, place: Place, offset: int) -> Fetched:
+        """The committed batches from an offset on; waits while a quota holds them back."""
+        patience = Deadline(self._throttled_seconds)
+        while (answer := self._fetch(place, offset)) is None:
+            if not patience.left():
+                raise NodeError(
+                    f"{place[0]}-{place[1]}: a quota lets nothing through at offset {offset}. Raise "
+                    f"consumer_byte_rate for this user or the client id {CLIENT_ID}, and run it again"
+                )
+            # Kafka drops a whole response that is above the quota, so a smaller one passes sooner.
+            self._bytes = max(self._bytes // 2, _FEWEST_BYTES)
+            time.sleep(_PAUSE_SECONDS / 10)
+        self._bytes = min(self._bytes + self._bytes // 8, BYTES)
+        stored = list(batches.split(bytes(answer.records or b"")))
+        aborted = [
+            (transaction.producer_id, transaction.first_offset)
+            for transaction in answer.aborted_transactions or ()
+        ]
+        return Fetched(
+            batches=list(batches.committed(stored, aborted)),
+            following=stored[-1].head.next_offset if stored else offset,
+            stable=answer.last_stable_offset,
+            is_compacted=batches.lack_offsets(stored, offset),
+        )
+
+    def _fetch(self, place: Place, offset: int) -> Any:
+        from kafka.protocol.consumer import FetchRequest, FetchResponse
+
+        topics = FetchRequest.FetchTopic
+        partition = topics.FetchPartition(
+            partition=place[1], fetch_offset=offset, partition_max_bytes=self._bytes
+        )
+        request = FetchRequest(
+            max_wait_ms=100,
+            min_bytes=1,
+            max_bytes=self._bytes,
+            isolation_level=_COMMITTED,
+            topics=[topics(topic=place[0], partitions=[partition])],
+            version=11,
+        )
+        return self._ask_leader(place, request, FetchResponse)
+
+    def write(self, place: Place, data: bytes, producer: int, sequence: int) -> None:
+        """Appends one batch, acknowledged by all in-sync replicas.
+
+        Kafka recognizes a batch that it already has by its producer and sequence number.
+        """
+        from kafka.protocol.producer import ProduceRequest, ProduceResponse
+
+        signed = batches.signed(data, producer, sequence % _SEQUENCES)
+        records = [(place[0], [(place[1], signed)])]
+        patience = int(ANSWER_SECONDS * 1000)
+        request = ProduceRequest(acks=_ALL, timeout_ms=patience, topic_data=records, version=8)
+        self._ask_leader(place, request, ProduceResponse)
+
+    def new_producer(self) -> int:
+        """A new producer id."""
+        from kafka.protocol.producer import InitProducerIdRequest, InitProducerIdResponse
+
+        def ask() -> tuple[Any, int]:
+            broker = self._cluster.metadata(Deadline(ANSWER_SECONDS)).brokers[0]
+            request = InitProducerIdRequest(transactional_id=None, transaction_timeout_ms=60_000, version=1)
+            answer = self._connection(self._address(broker)).ask(request, InitProducerIdResponse)
+            return answer, answer.error_code
+
+        return int(self._patiently("a producer's id", ask).producer_id)
+
+    def _ask_leader(self, place: Place, request: Any, response: Any) -> Any:
+        """The response of the partition's leader, None if it is throttled; waits while there is no leader."""
+
+        def ask() -> tuple[Any, int]:
+            leader = self._leader(place)
+            if leader is None:
+                return None, _NO_LEADER
+            whole = self._connection(leader).ask(request, response)
+            if not whole.responses:
+                return None, getattr(whole, "error_code", 0)
+            (topic,) = whole.responses
+            (answer,) = getattr(topic, "partitions", None) or topic.partition_responses
+            return answer, answer.error_code
+
+        return self._patiently(f"{place[0]}-{place[1]}", ask)
+
+    def _patiently(self, what: str, ask: Callable[[], tuple[Any, int]]) -> Any:
+        """A response without an error. Temporary errors and broken connections are retried."""
+        end = time.monotonic() + PATIENCE_SECONDS
+        while True:
+            try:
+                answer, code = ask()
+            except (NodeError, ReadError) as error:
+                self.close()
+                problem = str(error)
+            else:
+                if not code:
+                    return answer
+                problem = error_name(code)
+                if code not in _MOVED:
+                    raise _REFUSALS.get(code, NodeError)(f"{what}: {problem}")
+            if time.monotonic() > end:
+                raise NodeError(f"{what}: {problem}")
+            time.sleep(_PAUSE_SECONDS)
+
+    def _connection(self, address: Address) -> Connection:
+        if address not in self._connections:
+            self._connections[address] = Connection(address, ANSWER_SECONDS)
+        return self._connections[address]
+
+    def _leader(self, place: Place) -> Address | None:
+        metadata = self._cluster.metadata(Deadline(ANSWER_SECONDS))
+        topic = metadata.topics.get(place[0])
+        leaders = {partition.id: partition.leader for partition in topic.partitions} if topic else {}
+        broker = next((broker for broker in metadata.brokers if broker.id == leaders.get(place[1])), None)
+        return self._address(broker) if broker else None
+
+    def _address(self, broker: BrokerMetadata) -> Address:
+        return Address(host=broker.host, port=broker.port, login=self._cluster.login)

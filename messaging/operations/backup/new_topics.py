@@ -1,0 +1,87 @@
+"""Fits the topics of a backup to a cluster: hosted services refuse some settings, and choose the replicas."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Any
+
+from confluent_kafka import KafkaError, KafkaException
+from confluent_kafka.admin import AdminClient, NewTopic
+
+from messaging.admin.alter.answers import SECONDS, answer
+from messaging.admin.cluster import words
+from messaging.errors import MessagingError
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+_LEAST = "min.insync.replicas"
+_ESSENTIAL = ("cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms")
+"""Without these settings, Kafka might delete records that the topic would have kept."""
+_REFUSALS = (
+    KafkaError.POLICY_VIOLATION,
+    KafkaError.INVALID_CONFIG,
+    KafkaError.INVALID_REPLICATION_FACTOR,
+    KafkaError.INVALID_REQUEST,
+)
+_DEFAULT = -1
+
+
+@dataclass(frozen=True, kw_only=True)
+class Planned:
+    """A topic as this cluster takes it."""
+
+    name: str
+    partitions: int
+    replicas: int
+    config: Mapping[str, str]
+    without: tuple[str, ...] = ()
+    """The backup's settings that the cluster refuses."""
+
+    @property
+    def step(self) -> str:
+        """Its line in the plan."""
+        without = f" without {', '.join(self.without)}, which the cluster refuses" if self.without else ""
+        return f"create {self.name}{without}"
+
+    def create(self, admin: AdminClient) -> None:
+        """Creates the topic."""
+        answer(self._request(admin, is_trial=False), f"{self.name} was not created")
+
+    def refusal(self, admin: AdminClient) -> str:
+        """Why the cluster would not take the topic; empty if it would, or does not judge it."""
+        try:
+            self._request(admin, is_trial=True).result()
+        except KafkaException as error:
+            return words(error) if error.args[0].code() in _REFUSALS else ""
+        return ""
+
+    def _request(self, admin: AdminClient, *, is_trial: bool) -> Any:
+        new = NewTopic(self.name, self.partitions, self.replicas, config=dict(self.config))
+        return admin.create_topics([new], validate_only=is_trial, request_timeout=SECONDS)[self.name]
+
+
+def plan(admin: AdminClient, topic: Mapping[str, Any], brokers: int) -> Planned:
+    """A backup's topic for a cluster with so many brokers; an error if it cannot have it."""
+    replicas = min(topic["replicas"], brokers)
+    # A move of replicas leaves these settings, which name the old cluster's brokers.
+    config = {
+        name: value for name, value in topic["config"].items() if not name.endswith(".throttled.replicas")
+    }
+    if int(config.get(_LEAST, 1)) > replicas:
+        config[_LEAST] = str(replicas)  # a smaller cluster could never write to it
+    wanted = Planned(name=topic["name"], partitions=topic["partitions"], replicas=replicas, config=config)
+    if not wanted.refusal(admin):
+        return wanted
+    if replace(wanted, config={}).refusal(admin):
+        wanted = replace(wanted, replicas=_DEFAULT)
+    optional = sorted(config.keys() - set(_ESSENTIAL))
+    without = tuple(name for name in optional if replace(wanted, config={name: config[name]}).refusal(admin))
+    wanted = replace(
+        wanted, config={name: config[name] for name in config if name not in without}, without=without
+    )
+    if reason := wanted.refusal(admin):
+        raise MessagingError(
+            f"the cluster refuses {wanted.name}: {reason}. Create it with other settings first"
+        )
+    return wanted

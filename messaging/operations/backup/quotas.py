@@ -1,0 +1,58 @@
+"""Client quotas, for which confluent-kafka has no API."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from messaging.admin.parts import Deadline
+from messaging.errors import MessagingError
+from messaging.kafka.protocol import Address, UnknownRequestError, call, error_name, first
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+    from messaging.admin.cluster import KafkaReader
+
+_SECONDS = 20.0
+_NOT_OFFERED = (31, 35)
+"""Kafka's errors for a client without rights to the cluster, and for a request that it does not serve."""
+
+
+def read(cluster: KafkaReader, tell: Callable[[str], None] = lambda _: None) -> list[dict[str, Any]]:
+    """All quotas, each with the users and client ids that it applies to; none where a service hides them."""
+    try:
+        answer = _ask(cluster, "DescribeClientQuotas", components=[], strict=False)
+    except UnknownRequestError:
+        answer = None
+    if answer is None or answer.error_code in _NOT_OFFERED:
+        tell("the backup has no quotas: the cluster does not show them to this client")
+        return []
+    if answer.error_code:
+        raise MessagingError(f"the quotas cannot be read: {error_name(answer.error_code)}")
+    return [
+        {
+            "entity": {part.entity_type: part.entity_name for part in entry.entity},
+            "limits": {limit.key: limit.value for limit in entry.values},
+        }
+        for entry in answer.entries or ()
+    ]
+
+
+def write(cluster: KafkaReader, quotas: Sequence[dict[str, Any]]) -> None:
+    """Sets quotas; others stay as they are."""
+    if not quotas:
+        return
+    entries = [
+        ([*quota["entity"].items()], [(key, value, False) for key, value in quota["limits"].items()])
+        for quota in quotas
+    ]
+    for entry in _ask(cluster, "AlterClientQuotas", entries=entries, validate_only=False).entries:
+        if entry.error_code:
+            reason = entry.error_message or error_name(entry.error_code)
+            raise MessagingError(f"a quota was refused: {reason}")
+
+
+def _ask(cluster: KafkaReader, name: str, **fields: Any) -> Any:
+    brokers = cluster.metadata(Deadline(_SECONDS)).brokers
+    addresses = (Address(host=broker.host, port=broker.port, login=cluster.login) for broker in brokers)
+    return first(addresses, lambda address: call(address, name, timeout=_SECONDS, version=0, **fields))

@@ -1,0 +1,169 @@
+"""Copies the records of partitions into a backup, and names the offsets that it could not read."""
+
+from __future__ import annotations
+
+import time
+from contextlib import closing, suppress
+from functools import cache
+from typing import TYPE_CHECKING, Any
+
+from messaging.admin.parts import Deadline
+from messaging.errors import MessagingError
+from messaging.operations.backup.log import GoneError, Log, watermarks
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection, Sequence
+
+    from messaging.admin.cluster import KafkaReader
+    from messaging.admin.model import Place
+    from messaging.operations.backup.archive import Writer
+
+RECORDS = "records"
+LACKS = "lacks"
+"""Empty members whose names say which offsets were not read."""
+_OPEN = "open"
+"""Empty members that mark those of LACKS whose cause is an open transaction."""
+_ENDS = "ends"
+"""Empty members whose names say how far a compacted partition is read."""
+MEMBER_BYTES = 32 * 1024 * 1024
+WAIT_SECONDS = 90
+"""Longer than the default timeout of a transaction, after which Kafka aborts it."""
+_SECONDS = 60.0
+_PAUSE_SECONDS = 0.2
+
+
+def lost(names: Collection[str]) -> list[dict[str, Any]]:
+    """The offsets that a backup lacks, from the names of its members."""
+    gaps = []
+    for name in names:
+        folder, _, rest = name.partition("/")
+        if folder == LACKS:
+            topic, number, stretch = rest.split("/")
+            start, end = map(int, stretch.split("-"))
+            gap = {"topic": topic, "partition": int(number), "from": start, "to": end - 1}
+            gaps.append(gap | {"openTransaction": True} if f"{_OPEN}/{rest}" in names else gap)
+    return gaps
+
+
+def explain(gap: dict[str, Any]) -> str:
+    """Describes one entry of `lost`."""
+    reason = (
+        "a transaction was still open. End it and back up again, or give a longer --wait"
+        if gap.get("openTransaction")
+        else "Kafka deleted them before they were read"
+    )
+    where = f"{gap['topic']}-{gap['partition']}"
+    return f"{where} lacks offsets {gap['from']} to {gap['to']} in the backup: {reason}"
+
+
+def copy(
+    cluster: KafkaReader,
+    writer: Writer,
+    stretches: Sequence[Sequence[Any]],
+    tell: Callable[[str], None],
+    wait: float = WAIT_SECONDS,
+) -> None:
+    """Copies each stretch (topic, partition, first offset, end), continuing after what the writer has.
+
+    `wait` is the time for all open transactions together, from the first one that is met.
+    """
+    reached: dict[Place, int] = {}
+    ends: dict[Place, int] = {}
+    for name in writer.names:
+        if name.startswith((f"{RECORDS}/", f"{LACKS}/", f"{_ENDS}/")):
+            folder, topic, number, stretch = name.split("/")
+            (ends if folder == _ENDS else reached)[topic, int(number)] = int(stretch.rpartition("-")[2])
+    patience = cache(lambda: Deadline(wait))
+    with closing(Log(cluster)) as log:
+        for topic, number, start, end in stretches:
+            place = (topic, number)
+            partition = _Partition(writer, place, reached.get(place, start), ends.get(place, end))
+            if partition.is_open and topic not in cluster.metadata(Deadline(_SECONDS), fresh=True).topics:
+                partition.skip(partition.end, partition.end)
+            _read(cluster, log, partition, patience, tell)
+            if partition.at > start:
+                tell(f"{topic}-{number}: up to offset {min(partition.at, partition.end)}")
+
+
+class _Partition:
+    """The members of one partition."""
+
+    def __init__(self, writer: Writer, place: Place, at: int, end: int) -> None:
+        self._writer, self._folder = writer, f"{place[0]}/{place[1]}"
+        self._first, self._waiting = at, bytearray()
+        self.place, self.at, self.end = place, at, end
+
+    @property
+    def is_open(self) -> bool:
+        return self.at < self.end
+
+    def add(self, data: bytes, following: int) -> None:
+        self._waiting += data
+        self.at = following
+        if not self.is_open or len(self._waiting) >= MEMBER_BYTES:
+            self._flush()
+
+    def extend(self, end: int) -> None:
+        if end > self.end:
+            self._writer.add(f"{_ENDS}/{self._folder}/{end}", b"")
+            self.end = end
+
+    def skip(self, gone: int, following: int, *, is_undecided: bool = False) -> None:
+        """Notes that the offsets before `gone` are missing, and continues at `following`."""
+        self._flush()
+        if (gone := min(gone, self.end)) > self.at:
+            for folder in (_OPEN, LACKS) if is_undecided else (LACKS,):
+                self._writer.add(f"{folder}/{self._folder}/{self.at}-{gone}", b"")
+        self._first = self.at = min(following, self.end)
+
+    def _flush(self) -> None:
+        if self._waiting:
+            self._writer.add(f"{RECORDS}/{self._folder}/{self._first}-{self.at}", bytes(self._waiting))
+            self._waiting.clear()
+        self._first = self.at
+
+
+def _read(
+    cluster: KafkaReader,
+    log: Log,
+    partition: _Partition,
+    patience: Callable[[], Deadline],
+    tell: Callable[[str], None],
+) -> None:
+    place, blocked_at = partition.place, None
+    while partition.is_open:
+        try:
+            fetched = log.read(place, partition.at)
+        except GoneError:
+            partition.skip(*_behind_gap(cluster, log, place, partition.at))
+            continue
+        if fetched.is_compacted:
+            # The record that replaced a removed one may be younger than the backup, but it is stable.
+            partition.extend(fetched.stable)
+        if fetched.following > partition.at:
+            wanted = (batch.data for batch in fetched.batches if batch.head.base_offset < partition.end)
+            partition.add(b"".join(wanted), fetched.following)
+        elif patience().left():
+            if blocked_at != partition.at:
+                blocked_at = partition.at
+                tell(f"{place[0]}-{place[1]}: waiting for the open transaction at offset {blocked_at}")
+            time.sleep(_PAUSE_SECONDS)
+        else:
+            partition.skip(partition.end, partition.end, is_undecided=True)
+
+
+def _behind_gap(cluster: KafkaReader, log: Log, place: Place, missed: int) -> tuple[int, int]:
+    """The next offset with a record after a gap in a partition, and the offset to continue reading at.
+
+    The first is smaller if its batch begins within the gap.
+    """
+    while True:
+        marks = watermarks(cluster, [place])[place]
+        if marks.low <= missed:
+            raise MessagingError(
+                f"{place[0]}-{place[1]} ends at {marks.high}, and its backup was at {missed}: "
+                "it was made anew. Remove the .partial file and begin again"
+            )
+        with suppress(GoneError):
+            batches = log.read(place, marks.low).batches
+            return min([marks.low, *(batch.head.base_offset for batch in batches)]), marks.low

@@ -1,0 +1,69 @@
+"""Which dead letters were replayed: a backup has it, and a restore records it for the new offsets."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from confluent_kafka import Producer
+
+from messaging.admin.alter.answers import SECONDS
+from messaging.admin.parts import Deadline
+from messaging.errors import MessagingError
+from messaging.operations.backup.log import watermarks
+from messaging.operations.replay import ledger
+from messaging.streams.dead_letters import stream_of
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection, Iterable, Mapping
+
+    from messaging.admin.cluster import KafkaReader
+    from messaging.admin.model import Place, Topic
+    from messaging.operations.backup.batches import Batch
+    from messaging.operations.replay.ledger import Ledger
+
+
+def read(
+    cluster: KafkaReader, queue: Topic, groups: Collection[str], tell: Callable[[str], None]
+) -> list[list[Any]]:
+    """By partition: the first letter that was not replayed, and a note of those after it."""
+    # Kafka deletes the group of earlier releases after a week; the ledger's topic stays.
+    is_noted = (
+        ledger.group_of(queue.name) in groups or ledger.TOPIC in cluster.metadata(Deadline(SECONDS)).topics
+    )
+    if not (stream_of(queue.name) and is_noted):
+        return []
+    marks = watermarks(cluster, queue.places)
+    if not any(mark.count for mark in marks.values()):
+        return []
+    book = ledger.read(cluster, queue.name, {place: mark.low for place, mark in marks.items()}, tell)
+    return [[*place, *letters.summary()] for place, letters in book.partitions.items()]
+
+
+def marks(batches: Iterable[Batch], start: int, old: Ledger) -> list[bool]:
+    """Whether each letter was replayed, in their order."""
+    offsets = (record.offset for batch in batches for record in batch.records())
+    return [old.went(offset) for offset in offsets if offset >= start]
+
+
+def write(
+    cluster: KafkaReader, went: Mapping[Place, tuple[int, list[bool]]], tell: Callable[[str], None]
+) -> None:
+    """Records which letters of restored partitions were replayed; each partition begins at its offset."""
+    producer = Producer({**cluster.client, "acks": "all", "message.max.bytes": ledger.LARGEST_RECORD})
+    topics = cluster.metadata(Deadline(SECONDS)).topics
+    errors: list[Any] = []
+    for queue in sorted({topic for topic, _ in went}):
+        ledger.make_topic(cluster, topics[queue])
+        starts = {place: begun for place, (begun, _) in went.items() if place[0] == queue}
+        book = ledger.read(cluster, queue, starts, tell)
+        for place, begun in starts.items():
+            for offset, done in enumerate(went[place][1], begun):
+                book.partitions[place].mark(offset, done=done)
+            producer.produce(
+                ledger.TOPIC, **book.record(place), on_delivery=lambda error, _: errors.append(error)
+            )
+    if producer.flush(SECONDS) or any(errors):
+        reason = next((error.str() for error in errors if error), "no answer in time")
+        raise MessagingError(
+            f"{ledger.TOPIC} did not record the replayed letters: {reason}. Run the same command again"
+        )

@@ -1,0 +1,325 @@
+"""Restores a backup into a cluster. What exists stays, and an interrupted restore continues.
+
+The end of a partition shows how much of it is restored, because nothing else writes to it. The offset at
+which its restore began is kept as the committed offset of a temporary consumer group.
+"""
+
+from __future__ import annotations
+
+import time
+from contextlib import closing
+from functools import cache
+from itertools import groupby
+from typing import TYPE_CHECKING, Any
+
+from messaging.admin.alter import groups
+from messaging.admin.alter.answers import SECONDS
+from messaging.admin.parts import Deadline
+from messaging.errors import MessagingError
+from messaging.kafka.availability import is_internal
+from messaging.operations.backup import batches, new_topics, quotas, records, replays, retention, snapshot
+from messaging.operations.backup.filling import Filling
+from messaging.operations.backup.log import Log, watermarks
+from messaging.operations.backup.schema_ids import SchemaIds, subjects_of
+from messaging.operations.backup.schemas import NewIds, Schemas, needed
+from messaging.operations.replay.ledger import Ledger
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection, Iterator, Mapping
+
+    from confluent_kafka.admin import AdminClient
+
+    from messaging.admin.cluster import KafkaReader
+    from messaging.admin.model import Place, Topic, Watermarks
+    from messaging.operations.backup.archive import Reader
+    from messaging.operations.backup.batches import Batch
+    from messaging.registry.client import RegistryClient
+
+PARTS = ("topics", "quotas", "schemas", "records", "offsets")
+GROUP = snapshot.RESTORE_GROUP
+_PAUSE_SECONDS = 0.2
+
+
+class Restore:
+    """The restore of one backup into one cluster."""
+
+    def __init__(
+        self,
+        archive: Reader,
+        cluster: KafkaReader,
+        admin: AdminClient,
+        registry: RegistryClient | None,
+        *,
+        parts: Collection[str],
+        chosen: Collection[str],
+        keeps_old: bool = False,
+        tell: Callable[[str], None] = lambda _: None,
+    ) -> None:
+        """Reads what the backup has of the `chosen` topics; no topics means all."""
+        self._archive, self._cluster, self._admin, self._registry = archive, cluster, admin, registry
+        self._parts, self._tell = parts, tell
+        about = snapshot.about(archive)
+        self._asked: dict[str, Any] = about["asked"]
+        self._keeps_old = keeps_old
+        every = {topic["name"]: topic for topic in archive.document(snapshot.TOPICS)}
+        # Early backups may have the topics of services.
+        topics = {
+            name: topic for name, topic in every.items() if topic.get("isData") or not is_internal(name)
+        }
+        if internal := sorted(filter(is_internal, set(chosen) - topics.keys())):
+            raise MessagingError(f"{', '.join(internal)}: what services keep for themselves is not restored")
+        if strange := sorted(set(chosen) - topics.keys()):
+            raise MessagingError(f"the backup has no topic {', '.join(strange)}. It has: {', '.join(topics)}")
+        self._topics = {name: topic for name, topic in topics.items() if not chosen or name in chosen}
+        self._quotas = archive.document(snapshot.QUOTAS)
+        subjects, deleted = archive.document(snapshot.SCHEMAS), archive.document(snapshot.DELETED, [])
+        self._ids = SchemaIds(subjects, deleted)
+        self._used = cache(self._used_by)
+        self._schemas = None
+        if registry and {"schemas", "records"} & set(parts):
+            if chosen:
+                ids = {number for topic in chosen for some in self._used(topic) for number in some}
+                names = {subject for topic in chosen for subject in subjects_of(topic)}
+                subjects, deleted = needed(subjects, deleted, names, ids)
+            self._schemas = Schemas(registry, subjects, deleted, tell)
+        self._starts: dict[Place, int] = {}
+        self._totals: dict[Place, int] = {}
+        """Number of records that the backup has of each partition."""
+        for topic, number, start, _ in about["partitions"]:
+            if topic in self._topics and "records" in parts:
+                place = (topic, number)
+                self._starts[place] = start
+                kept = (
+                    batches.count_before(batch, start, batch.head.next_offset)
+                    for batch in self._members(place)
+                )
+                self._totals[place] = sum(kept)
+        standing = {
+            group: {(topic, number): offset for topic, number, offset in places if topic in self._topics}
+            for group, places in archive.document(snapshot.GROUPS).items()
+        }
+        self._groups = {group: places for group, places in standing.items() if places}
+
+    def plan(self) -> list[dict[str, Any]]:
+        """The steps of the restore, by part; an error if it is impossible."""
+        there = self._cluster.metadata(Deadline(SECONDS)).topics
+        planned, faults = self._new_topics() if "topics" in self._parts else ([], [])
+        steps = [("topics", topic.step, topic.partitions) for topic in planned]
+        steps.append(("quotas", "set", len(self._quotas)))
+        if self._schemas:
+            missing, levels = self._schemas.missing, self._schemas.open_levels
+            steps += [("schemas", f"register {subject}", count) for subject, count in missing.items()]
+            steps += [("schemas", f"set {subject} to {level}", 1) for subject, level in levels.items()]
+        if "records" in self._parts:
+            for gap in records.lost(self._archive.members):
+                if gap["topic"] in self._topics:
+                    self._tell(records.explain(gap))
+            faults += self._unfit_topics(there)
+            begun = self._begun()
+            for place, total in self._totals.items():
+                done, fault = self._done(place, begun) if place[0] in there else (0, "")
+                faults += [fault] if fault else []
+                steps.append(("records", f"write {place[0]}-{place[1]}", total - done))
+            steps += [("records", self._aging(name), count) for name, count in self._old().items()]
+        if "offsets" in self._parts:
+            faults += self._unfit_groups()
+            steps += [("offsets", f"set {name}", len(places)) for name, places in self._groups.items()]
+        if faults:
+            raise MessagingError("nothing was restored:\n" + "\n".join(f"  {fault}" for fault in faults))
+        return [
+            {"part": part, "what": what, "count": count}
+            for part, what, count in steps
+            if part in self._parts and count
+        ]
+
+    def _old(self) -> dict[str, int]:
+        """How many records are older than their topic's retention allows, by topic."""
+        now, counts = int(time.time() * 1000), dict.fromkeys(self._topics, 0)
+        for name, topic in self._topics.items():
+            kept = retention.of_topic(self._cluster, name, topic["config"])
+            for place in self._totals if kept >= 0 else ():
+                if place[0] == name:
+                    counts[name] += retention.expired(self._members(place), now - kept)
+        return {name: count for name, count in counts.items() if count}
+
+    def _aging(self, topic: str) -> str:
+        if self._keeps_old:
+            return f"set retention.ms=-1 of {topic}, which keeps its old records"
+        return f"lose from {topic}, as Kafka deletes what is older than its retention: --keep-old keeps it"
+
+    def _new_topics(self) -> tuple[list[new_topics.Planned], list[str]]:
+        """The topics that the cluster lacks, and why it refuses some."""
+        metadata = self._cluster.metadata(Deadline(SECONDS))
+        planned, faults = [], []
+        for name, topic in self._topics.items():
+            try:
+                if name not in metadata.topics:
+                    planned.append(new_topics.plan(self._admin, topic, len(metadata.brokers)))
+            except MessagingError as error:
+                faults.append(str(error))
+        return planned, faults
+
+    def _unfit_topics(self, there: Mapping[str, Topic]) -> Iterator[str]:
+        if not self._asked["records"]:
+            yield "the backup has no records: it was made without --records"
+        missing = self._schemas.missing if self._schemas and "schemas" not in self._parts else {}
+        needs = {subject for name in self._topics for subject in subjects_of(name)}
+        for subject in sorted(needs & missing.keys()):
+            yield f"the registry lacks schemas of {subject}: restore schemas, too"
+        for name, topic in self._topics.items():
+            if missing and self._schemas and not {*subjects_of(name)} & missing.keys():
+                keys, values, _ = self._used(name)
+                if (keys | values) - self._schemas.ids.keys():
+                    yield f"the registry lacks schemas of the messages in {name}: restore schemas, too"
+            count = len(there[name].partitions) if name in there else 0
+            if not count and "topics" not in self._parts:
+                yield f"there is no topic {name}: restore topics, too"
+            elif count not in (0, topic["partitions"]):
+                yield f"{name} has {count} partitions, its backup {topic['partitions']}"
+
+    def _unfit_groups(self) -> Iterator[str]:
+        same = self._cluster.metadata(Deadline(SECONDS)).cluster_id
+        if "records" not in self._parts and self._asked["clusterId"] != same:
+            yield "offsets mean nothing in another cluster without the records: restore them, too"
+        for group in self._cluster.describe(list(self._groups), Deadline(SECONDS))[0]:
+            if group.state not in groups.IDLE:
+                yield f"the group {group.id} is reading: stop its members first"
+
+    def execute(self) -> None:
+        """Carries out the plan."""
+        if "topics" in self._parts:
+            self._make_topics()
+        if self._schemas and "schemas" in self._parts:
+            self._schemas.register()
+        if self._keeps_old:
+            for name in self._old():
+                retention.keep_for_ever(self._admin, name)
+                self._tell(
+                    f"{name} keeps its records for ever: set its retention.ms again when they are not needed"
+                )
+        begun = self._write() if "records" in self._parts else {}
+        if "offsets" in self._parts:
+            self._set_groups(begun)
+        self._note_replays(begun)
+        if "quotas" in self._parts:  # last, or they would slow down the restore itself
+            quotas.write(self._cluster, self._quotas)
+        if begun:
+            groups.forget(self._cluster, GROUP)
+
+    def _make_topics(self) -> None:
+        planned, faults = self._new_topics()
+        if faults:
+            raise MessagingError("\n".join(faults))
+        for topic in planned:
+            topic.create(self._admin)
+            self._tell(f"created {topic.name}")
+        began = time.monotonic()
+        while not all(self._is_led(topic.name) for topic in planned):
+            if time.monotonic() - began > SECONDS:
+                raise MessagingError("the new topics have no leaders yet. Run the same command again")
+            time.sleep(_PAUSE_SECONDS)
+
+    def _is_led(self, name: str) -> bool:
+        topic = self._cluster.metadata(Deadline(SECONDS), fresh=True).topics.get(name)
+        return topic is not None and len(topic.places) == self._topics[name]["partitions"]
+
+    def _used_by(self, topic: str) -> tuple[set[int], set[int], set[int]]:
+        places = ((topic, number) for number in range(self._topics[topic]["partitions"]))
+        return self._ids.used(topic, (batch for place in places for batch in self._members(place)))
+
+    def _new_ids(self, topic: str, side: int) -> Mapping[int, int]:
+        """New schema ids for the keys (0) or values (1) of a topic, by the old ones."""
+        ids = self._schemas.ids if self._schemas else {}
+        is_same = self._asked["clusterId"] == self._cluster.metadata(Deadline(SECONDS)).cluster_id
+        if not self._schemas or (is_same and all(old == new for old, new in ids.items())):
+            return {}
+        new = NewIds(ids)
+        if self._ids.has_subject(subjects_of(topic)[side]):
+            return new
+        return {old: new[old] for old in self._used(topic)[side] if new[old] != old}
+
+    def _members(self, place: Place) -> Iterator[Batch]:
+        for name in self._archive.names(f"{records.RECORDS}/{place[0]}/{place[1]}"):
+            yield from batches.split(self._archive.read(name))
+
+    def _begun(self) -> dict[Place, int]:
+        """Where an interrupted restore began to fill each partition."""
+        return self._cluster.committed([GROUP], Deadline(SECONDS)).get(GROUP, {})
+
+    def _marks(self, place: Place) -> Watermarks:
+        return watermarks(self._cluster, [place])[place]
+
+    def _end(self, place: Place) -> int:
+        return self._marks(place).high
+
+    def _done(self, place: Place, begun: Mapping[Place, int]) -> tuple[int, str]:
+        """How many records of a partition are restored, and the reason if it cannot be restored."""
+        name, total = f"{place[0]}-{place[1]}", self._totals[place]
+        marks = self._marks(place)
+        if place in begun:
+            done = marks.high - begun[place]
+            return done, "" if done <= total else f"{name} was written to by others"
+        if total and marks.count:
+            return 0, f"{name} has {marks.count:,} messages already: delete or trim the topic first"
+        return 0, ""
+
+    def _write(self) -> dict[Place, int]:
+        """Restores the records; returns the offset where each partition began."""
+        begun, producers = self._begun(), self._cluster.notes(GROUP, Deadline(SECONDS))
+        filled = [place for place, total in self._totals.items() if total]
+        with closing(Log(self._cluster)) as log:
+            for topic, places in groupby(filled, key=lambda place: place[0]):
+                with Filling(self._cluster, log, topic, self._tell) as filling:
+                    for place in places:
+                        if place not in producers:
+                            begun.setdefault(place, self._end(place))
+                            producers[place] = str(log.new_producer())
+                            groups.commit(self._cluster, GROUP, {place: begun[place]}, producers[place])
+                        self._fill(filling, place, begun, int(producers[place]))
+                        self._tell(f"{place[0]}-{place[1]}: {self._totals[place]:,} records")
+        return begun
+
+    def _fill(self, filling: Filling, place: Place, begun: Mapping[Place, int], producer: int) -> None:
+        """Writes the records that a partition lacks.
+
+        An earlier run may have been killed while sending a batch. Kafka stores that batch once, as this run
+        sends it with the same producer id and sequence number.
+        """
+        done, fault = self._done(place, begun)
+        keys, values = (self._new_ids(place[0], side) for side in (0, 1))
+        if not fault and done < self._totals[place]:
+            start = batches.offset_after(self._members(place), self._starts[place], done)
+            for data, count in batches.pieces(self._members(place), start, keys, values, filling.limit):
+                filling.write(place, data, producer, done)
+                done += count
+        written = self._end(place) - begun[place]
+        if written != self._totals[place]:
+            name = f"{place[0]}-{place[1]} has {written} of {self._totals[place]} records"
+            raise MessagingError(f"{name}: something else wrote to it. Delete the topic and restore it again")
+
+    def _set_groups(self, begun: Mapping[Place, int]) -> None:
+        for group, places in self._groups.items():
+            offsets = {place: self._new_offset(place, offset, begun) for place, offset in places.items()}
+            groups.commit(self._cluster, group, offsets)
+            self._tell(f"{group}: {len(offsets)} offsets")
+
+    def _note_replays(self, begun: Mapping[Place, int]) -> None:
+        went = {}
+        for topic, number, first, note in self._archive.document(snapshot.REPLAYS, []):
+            place = (topic, number)
+            if place in begun and self._totals.get(place):
+                old = Ledger(first, note)
+                if any(marks := replays.marks(self._members(place), self._starts[place], old)):
+                    went[place] = (begun[place], marks)
+        if went:
+            replays.write(self._cluster, went, self._tell)
+
+    def _new_offset(self, place: Place, offset: int, begun: Mapping[Place, int]) -> int:
+        """The restored offset that corresponds to an offset of the backup."""
+        if "records" not in self._parts:
+            return offset
+        if place not in begun:
+            return self._end(place)
+        start = self._starts[place]
+        read = sum(batches.count_before(batch, start, offset) for batch in self._members(place))
+        return begun[place] + read

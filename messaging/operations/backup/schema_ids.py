@@ -1,0 +1,141 @@
+"""Finds the schema ids that a topic's records use. Pure.
+
+Where the topic has a subject for keys or values, a zero byte and four more are an id. Elsewhere they may be
+data, such as a 64-bit number: there they count only if the rest of most such records fits that schema.
+"""
+
+import json
+import re
+from collections import Counter
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
+from functools import cache
+from itertools import groupby
+from typing import Any
+
+from messaging.avro import schema as avro
+from messaging.operations.backup import batches
+from messaging.operations.backup.batches import Batch
+from messaging.operations.backup.schemas import kind_of
+from messaging.registry import wire
+from messaging.registry.client import AVRO, JSON
+from messaging.streams.dead_letters import stream_of
+
+_SAMPLE = 200
+"""Records of each id that are decoded."""
+_LONG = 8
+
+
+def subjects_of(topic: str) -> tuple[str, str]:
+    """The subjects of a topic's keys and values; dead letter queues use those of their stream."""
+    stream, _ = stream_of(topic) or (topic, "")
+    return f"{stream}-key", f"{stream}-value"
+
+
+class SchemaIds:
+    """The schemas of one backup."""
+
+    def __init__(self, subjects: Sequence[dict[str, Any]], deleted: Sequence[dict[str, Any]]) -> None:
+        """Takes the backup's subjects, and its schemas without one."""
+        self._names = {subject["subject"] for subject in subjects}
+        self._versions = {
+            (subject["subject"], version["version"]): version
+            for subject in subjects
+            for version in subject["versions"]
+        }
+        self._by_id = {version["id"]: version for version in (*deleted, *self._versions.values())}
+        self._of_records = {
+            version["id"] for (subject, _), version in self._versions.items() if _is_of_record(subject)
+        }
+        self._check = cache(self._check_of)
+        framed = (number.to_bytes(wire.HEADER, "big") for number in sorted(self._by_id))
+        patterns = [
+            re.escape(start) + b"[%s]" % re.escape(bytes(prefix[-1] for prefix in prefixes))
+            for start, prefixes in groupby(framed, lambda prefix: prefix[:-1])
+        ]
+        self._hint = re.compile(b"|".join(patterns) or b"(?!)")
+        """Finds what may be a known id, faster than records are parsed."""
+
+    def has_subject(self, subject: str) -> bool:
+        """Whether the backup has this subject."""
+        return subject in self._names
+
+    def used(self, topic: str, stored: Iterable[Batch]) -> tuple[set[int], set[int], set[int]]:
+        """The known ids of a topic's keys and of its values, and those that a GUID in a header may mean."""
+        is_sure = [self.has_subject(subject) for subject in subjects_of(topic)]
+        seen: Counter[tuple[int, int]] = Counter()
+        votes: Counter[tuple[int, int]] = Counter()
+        has_guids = False
+        for record in (record for batch in stored if self._may_have_ids(batch) for record in batch.records()):
+            for side, part in enumerate((record.key, record.value)):
+                header = batches.schema_header(record.headers, side)
+                number = wire.id_of(part if header is None else header[1]) or 0
+                has_guids |= header is not None and not number
+                if number in self._by_id and seen[side, number] < _SAMPLE:
+                    seen[side, number] += 1
+                    fits = is_sure[side] or header is not None or self._fits(number, part)
+                    votes[side, number] += 1 if fits else -1
+        keys, values = ({number for side, number in +votes if side == wanted} for wanted in (0, 1))
+        return keys, values, self._of_records if has_guids else set()
+
+    def _may_have_ids(self, batch: Batch) -> bool:
+        content = batch.content()
+        return b"_schema_id" in content or bool(self._hint.search(content))
+
+    def _fits(self, number: int, part: bytes) -> bool:
+        # Three bytes fit many schemas by chance, so the subject must be one that any topic may use.
+        if len(part) == _LONG and number not in self._of_records:
+            return False
+        try:
+            self._check(number)(part)
+        except (wire.WireError, ValueError, IndexError, RecursionError):
+            return False
+        return True
+
+    def _check_of(self, number: int) -> Callable[[bytes], object]:
+        """A function that raises an error for a message of another schema."""
+        schema = self._by_id[number]
+        if kind_of(schema) == JSON:
+            return lambda part: json.loads(part[wire.HEADER :])
+        if kind_of(schema) != AVRO:
+            return _check_protobuf
+        with suppress(avro.SchemaError, wire.WireError):
+            types, waiting = {}, list(schema["references"])
+            for name, *place in waiting:
+                if name not in types and (version := self._versions.get(tuple(place))):
+                    types[name] = avro.read(version["schema"])
+                    waiting += version["references"]
+            parsed = wire.Schema(number, avro.whole(avro.read(schema["schema"]), types).text)
+            return lambda part: parsed.read(part, logical=False)
+        return len  # a schema that cannot be read here contradicts no message
+
+
+def _is_of_record(subject: str) -> bool:
+    """Whether a subject is named after a record, as RecordNameStrategy and TopicRecordNameStrategy do."""
+    return not subject.endswith(("-key", "-value"))
+
+
+def _check_protobuf(part: bytes) -> None:
+    """Walks over the message's indexes and its fields, which must end with the data."""
+    at = wire.HEADER
+
+    def varint() -> int:
+        nonlocal at
+        number = 0
+        for shift in range(0, 70, 7):
+            byte, at = part[at], at + 1
+            number |= (byte & 0x7F) << shift
+            if not byte & 0x80:
+                return number
+        raise ValueError
+
+    for _ in range(varint() >> 1):
+        varint()
+    while at < len(part):
+        field, kind = divmod(varint(), 8)
+        if not field or kind not in {0, 1, 2, 5}:
+            raise ValueError
+        number = varint() if kind in {0, 2} else 0
+        at += {0: 0, 1: 8, 2: number, 5: 4}[kind]
+    if at != len(part):
+        raise ValueError

@@ -1,0 +1,1 @@
+"""Builds the settings with which an application connects."""

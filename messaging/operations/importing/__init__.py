@@ -1,0 +1,1 @@
+"""Adds a cluster's existing topics to the catalogue."""

@@ -1,0 +1,75 @@
+"""Compares the newest message of an imported topic with the topic's schemas."""
+
+from collections.abc import Iterable, Iterator
+
+from messaging.admin.cluster import KafkaReader
+from messaging.admin.model import Record, Topic
+from messaging.operations.importing.schemas import FoundSchemas
+from messaging.registry.client import RegistryClient
+from messaging.registry.wire import Codec, WireError, id_of
+from messaging.stack import connection
+
+_IDS = 2**31
+"""Registries have no larger ids, and may answer a request for one with an error."""
+
+
+def newest_records(cluster: KafkaReader, topics: Iterable[Topic]) -> dict[str, Record]:
+    """The newest message with a value, by topic."""
+    marks = cluster.watermarks([place for topic in topics for place in topic.places], connection.deadline())
+    ends = {place: mark.high for place, mark in marks.items() if mark.count}
+    # the last offset of a transaction is no message
+    begins = {place: max(marks[place].low, end - 2) for place, end in ends.items()}
+    newest: dict[str, Record] = {}
+    for record in cluster.scan(begins, ends, connection.deadline(), 2):
+        before = newest.get(record.topic)
+        if record.value is not None and (
+            before is None or (before.timestamp or 0) <= (record.timestamp or 0)
+        ):
+            newest[record.topic] = record
+    return newest
+
+
+def stream_remarks(
+    registry: RegistryClient, schemas: FoundSchemas, record: Record, *, has_key_schema: bool
+) -> Iterator[str]:
+    """What is wrong with the value and the key of a stream's message."""
+    value_subject, key_subject = f"{record.topic}-value", f"{record.topic}-key"
+    if not _is_version(registry, schemas, value_subject, id_of(record.value)):
+        yield f"its newest message was not written with {value_subject}: clients may not be able to read it"
+    if record.key is None:
+        return
+    if not has_key_schema:
+        if not _is_text(record.key):
+            yield "its newest key is not text and has no schema: read keys as bytes"
+    elif not _is_version(registry, schemas, key_subject, id_of(record.key)):
+        yield f"its newest key was not written with {key_subject}"
+    else:
+        try:
+            Codec(registry).decode(record.key)
+        except WireError as error:
+            yield f"its newest key does not fit {key_subject}, as windowed keys do not: {error}"
+
+
+def plain_remark(registry: RegistryClient, record: Record) -> str:
+    """A remark if a message of a topic without subjects has a schema, as with RecordNameStrategy."""
+    number = id_of(record.value)
+    if number is None or number >= _IDS or registry.by_id(number) is None:
+        return ""
+    return f"its newest message has the schema {number}, and a stream needs the subject {record.topic}-value"
+
+
+def _is_version(registry: RegistryClient, schemas: FoundSchemas, subject: str, number: int | None) -> bool:
+    """Whether a schema id is a version of the subject. Deleted versions count: messages can still be read."""
+    if number == schemas.newest_id(subject):
+        return True
+    written = registry.by_id(number) if number and number < _IDS else None
+    return bool(
+        written and registry.find(subject, written.text, written.references, kind=written.kind, hidden=True)
+    )
+
+
+def _is_text(key: bytes) -> bool:
+    try:
+        return "\0" not in key.decode()
+    except UnicodeDecodeError:
+        return False

@@ -1,0 +1,119 @@
+"""Registered schemas of existing topics, as files for the catalogue."""
+
+from __future__ import annotations
+
+from concurrent.futures import ThreadPoolExecutor
+from typing import TYPE_CHECKING
+
+from messaging.avro import schema as avro
+from messaging.avro.compatibility import LEVELS
+from messaging.errors import MessagingError
+from messaging.streams.model import Pin, Subject
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from messaging.avro.schema import AvroSchema
+    from messaging.registry.client import RegisteredSchema, RegistryClient, SchemaReference
+    from messaging.streams.model import Catalogue
+
+_AT_ONCE = 8
+_LONGEST_STEM = 200
+"""File systems allow names of 255 characters."""
+
+
+class UnfitError(MessagingError):
+    """A registered schema does not fit into the catalogue; the message says why."""
+
+
+class FoundSchemas:
+    """Subjects with their newest schemas, and the types that these share."""
+
+    def __init__(self, registry: RegistryClient, catalogue: Catalogue, files: Iterable[str]) -> None:
+        """Takes the present catalogue, whose shared types are used again, and the names of existing files."""
+        self._registry = registry
+        self._known = {
+            type_.name: type_ for type_ in (*catalogue.types, *(type_ for type_, _ in catalogue.pinned))
+        }
+        self._files = {file.lower() for file in files}
+        self._newest: dict[str, tuple[RegisteredSchema | None, str | None]] = {}
+        self.types: dict[str, Subject] = {}
+        """Imported types by name, each after the types that it references."""
+        self.pins = {type_.name: pin for type_, pin in catalogue.pinned}
+        """The types that are referenced at an older version, or in a subject of another name."""
+
+    def look(self, subjects: Iterable[str]) -> None:
+        """Requests many subjects at the same time."""
+        with ThreadPoolExecutor(_AT_ONCE) as pool:
+            list(pool.map(self._asked, subjects))
+
+    def newest_id(self, name: str) -> int | None:
+        """The id of a subject's newest schema, which messages contain."""
+        newest, _ = self._asked(name)
+        return newest.id if newest else None
+
+    def subject(self, name: str, file: str) -> Subject:
+        """A subject with a file for its schema; an UnfitError if it does not fit into the catalogue."""
+        newest, level = self._asked(name)
+        if newest is None:
+            raise UnfitError(f"the registry has no schema {name}")
+        return self._made(name, newest, level, file)
+
+    def _made(self, name: str, version: RegisteredSchema, level: str | None, file: str) -> Subject:
+        if version.kind != "AVRO":
+            raise UnfitError(f"{name} is {version.kind}, and streams are Avro")
+        if level not in LEVELS:
+            raise UnfitError(f"{name} has the compatibility level {level}")
+        types: dict[str, AvroSchema] = {}
+        for reference in version.references:
+            shared = self._shared(reference)
+            types |= {**shared.references, shared.name: shared.schema}
+        try:
+            schema = avro.parse(version.text, types)
+        except avro.SchemaError as error:
+            reasons = "; ".join(problem for _, problem in error.faults)
+            raise UnfitError(f"{name} cannot be used: {reasons}") from None
+        if (listed := {reference.name for reference in version.references}) != set(schema.references):
+            odd = ", ".join(sorted(listed ^ set(schema.references)))
+            raise UnfitError(f"the references of {name} are not exactly the types that it names: {odd}")
+        return Subject(name=name, schema=schema, compatibility=level, file=self._free(file), references=types)
+
+    def _asked(self, name: str) -> tuple[RegisteredSchema | None, str | None]:
+        if name not in self._newest:
+            self._newest[name] = self._registry.latest(name), self._registry.compatibility(name)
+        return self._newest[name]
+
+    def _shared(self, reference: SchemaReference) -> Subject:
+        """A referenced type. The catalogue has one version of each."""
+        name, pin = reference.name, Pin(subject=reference.subject, version=reference.version)
+        newest, level = self._asked(pin.subject)
+        is_newest = newest is not None and newest.version == pin.version
+        is_managed = is_newest and pin.subject == name
+        if shared := self._known.get(name) or self.types.get(name):
+            is_same = is_managed and newest and avro.same(newest.text, shared.schema.text)
+            if not (self.pins[name] == pin if name in self.pins else is_same):
+                raise UnfitError(
+                    f"it references {name} as version {pin.version} of {pin.subject}, and the catalogue has "
+                    "another version of that type"
+                )
+            return shared
+        version = newest if is_newest else self._registry.version(pin.subject, pin.version, hidden=True)
+        if version is None:
+            raise UnfitError(f"the registry has no version {pin.version} of {pin.subject}")
+        shared = self._made(name, version, level, f"{name}.avsc")
+        if shared.schema.name != name or name not in shared.schema.types:
+            raise UnfitError(f"the subject {pin.subject} holds the type {shared.schema.name}, not {name}")
+        self.types[name] = shared
+        if not is_managed:
+            self.pins[name] = pin
+        return shared
+
+    def _free(self, file: str) -> str:
+        """A file name that is not taken, also where case does not count."""
+        stem = file.removesuffix(".avsc").lstrip(".")[:_LONGEST_STEM] or "schema"
+        number, name = 1, f"{stem}.avsc"
+        while name.lower() in self._files:
+            number += 1
+            name = f"{stem}.{number}.avsc"
+        self._files.add(name.lower())
+        return name

@@ -1,0 +1,1 @@
+"""Turns a person's input into records."""

@@ -1,0 +1,100 @@
+"""Reads lines from a file or a pipe: UTF-8, UTF-16 as Windows writes it, or any bytes."""
+
+import codecs
+import io
+import itertools
+import shutil
+import sys
+import tempfile
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
+from functools import partial
+from pathlib import Path
+from typing import IO, TypeVar
+
+from messaging.errors import MessagingError
+from messaging.stack.state_file import ProjectError
+from messaging.texts import MIB
+
+MAX_LINE_BYTES = 64 * MIB
+_SHOWN = 10
+"""Number of faults that are listed for a file."""
+
+Record = TypeVar("Record")
+
+
+@contextmanager
+def source(file: Path | None) -> Iterator[IO[bytes]]:
+    """The bytes of a file, which can be read twice, or of standard input."""
+    if file is None:
+        if sys.stdin is None:
+            raise ProjectError("standard input is closed: name a file with --file")
+        yield sys.stdin.buffer
+        return
+    try:
+        stream = file.open("rb")
+    except OSError as error:
+        raise ProjectError(f"{file} cannot be read: {error}") from None
+    with stream, tempfile.TemporaryFile() as copy:
+        if stream.seekable():
+            yield stream
+        else:
+            shutil.copyfileobj(stream, copy)
+            copy.seek(0)
+            yield copy
+
+
+def checked(stream: IO[bytes], make: Callable[[str | bytes], Record], *, raw: bool) -> Iterator[Record]:
+    """The result of `make` for each line. A file gives no results unless all lines are valid; a pipe does."""
+    if stream.seekable():
+        begin = stream.tell()
+        problems, count = [], 0
+        for number, line in _lines(stream, raw=raw):
+            try:
+                _record(number, line, make, raw=raw)
+            except ProjectError as error:
+                count += 1
+                problems += [str(error)] if count <= _SHOWN else []
+        if count:
+            more = [f"and {count - _SHOWN} more"] if count > _SHOWN else []
+            raise ProjectError("\n".join(["nothing was written:", *problems, *more]))
+        stream.seek(begin)
+    return (_record(number, line, make, raw=raw) for number, line in _lines(stream, raw=raw))
+
+
+def _record(number: int, line: bytes, make: Callable[[str | bytes], Record], *, raw: bool) -> Record:
+    try:
+        return make(line if raw else line.decode())
+    except UnicodeDecodeError:
+        raise ProjectError(f"line {number}: this is no UTF-8. With --raw it is written as it is") from None
+    except MessagingError as error:
+        raise ProjectError(f"line {number}: {error}") from None
+
+
+def _lines(stream: IO[bytes], *, raw: bool) -> Iterator[tuple[int, bytes]]:
+    """Non-empty lines with their numbers, as UTF-8 unless `raw`. Only line feeds end a line."""
+    pieces: Iterator[bytes] = iter(partial(stream.readline, MIB), b"")
+    if not raw:
+        first = next(pieces, b"")
+        pieces = itertools.chain([first.removeprefix(codecs.BOM_UTF8)], pieces)
+        if first.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+            pieces = _from_utf16(pieces)
+    number, line = 1, bytearray()
+    for piece in itertools.chain(pieces, [b"\n"]):
+        line += piece
+        if len(line) - piece.endswith(b"\n") > MAX_LINE_BYTES:
+            raise ProjectError(f"line {number} is longer than the limit of {MAX_LINE_BYTES // MIB} MiB")
+        if piece.endswith(b"\n"):
+            content = bytes(line[:-1]).removesuffix(b"\r")
+            if content if raw else content.strip():
+                yield number, content
+            number, line = number + 1, bytearray()
+
+
+def _from_utf16(pieces: Iterable[bytes]) -> Iterator[bytes]:
+    """The same text as UTF-8, in pieces that have a line feed only at their end."""
+    try:
+        for text in codecs.iterdecode(pieces, "utf-16"):
+            yield from io.BytesIO(text.encode())
+    except UnicodeDecodeError as error:
+        raise ProjectError(f"this begins like UTF-16, but is none: {error.reason}") from None

@@ -1,0 +1,242 @@
+"""Turns what ``messaging topic produce`` is given into keys and values that fit the topic's schemas."""
+
+import os
+import re
+from contextlib import suppress
+from functools import cached_property
+from typing import Any
+
+from messaging.admin import foreign, record
+from messaging.admin.cluster import KafkaReader
+from messaging.admin.codec import LANGUAGES, TopicCodec
+from messaging.admin.parts import Deadline, attempt
+from messaging.cli.output import note
+from messaging.registry.client import AVRO, RegisteredSchema, RegistryError
+from messaging.registry.wire import Schema, WireError, id_of
+from messaging.stack.project import unknown
+from messaging.stack.state_file import ProjectError
+from messaging.texts import LimitError
+
+_RECORD_NAME = r"[A-Za-z_]\w*(\.[A-Za-z_]\w*)*"
+_SAMPLE_OFFSETS = 3
+"""So many offsets at the end of each partition show what a topic without a subject holds."""
+_SAMPLE_PARTITIONS = 10
+_SAMPLE_SECONDS = 3.0
+
+
+class Outgoing:
+    """Makes a producer's arguments for one topic. Subjects are looked up when a message first needs them."""
+
+    def __init__(
+        self,
+        topic: str,
+        codec: TopicCodec | None,
+        *,
+        key: str | None = None,
+        subject: str = "",
+        raw: bool = False,
+    ) -> None:
+        """Takes the command's options: `subject` has the values' schema, `raw` leaves bytes as they are."""
+        self._topic = topic
+        self._codec = codec
+        self._key = key
+        self._subject = subject or f"{topic}-value"
+        self._raw = raw
+        self._warnings: set[str] = set()
+        if subject and codec is None:
+            raise ProjectError("--subject needs a Schema Registry: name it with --registry")
+        if subject and codec and not self._value_version:
+            raise unknown("schema", subject, codec.registry.subjects())
+
+    def typed(self, text: str | bytes | None) -> dict[str, Any]:
+        """The message for JSON or plain text; None is a tombstone."""
+        of_value = None if text is None else self._value_schema
+        message = self._with_key(message_of(text, self._key, of_value, self._key_schema))
+        if message["key"] is None and self._key_schema:  # it takes null, which the clients encode, too
+            message["key"] = self._key_schema.write_json(None)
+        return message
+
+    def saved(self, text: str | bytes) -> dict[str, Any]:
+        """The message for a line of `consume -o json` or of another tool, with the same bytes."""
+        codec = None if self._raw else self._codec
+        message = record.arguments(foreign.document(_json(text), codec), codec)
+        if message["key"] is None and self._key is not None:
+            message["key"] = message_of(None, self._key, None, self._key_schema)["key"]
+        for part in ("key", "value") if codec else ():
+            if message[part] is not None and not id_of(message[part]):
+                version = self._key_version if part == "key" else self._value_version
+                if version:
+                    self._warn(
+                        f"the {part}s of {self._topic} have a schema, but a record's {part} has none. It is "
+                        "written unchanged, and consumers may fail on it"
+                    )
+        return self._with_key(message)
+
+    def refuse_plain_among_encoded(self, cluster: KafkaReader) -> None:
+        """Raises a ProjectError if values would be plain text in a topic whose messages have schemas.
+
+        With RecordNameStrategy and TopicRecordNameStrategy, such a topic has no subject `TOPIC-value`.
+        """
+        if self._raw or self._value_version:
+            return
+        way_out = "Name the schema with --subject, or write the text as it is with --raw"
+        if subjects := self._record_subjects():
+            raise ProjectError(
+                f"nothing was written: {self._topic} has a subject for each record type "
+                f"({', '.join(subjects)}), so its consumers cannot read plain text. {way_out}"
+            )
+        numbers = _newest_schema_ids(cluster, self._topic)
+        named = {number for number in numbers if number and (not self._codec or self._codec.kind(number))}
+        if not named:
+            return
+        problem = f"{self._topic} has messages with a schema (id {', '.join(map(str, sorted(named)))})"
+        if self._codec is None:
+            self._warn(f"{problem}, but plain text is written: no --registry is given")
+        elif named == numbers:
+            raise ProjectError(f"nothing was written: {problem}, but no subject {self._subject}. {way_out}")
+        else:
+            self._warn(f"{problem}, but plain text is written: there is no subject {self._subject}")
+
+    def _record_subjects(self) -> list[str]:
+        """The topic's subjects by TopicRecordNameStrategy."""
+        if self._codec is None:
+            return []
+        names, _ = attempt(self._codec.registry.subjects)  # a user may lack the right to list them
+        pattern = re.compile(rf"{re.escape(self._topic)}-(?!key$|value$)({_RECORD_NAME})", re.ASCII)
+        return sorted(
+            name
+            for name in names or ()
+            if (match := pattern.fullmatch(name)) and self._defines(name, match[1])
+        )
+
+    def _defines(self, subject: str, record_name: str) -> bool:
+        version = self._latest(subject)
+        short_name = record_name.rpartition(".")[2]
+        return bool(version and re.search(rf"\b{short_name}\b", version.text))
+
+    def _with_key(self, message: dict[str, Any]) -> dict[str, Any]:
+        if message["key"] is None and self._needs_key:
+            fields = self._key_schema.fields if self._key_schema else None
+            wanted = f" ({', '.join(fields)})" if fields else ""
+            raise ProjectError(
+                f"{self._topic} has a key schema, so each message needs a key{wanted}: give it with --key"
+            )
+        return message
+
+    @cached_property
+    def _needs_key(self) -> bool:
+        try:
+            version = self._key_version
+        except RegistryError as error:
+            if not self._raw:
+                raise
+            self._warn(f"cannot check whether {self._topic} needs keys: {error}")
+            return False
+        if not (version and self._codec):
+            return False
+        try:
+            self._codec.schema(version.id).write_json(None)
+        except WireError:
+            return True
+        return False
+
+    @cached_property
+    def _key_version(self) -> RegisteredSchema | None:
+        return self._latest(f"{self._topic}-key")
+
+    @cached_property
+    def _value_version(self) -> RegisteredSchema | None:
+        return self._latest(self._subject)
+
+    @property
+    def _key_schema(self) -> Schema | None:
+        return None if self._raw else self._avro(self._key_version, "key")
+
+    @property
+    def _value_schema(self) -> Schema | None:
+        return None if self._raw else self._avro(self._value_version, "value")
+
+    def _latest(self, subject: str) -> RegisteredSchema | None:
+        return self._codec.registry.latest(subject) if self._codec else None
+
+    def _avro(self, version: RegisteredSchema | None, part: str) -> Schema | None:
+        if version and version.kind != AVRO:
+            raise ProjectError(
+                f"the {part}s of {self._topic} are {LANGUAGES.get(version.kind, version.kind)}, and produce "
+                "encodes only Avro. To copy such messages, pass the lines of `consume -o json`, with their "
+                "keys, to --records"
+            )
+        return self._codec.schema(version.id) if version and self._codec else None
+
+    def _warn(self, text: str) -> None:
+        if text not in self._warnings:
+            self._warnings.add(text)
+            note(f"warning: {text}")
+
+
+def _newest_schema_ids(cluster: KafkaReader, topic: str) -> set[int | None]:
+    """The schema ids in a topic's newest values, None for plain ones; empty if they cannot be read."""
+    numbers: set[int | None] = set()
+
+    def sample() -> None:
+        deadline = Deadline(_SAMPLE_SECONDS)
+        marks = cluster.watermarks(cluster.metadata(deadline).topics[topic].places, deadline)
+        filled = [place for place, mark in marks.items() if mark.count][:_SAMPLE_PARTITIONS]
+        begin = {place: max(marks[place].low, marks[place].high - _SAMPLE_OFFSETS) for place in filled}
+        end = {place: marks[place].high for place in filled}
+        records = cluster.scan(begin, end, deadline, _SAMPLE_OFFSETS) if filled else ()
+        numbers.update(id_of(message.value) for message in records if message.value is not None)
+
+    attempt(sample)
+    return numbers
+
+
+def message_of(
+    text: str | bytes | None, key: str | None, of_value: Schema | None, of_key: Schema | None
+) -> dict[str, Any]:
+    """Arguments for a producer, encoded by the schemas, if any. No text is a tombstone."""
+    value: Any = _json(text) if of_value and text is not None else None
+    data = of_value.write_json(value) if of_value and text is not None else encoded(text)
+    if of_key is None:
+        return {"value": data, "key": encoded(key)}
+    if key is not None:
+        return {"value": data, "key": _key(key, of_key)}
+    # keys of the catalogue's streams repeat fields of the message
+    fields = of_key.fields
+    if not (fields and isinstance(value, dict) and value.keys() >= set(fields)):
+        return {"value": data, "key": None}
+    return {"value": data, "key": of_key.write_json({field: value[field] for field in fields})}
+
+
+def _key(text: str, schema: Schema) -> bytes:
+    """A key as typed: JSON, or the plain value of its only field."""
+    fields = schema.fields
+    if fields is not None and (len(fields) != 1 or text.lstrip().startswith("{")):
+        return schema.write_json(_json(text))
+    number_or_text: list[Any] = [text]
+    with suppress(ProjectError):
+        number_or_text.append(_json(text))
+    if fields is None:  # "home" with its quotes is JSON, too
+        number_or_text.reverse()
+    problems = []
+    for value in number_or_text:
+        try:
+            return schema.write_json({fields[0]: value} if fields else value)
+        except WireError as error:
+            problems.append(error)
+    raise problems[-1]
+
+
+def _json(text: str | bytes) -> Any:
+    try:
+        return record.parsed(text)
+    except LimitError as error:
+        raise ProjectError(str(error)) from None
+    except ValueError as error:
+        shown = text if isinstance(text, str) else text.decode(errors="backslashreplace")
+        raise ProjectError(f"this is no JSON: {error}: {shown[:80]}") from None
+
+
+def encoded(text: str | bytes | None) -> bytes | None:
+    """The original bytes, even if a terminal sends invalid UTF-8."""
+    return os.fsencode(text) if isinstance(text, str) else text

@@ -1,0 +1,1 @@
+"""Moves replicas between brokers."""

@@ -1,0 +1,1 @@
+"""Restores a stack after containers, volumes or hosts were stopped or lost."""

@@ -1,0 +1,149 @@
+"""Which dead letters may be replayed to a compacted stream.
+
+Kafka keeps only the last record of a key there, so a replayed letter replaces whatever its key has. A letter
+is therefore replayed only while it is its key's newest record, and for all consumer groups.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Any
+
+from confluent_kafka import IsolationLevel, KafkaException
+from confluent_kafka.admin import AdminClient
+
+from messaging.admin.cluster import words
+from messaging.admin.scan import scan
+from messaging.operations.replay import ledger, replay
+from messaging.operations.replay.ledger import ReplayError
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable, Mapping
+
+    from messaging.admin.model import Place, Record, Topic
+
+NO_KEY = "stays: a compacted stream needs a key"
+OUTDATED = "stays: its key has a later record"
+DELETED = "stays: its key was deleted from the stream"
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class _Version:
+    """A record of the stream, with digests instead of its content."""
+
+    partition: int
+    offset: int
+    timestamp: int
+    value: bytes | None
+    headers: bytes
+    replays: int
+
+
+class NewestRecords:
+    """The newest committed record of each key that has dead letters. Pure."""
+
+    def __init__(self, keys: Collection[bytes | None], records: Iterable[Record]) -> None:
+        """Takes the stream's records, in order within each partition."""
+        last: dict[tuple[bytes | None, int], _Version] = {}
+        for record in records:
+            # An earlier release's replay for one group may be older than the record before it.
+            if record.key in keys and not _is_for_one_group(record):
+                last[record.key, record.partition] = _version(record)
+        # A key moves to another partition when partitions are added.
+        in_order = sorted(last.items(), key=lambda item: item[1].timestamp)
+        self._newest = {key: version for (key, _), version in in_order}
+
+    def fate(self, letter: Record) -> str:
+        """What happens to a letter; one that goes becomes its key's newest record."""
+        if letter.key is None:
+            return NO_KEY
+        newest, own = self._newest.get(letter.key), _version(letter)
+        if newest is None:
+            # Kafka removes a tombstone after some time, and the letter would bring the key back.
+            return replay.GOES if letter.value is None else DELETED
+        # Offsets alone do not identify the original: a restore changes them.
+        is_at_source = replay.header(letter, "dlq.source.offset") == b"%d" % newest.offset
+        if newest.value != own.value or not (newest.headers == own.headers or is_at_source):
+            return OUTDATED
+        if newest.replays > own.replays:
+            return replay.WENT_FOR_ALL
+        self._newest[letter.key] = replace(newest, replays=own.replays + 1)
+        return replay.GOES
+
+    def partition(self, key: bytes | None) -> int | None:
+        """The partition of a key's newest record."""
+        return self._newest[key].partition if key in self._newest else None
+
+
+class CompactedStream:
+    """A stream's newest records, and the keys that others have written since these were read."""
+
+    def __init__(self, client: Mapping[str, Any], stream: Topic, keys: Collection[bytes | None]) -> None:
+        """Reads the whole stream up to its first open transaction, unless there are no keys."""
+        self._client, self._stream, self._keys = client, stream, keys
+        self._admin = AdminClient(client)
+        self._position = self._ends(IsolationLevel.READ_COMMITTED)
+        records = scan(client, dict.fromkeys(stream.places, 0), self._position) if keys else ()
+        self._newest = NewestRecords(keys, records)
+        self._own: set[tuple[int, int]] = set()
+        """Partition and offset of replayed messages that `catch_up` has not passed."""
+        self.written: set[bytes | None] = set()
+        """Keys with a later record, which may belong to an open transaction."""
+        if keys:
+            self.catch_up()
+
+    def fate(self, letter: Record) -> str:
+        """What happens to a letter, unless its key is written before the replay is committed."""
+        fate = self._newest.fate(letter)
+        return replay.UNDECIDED if letter.key in self.written and fate != OUTDATED else fate
+
+    def message(self, letter: Record) -> dict[str, Any]:
+        """The message for a letter: for all groups, and in the partition where its key is."""
+        message = replay.message(letter, len(self._stream.partitions))
+        if (partition := self._newest.partition(letter.key)) is not None:
+            message["partition"] = partition
+        return message | {"on_delivery": self._delivered}
+
+    def catch_up(self) -> None:
+        """Adds the keys of new records to `written`; all replayed messages must have been reported."""
+        ends = self._ends(IsolationLevel.READ_UNCOMMITTED)
+        for record in scan({**self._client, "isolation.level": "read_uncommitted"}, self._position, ends):
+            if record.key in self._keys and (record.partition, record.offset) not in self._own:
+                self.written.add(record.key)
+        self._position = ends
+        self._own.clear()
+
+    def _delivered(self, error: Any, record: Any) -> None:
+        if error is None:
+            self._own.add((record.partition(), record.offset()))
+
+    def _ends(self, isolation: IsolationLevel) -> dict[Place, int]:
+        try:
+            return ledger.ends(self._admin, self._stream.places, isolation)
+        except KafkaException as error:
+            raise ReplayError(
+                f"cannot read the newest records of {self._stream.name}: {words(error)}. Try again"
+            ) from None
+
+
+def _is_for_one_group(record: Record) -> bool:
+    """Whether the clients of all groups but one skip a record."""
+    is_here = replay.header(record, "dlq.source.topic") in (None, record.topic.encode())
+    return (
+        is_here and bool(replay.header(record, "dlq.group")) and not replay.header(record, "dlq.error.class")
+    )
+
+
+def _version(record: Record) -> _Version:
+    headers = sorted(
+        repr(header) for header in record.headers if not header[0].startswith(replay.OWN_HEADERS)
+    )
+    return _Version(
+        partition=record.partition,
+        offset=record.offset,
+        timestamp=record.timestamp or 0,
+        value=None if record.value is None else hashlib.sha256(record.value).digest(),
+        headers=hashlib.sha256(repr(headers).encode()).digest(),
+        replays=replay.replays(record),
+    )

@@ -1,0 +1,206 @@
+"""Which dead letters of a queue were replayed.
+
+A compacted topic has one record for each partition of a queue: all letters before its ``first`` were
+replayed, and its ``note`` has the state of those after it. The record names the queue's topic id, because a
+queue that is deleted and created again starts anew. Earlier releases kept this as committed offsets of a
+consumer group, which Kafka deletes after a week; they count where a queue has no record yet.
+"""
+
+from __future__ import annotations
+
+import base64
+import json
+import time
+import zlib
+from typing import TYPE_CHECKING, Any
+
+from confluent_kafka import (
+    Consumer,
+    IsolationLevel,
+    KafkaError,
+    KafkaException,
+    TopicCollection,
+    TopicPartition,
+)
+from confluent_kafka.admin import AdminClient, NewTopic, OffsetSpec
+
+from messaging.admin.cluster import words
+from messaging.admin.parts import Deadline
+from messaging.admin.scan import scan
+from messaging.errors import MessagingError
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Mapping
+
+    from messaging.admin.cluster import KafkaReader
+    from messaging.admin.model import Place, Topic
+
+TOPIC = "_messaging-replays"
+LARGEST_RECORD = 8 * 1024 * 1024
+"""Bytes, the most that MSK Serverless allows. Ten million letters, half of them replayed, take under 2 MB."""
+_SECONDS = 20.0
+_STABLE_SECONDS = 90.0
+"""Longer than the timeout of a transaction that a killed replay left open."""
+_PAUSE_SECONDS = 0.2
+_IN_SYNC, _LIMIT = "min.insync.replicas", "max.message.bytes"
+_OF_TOPIC = "dynamic topic config"
+_REFUSED_SETTING = (KafkaError.INVALID_CONFIG, KafkaError.POLICY_VIOLATION, KafkaError.INVALID_REQUEST)
+
+
+class ReplayError(MessagingError):
+    """A replay failed; letters that were acknowledged are recorded."""
+
+
+class Ledger:
+    """Which letters of one partition were replayed."""
+
+    def __init__(self, first: int, note: str = "") -> None:
+        """All before `first` were replayed; the note has a byte for each letter after it, 1 if replayed."""
+        marks = zlib.decompress(base64.b64decode(note)) if note else b""
+        self._next = first + len(marks)
+        self._left = {first + place for place, went in enumerate(marks) if not went}
+
+    @property
+    def first(self) -> int:
+        """All letters before this offset were replayed."""
+        return min(self._left, default=self._next)
+
+    def went(self, offset: int) -> bool:
+        """Whether a letter was replayed."""
+        return offset < self._next and offset not in self._left
+
+    def mark(self, offset: int, *, done: bool) -> None:
+        """Records the state of a letter; offsets without a letter need none."""
+        (self._left.discard if done else self._left.add)(offset)
+        self._next = max(self._next, offset + 1)
+
+    def start(self, offset: int) -> None:
+        """Drops the letters before the partition's first offset, which retention deleted."""
+        self._left = {left for left in self._left if left >= offset}
+        self._next = max(self._next, offset)
+
+    def summary(self) -> tuple[int, str]:
+        """The ledger as `first` and `note`."""
+        first = self.first
+        if not self._left:
+            return first, ""
+        marks = bytearray(b"\1" * (self._next - first))
+        for offset in self._left:
+            marks[offset - first] = 0
+        return first, base64.b64encode(zlib.compress(marks, 9)).decode()
+
+
+class QueueLedger:
+    """The ledgers of all partitions of a queue."""
+
+    def __init__(self, queue_id: str, partitions: Mapping[Place, Ledger]) -> None:
+        """The id is Kafka's topic id of the queue."""
+        self._queue_id = queue_id
+        self.partitions = partitions
+
+    def record(self, place: Place) -> dict[str, Any]:
+        """The record for one partition."""
+        first, note = self.partitions[place].summary()
+        content = {"queueId": self._queue_id, "first": first, "note": note}
+        return {"key": _key(place), "value": json.dumps(content).encode()}
+
+
+def group_of(queue: str) -> str:
+    """The consumer group in which earlier releases recorded the replays of a queue."""
+    return f"messaging-replay.{queue}"
+
+
+def read(
+    cluster: KafkaReader, queue: str, starts: Mapping[Place, int], tell: Callable[[str], None]
+) -> QueueLedger:
+    """The ledger of a queue whose partitions begin at these offsets."""
+    admin = AdminClient(cluster.client)
+    try:
+        (described,) = admin.describe_topics(TopicCollection([queue]), request_timeout=_SECONDS).values()
+        queue_id = str(described.result().topic_id)
+        records = _records(cluster, admin, tell)
+        ledgers = {}
+        for place in starts:
+            content = records.get(_key(place), {})
+            if content.get("queueId") == queue_id:
+                ledgers[place] = Ledger(content["first"], content["note"])
+        missing = [place for place in starts if place not in ledgers]
+        ledgers |= _of_group(cluster, queue, missing) if missing else {}
+    except KafkaException as error:
+        raise ReplayError(f"cannot read how far the replay of {queue} has got: {words(error)}") from None
+    for place, ledger in ledgers.items():
+        ledger.start(starts[place])
+    return QueueLedger(queue_id, ledgers)
+
+
+def make_topic(cluster: KafkaReader, queue: Topic) -> None:
+    """Creates the topic of ledgers with as many replicas as the queue has, unless it exists.
+
+    It gets only settings that the queue has of its own, so none that `kafka.without` names. A setting that
+    the service refuses is left to the service.
+    """
+    deadline = Deadline(_SECONDS)
+    if TOPIC in cluster.metadata(deadline, fresh=True).topics:
+        return
+    entries = [
+        entry for entry in cluster.topic_config(queue.name, deadline) if entry.name in (_IN_SYNC, _LIMIT)
+    ]
+    own = {entry.name: str(entry.value) for entry in entries if entry.source == _OF_TOPIC}
+    in_sync = {_IN_SYNC: own[_IN_SYNC]} if _IN_SYNC in own else {}
+    limit = {_LIMIT: str(LARGEST_RECORD)} if _LIMIT in own else {}
+    admin = AdminClient(cluster.client)
+    for settings in (in_sync | limit, in_sync, limit, {}):
+        new = NewTopic(TOPIC, 1, queue.replication, config={"cleanup.policy": "compact", **settings})
+        try:
+            admin.create_topics([new], request_timeout=_SECONDS)[TOPIC].result()
+        except KafkaException as error:
+            if settings and error.args[0].code() in _REFUSED_SETTING:
+                continue
+            if error.args[0].code() != KafkaError.TOPIC_ALREADY_EXISTS:
+                raise ReplayError(f"nothing was replayed: cannot create {TOPIC}: {words(error)}") from None
+        return
+
+
+def ends(admin: AdminClient, places: Iterable[Place], isolation: IsolationLevel) -> dict[Place, int]:
+    """The end offsets of partitions; for READ_COMMITTED, where the first open transaction begins."""
+    query = {TopicPartition(*place): OffsetSpec.latest() for place in places}
+    answers = admin.list_offsets(query, isolation_level=isolation, request_timeout=_SECONDS)
+    return {(at.topic, at.partition): int(answer.result().offset) for at, answer in answers.items()}
+
+
+def _key(place: Place) -> bytes:
+    queue, partition = place
+    return f"{queue}/{partition}".encode()
+
+
+def _records(
+    cluster: KafkaReader, admin: AdminClient, tell: Callable[[str], None]
+) -> dict[bytes | None, dict[str, Any]]:
+    """The topic's latest records, by key."""
+    if TOPIC not in cluster.metadata(Deadline(_SECONDS), fresh=True).topics:
+        return {}
+    place = (TOPIC, 0)
+    end = ends(admin, [place], IsolationLevel.READ_UNCOMMITTED)[place]
+    # An open transaction, even one of another queue's replay, hides all records after its beginning.
+    deadline = Deadline(_STABLE_SECONDS)
+    is_told = False
+    while ends(admin, [place], IsolationLevel.READ_COMMITTED)[place] < end:
+        if not is_told:
+            tell("another replay runs or was interrupted: Kafka ends what that left open within a minute")
+            is_told = True
+        if not deadline.left():
+            raise ReplayError(f"cannot read what was replayed: a transaction in {TOPIC} does not end")
+        time.sleep(_PAUSE_SECONDS)
+    records = scan(cluster.client, {place: 0}, {place: end})
+    return {record.key: json.loads(record.value or b"{}") for record in records}
+
+
+def _of_group(cluster: KafkaReader, queue: str, places: list[Place]) -> dict[Place, Ledger]:
+    """The ledgers that earlier releases kept as committed offsets, which Kafka deletes with the queue."""
+    settings = {**cluster.client, "group.id": group_of(queue), "enable.auto.commit": False}
+    consumer = Consumer(settings)
+    try:
+        committed = consumer.committed([TopicPartition(*place) for place in places], timeout=_SECONDS)
+    finally:
+        consumer.close()
+    return {(at.topic, at.partition): Ledger(max(at.offset, 0), at.metadata or "") for at in committed}

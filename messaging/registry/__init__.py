@@ -1,0 +1,1 @@
+"""The Schema Registry: its REST client, checks and wire format."""

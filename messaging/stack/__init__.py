@@ -1,0 +1,1 @@
+"""One deployed stack: its files, its state, its containers and the connection to its Kafka."""

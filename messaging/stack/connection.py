@@ -1,0 +1,160 @@
+"""The Kafka cluster of a command; only the cluster of the command's stack may be changed."""
+
+from __future__ import annotations
+
+import socket
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from confluent_kafka import TopicPartition
+from confluent_kafka.admin import AdminClient
+
+from messaging.admin.alter.answers import SECONDS, answer
+from messaging.admin.cluster import KafkaReader
+from messaging.admin.parts import Deadline, ReadError
+from messaging.cli import output
+from messaging.cli.output import options
+from messaging.kafka.protocol import AccessError, Address, NodeError, enter_first
+from messaging.stack import project
+from messaging.stack.project import Platform, unknown
+from messaging.stack.state_file import ProjectError
+
+if TYPE_CHECKING:
+    from messaging.admin.groups import GroupLag
+    from messaging.admin.model import Metadata, Place, Topic, Watermarks
+    from messaging.admin.positions import Position
+    from messaging.security.credentials import Credentials
+
+CALL_SECONDS = 10.0
+LOOK_SECONDS = 1.0
+ENTER_SECONDS = 5.0
+"""For each step of a login, which may be far away."""
+
+
+def _way_out() -> str:
+    return (
+        f"`messaging health --stack {options.stack}` says what is wrong; if the platform was stopped, "
+        f"`messaging start --stack {options.stack}` starts it"
+    )
+
+
+class _StackReader(KafkaReader):
+    """The cluster of a stack. If it does not answer, the error also says how to start it."""
+
+    def metadata(self, deadline: Deadline, *, fresh: bool = False) -> Metadata:
+        try:
+            return super().metadata(deadline, fresh=fresh)
+        except ReadError as error:
+            raise ReadError(f"{error}. {_way_out()}") from error
+
+
+def connect() -> tuple[Platform, KafkaReader]:
+    """The platform of the command, and a client to read its cluster."""
+    platform = project.platform_of(options.stack)
+    login = platform.login.credentials() if platform.login else None
+    bootstrap = platform.operators or platform.brokers
+    if platform.is_foreign or platform.is_existing:
+        _enter(bootstrap, login)
+        return platform, KafkaReader(bootstrap, login, call_seconds=CALL_SECONDS)
+    if all(_refuses(server) for server in bootstrap.split(",")):
+        # librdkafka would try again until its time is over.
+        raise ProjectError(f"Kafka does not listen at {bootstrap}. {_way_out()}")
+    return platform, _StackReader(bootstrap, login, call_seconds=CALL_SECONDS)
+
+
+def _refuses(server: str) -> bool:
+    """Whether nothing listens there; False if that is not certain."""
+    host, _, port = server.rpartition(":")
+    try:
+        socket.create_connection((host.strip("[]"), int(port)), LOOK_SECONDS).close()
+    except OSError as error:
+        return isinstance(error, ConnectionRefusedError)
+    return False
+
+
+def _enter(bootstrap: str, login: Credentials | None) -> None:
+    """Returns if the brokers accept this client. librdkafka would retry for long, and hide the reason."""
+    places = [server.rpartition(":") for server in bootstrap.split(",")]
+    brokers = [Address(host=host.strip("[]"), port=int(port), login=login) for host, _, port in places]
+    try:
+        enter_first(brokers, timeout=ENTER_SECONDS)
+    except AccessError as error:
+        raise ProjectError(str(error)) from None
+    except NodeError as error:
+        raise ProjectError(
+            f"no broker answers: {error}. Correct the address, or check whether the brokers run"
+        ) from None
+
+
+def confirm_change(platform: Platform, name: str, *, yes: bool) -> None:
+    """Asks before the change of a topic that the stack has not created, in a cluster with other users."""
+    if platform.is_foreign:
+        output.ask_for(
+            name,
+            f"This changes {name} in {platform.name}, which no stack of this project has created",
+            yes=yes,
+        )
+    elif platform.is_existing and name not in platform.topics:
+        output.ask_for(name, f"This changes {name}, which the stack {options.stack} has not made", yes=yes)
+
+
+def deadline() -> Deadline:
+    """The time at which all requests of a command must end."""
+    return Deadline(SECONDS)
+
+
+def own(platform: Platform, cluster: KafkaReader) -> AdminClient:
+    """A client that can change the cluster; an error if it is not the stack's cluster."""
+    cluster_id = cluster.metadata(deadline()).cluster_id
+    if platform.cluster_id and cluster_id != platform.cluster_id:
+        problem = f"at {platform.brokers} answers the Kafka cluster {cluster_id}"
+        raise ProjectError(f"nothing was changed: {problem}, and not {platform.name}, {platform.cluster_id}")
+    return AdminClient(cluster.client)
+
+
+def offsets(cluster: KafkaReader, marks: Mapping[Place, Watermarks], position: Position) -> dict[Place, int]:
+    """The offset of a position in each of these partitions."""
+    times = cluster.offsets_at(list(marks), position.number, deadline()) if position.base == "time" else {}
+    return {place: position.offset(mark, times.get(place)) for place, mark in marks.items()}
+
+
+def topic(cluster: KafkaReader, name: str) -> Topic:
+    """The topic with this name; otherwise an error with similar names."""
+    topics = cluster.metadata(deadline()).topics
+    if name not in topics:
+        raise unknown("topic", name, topics)
+    return topics[name]
+
+
+def group(cluster: KafkaReader, name: str, *, new: bool = False) -> GroupLag:
+    """A consumer group with its lag; an error if it does not exist and may not be `new`."""
+    from messaging.admin.groups import standing_of  # most commands read no groups
+
+    names = [group.id for group in cluster.groups(deadline())[0]]
+    if name not in names and not new:
+        raise unknown("group", name, names)
+    return standing_of(cluster, name, deadline())
+
+
+def of_topic(group: GroupLag, topic: str) -> GroupLag:
+    """A group's lag in one topic."""
+    return replace(
+        group, partitions=tuple(partition for partition in group.partitions if partition.topic == topic)
+    )
+
+
+def places_of(cluster: KafkaReader, name: str, numbers: str) -> list[Place]:
+    """Partitions of a topic, such as ``0,2``; all by default."""
+    places = {str(place[1]): place for place in topic(cluster, name).places}
+    chosen = [number.strip() for number in numbers.split(",") if number.strip()]
+    if strange := [number for number in chosen if number not in places]:
+        raise ProjectError(f"{name} has no partition {', '.join(strange)}. There are: {', '.join(places)}")
+    return [places[number] for number in chosen or places]
+
+
+def delete_before(admin: AdminClient, offsets: Mapping[Place, int]) -> None:
+    """Deletes the messages of partitions up to an offset."""
+    partitions = [TopicPartition(*place, offset) for place, offset in offsets.items()]
+    for place, future in admin.delete_records(partitions).items():
+        answer(future, f"{place.topic}-{place.partition} keeps its messages")

@@ -1,0 +1,43 @@
+"""A codec and a registry without a server."""
+
+import json
+
+from messaging.admin.codec import TopicCodec
+from messaging.registry.client import RegisteredSchema
+
+
+class Known(TopicCodec):
+    """Has one schema for all ids, also for keys."""
+
+    def __init__(self, schema):
+        self._schema = schema
+
+    def schema(self, number):
+        return self._schema
+
+    def has_key_schema(self, record):
+        return True
+
+
+class Registry:
+    """Answers a RegistryClient's questions from what was added."""
+
+    def __init__(self):
+        self._schemas = []
+        self._newest = {}
+
+    def add(self, subject, schema, kind="AVRO"):
+        """Adds a subject's newest version; returns the first five bytes of its messages."""
+        text = schema if isinstance(schema, str) else json.dumps(schema)
+        self._newest[subject] = RegisteredSchema(id=len(self._schemas) + 1, version=1, text=text, kind=kind)
+        self._schemas.append(self._newest[subject])
+        return b"\0" + len(self._schemas).to_bytes(4, "big")
+
+    def subjects(self):
+        return frozenset(self._newest)
+
+    def latest(self, subject):
+        return self._newest.get(subject)
+
+    def by_id(self, number):
+        return self._schemas[number - 1] if number <= len(self._schemas) else None

@@ -1,0 +1,172 @@
+"""What bytes become: for every payload a text that is bounded, and values where a schema explains them."""
+
+import io
+import json
+import struct
+from types import SimpleNamespace
+
+import fastavro
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+from tests.unit.reading.known import Known
+from tests.unit.reading.test_record import messages
+
+from messaging.admin import record
+from messaging.admin.decode import MAX_PARSED_BYTES, MAX_TEXT, decode, has
+from messaging.admin.model import Record
+from messaging.admin.parts import attempt
+from messaging.registry.client import RegisteredSchema, SchemaReference
+from messaging.registry.wire import Codec, Schema, WireError
+
+MOMENT = {"type": "long", "logicalType": "timestamp-millis"}
+NODE = {"type": "record", "name": "Node", "fields": [{"name": "next", "type": ["null", "Node"]}]}
+
+
+def written(schema, value):
+    stream = io.BytesIO()
+    fastavro.schemaless_writer(stream, fastavro.parse_schema(schema), value)
+    return stream.getvalue()
+
+
+def wire(payload, schema_id=7):
+    return b"\0" + struct.pack(">I", schema_id) + payload
+
+
+def by(schema, kind="AVRO", **shared):
+    """Looks schemas up in a registry that has one, which builds on shared types."""
+    references = tuple(SchemaReference(name=name, subject=name, version=1) for name in shared)
+    found = RegisteredSchema(id=7, version=1, text=json.dumps(schema), references=references, kind=kind)
+    types = {name: RegisteredSchema(id=1, version=1, text=json.dumps(one)) for name, one in shared.items()}
+    codec = Codec(SimpleNamespace(by_id=lambda _: found, version=lambda name, *_, **__: types[name]))
+    return lambda number: attempt(lambda: codec.schema(number))
+
+
+@pytest.mark.parametrize(
+    ("schema", "payload"),
+    [
+        ("long", b""),
+        ("double", b"\0" * 7),
+        ("string", written("long", 2**40) + b"x"),
+        (["null", "long"], b"\x04"),
+        ("long", b"\0\0"),
+        (NODE, b"\x02" * 100_000 + b"\0"),
+    ],
+)
+def test_bytes_that_are_no_datum_are_shown_with_a_reason(schema, payload):
+    shown = decode(wire(payload), by(schema))
+    assert (shown.format, shown.schema_id, bool(shown.note)) == ("hex", 7, True)
+
+
+@settings(max_examples=60, deadline=None, derandomize=True, database=None)
+@given(messages())
+def test_a_page_shows_the_value_that_is_printed_for_programs(message):
+    text, data = message
+    try:
+        schema = Schema(1, text)
+    except WireError:  # lists whose items take no bytes
+        return
+    printed = record.line(
+        record.document(Record(topic="t", partition=0, offset=0, value=data), Known(schema))
+    )
+
+    shown = decode(data, lambda _: (schema, None), most=MAX_PARSED_BYTES)
+
+    assert (shown.format, json.loads(shown.text)) == ("avro", json.loads(printed)["value"])
+
+
+@pytest.mark.parametrize(
+    ("key", "name"),
+    [
+        (b'{"sensor": "s 1"}', "s 1"),
+        (b'{"sensor": 7}', "7"),
+        (b'{"home": 1, "room": 2}', '{ "home": 1, "room": 2 }'),
+        (b"s1", "s1"),
+        (b'{"sensor": "\\ud800"}', "\\ud800"),
+    ],
+)
+def test_a_key_with_a_single_field_is_called_by_its_value(key, name):
+    shown = decode(key, is_key=True)
+    assert (shown.preview, shown.text.startswith("{")) == (name, key.startswith(b"{"))
+
+
+@pytest.mark.parametrize(
+    ("data", "wanted", "is_there"),
+    [
+        (b'{"unit":"C","value":21.5}', '"value": 21.5', True),
+        (b'{"unit": "C"}', '"unit":"C"', True),
+        (b"a, b", "a, b", True),
+        (b"a,b", "b,a", False),
+        (b"\xff\x00", "ff 00", True),
+        (b"\0\0\0\0\7sensor-1", "sensor-1", True),
+        (b"x" * MAX_PARSED_BYTES + "ä".encode(), "ä", True),
+        (b"[" * 100_000, "[[", True),
+        (None, "null", False),
+    ],
+)
+def test_a_text_is_found_as_the_page_shows_it(data, wanted, is_there):
+    assert has(data, wanted, lambda _: (None, "the registry is down")) == is_there
+
+
+def test_a_value_is_found_by_what_its_schema_says():
+    assert has(wire(written("long", 2**40)), str(2**40), by("long"))
+    assert not has(wire(written("long", 33)), "B", by("long"))  # the byte of that number
+
+
+@pytest.mark.parametrize(
+    ("data", "form", "text"),
+    [
+        (None, "null", ""),
+        (b"", "empty", ""),
+        (b'{"a": ["\xc3\xa4"]}', "json", '{\n  "a": [\n    "ä"\n  ]\n}'),
+        (b"12 \xe2\x82\xac", "text", "12 €"),
+        (b"\xff\xfe\0", "hex", "ff fe 00"),
+        (b"bell\x07", "hex", "62 65 6c 6c 07"),
+        (struct.pack(">q", 5), "hex", "00 00 00 00 00 00 00 05"),
+        (b"[" * 100_000, "text", "[" * MAX_TEXT),
+        (rb'["\ud800", "\ud83d\ude00"]', "json", '[\n  "\\ud800",\n  "\U0001f600"\n]'),
+    ],
+)
+def test_bytes_without_a_schema_become_json_text_or_hexadecimal(data, form, text):
+    shown = decode(data, by(NODE))
+    assert (shown.format, shown.text, shown.note) == (form, text, None)
+
+
+def test_a_schema_can_build_on_another_one():
+    place = {"type": "record", "name": "Place", "fields": [{"name": "raw", "type": "bytes"}]}
+    fields = [{"name": "p", "type": "Place"}, {"name": "at", "type": MOMENT}]
+    schemas = by({"type": "record", "name": "R", "fields": fields}, Place=place)
+    shown = decode(wire(written("bytes", b"\0\xff") + b"\0"), schemas)
+    assert json.loads(shown.text) == {"p": {"raw": "\0ÿ"}, "at": 0}
+
+
+def test_json_is_shown_and_other_kinds_and_schemas_that_are_not_there_are_named():
+    shown = decode(wire(b'{"a":1}'), by({}, "JSON"))
+    assert (json.loads(shown.text), shown.note) == ({"a": 1}, None)
+    for schemas in (by("syntax", "PROTOBUF"), lambda _: (None, "the registry is down")):
+        shown = decode(wire(b"abc"), schemas)
+        assert (shown.format, shown.schema_id, bool(shown.note)) == ("hex", 7, True)
+
+
+@pytest.mark.parametrize(
+    "data",
+    [
+        "ä".encode() * 1_000_000,
+        b"x" + "ä".encode() * 1_000_000,
+        b"\xff" * 9_000,
+        b"[" * 400 + b"1" + b"]" * 400,
+        b"[1e999, " + b"[" * 400 + b"1" + b"]" * 401,
+    ],
+)
+def test_what_is_long_is_cut_and_said_to_be(data):
+    for most in (MAX_TEXT, 100):
+        shown = decode(data, most=most)
+        assert (shown.truncated, shown.size) == (True, len(data))
+        assert len(shown.text) <= most
+
+
+@given(st.binary(max_size=200))
+def test_no_bytes_make_it_fail(data):
+    for schema in (NODE, {"type": "map", "values": ["null", "bytes", "string", MOMENT]}):
+        assert len(decode(data, by(schema)).text) <= MAX_TEXT
+        assert decode(wire(data), by(schema)).format in ("avro", "json", "hex")

@@ -1,0 +1,62 @@
+"""Where to begin, as people type it."""
+
+import time
+
+import pytest
+
+from messaging.admin.model import Watermarks
+from messaging.admin.positions import END, START, Position, PositionError, moment, position, stretch
+
+MARKS = Watermarks(low=100, high=200)
+
+
+@pytest.mark.parametrize(
+    ("text", "offset"),
+    [
+        ("start", 100),
+        ("end", 200),
+        ("150", 150),
+        ("+5", 105),
+        ("-5", 195),
+        ("7", 100),
+        ("-900", 100),
+        ("999", 200),
+    ],
+)
+def test_a_position_is_an_offset_that_the_partition_has(text, offset):
+    assert position(text).offset(MARKS) == offset
+
+
+def test_a_time_is_the_first_record_from_then_on_or_the_end():
+    wanted = position("@2026-01-31T12:00")
+
+    assert wanted == Position(base="time", number=1_769_860_800_000)
+    assert (wanted.offset(MARKS, 120), wanted.offset(MARKS)) == (120, 200)
+
+
+@pytest.mark.parametrize(
+    ("text", "found"),
+    [
+        ("", (START, END)),
+        ("start", (START, END)),
+        (":end", (START, END)),
+        ("47:50", (position("47"), position("50"))),
+        ("@2026-01-31T12:00:30", (position("@2026-01-31T12:00:30"), END)),
+        (
+            "@2026-01-31T12:00:@2026-01-31T13:00",
+            (position("@2026-01-31T12:00"), position("@2026-01-31T13:00")),
+        ),
+    ],
+)
+def test_a_stretch_has_a_colon_and_so_have_times(text, found):
+    assert stretch(text) == found
+
+
+def test_so_long_ago_is_counted_from_now():
+    assert moment("-2h") == pytest.approx((time.time() - 7200) * 1000, abs=5000)
+
+
+@pytest.mark.parametrize("text", ["begin", "@yesterday", "1.5", "--5", "a:b"])
+def test_anything_else_is_refused_with_what_there_is(text):
+    with pytest.raises(PositionError, match="There are"):
+        stretch(text)

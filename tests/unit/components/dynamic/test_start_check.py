@@ -1,0 +1,102 @@
+"""What an image says of settings, and how it is asked. That Kafka says so was tried on the real one."""
+
+from __future__ import annotations
+
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Any
+
+import docker.errors
+import pytest
+
+from components.dynamic import start_check
+from messaging.docker_engine import EngineError
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+FINE = "Found log directory:\n  /data\n\nFound problem:\n  /data is not formatted.\n"
+THROWN = (
+    'Exception in thread "main" org.apache.kafka.common.config.ConfigException: {}\n\tat kafka.X.y(X:1)\n'
+)
+
+
+class Engine:
+    """A Docker engine whose containers say what they were given."""
+
+    def __init__(self, *answers: str, has_image: bool = True) -> None:
+        self.answers = list(answers)
+        self.has_image = has_image
+        self.made: list[dict[str, Any]] = []
+        self.removed = 0
+
+    def create_host_config(self, **options: Any) -> dict[str, Any]:
+        return options
+
+    def create_container(self, **options: Any) -> str:
+        assert self.has_image
+        self.made.append(options)
+        return "c1"
+
+    def inspect_image(self, _image: str) -> None:
+        if not self.has_image:
+            raise docker.errors.ImageNotFound("no such image")
+
+    def pull(self, _image: str, **_: Any) -> list[dict[str, str]]:
+        self.has_image = True
+        return [{"status": "Pull complete"}]
+
+    def start(self, _container: str) -> None: ...
+
+    def wait(self, _container: str, timeout: int) -> None: ...
+
+    def logs(self, _container: str) -> bytes:
+        return self.answers.pop(0).encode()
+
+    def remove_container(self, _container: str, **_: Any) -> None:
+        self.removed += 1
+
+
+def ask(monkeypatch: pytest.MonkeyPatch, engine: Engine, *, pull: bool = False, **changed: str) -> list[str]:
+    @contextmanager
+    def connected(_address: str) -> Iterator[Engine]:
+        yield engine
+
+    monkeypatch.setattr(start_check, "connected", connected)
+    environment = {"KAFKA_NODE_ID": "1"} | changed
+    return start_check.faults("", "i:1", environment, list(changed), pull=pull)
+
+
+def test_settings_with_which_kafka_starts_are_right(monkeypatch: pytest.MonkeyPatch) -> None:
+    engine = Engine(FINE)
+
+    assert ask(monkeypatch, engine) == []
+    assert engine.made[0]["host_config"]["network_mode"] == "none"
+    assert engine.removed == 1
+
+
+def test_what_kafka_refuses_is_told_in_its_words(monkeypatch: pytest.MonkeyPatch) -> None:
+    engine = Engine(THROWN.format("Invalid value 0 for queued.max.requests"))
+
+    (fault,) = ask(monkeypatch, engine, KAFKA_QUEUED_MAX_REQUESTS="0")
+
+    assert "Invalid value 0 for queued.max.requests" in fault
+
+
+def test_a_slip_of_the_pen_is_told_with_the_name_that_is_meant(monkeypatch: pytest.MonkeyPatch) -> None:
+    known = "setting num.io.threads\nsetting log.retention.ms\n"
+
+    (fault,) = ask(monkeypatch, Engine(FINE + known), KAFKA_NUM_IO_TREADS="4", KAFKA_MY_PLUGIN_KEY="5")
+
+    assert "num.io.treads" in fault
+    assert "num.io.threads" in fault
+
+
+def test_an_image_that_cannot_be_asked_is_no_fault_of_the_settings(monkeypatch: pytest.MonkeyPatch) -> None:
+    with pytest.raises(start_check.NoWordError, match="kafka-storage: command not found"):
+        ask(monkeypatch, Engine("bash: kafka-storage: command not found"))
+
+
+def test_only_who_may_wait_gets_an_image_that_is_not_there(monkeypatch: pytest.MonkeyPatch) -> None:
+    with pytest.raises(EngineError, match="i:1"):
+        ask(monkeypatch, Engine(FINE, has_image=False))
+    assert ask(monkeypatch, Engine(FINE, has_image=False), pull=True) == []

@@ -1,0 +1,85 @@
+"""The file of a backup: whole or refused, and gone on with after an interruption."""
+
+from contextlib import closing
+
+import pytest
+
+from messaging.operations.backup.archive import ArchiveError, Reader, Writer
+
+
+@pytest.fixture
+def file(tmp_path):
+    return tmp_path / "platform.backup"
+
+
+def write(file, *members):
+    with closing(Writer(file)) as writer:
+        for name, content in members:
+            if name not in writer.names:
+                writer.add(name, content)
+        writer.complete()
+
+
+def test_what_was_written_is_read(file):
+    write(file, ("topics.json", [{"name": "a"}]), ("records/a/0/0-5", b"bytes"))
+
+    with closing(Reader(file)) as archive:
+        assert archive.document("topics.json") == [{"name": "a"}]
+        assert [archive.read(name) for name in archive.names("records")] == [b"bytes"]
+    assert file.stat().st_mode & 0o077 == 0, "records are nobody else's business"
+
+
+def test_an_interrupted_one_goes_on_behind_its_last_whole_member(file):
+    partial = file.with_name("platform.backup.partial")
+    with closing(Writer(file)) as writer:
+        writer.add("topics.json", [1])
+        writer.add("records/a/0/0-5", b"x" * 5000)
+    with pytest.raises(ArchiveError, match="interrupted"):
+        Reader(file)
+    partial.write_bytes(partial.read_bytes()[:-3000])
+
+    with closing(Writer(file)) as writer:
+        assert (writer.names, writer.documents) == (("topics.json",), {"topics.json": [1]})
+    write(file, ("records/a/0/0-5", b"y" * 5000))
+
+    with closing(Reader(file)) as archive:
+        assert archive.read("records/a/0/0-5") == b"y" * 5000
+
+
+@pytest.mark.parametrize(
+    "spoil",
+    [
+        lambda data: data[:-9000],
+        lambda data: data.replace(b"bytes", b"other"),
+        lambda data: b"",
+        lambda data: b"no archive at all" * 100,
+    ],
+)
+def test_one_that_was_cut_or_changed_is_refused(file, spoil):
+    write(file, ("topics.json", []), ("records/a/0/0-5", b"bytes" * 300))
+    file.write_bytes(spoil(file.read_bytes()))
+
+    with pytest.raises(ArchiveError, match=r"platform\.backup"):
+        Reader(file)
+
+
+@pytest.mark.parametrize(
+    ("content", "limit"),
+    [(b"[" * 100_000, "16"), (b"[" + b"[]," * 5_000_001 + b"1]", "10,000,000"), (b"{", "not JSON")],
+    ids=["deep", "many values", "broken"],
+)
+def test_a_document_past_a_limit_is_refused_by_name(file, content, limit):
+    write(file, ("topics.json", content))
+
+    with closing(Reader(file)) as archive, pytest.raises(ArchiveError, match=f"topics.json.*{limit}"):
+        archive.document("topics.json")
+
+
+def test_what_is_too_large_to_be_read_is_not_written_either(file, monkeypatch):
+    write(file, ("topics.json", ["x" * 2000]))
+    monkeypatch.setattr("messaging.operations.backup.archive.MAX_DOCUMENT_BYTES", 1000)
+
+    with pytest.raises(ArchiveError, match="limit"):
+        Reader(file)
+    with pytest.raises(ArchiveError, match="limit"):
+        write(file.with_name("other"), ("topics.json", ["x" * 2000]))

@@ -1,0 +1,119 @@
+"""Stored batches become what a producer sends: the same records, compressed or not, with gaps or without."""
+
+import struct
+
+import cramjam
+import pytest
+from kafka.record import MemoryRecords, MemoryRecordsBuilder
+
+from messaging.operations.backup import batches
+from messaging.operations.backup.schemas import NewIds
+
+SCHEMA_7 = b"\0\0\0\0\7data"
+
+
+def stored(first, records, codec=0, attributes=0, producer=-1):
+    """As a log has them: offsets from `first` on."""
+    builder = MemoryRecordsBuilder(magic=2, compression_type=0, batch_size=1 << 20)
+    for number, (key, value) in enumerate(records):
+        builder.append(timestamp=1000 + number, key=key, value=value, headers=[("h", b"x")])
+    builder.close()
+    data = bytearray(builder.buffer())
+    if codec == 2:  # raw, as librdkafka writes it
+        data[61:] = bytes(cramjam.snappy.compress_raw(bytes(data[61:])))
+    for form, place, value in ((">qi", 0, (first, len(data) - 12)), (">h", 21, (attributes | codec,))):
+        struct.pack_into(form, data, place, *value)
+    struct.pack_into(">q", data, 43, producer)
+    return next(batches.split(bytes(data)))
+
+
+def read(pieces):
+    found = []
+    for data, _ in pieces:
+        for batch in iter(MemoryRecords(data).next_batch, None):
+            assert batch.validate_crc()
+            found += [(one.offset, one.timestamp, one.key, one.value, one.headers) for one in batch]
+    return found
+
+
+@pytest.mark.parametrize("codec", [0, 2])
+def test_small_batches_are_joined_with_their_times(codec):
+    log = [stored(10, [(b"a", b"1"), (b"b", None)], codec), stored(12, [(None, b"3")], codec)]
+
+    sent = list(batches.pieces(log, 0, {}, {}))
+
+    assert [count for _, count in sent] == [3]
+    assert [record[:4] for record in read(sent)] == [
+        (0, 1000, b"a", b"1"),
+        (1, 1001, b"b", None),
+        (2, 1000, None, b"3"),
+    ]
+
+
+def test_a_large_batch_goes_as_it_is():
+    log = [stored(5, [(b"k", bytes(100_000))])]
+
+    ((data, count),) = batches.pieces(log, 5, {}, {})
+
+    assert (count, data[61:]) == (1, log[0].data[61:])
+    assert read([(data, count)])[0][3] == bytes(100_000)
+
+
+def test_what_is_before_the_beginning_stays_behind():
+    log = [stored(10, [(b"a", b"1"), (b"b", b"2"), (b"c", b"3")])]
+
+    assert [record[2] for record in read(batches.pieces(log, 11, {}, {}))] == [b"b", b"c"]
+    assert batches.count_before(log[0], 11, 13) == 2
+
+
+def test_schemas_get_their_new_ids_and_other_bytes_stay():
+    log = [stored(0, [(b"\0\0\0\0\7", SCHEMA_7), (b"plain", b"plain"), (b"text", b"\0text")])]
+
+    sent = read(batches.pieces(log, 0, {}, NewIds({7: 300})))
+
+    assert [record[3] for record in sent] == [b"\0\0\0\1\x2cdata", b"plain", b"\0text"]
+    assert sent[0][2] == b"\0\0\0\0\7", "the key's ids are not the value's"
+
+
+def test_what_a_transaction_took_back_is_no_message():
+    plain = [(b"k", b"v")]
+    told = [(1, 0x10), (2, 0x10), (1, 0x30), (1, 0x10), (2, 0x30)]
+    log = [stored(first, plain, attributes=what, producer=who) for first, (who, what) in enumerate(told)]
+
+    assert [batch.head.base_offset for batch in batches.committed(log, [(1, 0)])] == [1, 3]
+
+
+def test_a_schema_that_the_backup_lacks_never_becomes_another():
+    log = [stored(0, [(b"k", SCHEMA_7), (b"k", b"\0\0\0\0\1data")])]
+
+    sent = read(batches.pieces(log, 0, {}, NewIds({7: 1})))
+
+    ids = [int.from_bytes(record[3][1:5], "big") for record in sent]
+    assert ids[0] == 1
+    assert 1_000_000_000 < ids[1] < 1 << 31, "no registry comes to such a number"
+
+
+def test_a_large_message_that_is_taken_apart_stays_as_small_as_it_was():
+    value = b"\0\0\0\0\7" + bytes(20_000_000)
+
+    ((data, count),) = batches.pieces([stored(0, [(b"k", value)])], 0, {}, NewIds({7: 8}))
+
+    assert (count, len(data) < 1_000_000) == (1, True)
+    (batch,) = batches.split(data)
+    assert [record.value for record in batch.records()] == [b"\0\0\0\0\x08" + bytes(20_000_000)]
+
+
+def test_what_its_topic_has_stamped_keeps_that_time():
+    times = 0x08  # Kafka's mark for a batch that has the time of its arrival
+    log = [stored(5, [(b"k", bytes(100_000)), (b"k", b"")], attributes=times)]
+
+    assert [record[1] for record in read(batches.pieces(log, 5, {}, {}))] == [1001, 1001]
+
+
+def test_a_batch_is_signed_by_its_producer():
+    ((data, _),) = batches.pieces([stored(5, [(b"k", b"v")])], 0, {}, {})
+
+    batch = MemoryRecords(batches.signed(data, 4000, 17)).next_batch()
+
+    assert batch.validate_crc()
+    assert (batch.producer_id, batch.producer_epoch, batch.base_sequence) == (4000, 0, 17)

@@ -1,0 +1,65 @@
+"""How far a partition is read while compaction and writers change it."""
+
+from contextlib import closing
+from types import SimpleNamespace
+
+import pytest
+from tests.unit.backup.test_batches import stored
+
+from messaging.kafka.protocol import NodeError
+from messaging.operations.backup import batches, log, records
+from messaging.operations.backup.archive import Reader, Writer
+
+CLUSTER = SimpleNamespace(metadata=lambda *_, **__: SimpleNamespace(topics={"t": None}))
+
+
+def copied(file, monkeypatch, states, end):
+    """The keys in a backup; the log has the next of these states (keys by offset) at each fetch."""
+
+    def fetch(_, __, offset):
+        state = states.pop(0) if len(states) > 1 else states[0]
+        if state is None:
+            raise KeyboardInterrupt
+        first = min(at for at in state if at >= offset)
+        data = stored(first, [(state[first], b"")]).data
+        return SimpleNamespace(records=data, aborted_transactions=[], last_stable_offset=max(state) + 1)
+
+    monkeypatch.setattr(log.Log, "_fetch", fetch)
+    monkeypatch.setattr(records, "MEMBER_BYTES", 1)
+    with closing(Writer(file)) as writer:
+        records.copy(CLUSTER, writer, [["t", 0, 0, end]], print)
+        assert not records.lost(writer.names)
+        writer.complete()
+    with closing(Reader(file)) as archive:
+        found = (
+            batch for name in archive.names(records.RECORDS) for batch in batches.split(archive.read(name))
+        )
+        return [record.key for batch in found for record in batch.records()]
+
+
+@pytest.mark.parametrize(
+    ("states", "keys"),
+    [
+        ([{0: b"a", 1: b"b", 2: b"later"}], [b"a", b"b"]),
+        ([{1: b"b", 2: b"a"}], [b"b", b"a"]),
+        ([{1: b"b", 2: b"a"}, {1: b"b", 3: b"c", 4: b"a"}], [b"b", b"c", b"a"]),
+    ],
+)
+def test_a_key_whose_record_was_compacted_away_is_read_in_its_newer_one(tmp_path, monkeypatch, states, keys):
+    assert copied(tmp_path / "t", monkeypatch, states, 2) == keys
+
+
+def test_a_continued_backup_remembers_that_it_must_read_further(tmp_path, monkeypatch):
+    state = {1: b"b", 2: b"a"}
+    with pytest.raises(KeyboardInterrupt):
+        copied(tmp_path / "t", monkeypatch, [state, None], 2)
+
+    assert copied(tmp_path / "t", monkeypatch, [state], 2) == [b"b", b"a"]
+
+
+def test_a_partition_that_does_not_answer_is_not_left_out(monkeypatch):
+    monkeypatch.setattr(log, "PATIENCE_SECONDS", 0)
+    cluster = SimpleNamespace(watermarks=lambda *_: {("t", 0): None})
+
+    with pytest.raises(NodeError, match="t-1"):
+        log.watermarks(cluster, [("t", 0), ("t", 1)])

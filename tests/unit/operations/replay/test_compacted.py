@@ -1,0 +1,60 @@
+"""Which dead letters may be replayed to a compacted stream."""
+
+import pytest
+
+from messaging.admin.model import Record
+from messaging.operations.replay.compacted import DELETED, NO_KEY, OUTDATED, NewestRecords
+from messaging.operations.replay.replay import GOES, WENT_FOR_ALL
+
+REPLAYED = ("dlq.replays", b"1")
+FOR_BILLING = (("dlq.group", b"billing"), ("dlq.source.topic", b"states"), REPLAYED)
+
+
+def record(offset, value, *headers, key=b"k", partition=0, timestamp=1):
+    place = {"topic": "states", "partition": partition, "offset": offset}
+    return Record(**place, timestamp=timestamp, key=key, value=value, headers=headers)
+
+
+def letter(value, *headers, key=b"k"):
+    failure = (("dlq.source.offset", b"5"), ("dlq.group", b"billing"), ("dlq.error.class", b"general"))
+    return Record(topic="states.dlq", partition=0, offset=0, key=key, value=value, headers=headers + failure)
+
+
+CASES = {
+    "the newest": (letter(b"old"), [record(5, b"old"), record(6, b"other", key=b"j")], GOES),
+    "a later value": (letter(b"old"), [record(5, b"old"), record(6, b"new")], OUTDATED),
+    "a later tombstone": (letter(b"old"), [record(5, b"old"), record(6, None)], OUTDATED),
+    "a tombstone after an empty value": (letter(b""), [record(5, b""), record(6, None)], OUTDATED),
+    "later headers": (letter(b"old"), [record(5, b"old"), record(6, b"old", ("unit", b"K"))], OUTDATED),
+    "a tombstone with a later value": (letter(None), [record(5, None), record(6, b"new")], OUTDATED),
+    "the newest tombstone": (letter(None), [record(4, b"old"), record(5, None)], GOES),
+    "a key that is gone": (letter(b"old"), [], DELETED),
+    "a tombstone that is gone": (letter(None), [], GOES),
+    "no key": (letter(b"old", key=None), [], NO_KEY),
+    "restored to a lower offset": (letter(b"old"), [record(2, b"old")], GOES),
+    "a later value restored to its offset": (letter(b"old"), [record(5, b"new")], OUTDATED),
+    "replayed for another group's letter": (letter(b"old"), [record(6, b"old", REPLAYED)], WENT_FOR_ALL),
+    "failed again": (letter(b"old", REPLAYED), [record(6, b"old", REPLAYED)], GOES),
+    "replayed by an earlier release": (
+        letter(b"old", REPLAYED),
+        [record(4, b"new"), record(5, b"old", *FOR_BILLING)],
+        OUTDATED,
+    ),
+    "a later value in an added partition": (
+        letter(b"old"),
+        [record(0, b"new", partition=1, timestamp=2), record(5, b"old")],
+        OUTDATED,
+    ),
+}
+
+
+@pytest.mark.parametrize(("dead", "stream", "fate"), CASES.values(), ids=CASES)
+def test_only_the_newest_record_of_a_key_is_replayed(dead, stream, fate):
+    assert NewestRecords({dead.key}, stream).fate(dead) == fate
+
+
+def test_the_letters_of_several_groups_make_one_message_in_the_partition_of_their_key():
+    newest = NewestRecords({b"k"}, [record(5, b"old", partition=3)])
+
+    assert [newest.fate(letter(b"old")) for _ in range(3)] == [GOES, WENT_FOR_ALL, WENT_FOR_ALL]
+    assert newest.partition(b"k") == 3
