@@ -20,8 +20,8 @@ from rich.console import Console
 
 from benchmarks.figures import Figures
 from messaging.client import Producer
-from tests import harness
-from tests.course import Stream, build_node_client
+from tests.support import harness
+from tests.support.course import Stream, build_node_client
 
 READERS = {
     "Python": [sys.executable, "-m", "benchmarks.reader"],

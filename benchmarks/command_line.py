@@ -19,10 +19,10 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 from rich.console import Console
 
 from benchmarks.figures import Figures
-from tests import harness
+from tests.support import harness
 
 if TYPE_CHECKING:
-    from tests.harness import Workspace
+    from tests.support.harness import Workspace
 
 LIST = """
 import sys

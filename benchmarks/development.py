@@ -26,7 +26,7 @@ from benchmarks.figures import Figures
 from host import packages
 from messaging.registry.client import RegistryClient, SchemaReference
 from messaging.streams import catalogue, model
-from tests import harness
+from tests.support import harness
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -16,7 +16,7 @@ from pathlib import Path
 from rich.console import Console
 
 from benchmarks.figures import Figures
-from tests import harness, machines
+from tests.support import harness, machines
 
 AGAIN = 5
 

@@ -19,12 +19,12 @@ from confluent_kafka.admin import AdminClient, NewTopic
 from rich.console import Console
 
 from benchmarks.figures import Figures
-from tests import harness
+from tests.support import harness
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from tests.harness import Workspace
+    from tests.support.harness import Workspace
 
 TOPIC = "benchmark"
 RECORD_BYTES = 200

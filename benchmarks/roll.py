@@ -17,14 +17,14 @@ from typing import TYPE_CHECKING
 from rich.console import Console
 from rich.table import Table
 
-from tests import cluster as production
-from tests.traffic import Traffic
+from tests.support import cluster as production
+from tests.support.traffic import Traffic
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from tests.harness import Workspace
-    from tests.traffic import Stretch
+    from tests.support.harness import Workspace
+    from tests.support.traffic import Stretch
 
 GATE = "components/dynamic/broker_gate.py"
 GATED, OPEN = "        wait_until_safe(\n", "        return\n        wait_until_safe(\n"

@@ -18,7 +18,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 from rich.console import Console
 
 from benchmarks.figures import Figures
-from tests import cluster
+from tests.support import cluster
 
 TOPIC = "load"
 RECORD = b"." * 200

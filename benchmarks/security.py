@@ -15,7 +15,7 @@ from rich.console import Console
 
 from benchmarks.figures import Figures
 from benchmarks.scraping import asked, write
-from tests import cluster
+from tests.support import cluster
 
 TOPIC, SERVICE = "sensor-data", "sensor-gateway"
 ACCESS = ("bootstrap", "security", "ssl", "sasl")

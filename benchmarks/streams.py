@@ -17,8 +17,8 @@ import requests
 from rich.console import Console
 
 from benchmarks.figures import Figures
-from tests import harness
-from tests.many_streams import grow_catalogue
+from tests.support import harness
+from tests.support.many_streams import grow_catalogue
 
 PATIENCE = 3600
 PAGES = {"overview": "", "topics": "topics", "dead letters": "dead-letters", "schemas": "subjects"}

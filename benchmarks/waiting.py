@@ -21,8 +21,8 @@ from typing import TYPE_CHECKING
 from rich.console import Console
 
 from benchmarks.figures import Figures
-from tests import cluster, harness
-from tests.traffic import Traffic
+from tests.support import cluster, harness
+from tests.support.traffic import Traffic
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING
 import pytest
 import yaml
 
-from tests import cluster, harness, machines
-from tests.course import build_node_client
 from tests.hosts.load import Load
+from tests.support import cluster, harness, machines
+from tests.support.course import build_node_client
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

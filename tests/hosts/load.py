@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 import fastavro
 from confluent_kafka import Consumer, TopicPartition
 
-from tests import harness, machines
+from tests.support import harness, machines
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -8,8 +8,8 @@ from dataclasses import replace
 import docker
 import pytest
 
-from tests import harness, machines
-from tests.engines import plain_pulumi, resources
+from tests.support import harness, machines
+from tests.support.engines import plain_pulumi, resources
 
 pytestmark = harness.needs("dockerd", "unshare", "nsenter", "ip", "sshd", root=True)
 LOST = {"MESSAGING_LOST_ENGINE": "dev"}

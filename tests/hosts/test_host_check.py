@@ -3,7 +3,7 @@
 import docker
 import pytest
 
-from tests import harness, machines
+from tests.support import harness, machines
 
 pytestmark = [
     harness.needs("dockerd", "unshare", "nsenter", "ip", "iptables", "sshd", root=True),

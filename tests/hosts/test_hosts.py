@@ -9,13 +9,13 @@ from typing import TYPE_CHECKING
 import docker
 import pytest
 
-from tests import cluster, harness
 from tests.hosts.conftest import step
+from tests.support import cluster, harness
 
 if TYPE_CHECKING:
-    from tests.harness import Workspace
     from tests.hosts.load import Load, Report
-    from tests.machines import Machine
+    from tests.support.harness import Workspace
+    from tests.support.machines import Machine
 
 pytestmark = harness.needs("dockerd", "unshare", "nsenter", "ip", "sshd", "node", root=True)
 

@@ -8,7 +8,7 @@ import docker
 import pytest
 
 from host.tunnel import Tunnel
-from tests import harness, machines
+from tests.support import harness, machines
 
 pytestmark = [
     harness.needs("dockerd", "unshare", "nsenter", "ip", "sshd", root=True),

@@ -10,13 +10,13 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests import cluster
-from tests.traffic import Traffic
+from tests.support import cluster
+from tests.support.traffic import Traffic
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from tests.harness import Workspace
+    from tests.support.harness import Workspace
 
 HERE = Path(__file__).parent
 

@@ -3,7 +3,7 @@
 import uuid
 
 from host import context
-from tests import harness
+from tests.support import harness
 
 PROGRAM = """
 import pulumi, pulumi_docker

@@ -11,7 +11,7 @@ import requests
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from tests import cluster, harness
+from tests.support import cluster, harness
 
 LISTENER = """
 import http.server, sys

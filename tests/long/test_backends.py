@@ -1,6 +1,6 @@
 """docs/teams.md, step by step, with PostgreSQL and with S3; about four minutes for each.
 
-Takes the servers of tests/backends.py. A small platform with a passphrase stands for the page's `prod`.
+Takes the servers of tests/support/backends.py. A small platform with a passphrase stands for the page's `prod`.
 """
 
 from __future__ import annotations
@@ -19,8 +19,8 @@ import yaml
 from confluent_kafka.admin import AdminClient
 
 from messaging.operations.repair import killed_run
-from tests import backends, harness
-from tests.many_streams import grow_catalogue
+from tests.support import backends, harness
+from tests.support.many_streams import grow_catalogue
 
 STACK = "staging"
 PASSPHRASE = "PULUMI_CONFIG_PASSPHRASE"

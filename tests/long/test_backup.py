@@ -19,9 +19,9 @@ from messaging.admin.parts import Deadline
 from messaging.admin.scan import scan
 from messaging.operations.backup import records as partitions
 from messaging.registry.client import RegistryClient, SchemaReference
-from tests import cluster, harness
 from tests.platform import letters
 from tests.platform.test_backup_in_use import Kafka
+from tests.support import cluster, harness
 
 pytestmark = pytest.mark.filterwarnings("ignore:(read|open)_text is deprecated")  # kafka-python's
 PLACE = """{"type": "record", "name": "Place", "namespace": "kinds", "fields": [

@@ -12,7 +12,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 
-from tests import harness, manual
+from tests.support import harness, manual
 
 pytestmark = harness.needs("git")
 UNSET = dict.fromkeys(("PULUMI_CONFIG_PASSPHRASE", "SHARED_PASSPHRASE", "PULUMI_ACCESS_TOKEN"), "")

@@ -10,14 +10,14 @@ from contextlib import ExitStack
 from functools import partial
 from typing import TYPE_CHECKING
 
-from tests import harness
-from tests.cluster import BROKERS, bootstrap, is_healthy
-from tests.course import Group, Stream, build_node_client, judge, queue_of
+from tests.support import harness
+from tests.support.cluster import BROKERS, bootstrap, is_healthy
+from tests.support.course import Group, Stream, build_node_client, judge, queue_of
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from tests.harness import Workspace
+    from tests.support.harness import Workspace
 
 READINGS = 100_000
 TROUBLES = 8

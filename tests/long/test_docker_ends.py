@@ -10,15 +10,15 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests import cluster, harness, machines
-from tests.cluster import BROKERS, assert_nothing_lost, is_healthy
-from tests.machines import Machine
+from tests.support import cluster, harness, machines
+from tests.support.cluster import BROKERS, assert_nothing_lost, is_healthy
+from tests.support.machines import Machine
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from tests.harness import Workspace
-    from tests.traffic import Traffic
+    from tests.support.harness import Workspace
+    from tests.support.traffic import Traffic
 
 pytestmark = [
     harness.needs("dockerd", "unshare", "nsenter", "ip", root=True),

@@ -11,13 +11,13 @@ from typing import TYPE_CHECKING
 import pytest
 from confluent_kafka import Consumer
 
-from tests import foreign_cluster, harness
+from tests.support import foreign_cluster, harness
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-    from tests.foreign_cluster import ForeignCluster
+    from tests.support.foreign_cluster import ForeignCluster
 
 pytestmark = harness.needs("mvn")
 

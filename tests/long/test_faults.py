@@ -20,8 +20,8 @@ from confluent_kafka.admin import AdminClient, NewTopic
 from components.plan.broker_properties import DATA_FOLDER
 from messaging.kafka import cluster as kafka
 from messaging.kafka import look
-from tests import harness
-from tests.cluster import (
+from tests.support import harness
+from tests.support.cluster import (
     BROKERS,
     INSIDE,
     UP_SECONDS,
@@ -35,14 +35,14 @@ from tests.cluster import (
     killed,
     set_kafka,
 )
-from tests.traffic import QUIET
+from tests.support.traffic import QUIET
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-    from tests.harness import Workspace
-    from tests.traffic import Traffic
+    from tests.support.harness import Workspace
+    from tests.support.traffic import Traffic
 
 UP = ("pulumi", "up", "--yes", "--skip-preview", "--stack", "prod")
 KILLS = 6

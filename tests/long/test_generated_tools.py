@@ -7,9 +7,9 @@ import uuid
 
 import pytest
 
-from tests import harness
 from tests.schema_cases import end_to_end, tools
 from tests.schema_cases.cases import NEEDS_JAVA, cases
+from tests.support import harness
 
 pytestmark = NEEDS_JAVA
 

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from messaging.kafka import cluster as kafka
-from tests import harness
-from tests.cluster import (
+from tests.support import harness
+from tests.support.cluster import (
     INSIDE,
     UP_SECONDS,
     assert_unnoticed,
@@ -22,11 +22,11 @@ from tests.cluster import (
     is_healthy,
     killed,
 )
-from tests.traffic import QUIET
+from tests.support.traffic import QUIET
 
 if TYPE_CHECKING:
-    from tests.harness import Workspace
-    from tests.traffic import Traffic
+    from tests.support.harness import Workspace
+    from tests.support.traffic import Traffic
 
 
 def replicas_on(workspace: Workspace, number: int) -> int:

@@ -8,8 +8,8 @@ import uuid
 
 import pytest
 
-from tests import harness
 from tests.platform import histories
+from tests.support import harness
 
 pytestmark = pytest.mark.filterwarnings("ignore:(read|open)_text is deprecated")  # kafka-python's
 SEEDS = [int(seed) for seed in os.environ.get("HISTORY_SEEDS", "").split()] or range(1, 11)

@@ -18,8 +18,8 @@ from typing import TYPE_CHECKING
 import pytest
 import yaml
 
-from tests import harness
 from tests.long import inspecting_proxy
+from tests.support import harness
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests import found_cluster, importing
 from tests.platform.conftest import made  # noqa: F401 - a fixture
+from tests.support import found_cluster, importing
 
 
 @pytest.mark.parametrize("seed", range(2, 7))

@@ -2,9 +2,9 @@
 
 import pytest
 
-from tests import harness
 from tests.platform.test_node_schemas import check
 from tests.schema_cases.cases import NEEDS_JAVA, cases
+from tests.support import harness
 
 pytestmark = [harness.needs("node", "npm"), NEEDS_JAVA]
 

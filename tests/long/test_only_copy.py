@@ -17,13 +17,13 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 
 from messaging.kafka import cluster
 from messaging.kafka.protocol import Address
-from tests import harness
+from tests.support import harness
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from subprocess import Popen
 
-    from tests.harness import Workspace
+    from tests.support.harness import Workspace
 
 
 @pytest.fixture(scope="module")

@@ -15,7 +15,7 @@ from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, C
 
 from messaging.kafka import wanted_topics
 from messaging.registry.client import RegistryClient
-from tests import cluster, harness, manual, package
+from tests.support import cluster, harness, manual, package
 
 OPEN = {"messaging:listeners": {"bindAddress": "0.0.0.0", "advertisedHost": "localhost"}}  # noqa: S104
 TOPICS = {

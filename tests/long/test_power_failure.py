@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests import cluster, disks, harness, machines
-from tests.cluster import BROKERS, assert_nothing_lost, bootstrap, is_healthy
-from tests.traffic import Traffic
+from tests.support import cluster, disks, harness, machines
+from tests.support.cluster import BROKERS, assert_nothing_lost, bootstrap, is_healthy
+from tests.support.traffic import Traffic
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 
 from confluent_kafka.admin import AdminClient
 
-from tests import harness
-from tests.many_streams import grow_catalogue
+from tests.support import harness
+from tests.support.many_streams import grow_catalogue
 
 if TYPE_CHECKING:
     from pathlib import Path

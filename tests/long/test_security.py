@@ -10,7 +10,7 @@ from confluent_kafka import KafkaException, Producer
 from confluent_kafka.schema_registry import Schema, SchemaRegistryClient, SchemaRegistryError
 
 from messaging.security import certificates
-from tests import cluster, harness
+from tests.support import cluster, harness
 
 STREAM = "sensor-data"
 pytestmark = pytest.mark.timeout(3600)

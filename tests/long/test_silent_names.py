@@ -14,7 +14,7 @@ from components.dynamic.haproxy import LoadBalancerConfigProvider
 from components.plan import haproxy_config, platform
 from messaging import ports
 from messaging.streams.model import Catalogue
-from tests import harness, machines
+from tests.support import harness, machines
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -24,7 +24,7 @@ from confluent_kafka.admin import AdminClient
 
 from host.daemon import Daemon
 from plugins.cli import find
-from tests import backends, cluster, harness
+from tests.support import backends, cluster, harness
 
 PYTHONS = os.environ.get("OPERATOR_PYTHONS", "").split(":")
 PASSPHRASE = "correct horse battery staple"

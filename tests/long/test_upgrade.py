@@ -14,12 +14,12 @@ from typing import TYPE_CHECKING
 import pytest
 import yaml
 
-from tests import harness, package
+from tests.support import harness, package
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from tests.harness import Workspace
+    from tests.support.harness import Workspace
 
 OWN_ENGINE, PULUMI_CLI = "392a704", "6fd6768"
 """The last release that brought a Pulumi engine of its own, and the first one without."""

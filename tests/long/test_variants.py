@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 import pytest
 from confluent_kafka.admin import AdminClient
 
-from tests import cluster, harness
-from tests.cluster import (
+from tests.support import cluster, harness
+from tests.support.cluster import (
     BROKERS,
     INSIDE,
     UP_SECONDS,
@@ -24,12 +24,12 @@ from tests.cluster import (
     says_healthy,
     set_kafka,
 )
-from tests.traffic import Traffic
+from tests.support.traffic import Traffic
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from tests.harness import Workspace
+    from tests.support.harness import Workspace
 
 CONTROLLERS = ("kafka-controller-1", "kafka-controller-2", "kafka-controller-3")
 

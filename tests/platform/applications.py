@@ -7,7 +7,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from tests import harness
+from tests.support import harness
 
 CLIENTS = ("python", "java", "nodejs", "kcat")
 _PYTHON = """

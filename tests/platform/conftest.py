@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tests import harness
+from tests.support import harness
 
 FOLDER = Path(__file__).parent
 STORY = "test_story.py"

@@ -22,8 +22,8 @@ from messaging.operations.backup.log import Log, watermarks
 from messaging.operations.backup.restoring import Restore
 from messaging.operations.replay import ledger
 from messaging.registry.client import RegistryClient
-from tests import harness
-from tests.older_broker import REDPANDA_24_3, OlderBroker
+from tests.support import harness
+from tests.support.older_broker import REDPANDA_24_3, OlderBroker
 
 pytestmark = pytest.mark.filterwarnings("ignore:(read|open)_text is deprecated")  # kafka-python's
 SIZE = "max.message.bytes"

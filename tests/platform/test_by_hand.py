@@ -8,7 +8,7 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewPartitions
 
 from messaging.operations.repair import killed_run
-from tests import harness
+from tests.support import harness
 
 TOPIC = "changed-by-hand"
 PROGRAM = """

@@ -11,9 +11,9 @@ import pytest
 from confluent_kafka import Producer
 
 from messaging.registry.client import RegistryClient
-from tests import harness
-from tests.course import build_node_client
 from tests.platform import applications, letters
+from tests.support import harness
+from tests.support.course import build_node_client
 
 READING = {"sensor_id": "s1", "timestamp": 1, "value": 21.5, "unit": "C"}
 

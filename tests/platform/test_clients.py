@@ -11,8 +11,8 @@ import pytest
 import requests
 
 from messaging.streams.dead_letters import queue_names
-from tests import harness
-from tests.course import PARTITIONS, Group, Stream, build_node_client, judge, queue_of
+from tests.support import harness
+from tests.support.course import PARTITIONS, Group, Stream, build_node_client, judge, queue_of
 
 READINGS = int(os.environ.get("READINGS", "15000"))
 """Enough to meet every fault of the examples; READINGS=100000 is the whole course."""

@@ -8,8 +8,8 @@ import yaml
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from tests import browser, harness
 from tests.platform import readings
+from tests.support import browser, harness
 
 SITE = harness.ROOT / ".site.yaml"
 EVIL = "<script>alert(1)</script><img src=x onerror=alert(2)>\"'>"

@@ -5,7 +5,7 @@ import uuid
 import pytest
 
 from messaging.docker_engine import health
-from tests import harness
+from tests.support import harness
 
 HOUR = 3600 * 10**9
 

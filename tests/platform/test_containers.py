@@ -10,8 +10,8 @@ from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic, Resourc
 
 from messaging.registry.check import refusal, wanted_of
 from messaging.registry.client import RegistryClient
-from tests import evolution
 from tests.platform.conftest import CONTAINERS
+from tests.support import evolution
 
 TOOLS = """
     acls broker-api-versions configs console-consumer console-producer consumer-groups delete-records

@@ -5,7 +5,7 @@ Its state was recorded from that release. No Docker engine is asked: whatever di
 
 import shutil
 
-from tests import harness
+from tests.support import harness
 
 RECORDED = harness.ROOT / "tests" / "data" / "released"
 

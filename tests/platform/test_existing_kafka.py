@@ -22,19 +22,19 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from messaging.security import certificates
 from messaging.security.credentials import load
-from tests import foreign_cluster, harness
-from tests.course import build_node_client
-from tests.foreign_cluster import PASSWORD, USER
-from tests.machines import images_in_use
 from tests.platform import applications
+from tests.support import foreign_cluster, harness
+from tests.support.course import build_node_client
+from tests.support.foreign_cluster import PASSWORD, USER
+from tests.support.machines import images_in_use
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
     from messaging.security.certificates import Pair
-    from tests.foreign_cluster import ForeignCluster
-    from tests.harness import Workspace
+    from tests.support.foreign_cluster import ForeignCluster
+    from tests.support.harness import Workspace
 
 ADOPTED, IMPORTED, STRANGE, NEW = "sensor-data", "payments", "orders", "notifications"
 BEFORE = [f"written before {number}".encode() for number in range(20)]

@@ -7,8 +7,8 @@ import sys
 
 import pytest
 
-from tests import harness
-from tests.course import build_node_client
+from tests.support import harness
+from tests.support.course import build_node_client
 
 MANUAL = (harness.ROOT / "docs" / "clients.md").read_text()
 COMMANDS = {"python": [sys.executable], "js": ["node"]}

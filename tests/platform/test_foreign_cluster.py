@@ -7,16 +7,16 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests import foreign_cluster, harness
-from tests.foreign_cluster import PASSWORD, USER
 from tests.platform.plugins.driver import Driver, Refused, ours_only
+from tests.support import foreign_cluster, harness
+from tests.support.foreign_cluster import PASSWORD, USER
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from pathlib import Path
 
-    from tests.foreign_cluster import ForeignCluster
-    from tests.harness import Run
+    from tests.support.foreign_cluster import ForeignCluster
+    from tests.support.harness import Run
 
 
 @pytest.fixture(scope="module")

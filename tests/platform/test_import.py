@@ -13,8 +13,8 @@ from messaging.kafka.protocol import Address
 from messaging.registry.client import RegistryClient, SchemaReference
 from messaging.streams import catalogue
 from messaging.streams.topics import Promises, plan
-from tests import harness, importing
 from tests.platform import readings
+from tests.support import harness, importing
 
 PREFIX = f"import-{uuid.uuid4().hex[:6]}"
 SETTINGS = (

@@ -8,8 +8,8 @@ import pytest
 from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from tests import harness
-from tests.course import build_node_client
+from tests.support import harness
+from tests.support.course import build_node_client
 
 pytestmark = harness.needs("node", "npm")
 

@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from tests import harness
+from tests.support import harness
 
 pytestmark = harness.needs("git", "node", "npm")
 PROGRAM = """

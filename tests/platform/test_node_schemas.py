@@ -5,11 +5,11 @@ import subprocess
 
 import pytest
 
-from tests import harness
-from tests.course import build_node_client
 from tests.schema_cases.binary import alike, decimal_text, is_decimal, plain, shown
 from tests.schema_cases.cases import NEEDS_JAVA, cases
 from tests.schema_cases.schemas import PRIMITIVES
+from tests.support import harness
+from tests.support.course import build_node_client
 
 pytestmark = [harness.needs("node", "npm"), NEEDS_JAVA]
 

@@ -6,7 +6,7 @@ import uuid
 
 import pytest
 
-from tests import harness, package
+from tests.support import harness, package
 
 
 @pytest.fixture(scope="module")

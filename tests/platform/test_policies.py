@@ -9,7 +9,7 @@ import pytest
 
 from messaging.operations.importing.entries import FoundTopic, stream_entry, topic_entry
 from messaging.streams import catalogue
-from tests import manual
+from tests.support import manual
 
 DEFAULTS = {
     "cleanup.policy": "delete",

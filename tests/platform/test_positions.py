@@ -6,8 +6,8 @@ import uuid
 import pytest
 from confluent_kafka import Producer
 
-from tests import harness
-from tests.course import build_node_client
+from tests.support import harness
+from tests.support.course import build_node_client
 
 pytestmark = harness.needs("node", "npm")
 READERS = {

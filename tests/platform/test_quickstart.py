@@ -11,7 +11,7 @@ from dataclasses import replace
 import pytest
 
 from messaging import engine_ping
-from tests import harness
+from tests.support import harness
 
 pytestmark = harness.needs("git", "make")
 LOOPS = ("make test",)

@@ -11,9 +11,9 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from messaging.security import certificates
 from messaging.security.certificates import Pair
-from tests import harness
-from tests.course import build_node_client
 from tests.platform import applications
+from tests.support import harness
+from tests.support.course import build_node_client
 
 OWN = "ssl.certificate.pem"
 STREAM, QUEUE = "sensor-data", "sensor-data.dlq.poison"

@@ -13,9 +13,9 @@ import requests
 import yaml
 
 from messaging.streams import dead_letters
-from tests import harness
 from tests.platform import readings
 from tests.platform.conftest import CONTAINERS
+from tests.support import harness
 
 SENSOR = f"sensor-{uuid.uuid4().hex[:8]}"
 """Its reading is written once, and must be there to the end."""

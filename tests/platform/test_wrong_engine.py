@@ -10,7 +10,7 @@ from http.server import BaseHTTPRequestHandler
 
 import pytest
 
-from tests.engines import plain_pulumi, resources
+from tests.support.engines import plain_pulumi, resources
 
 
 class EmptyEngine(BaseHTTPRequestHandler):

@@ -10,12 +10,12 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests import cluster
+from tests.support import cluster
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from tests.harness import Workspace
+    from tests.support.harness import Workspace
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:

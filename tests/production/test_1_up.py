@@ -11,11 +11,11 @@ import pytest
 import requests
 from confluent_kafka.admin import AdminClient, ConfigResource, ResourceType
 
-from tests import harness
-from tests.cluster import BROKERS, CONTAINERS, REGISTRIES, entry, says_healthy, write_and_read
+from tests.support import harness
+from tests.support.cluster import BROKERS, CONTAINERS, REGISTRIES, entry, says_healthy, write_and_read
 
 if TYPE_CHECKING:
-    from tests.harness import Workspace
+    from tests.support.harness import Workspace
 
 STREAMS = (
     "sensor-data",

@@ -10,11 +10,11 @@ from typing import TYPE_CHECKING, Any
 import requests
 from confluent_kafka import Producer
 
-from tests.cluster import entry
-from tests.harness import ROOT, wait_for
+from tests.support.cluster import entry
+from tests.support.harness import ROOT, wait_for
 
 if TYPE_CHECKING:
-    from tests.harness import Workspace
+    from tests.support.harness import Workspace
 
 MONITORING = ROOT / "monitoring"
 NOTHING_YET = {"Dead letters in 10 minutes", "Consumer lag by group, as time"}

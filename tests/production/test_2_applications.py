@@ -12,15 +12,15 @@ from typing import TYPE_CHECKING, Any
 
 import fastavro
 
-from tests import harness
-from tests.cluster import UP_SECONDS, bootstrap, is_healthy, set_kafka
-from tests.course import Group, Stream, build_node_client
+from tests.support import harness
+from tests.support.cluster import UP_SECONDS, bootstrap, is_healthy, set_kafka
+from tests.support.course import Group, Stream, build_node_client
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
     from pathlib import Path
 
-    from tests.harness import Workspace
+    from tests.support.harness import Workspace
 
 SENDERS = {
     "python": [sys.executable, "tests/applications/sender.py"],

@@ -15,8 +15,8 @@ from confluent_kafka.admin import AdminClient
 
 from messaging.kafka import cluster as kafka
 from messaging.kafka.leadership import astray
-from tests import harness
-from tests.cluster import (
+from tests.support import harness
+from tests.support.cluster import (
     BROKERS,
     REGISTRIES,
     UP_SECONDS,
@@ -34,12 +34,12 @@ from tests.cluster import (
     says_healthy,
     set_kafka,
 )
-from tests.traffic import QUIET, Traffic
+from tests.support.traffic import QUIET, Traffic
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from tests.harness import Workspace
+    from tests.support.harness import Workspace
 
 
 @pytest.fixture(scope="module")

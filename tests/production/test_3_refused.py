@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests import harness
-from tests.cluster import BROKERS, change, ids
+from tests.support import harness
+from tests.support.cluster import BROKERS, change, ids
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from tests.harness import Workspace
+    from tests.support.harness import Workspace
 
 
 def test_an_empty_passphrase_makes_no_production_stack(tmp_path: Path) -> None:

@@ -12,9 +12,9 @@ from confluent_kafka.admin import AdminClient
 from messaging.admin.cluster import KafkaReader
 from messaging.registry.client import RegistryClient
 from messaging.registry.wire import HEADER
-from tests import harness
 from tests.schema_cases import tools
 from tests.schema_cases.binary import shown
+from tests.support import harness
 
 SIZE = {"partitions": 1, "retention": "1d"}
 

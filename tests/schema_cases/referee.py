@@ -8,7 +8,7 @@ import subprocess
 from dataclasses import dataclass
 from pathlib import Path
 
-from tests.harness import ROOT, needs
+from tests.support.harness import ROOT, needs
 
 NEEDS_JAVA = needs("mvn", "java", "javac")
 HERE = Path(__file__).parent

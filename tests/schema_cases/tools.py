@@ -9,14 +9,13 @@ import re
 from decimal import Decimal
 from functools import cache
 
-from tests.unit.reading.known import Registry
-
 from messaging.admin import record
 from messaging.admin.codec import TopicCodec
 from messaging.admin.model import Record
 from messaging.operations.produce.records import Outgoing
 from messaging.registry.wire import HEADER
 from tests.schema_cases.binary import is_decimal, plain, shown
+from tests.unit.admin.known import Registry
 from tests.unit.console.conftest import FakeKafka
 
 PAGE = "/clusters/c/topics/t/messages?mode=earliest"

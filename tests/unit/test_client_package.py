@@ -6,7 +6,7 @@ from zipfile import ZipFile
 
 import pytest
 
-from tests import package
+from tests.support import package
 
 NAME = "iot-platform-messaging-client"
 PROGRAM = """

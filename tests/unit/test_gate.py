@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from tests.harness import ROOT, needs
+from tests.support.harness import ROOT, needs
 
 
 @needs("actionlint")

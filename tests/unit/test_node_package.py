@@ -5,7 +5,7 @@ import json
 import pytest
 
 from host import packages
-from tests import harness
+from tests.support import harness
 
 FOLDER = harness.ROOT / "clients" / "node"
 SHARED = ("name", "version", "description", "license", "private", "engines", "dependencies")

@@ -12,7 +12,7 @@ import zipfile
 import pytest
 
 from messaging.streams import catalogue
-from tests import harness, package
+from tests.support import harness, package
 
 FOLDERS = ("components", "host", "images", "messaging", "monitoring", "plugins", "policies/guardrails")
 IMPORT = """

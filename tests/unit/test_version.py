@@ -5,7 +5,7 @@ import re
 import subprocess
 import tomllib
 
-from tests.harness import BIN, ROOT
+from tests.support.harness import BIN, ROOT
 
 
 def python_version(folder):

@@ -9,8 +9,6 @@ import fastavro
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from tests.unit.reading.known import Known
-from tests.unit.reading.test_record import messages
 
 from messaging.admin import record
 from messaging.admin.decode import MAX_PARSED_BYTES, MAX_TEXT, decode, has
@@ -18,6 +16,8 @@ from messaging.admin.model import Record
 from messaging.admin.parts import attempt
 from messaging.registry.client import RegisteredSchema, SchemaReference
 from messaging.registry.wire import Codec, Schema, WireError
+from tests.unit.admin.known import Known
+from tests.unit.admin.test_record import messages
 
 MOMENT = {"type": "long", "logicalType": "timestamp-millis"}
 NODE = {"type": "record", "name": "Node", "fields": [{"name": "next", "type": ["null", "Node"]}]}

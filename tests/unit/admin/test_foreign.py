@@ -3,11 +3,11 @@
 import json
 
 import pytest
-from tests.unit.reading.known import Known
 
 from messaging.admin import foreign, record
 from messaging.errors import MessagingError
 from messaging.registry.wire import Schema
+from tests.unit.admin.known import Known
 
 KCAT = {"topic": "t", "partition": 0, "offset": 0, "tstype": "create", "ts": 1767225600000, "broker": 1}
 KAF = {"partition": 0, "offset": 0, "timestamp": "2026-01-01T00:00:00Z"}

@@ -8,13 +8,13 @@ import struct
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from tests.unit.reading.known import Known
 
 from messaging.admin import record
 from messaging.admin.model import Record
 from messaging.avro.scalars import varint
 from messaging.errors import MessagingError
 from messaging.registry.wire import Schema, WireError
+from tests.unit.admin.known import Known
 
 PLAIN = {
     "null": st.just(b""),

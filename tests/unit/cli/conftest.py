@@ -6,8 +6,8 @@ from types import SimpleNamespace
 import pytest
 
 from messaging.cli.output import options
-from tests.unit.cli.fake_engine import Engine
-from tests.unit.cli.fake_pulumi import Pulumi
+from tests.fakes.docker_containers import Engine
+from tests.fakes.pulumi_cli import Pulumi
 
 
 @pytest.fixture(autouse=True)

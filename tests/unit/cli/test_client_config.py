@@ -10,7 +10,7 @@ from typer.testing import CliRunner
 from messaging.cli.main import app
 from messaging.client import settings
 from messaging.stack import pulumi_cli as command
-from tests.unit.cli.fake_pulumi import CONTAINER, docker, resource
+from tests.fakes.pulumi_cli import CONTAINER, docker, resource
 
 CA, OWN, KEY = (f"-----BEGIN {kind}-----\n{kind}\n-----END {kind}-----" for kind in ("CA", "OWN", "KEY"))
 PASSWORD = "it's $HOME `id`"

@@ -5,7 +5,7 @@ import json
 from typer.testing import CliRunner
 
 from messaging.cli.main import app
-from tests.unit.cli.fake_pulumi import CONTAINER, docker
+from tests.fakes.pulumi_cli import CONTAINER, docker
 
 
 def test_every_address_of_a_stack_is_told_and_a_login_only_where_there_is_one(pulumi):

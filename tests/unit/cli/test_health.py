@@ -12,8 +12,8 @@ from messaging.kafka.protocol import Address, NodeError
 from messaging.stack.containers import KafkaNodes, StackOnHost
 from messaging.stack.engines import Engine
 from messaging.stack.state_file import ProjectError
-from tests.unit.cli.fake_engine import OWNER, STOPPED
-from tests.unit.cli.fake_pulumi import CONTAINER, DYNAMIC, docker, resource
+from tests.fakes.docker_containers import OWNER, STOPPED
+from tests.fakes.pulumi_cli import CONTAINER, DYNAMIC, docker, resource
 
 
 @pytest.fixture(autouse=True)

@@ -19,9 +19,9 @@ from messaging.stack import project as projects
 from messaging.stack.containers import StackOnHost, on_host
 from messaging.stack.engines import engines_of
 from messaging.stack.state_file import ProjectError, find_project
-from tests.unit.cli.fake_engine import Engine
-from tests.unit.cli.fake_pulumi import CONTAINER, DYNAMIC, VOLUME, docker, resource
-from tests.unit.cli.lost_kafka import Kafka
+from tests.fakes.docker_containers import Engine
+from tests.fakes.lost_kafka import Kafka
+from tests.fakes.pulumi_cli import CONTAINER, DYNAMIC, VOLUME, docker, resource
 
 PLACES = {"a": "ssh://a", "b": "ssh://b", "c": "ssh://c"}
 

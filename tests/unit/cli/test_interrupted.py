@@ -8,9 +8,9 @@ from messaging.cli.repair import settle
 from messaging.operations.repair import killed_run
 from messaging.stack.containers import StackOnHost
 from messaging.stack.engines import Engine
-from tests.unit.cli.fake_engine import OWNER
-from tests.unit.cli.fake_pulumi import CONTAINER, TOPIC, docker, resource
-from tests.unit.cli.lost_kafka import Kafka
+from tests.fakes.docker_containers import OWNER
+from tests.fakes.lost_kafka import Kafka
+from tests.fakes.pulumi_cli import CONTAINER, TOPIC, docker, resource
 
 
 @pytest.fixture

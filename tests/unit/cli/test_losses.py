@@ -10,9 +10,9 @@ from messaging.stack.containers import StackOnHost
 from messaging.stack.declared import Loss
 from messaging.stack.engines import Engine
 from messaging.stack.state_file import ProjectError
-from tests.unit.cli.fake_engine import OWNER
-from tests.unit.cli.fake_pulumi import CONTAINER, DYNAMIC, TOPIC, VOLUME, resource, step
-from tests.unit.cli.lost_kafka import Kafka, state_of
+from tests.fakes.docker_containers import OWNER
+from tests.fakes.lost_kafka import Kafka, state_of
+from tests.fakes.pulumi_cli import CONTAINER, DYNAMIC, TOPIC, VOLUME, resource, step
 
 THINGS = "1 topics (readings) and 1 subjects (readings-value)"
 

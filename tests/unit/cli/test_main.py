@@ -13,8 +13,8 @@ from typer.testing import CliRunner
 from messaging.cli import main
 from messaging.stack import engines
 from messaging.stack.state_file import ProjectError
-from tests.unit.cli.fake_engine import STOPPED
-from tests.unit.cli.fake_pulumi import CONTAINER, docker, resource
+from tests.fakes.docker_containers import STOPPED
+from tests.fakes.pulumi_cli import CONTAINER, docker, resource
 
 MESSAGING = Path(sys.executable).with_name("messaging")
 

@@ -5,7 +5,6 @@ import struct
 from types import SimpleNamespace
 
 import pytest
-from tests.unit.reading.known import Registry
 
 from messaging.admin import messages as pages
 from messaging.admin import record
@@ -16,6 +15,7 @@ from messaging.admin.search import Texts
 from messaging.cli import messages
 from messaging.errors import MessagingError
 from messaging.operations.produce.records import Outgoing
+from tests.unit.admin.known import Registry
 from tests.unit.console.conftest import FakeKafka
 
 ORDER = {"type": "record", "name": "shop.Order", "fields": [{"name": "total", "type": "int"}]}

@@ -6,7 +6,7 @@ import pytest
 from typer.testing import CliRunner
 
 from messaging.cli.main import app
-from tests.unit.cli.fake_pulumi import TOPIC, step
+from tests.fakes.pulumi_cli import TOPIC, step
 
 VIOLATION = {"policyEvent": {"policyName": "p", "enforcementLevel": "mandatory", "message": "no"}}
 

@@ -1,4 +1,4 @@
-"""What a state forgets when a topic is given back. tests/importing.py does it on the real engine."""
+"""What a state forgets when a topic is given back. tests/support/importing.py does it on the real engine."""
 
 import pytest
 

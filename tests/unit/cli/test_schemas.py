@@ -7,10 +7,10 @@ import sys
 from pathlib import Path
 
 import pytest
-from tests.unit.reading.known import Registry
 
 from messaging.cli import schemas
 from messaging.errors import MessagingError
+from tests.unit.admin.known import Registry
 
 ROOT = Path(__file__).resolve().parents[3]
 

@@ -9,8 +9,8 @@ from messaging.stack import containers
 from messaging.stack.containers import StackOnHost
 from messaging.stack.engines import Engine
 from messaging.stack.state_file import ProjectError
-from tests.unit.cli.fake_engine import OWNER, PAUSED, STOPPED
-from tests.unit.cli.fake_pulumi import CONTAINER, docker
+from tests.fakes.docker_containers import OWNER, PAUSED, STOPPED
+from tests.fakes.pulumi_cli import CONTAINER, docker
 
 
 @pytest.fixture

@@ -6,7 +6,7 @@ import pytest
 
 from messaging.stack import state
 from messaging.stack.state_file import ProjectError
-from tests.unit.cli.fake_pulumi import CONTAINER, TOPIC, VOLUME, docker, resource
+from tests.fakes.pulumi_cli import CONTAINER, TOPIC, VOLUME, docker, resource
 
 
 def test_docker_objects_are_known_those_of_a_run_that_died_included(pulumi):

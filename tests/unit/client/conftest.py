@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from messaging.streams.dead_letters import queue_names
-from tests.unit.client.brokers import Broker
+from tests.fakes.client_brokers import Broker
 
 ROOT = Path(__file__).resolve().parents[3]
 BROKEN = json.loads((Path(__file__).parent / "broken_records.json").read_text())

@@ -12,7 +12,7 @@ import pytest
 from confluent_kafka import KafkaError, KafkaException
 
 from messaging.client import InvalidMessage, Producer, SettingsError, Undelivered
-from tests.unit.client.brokers import fail
+from tests.fakes.client_brokers import fail
 from tests.unit.client.conftest import ROOT
 
 SOON = {"delivery.timeout.ms": 300}

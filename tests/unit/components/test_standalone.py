@@ -2,7 +2,7 @@
 
 import runpy
 
-from tests import harness
+from tests.support import harness
 
 
 def test_the_example_makes_a_cluster_a_registry_and_a_stream(engine, configure, tmp_path, monkeypatch):

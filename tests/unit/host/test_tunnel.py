@@ -18,7 +18,7 @@ from host.tunnel import Tunnel
 from messaging.docker_engine import EngineError, NoAnswerError, connected
 from plugins.docker.connection import Connection
 from plugins.provider.resource import ProviderError
-from tests import harness, ssh
+from tests.support import harness, ssh
 
 ASK = """
 import sys

@@ -14,7 +14,7 @@ from host.errors import HostError
 from images import downloads
 from images.catalogue import PROJECT
 from images.steps import Log
-from tests.harness import needs
+from tests.support.harness import needs
 
 if TYPE_CHECKING:
     from pathlib import Path

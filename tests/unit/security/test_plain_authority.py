@@ -13,7 +13,7 @@ import requests
 from messaging.docker_engine import EngineError, connected
 from messaging.security.credentials import Credentials
 from messaging.security.http import session
-from tests.harness import needs
+from tests.support.harness import needs
 
 pytestmark = needs("openssl")
 

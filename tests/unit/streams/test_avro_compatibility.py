@@ -10,7 +10,7 @@ import pytest
 
 from messaging.avro import compatibility, schema
 from messaging.avro.compatibility import LEVELS, Rule, Version
-from tests.evolution import DECIMAL_ROW, ID, INNER, NO_DEFAULT, ROWS, Row, field, of, record
+from tests.support.evolution import DECIMAL_ROW, ID, INNER, NO_DEFAULT, ROWS, Row, field, of, record
 
 if TYPE_CHECKING:
     from messaging.avro.schema import AvroSchema

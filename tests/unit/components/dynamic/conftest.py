@@ -4,7 +4,7 @@ import pytest
 
 from components.dynamic import provider
 from messaging.kafka import cluster
-from tests.unit.components.dynamic.fake_brokers import Brokers
+from tests.fakes.broker_settings import Brokers
 
 
 class Time:

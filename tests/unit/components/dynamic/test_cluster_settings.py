@@ -5,7 +5,7 @@ import pytest
 from components.dynamic.cluster_settings import ClusterSettingsProvider
 from components.dynamic.provider import Refusal
 from messaging.kafka.availability import Partition
-from tests.unit.components.dynamic.fake_brokers import NODES, props
+from tests.fakes.broker_settings import NODES, props
 
 
 def test_another_cluster_at_a_brokers_address_is_told_nothing(brokers):

@@ -6,7 +6,7 @@ from components.dynamic.cluster_settings import ClusterSettingsProvider
 from components.dynamic.provider import PREVIEWING
 from messaging.kafka import cluster, wanted_topics
 from messaging.kafka.protocol import NodeError
-from tests.unit.components.dynamic.fake_brokers import props
+from tests.fakes.broker_settings import props
 
 WRONG = {"segment.bytes": "0"}
 

@@ -4,11 +4,11 @@ from contextlib import closing
 from types import SimpleNamespace
 
 import pytest
-from tests.unit.backup.test_batches import stored
 
 from messaging.kafka.protocol import NodeError
 from messaging.operations.backup import batches, log, records
 from messaging.operations.backup.archive import Reader, Writer
+from tests.unit.operations.backup.test_batches import stored
 
 CLUSTER = SimpleNamespace(metadata=lambda *_, **__: SimpleNamespace(topics={"t": None}))
 

@@ -3,11 +3,11 @@
 import json
 
 import pytest
-from tests.unit.backup.test_batches import read
 
 from messaging.operations.backup import batches
 from messaging.operations.backup.schema_ids import SchemaIds, subjects_of
 from messaging.operations.backup.schemas import NewIds
+from tests.unit.operations.backup.test_batches import read
 
 ORDER = json.dumps({"type": "record", "name": "Order", "fields": [{"name": "n", "type": "long"}]})
 SEVEN = b"\0\0\0\0\7"

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from plugins.cli import find, provide
-from tests.harness import needs
+from tests.support.harness import needs
 
 GO = """#!/bin/sh
 echo "$*" >> "$NOTES"

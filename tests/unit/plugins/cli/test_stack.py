@@ -11,7 +11,7 @@ from contextlib import suppress
 import pytest
 
 from plugins.cli import find
-from tests.harness import ROOT
+from tests.support.harness import ROOT
 
 pytestmark = pytest.mark.skipif(not find.DECIDED.exists(), reason="takes the Pulumi CLI: make tools")
 STORE_A_SECRET = ("config", "set", "--secret", "word", "of a test")

@@ -5,7 +5,7 @@ from messaging.kafka.availability import NO_BROKER, Partition, Quorum
 from messaging.kafka.cluster import Broker, View
 from messaging.kafka.protocol import Address, NodeError
 from messaging.stack.containers import StackOnHost
-from tests.unit.cli.fake_pulumi import CONTAINER, DYNAMIC, TOPIC, VOLUME, docker, resource
+from tests.fakes.pulumi_cli import CONTAINER, DYNAMIC, TOPIC, VOLUME, docker, resource
 
 
 def state_of(*brokers, copies, voters=3):

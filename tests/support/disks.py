@@ -9,7 +9,7 @@ import subprocess
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
-from tests import harness
+from tests.support import harness
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

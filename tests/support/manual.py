@@ -10,7 +10,7 @@ import yaml
 from messaging.security import certificates
 from messaging.streams import catalogue, schema_history
 from plugins.cli import find
-from tests import harness
+from tests.support import harness
 
 NO_ENGINE = "unix:///nowhere/docker.sock"
 _BLOCK = re.compile(r"(?ms)^ *```yaml\n(.*?)^ *```|^cat >>? schemas/streams\.yaml <<'END'\n(.*?)^END")

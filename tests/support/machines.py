@@ -23,7 +23,7 @@ import pytest
 import yaml
 
 from host.daemon import Daemon, share_processors
-from tests import harness, ssh
+from tests.support import harness, ssh
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

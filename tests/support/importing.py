@@ -17,7 +17,7 @@ from messaging.kafka.protocol import Address
 from messaging.naming import THROTTLES
 from messaging.registry.client import RegistryClient
 from messaging.streams import catalogue
-from tests import found_cluster, harness
+from tests.support import found_cluster, harness
 
 DAYS_90 = str(90 * 86_400_000)
 

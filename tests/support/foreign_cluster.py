@@ -25,8 +25,8 @@ from confluent_kafka.admin import (
 )
 
 from messaging.security import certificates
-from tests import harness
-from tests.machines import images_in_use
+from tests.support import harness
+from tests.support.machines import images_in_use
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING
 import pytest
 import requests
 
-from tests.harness import needs, wait_for
+from tests.support.harness import needs, wait_for
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

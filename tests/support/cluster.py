@@ -14,15 +14,15 @@ import yaml
 from confluent_kafka import Consumer, Producer, TopicPartition
 
 from messaging.kafka.protocol import Address
-from tests import harness
+from tests.support import harness
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from pathlib import Path
     from subprocess import Popen
 
-    from tests.harness import Workspace
-    from tests.traffic import Stretch
+    from tests.support.harness import Workspace
+    from tests.support.traffic import Stretch
 
 BROKERS = ("kafka-1", "kafka-2", "kafka-3")
 REGISTRIES = ("schema-registry-1", "schema-registry-2")

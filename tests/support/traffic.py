@@ -20,12 +20,12 @@ from confluent_kafka.admin import AdminClient, NewTopic
 from docker.errors import DockerException
 
 from messaging.kafka.protocol import Address, NodeError, ask
-from tests import harness
+from tests.support import harness
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from tests.harness import Workspace
+    from tests.support.harness import Workspace
 
 TOPIC = "traffic"
 SEEN = [TOPIC, "__consumer_offsets"]

@@ -2,7 +2,7 @@
 
 import json
 
-from tests.unit.cli.fake_engine import OWNER
+from tests.fakes.docker_containers import OWNER
 
 CONTAINER = "docker:index/container:Container"
 VOLUME = "docker:index/volume:Volume"

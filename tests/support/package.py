@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from packaging.requirements import Requirement
 
-from tests import harness
+from tests.support import harness
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

@@ -20,7 +20,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from messaging.registry.client import RegistryClient
 from messaging.streams.dead_letters import queue_names
-from tests import harness
+from tests.support import harness
 
 PARTITIONS = 6
 
