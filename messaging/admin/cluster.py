@@ -15,8 +15,8 @@ from confluent_kafka import KafkaError, KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource, ConfigSource, OffsetSpec, ResourceType
 
 from messaging.admin import model
-from messaging.admin.model import Described, Offsets, Place, Settings, Watermarks
-from messaging.admin.parts import Deadline, ReadError
+from messaging.admin.model import Described, Offsets, PartitionId, Settings, Watermarks
+from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.kafka.protocol import Address, Connection, NodeError, first, load
 from messaging.security.credentials import Credentials
 
@@ -86,29 +86,37 @@ class KafkaReader:
         """The effective configuration of each broker; brokers that do not answer are left out."""
         return self._configs(ResourceType.BROKER, brokers, deadline)
 
-    def watermarks(self, places: Sequence[Place], deadline: Deadline) -> dict[Place, Watermarks]:
+    def watermarks(
+        self, partitions: Sequence[PartitionId], deadline: Deadline
+    ) -> dict[PartitionId, Watermarks]:
         """First and next offset of each partition; partitions that do not answer are left out."""
-        lows = self._at(places, OffsetSpec.earliest(), deadline)
-        highs = self._at(places, OffsetSpec.latest(), deadline)
-        return {place: Watermarks(low=lows[place], high=highs[place]) for place in highs if place in lows}
+        lows = self._at(partitions, OffsetSpec.earliest(), deadline)
+        highs = self._at(partitions, OffsetSpec.latest(), deadline)
+        return {
+            partition: Watermarks(low=lows[partition], high=highs[partition])
+            for partition in highs
+            if partition in lows
+        }
 
-    def newest(self, places: Sequence[Place], deadline: Deadline) -> dict[Place, int]:
+    def newest(self, partitions: Sequence[PartitionId], deadline: Deadline) -> dict[PartitionId, int]:
         """Latest timestamp (ms since 1970) of each partition that has records."""
-        if not places or self._offers_max_timestamp(deadline):
-            answers = self._offsets(places, OffsetSpec.max_timestamp(), deadline)
-            return {place: answer.timestamp for place, answer in answers.items()}
-        marks = self.watermarks(places, deadline)
-        begin = {place: max(mark.low, mark.high - _TAIL) for place, mark in marks.items()}
-        end = {place: mark.high for place, mark in marks.items()}
+        if not partitions or self._offers_max_timestamp(deadline):
+            answers = self._offsets(partitions, OffsetSpec.max_timestamp(), deadline)
+            return {partition: answer.timestamp for partition, answer in answers.items()}
+        marks = self.watermarks(partitions, deadline)
+        begin = {partition: max(mark.low, mark.high - _TAIL) for partition, mark in marks.items()}
+        end = {partition: mark.high for partition, mark in marks.items()}
         records = sorted(
             (record.timestamp or 0, (record.topic, record.partition))
             for record in self.scan(begin, end, deadline, float("inf"))
         )
-        return {place: timestamp for timestamp, place in records}
+        return {partition: timestamp for timestamp, partition in records}
 
-    def offsets_at(self, places: Sequence[Place], timestamp: int, deadline: Deadline) -> dict[Place, int]:
+    def offsets_at(
+        self, partitions: Sequence[PartitionId], timestamp: int, deadline: Deadline
+    ) -> dict[PartitionId, int]:
         """First offset at or after `timestamp` (ms since 1970) of each partition that has one."""
-        return self._at(places, OffsetSpec.for_timestamp(timestamp), deadline)
+        return self._at(partitions, OffsetSpec.for_timestamp(timestamp), deadline)
 
     def groups(self, deadline: Deadline) -> Described:
         """All consumer groups without their members, and what could not be read."""
@@ -136,7 +144,7 @@ class KafkaReader:
 
         return coordinators.committed(self.addresses(deadline), groups, deadline) if groups else {}
 
-    def notes(self, group: str, deadline: Deadline) -> dict[Place, str]:
+    def notes(self, group: str, deadline: Deadline) -> dict[PartitionId, str]:
         """The metadata that was committed with the offsets of a group."""
         from messaging.admin import coordinators  # loads for half a second
 
@@ -180,15 +188,22 @@ class KafkaReader:
             (futures[name],) = answers.values()
         return {name: _entries(answer) for name, answer in _answers(futures, deadline).items()}
 
-    def _offsets(self, places: Sequence[Place], spec: OffsetSpec, deadline: Deadline) -> dict[Place, Any]:
+    def _offsets(
+        self, partitions: Sequence[PartitionId], spec: OffsetSpec, deadline: Deadline
+    ) -> dict[PartitionId, Any]:
         """The answers that arrived; the client uses a negative offset for those that did not."""
-        requests = {TopicPartition(*place): spec for place in places}
+        requests = {TopicPartition(*partition): spec for partition in partitions}
         answers = _answers(self._ask("list_offsets", deadline, requests) if requests else {}, deadline)
-        valid = ((place, answer) for place, answer in answers.items() if answer.offset >= 0)
-        return {(place.topic, place.partition): answer for place, answer in valid}
+        valid = ((partition, answer) for partition, answer in answers.items() if answer.offset >= 0)
+        return {(partition.topic, partition.partition): answer for partition, answer in valid}
 
-    def _at(self, places: Sequence[Place], spec: OffsetSpec, deadline: Deadline) -> dict[Place, int]:
-        return {place: answer.offset for place, answer in self._offsets(places, spec, deadline).items()}
+    def _at(
+        self, partitions: Sequence[PartitionId], spec: OffsetSpec, deadline: Deadline
+    ) -> dict[PartitionId, int]:
+        return {
+            partition: answer.offset
+            for partition, answer in self._offsets(partitions, spec, deadline).items()
+        }
 
     def _ask(self, method: str, deadline: Deadline, *arguments: Any) -> Any:
         """Calls a `method` of the admin client, if the cluster answers at all."""
@@ -260,10 +275,10 @@ def _answers(futures: Mapping[Any, Future[Any]], deadline: Deadline) -> dict[Any
 
 
 def _failure(error: KafkaException | KafkaError) -> str:
-    return f"Kafka did not answer: {words(error)}"
+    return f"Kafka did not answer: {error_text(error)}"
 
 
-def words(error: KafkaException | KafkaError) -> str:
+def error_text(error: KafkaException | KafkaError) -> str:
     """Kafka's words for an error."""
     cause = error.args[0] if isinstance(error, KafkaException) else error
     return str((isinstance(cause, KafkaError) and cause.str()) or cause).rstrip(".")

@@ -16,8 +16,8 @@ from kafka.protocol.api_message import ApiMessage
 from kafka.protocol.consumer import OffsetFetchRequest, OffsetFetchResponse
 from kafka.protocol.consumer.metadata import ConsumerProtocolAssignment
 
-from messaging.admin.model import Described, Group, Member, Offsets, Place
-from messaging.admin.parts import Deadline, ReadError
+from messaging.admin.model import Described, Group, Member, Offsets, PartitionId
+from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.kafka.protocol import Address, NodeError, UnknownRequestError, ask, call, error_name, first
 
 _PAUSE_SECONDS = 0.1
@@ -32,21 +32,23 @@ _Answers = tuple[list[tuple[int, Any]], set[str]]
 def committed(brokers: Sequence[Address], groups: Sequence[str], deadline: Deadline) -> dict[str, Offsets]:
     """Committed offsets of each group; groups whose coordinator does not answer are left out."""
     return {
-        group: {place: offset.committed_offset for place, offset in places.items()}
-        for group, places in _committed(brokers, groups, deadline).items()
+        group: {partition: offset.committed_offset for partition, offset in partitions.items()}
+        for group, partitions in _committed(brokers, groups, deadline).items()
     }
 
 
-def notes(brokers: Sequence[Address], group: str, deadline: Deadline) -> dict[Place, str]:
+def notes(brokers: Sequence[Address], group: str, deadline: Deadline) -> dict[PartitionId, str]:
     """The metadata that was committed with the offsets of a group."""
-    places = _committed(brokers, [group], deadline).get(group, {})
+    partitions = _committed(brokers, [group], deadline).get(group, {})
     # confluent-kafka also sends the zero at the end of the string.
-    return {place: offset.metadata.rstrip("\0") for place, offset in places.items() if offset.metadata}
+    return {
+        partition: offset.metadata.rstrip("\0") for partition, offset in partitions.items() if offset.metadata
+    }
 
 
 def _committed(
     brokers: Sequence[Address], groups: Sequence[str], deadline: Deadline
-) -> dict[str, dict[Place, Any]]:
+) -> dict[str, dict[PartitionId, Any]]:
     def offsets(names: Sequence[str]) -> Any:
         return OffsetFetchRequest(groups=[(name, None) for name in names], version=8)
 
@@ -103,13 +105,13 @@ def _ask(
                 if coordinator.error_code:
                     problems.add(f"Not all groups have a coordinator: {error_name(coordinator.error_code)}")
                 else:
-                    place = Address(host=coordinator.host, port=coordinator.port, login=brokers[0].login)
-                    of_broker[coordinator.node_id, place].append(coordinator.key)
+                    partition = Address(host=coordinator.host, port=coordinator.port, login=brokers[0].login)
+                    of_broker[coordinator.node_id, partition].append(coordinator.key)
         except NodeError as error:
             problems.add(f"Kafka did not tell of its groups: {error}")
-        for (broker, place), names in of_broker.items():
+        for (broker, partition), names in of_broker.items():
             try:
-                answer = ask(place, request(names), response, timeout=limit).groups
+                answer = ask(partition, request(names), response, timeout=limit).groups
             except NodeError as error:
                 if not (isinstance(error, UnknownRequestError) and response is DescribeGroupsResponse):
                     problems.add(f"Broker {broker} did not tell of its groups: {error}")
@@ -145,7 +147,7 @@ def _group(broker: int, group: Any) -> Group:
     )
 
 
-def _assigned(member: Any) -> Iterator[Place]:
+def _assigned(member: Any) -> Iterator[PartitionId]:
     if hasattr(member, "assignment"):
         topics = [
             (partition.topic_name, partition.partitions) for partition in member.assignment.topic_partitions

@@ -7,7 +7,7 @@ from typing import Any
 
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.model import Topic
-from messaging.admin.parts import Deadline, attempt
+from messaging.admin.timed_reads import Deadline, attempt
 from messaging.streams import dead_letters
 from messaging.streams.dead_letters import DeadLetterClass, queue_name
 
@@ -39,12 +39,12 @@ def summarize(cluster: KafkaReader, deadline: Deadline) -> dict[str, Any]:
     owners = {owner[0] for topic in topics if (owner := stream_of(topic))}
     names = sorted(name for name in owners if stream_of(name) is None)  # a queue is no stream
     queues = [queue for name in names for queue in queues_of(name, topics)]
-    places = [place for queue in queues for place in queue.places]
-    marks, no_counts = attempt(lambda: cluster.watermarks(places, deadline))
+    partitions = [partition for queue in queues for partition in queue.online_partitions]
+    marks, no_counts = attempt(lambda: cluster.watermarks(partitions, deadline))
     counts: Counter[str] = Counter()
     for (queue, _), mark in (marks or {}).items():
         counts[queue] += mark.count
-    filled = [place for place in places if counts[place[0]]]
+    filled = [partition for partition in partitions if counts[partition[0]]]
     arrivals, no_newest = attempt(lambda: cluster.newest(filled, deadline))
     newest: dict[str, int] = {}
     for (queue, _), moment in (arrivals or {}).items():

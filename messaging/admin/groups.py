@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.model import Group, Watermarks
-from messaging.admin.parts import Deadline, NotFoundError, ReadError, attempt
+from messaging.admin.timed_reads import Deadline, NotFoundError, ReadError, attempt
 
 MAX_GROUPS = 1_000
 
@@ -113,9 +113,13 @@ def _standings(
     members, silent_brokers = answer or ([], [])
     by_id = {member.id: member for member in members}
     described = [by_id.get(group.id, group) for group in groups]
-    in_use = {place for places in committed.values() for place in places}
-    in_use |= {place for group in described for member in group.members for place in member.assigned}
-    leaders = {place for topic in cluster.metadata(deadline).topics.values() for place in topic.places}
+    in_use = {partition for partition_ids in committed.values() for partition in partition_ids}
+    in_use |= {partition for group in described for member in group.members for partition in member.assigned}
+    leaders = {
+        partition
+        for topic in cluster.metadata(deadline).topics.values()
+        for partition in topic.online_partitions
+    }
     marks, no_marks = attempt(lambda: cluster.watermarks(sorted(in_use & leaders), deadline))
     silent = len(groups) - len(committed)
     problems = [*silent_brokers, no_offsets, no_members, no_marks]
@@ -127,16 +131,16 @@ def _standings(
     rows = []
     for group in described:
         stands = committed.get(group.id, {})
-        holders = {place: member.client_id for member in group.members for place in member.assigned}
+        holders = {partition: member.client_id for member in group.members for partition in member.assigned}
         partitions = tuple(
             PartitionLag(
-                topic=place[0],
-                partition=place[1],
-                committed=stands.get(place),
-                offsets=(marks or {}).get(place),
-                client_id=holders.get(place),
+                topic=partition[0],
+                partition=partition[1],
+                committed=stands.get(partition),
+                offsets=(marks or {}).get(partition),
+                client_id=holders.get(partition),
             )
-            for place in sorted({*stands, *holders})
+            for partition in sorted({*stands, *holders})
         )
         rows.append(GroupLag(group=group, partitions=partitions))
     return rows, [problem for problem in problems if problem]

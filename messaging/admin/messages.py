@@ -11,10 +11,10 @@ from typing import Any
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.codec import JsonSchema, TopicCodec
 from messaging.admin.decode import MAX_TEXT, SchemaLookup, Schemas, decode
-from messaging.admin.model import Offsets, Place, Record, Watermarks
-from messaging.admin.parts import Deadline, NotFoundError, ReadError, attempt
+from messaging.admin.model import Offsets, PartitionId, Record, Watermarks
 from messaging.admin.scan import LateError
 from messaging.admin.search import Search, Texts
+from messaging.admin.timed_reads import Deadline, NotFoundError, ReadError, attempt
 from messaging.admin.topics import find
 from messaging.registry.client import RegistryClient
 from messaging.registry.wire import HEADER, Schema, id_of
@@ -70,8 +70,10 @@ def read(
     partitions = [partition for partition in topic.partitions if query.partition in (None, partition.id)]
     if not partitions:
         raise NotFoundError(f"{name} has no partition {query.partition}; it has {len(topic.partitions)}")
-    places = [place for place in topic.places if query.partition in (None, place[1])]
-    marks = _range(cluster, places, query, deadline)
+    partition_ids = [
+        partition_id for partition_id in topic.online_partitions if query.partition in (None, partition_id[1])
+    ]
+    marks = _range(cluster, partition_ids, query, deadline)
     share = max(1, min(query.limit, MAX_MESSAGES // max(1, len(marks))))
     text = min(MAX_TEXT, MAX_PAGE_TEXT // (share * max(1, len(marks))))
     # without a registry, the wire format has no meaning
@@ -106,33 +108,33 @@ def read(
 
 
 def _range(
-    cluster: KafkaReader, places: Sequence[Place], query: Query, deadline: Deadline
-) -> dict[Place, Watermarks]:
+    cluster: KafkaReader, partitions: Sequence[PartitionId], query: Query, deadline: Deadline
+) -> dict[PartitionId, Watermarks]:
     """First and last offset of the query in each partition."""
 
     def at(time: int | None) -> Offsets | None:
-        return None if time is None else cluster.offsets_at(places, time, deadline)
+        return None if time is None else cluster.offsets_at(partitions, time, deadline)
 
-    marks = cluster.watermarks(places, deadline)
+    marks = cluster.watermarks(partitions, deadline)
     begin, end = at(query.since), at(query.until)
     ranges = {}
-    for place, mark in marks.items():
-        high = mark.high if end is None else min(end.get(place, mark.high), mark.high)
-        low = mark.low if begin is None else begin.get(place, mark.high)
+    for partition, mark in marks.items():
+        high = mark.high if end is None else min(end.get(partition, mark.high), mark.high)
+        low = mark.low if begin is None else begin.get(partition, mark.high)
         low = max(low, mark.low, query.offset or 0)
         if query.rest is not None:
-            rest = query.rest.get(place[1])
+            rest = query.rest.get(partition[1])
             if query.mode == "newest":
                 high = low if rest is None else min(high, rest)
             else:
                 low = high if rest is None else max(low, rest)
-        ranges[place] = Watermarks(low=min(low, high), high=high)
+        ranges[partition] = Watermarks(low=min(low, high), high=high)
     return ranges
 
 
 def newest(
     read: Callable[[Offsets, Offsets], Iterator[_Shown]],
-    marks: Mapping[Place, Watermarks],
+    marks: Mapping[PartitionId, Watermarks],
     most: int,
     at_once: int,
     deadline: Deadline | None = None,
@@ -142,24 +144,30 @@ def newest(
     Offsets do not tell how many records there are, or how large. So ranges are read backwards from the end,
     each longer than the last, beginning with `at_once` offsets and limited by the remaining time.
     """
-    shown: dict[Place, list[_Shown]] = {place: [] for place in marks}
-    begin = {place: mark.high for place, mark in marks.items()}
+    shown: dict[PartitionId, list[_Shown]] = {partition: [] for partition in marks}
+    begin = {partition: mark.high for partition, mark in marks.items()}
     length, late, is_first = at_once, False, True
     while not late:
         started = time.monotonic()
-        left = [place for place in marks if len(shown[place]) < most and begin[place] > marks[place].low]
+        left = [
+            partition
+            for partition in marks
+            if len(shown[partition]) < most and begin[partition] > marks[partition].low
+        ]
         if not left:
             break
-        end = {place: begin[place] for place in left}
-        begin |= {place: max(marks[place].low, last - length) for place, last in end.items()}
-        more: dict[Place, deque[_Shown]] = {place: deque(maxlen=most - len(shown[place])) for place in end}
+        end = {partition: begin[partition] for partition in left}
+        begin |= {partition: max(marks[partition].low, last - length) for partition, last in end.items()}
+        more: dict[PartitionId, deque[_Shown]] = {
+            partition: deque(maxlen=most - len(shown[partition])) for partition in end
+        }
         try:
-            for message in read({place: begin[place] for place in end}, end):
+            for message in read({partition: begin[partition] for partition in end}, end):
                 more[message["topic"], message["partition"]].append(message)
         except LateError:
             late = True
         if not late or is_first:  # if a later range is short, it lacks its newest
-            shown |= {place: [*older, *shown[place]] for place, older in more.items()}
+            shown |= {partition: [*older, *shown[partition]] for partition, older in more.items()}
         is_first = False
         length = _longer(length, started, deadline)
     return [message for messages in shown.values() for message in messages], late
@@ -167,7 +175,7 @@ def newest(
 
 def _earliest(
     read: Callable[..., Iterator[_Shown]],
-    marks: Mapping[Place, Watermarks],
+    marks: Mapping[PartitionId, Watermarks],
     most: int,
     deadline: Deadline,
     at_once: int | None,
@@ -176,18 +184,22 @@ def _earliest(
 
     Partitions are read in ranges of at least `at_once` offsets, so that none gets far ahead of the others.
     """
-    shown: dict[Place, list[_Shown]] = {place: [] for place in marks}
-    end = {place: mark.low for place, mark in marks.items()}
+    shown: dict[PartitionId, list[_Shown]] = {partition: [] for partition in marks}
+    end = {partition: mark.low for partition, mark in marks.items()}
     length, late = at_once or max((mark.count for mark in marks.values()), default=0), False
     while not late:
-        left = [place for place in marks if len(shown[place]) < most and end[place] < marks[place].high]
+        left = [
+            partition
+            for partition in marks
+            if len(shown[partition]) < most and end[partition] < marks[partition].high
+        ]
         if not left:
             break
         started = time.monotonic()
-        begin = {place: end[place] for place in left}
-        end |= {place: min(marks[place].high, first + length) for place, first in begin.items()}
+        begin = {partition: end[partition] for partition in left}
+        end |= {partition: min(marks[partition].high, first + length) for partition, first in begin.items()}
         try:
-            for message in read(begin, {place: end[place] for place in left}, most):
+            for message in read(begin, {partition: end[partition] for partition in left}, most):
                 messages = shown[message["topic"], message["partition"]]
                 messages += [message] if len(messages) < most else []
         except LateError:

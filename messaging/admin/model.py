@@ -6,8 +6,8 @@ from dataclasses import dataclass
 from confluent_kafka.admin import BrokerMetadata
 
 # Topic and partition id.
-Place = tuple[str, int]
-Offsets = dict[Place, int]
+PartitionId = tuple[str, int]
+Offsets = dict[PartitionId, int]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -53,7 +53,7 @@ class Topic:
         return sum(partition.leader is None for partition in self.partitions)
 
     @property
-    def places(self) -> tuple[Place, ...]:
+    def online_partitions(self) -> tuple[PartitionId, ...]:
         """The partitions with a leader, which can answer requests for offsets."""
         return tuple(
             (self.name, partition.id) for partition in self.partitions if partition.leader is not None
@@ -116,7 +116,7 @@ class Member:
     id: str
     client_id: str
     host: str
-    assigned: tuple[Place, ...]
+    assigned: tuple[PartitionId, ...]
 
 
 @dataclass(frozen=True, kw_only=True)

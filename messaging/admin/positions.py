@@ -60,9 +60,9 @@ def position(text: str) -> Position:
 
 def stretch(text: str) -> tuple[Position, Position]:
     """Parses a range; without an end, it goes to the end of the partition."""
-    for place in (len(text), *(place for place, letter in enumerate(text) if letter == ":")):
+    for partition in (len(text), *(partition for partition, letter in enumerate(text) if letter == ":")):
         with suppress(PositionError):  # times contain colons, too
-            return position(text[:place] or "start"), position(text[place + 1 :] or "end")
+            return position(text[:partition] or "start"), position(text[partition + 1 :] or "end")
     return position(text), END  # reports the valid forms
 
 

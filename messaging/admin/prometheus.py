@@ -6,7 +6,7 @@ from typing import Any
 
 import requests
 
-from messaging.admin.parts import Deadline, ReadError
+from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.security.credentials import Login
 from messaging.security.http import session
 

@@ -7,7 +7,7 @@ from typing import Any
 from confluent_kafka import TIMESTAMP_NOT_AVAILABLE, Consumer, KafkaError, KafkaException, TopicPartition
 
 from messaging.admin.model import Offsets, Record
-from messaging.admin.parts import Deadline, ReadError
+from messaging.admin.timed_reads import Deadline, ReadError
 
 BATCH = 500
 SILENCE_SECONDS = 30.0
@@ -31,7 +31,7 @@ def scan(
     `client` has librdkafka's settings for the cluster. Without an `end` it never stops by itself, with a
     `deadline` it raises a LateError. It returns at most `most` records of each partition.
     """
-    left = {place: most for place in begin if end is None or begin[place] < end[place]}
+    left = {partition: most for partition in begin if end is None or begin[partition] < end[partition]}
     if not left:
         return
     settings = {
@@ -48,7 +48,7 @@ def scan(
     consumer: Consumer | None = None
     try:
         consumer = Consumer(settings)
-        consumer.assign([TopicPartition(*place, begin[place]) for place in sorted(left)])
+        consumer.assign([TopicPartition(*partition, begin[partition]) for partition in sorted(left)])
         while left:
             if deadline and not deadline.left():
                 raise LateError("Kafka gave no records in time")
@@ -60,16 +60,18 @@ def scan(
             # The deadline is checked at each record.
             more = [] if first is None or deadline else consumer.consume(BATCH, 0)
             for message in () if first is None else (first, *more):
-                place, offset = (message.topic(), message.partition()), message.offset()
-                if _goes_on(message.error()) or place not in left:
+                partition, offset = (message.topic(), message.partition()), message.offset()
+                if _goes_on(message.error()) or partition not in left:
                     continue
                 is_record = message.error() is None
-                if is_record and (end is None or offset < end[place]):
-                    left[place] -= 1
+                if is_record and (end is None or offset < end[partition]):
+                    left[partition] -= 1
                     yield _record(message)
-                if not left[place] or (end is not None and (not is_record or offset >= end[place] - 1)):
-                    del left[place]
-                    consumer.pause([TopicPartition(*place)])
+                if not left[partition] or (
+                    end is not None and (not is_record or offset >= end[partition] - 1)
+                ):
+                    del left[partition]
+                    consumer.pause([TopicPartition(*partition)])
     except KafkaException as error:
         raise ReadError(f"Kafka did not give the records: {error.args[0].str()}") from error
     finally:

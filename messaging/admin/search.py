@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from messaging.admin.decode import Schemas, has
-from messaging.admin.model import Offsets, Place, Record, Watermarks
+from messaging.admin.model import Offsets, PartitionId, Record, Watermarks
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -34,28 +34,28 @@ class Search:
         self,
         texts: Texts,
         schemas: Schemas,
-        marks: Mapping[Place, Watermarks],
+        marks: Mapping[PartitionId, Watermarks],
         *,
         backwards: bool,
     ) -> None:
         self._texts = texts
         self._schemas = schemas
         self._backwards = backwards
-        self._start = {place: mark.high if backwards else mark.low for place, mark in marks.items()}
-        self._goal = {place: mark.low if backwards else mark.high for place, mark in marks.items()}
+        self._start = {partition: mark.high if backwards else mark.low for partition, mark in marks.items()}
+        self._goal = {partition: mark.low if backwards else mark.high for partition, mark in marks.items()}
         self._reached = dict(self._start)
         self._problems: set[str] = set()
-        self._times: dict[Place, int | None] = {}
+        self._times: dict[PartitionId, int | None] = {}
         """The timestamp of the last record that was searched in each partition."""
 
     def fitting(self, records: Iterator[Record], begin: Offsets, end: Offsets) -> Iterator[Record]:
         """The matching records between two offsets of each partition."""
-        first: dict[Place, int | None] = {}
+        first: dict[PartitionId, int | None] = {}
         for record in records:
-            place = (record.topic, record.partition)
-            first.setdefault(place, record.timestamp)
+            partition = (record.topic, record.partition)
+            first.setdefault(partition, record.timestamp)
             if not self._backwards:
-                self._reached[place], self._times[place] = record.offset + 1, record.timestamp
+                self._reached[partition], self._times[partition] = record.offset + 1, record.timestamp
             if self._texts.are_in(record, self._schemas, self._problems):
                 yield record
         self._reached |= begin if self._backwards else end
@@ -68,19 +68,25 @@ class Search:
         1970). ``rest`` has the partitions and offsets to continue from, None at the end. ``problem`` says why
         records could not be decoded.
         """
-        shown: dict[Place, list[Mapping[str, Any]]] = {}
+        shown: dict[PartitionId, list[Mapping[str, Any]]] = {}
         for message in page:
             shown.setdefault((message["topic"], message["partition"]), []).append(message)
-        for place, messages in shown.items():
+        for partition_id, messages in shown.items():
             if len(messages) >= most:  # more matches may follow, which were left out
                 ends = sorted(messages, key=lambda message: int(message["offset"]))
                 last = ends[0 if self._backwards else -1]
-                self._reached[place] = last["offset"] + (not self._backwards)
-                self._times[place] = last["timestamp"]
-        left = {place: offset for place, offset in self._reached.items() if offset != self._goal[place]}
-        times = [time for place in left if (time := self._times.get(place)) is not None]
+                self._reached[partition_id] = last["offset"] + (not self._backwards)
+                self._times[partition_id] = last["timestamp"]
+        left = {
+            partition_id: offset
+            for partition_id, offset in self._reached.items()
+            if offset != self._goal[partition_id]
+        }
+        times = [time for partition_id in left if (time := self._times.get(partition_id)) is not None]
         return {
-            "messages": sum(abs(offset - self._start[place]) for place, offset in self._reached.items()),
+            "messages": sum(
+                abs(offset - self._start[partition_id]) for partition_id, offset in self._reached.items()
+            ),
             "time": (max if self._backwards else min)(times, default=None),
             "problem": min(self._problems, default=None),
             "rest": ",".join(f"{partition}:{offset}" for (_, partition), offset in left.items()) or None,

@@ -5,7 +5,7 @@ import json
 from functools import partial
 from typing import Any
 
-from messaging.admin.parts import Deadline, NotFoundError, attempt
+from messaging.admin.timed_reads import Deadline, NotFoundError, attempt
 from messaging.registry.client import RegisteredSchema, RegistryClient
 
 MAX_SUBJECTS = 200

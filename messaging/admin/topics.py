@@ -6,8 +6,8 @@ from typing import Any
 
 from messaging.admin import dead_letters
 from messaging.admin.cluster import KafkaReader
-from messaging.admin.model import ConfigEntry, Place, Topic, Watermarks
-from messaging.admin.parts import Deadline, NotFoundError, attempt
+from messaging.admin.model import ConfigEntry, PartitionId, Topic, Watermarks
+from messaging.admin.timed_reads import Deadline, NotFoundError, attempt
 
 PAGE_ROWS = 100
 
@@ -38,8 +38,13 @@ def list_topics(
     number = min(number, pages)
     shown = topics[(number - 1) * PAGE_ROWS : number * PAGE_ROWS]
     letters = {topic.name: dead_letters.queues_of(topic.name, existing) for topic in shown}
-    places = {place for topic in shown for owner in (topic, *letters[topic.name]) for place in owner.places}
-    marks, problem = attempt(lambda: cluster.watermarks(sorted(places), deadline))
+    partitions = {
+        partition
+        for topic in shown
+        for owner in (topic, *letters[topic.name])
+        for partition in owner.online_partitions
+    }
+    marks, problem = attempt(lambda: cluster.watermarks(sorted(partitions), deadline))
     rows = [
         {
             "name": topic.name,
@@ -68,7 +73,7 @@ def find(cluster: KafkaReader, name: str, deadline: Deadline) -> Topic:
 def detail(cluster: KafkaReader, name: str, deadline: Deadline) -> dict[str, Any]:
     """The topic `name` with the offsets of its partitions; a NotFoundError if there is none."""
     topic = find(cluster, name, deadline)
-    read, problem = attempt(lambda: cluster.watermarks(topic.places, deadline))
+    read, problem = attempt(lambda: cluster.watermarks(topic.online_partitions, deadline))
     marks = read or {}
     rows = [
         {"partition": partition, "offsets": marks.get((name, partition.id))} for partition in topic.partitions
@@ -82,7 +87,12 @@ def configuration(cluster: KafkaReader, name: str, deadline: Deadline) -> tuple[
     return tuple(sorted(cluster.topic_config(name, deadline), key=lambda entry: (entry.default, entry.name)))
 
 
-def messages_in(topics: Sequence[Topic], marks: Mapping[Place, Watermarks]) -> int | None:
+def messages_in(topics: Sequence[Topic], marks: Mapping[PartitionId, Watermarks]) -> int | None:
     """Number of messages in topics, by their offsets; None without topics, or if a partition is silent."""
-    counts = [marks[place].count for topic in topics for place in topic.places if place in marks]
+    counts = [
+        marks[partition].count
+        for topic in topics
+        for partition in topic.online_partitions
+        if partition in marks
+    ]
     return sum(counts) if topics and len(counts) == sum(len(topic.partitions) for topic in topics) else None

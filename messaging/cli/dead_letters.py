@@ -14,18 +14,18 @@ from messaging.admin.alter import groups, topic_setting
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.codec import TopicCodec
 from messaging.admin.messages import newest
-from messaging.admin.model import Offsets, Place, Record, Topic, Watermarks
-from messaging.admin.parts import ReadError
+from messaging.admin.model import Offsets, PartitionId, Record, Topic, Watermarks
 from messaging.admin.record import document
 from messaging.admin.scan import scan
+from messaging.admin.timed_reads import ReadError
 from messaging.cli import output
 from messaging.cli.messages import consume, decoder, is_like, producer_of, settings_of
 from messaging.cli.output import Form, options
 from messaging.operations.replay import ledger
-from messaging.operations.replay import replay as replaying
+from messaging.operations.replay import messages as replaying
 from messaging.operations.replay.compacted import CompactedStream
+from messaging.operations.replay.dead_letter_text import text_of
 from messaging.operations.replay.ledger import QueueLedger
-from messaging.operations.replay.letter_text import text_of
 from messaging.stack import connection
 from messaging.stack.state_file import ProjectError
 
@@ -49,7 +49,7 @@ def list_(every: Annotated[bool, typer.Option("--all", help="Empty queues, too."
     rows = []
     for queue in (one for stream in found["streams"] for one in stream["queues"]):
         if queue["exists"] and (every or queue["messages"]):
-            places = connection.topic(cluster, queue["name"]).places
+            places = connection.topic(cluster, queue["name"]).online_partitions
             marks = cluster.watermarks(places, connection.deadline())
             recent = cluster.offsets_at(places, an_hour_ago, connection.deadline())
             row = {"queue": queue["name"], "class": queue["error_class"], "messages": queue["messages"]}
@@ -218,7 +218,7 @@ def _newest(
     def read(begin: Offsets, end: Offsets) -> Iterator[dict[str, Any]]:
         return filter(chosen, (document(one, codec) for one in scan(cluster.client, begin, end)))
 
-    marks = cluster.watermarks(queue.places, connection.deadline())
+    marks = cluster.watermarks(queue.online_partitions, connection.deadline())
     letters, _ = newest(read, marks, most, at_once=most)
     return sorted(letters, key=lambda one: str(one["timestamp"]))[-most:]
 
@@ -235,7 +235,9 @@ def _is_compacted(cluster: KafkaReader, stream: str) -> bool:
     return any(entry.name == "cleanup.policy" and "compact" in (entry.value or "") for entry in settings)
 
 
-def _waiting(cluster: KafkaReader, marks: Mapping[Place, Watermarks], book: QueueLedger) -> Iterator[Record]:
+def _waiting(
+    cluster: KafkaReader, marks: Mapping[PartitionId, Watermarks], book: QueueLedger
+) -> Iterator[Record]:
     """The letters of a queue that were not replayed."""
     first = {place: partition.first for place, partition in book.partitions.items()}
     for record in scan(cluster.client, first, {place: mark.high for place, mark in marks.items()}):
@@ -268,8 +270,8 @@ def _queues(cluster: KafkaReader, name: str, error_class: str) -> list[Topic]:
     return chosen
 
 
-def _book(cluster: KafkaReader, queue: Topic) -> tuple[Mapping[Place, Watermarks], QueueLedger]:
+def _book(cluster: KafkaReader, queue: Topic) -> tuple[Mapping[PartitionId, Watermarks], QueueLedger]:
     """What a queue holds, and what of it was brought back."""
-    marks = cluster.watermarks(queue.places, connection.deadline())
+    marks = cluster.watermarks(queue.online_partitions, connection.deadline())
     starts = {place: one.low for place, one in marks.items()}
     return marks, ledger.read(cluster, queue.name, starts, output.note)

@@ -6,11 +6,11 @@ from typing import Annotated, Any
 import typer
 
 from messaging.admin import groups
-from messaging.admin.alter.answers import answer
 from messaging.admin.alter.groups import IDLE, commit
+from messaging.admin.alter.results import answer
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.groups import GroupLag
-from messaging.admin.model import Place
+from messaging.admin.model import PartitionId
 from messaging.admin.positions import GRAMMAR, Position, position
 from messaging.cli import output
 from messaging.cli.output import Execute, Form, Internal, Watch, Yes, options
@@ -156,7 +156,9 @@ def _standing(lag: GroupLag) -> list[dict[str, Any]]:
     ]
 
 
-def _places(cluster: KafkaReader, chosen: Iterable[str] | None, committed: Iterable[Place]) -> list[Place]:
+def _places(
+    cluster: KafkaReader, chosen: Iterable[str] | None, committed: Iterable[PartitionId]
+) -> list[PartitionId]:
     """The chosen partitions: all with committed offsets, or those of topics."""
     topics = cluster.metadata(connection.deadline()).topics
     places = [] if chosen else [place for place in committed if place[0] in topics]

@@ -12,8 +12,8 @@ import requests
 import typer
 
 from messaging.admin import formats, groups
-from messaging.admin.parts import Deadline, ReadError
 from messaging.admin.prometheus import Prometheus
+from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.cli import output
 from messaging.cli.output import Watch, note, options
 from messaging.errors import MessagingError

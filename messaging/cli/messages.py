@@ -12,14 +12,14 @@ from typing import Annotated, Any, NamedTuple
 import typer
 from confluent_kafka import KafkaError, KafkaException, Producer
 
-from messaging.admin.cluster import KafkaReader, words
+from messaging.admin.cluster import KafkaReader, error_text
 from messaging.admin.codec import TopicCodec
 from messaging.admin.messages import newest
 from messaging.admin.model import Offsets
-from messaging.admin.parts import attempt
 from messaging.admin.positions import GRAMMAR, stretch
 from messaging.admin.record import document, line
 from messaging.admin.scan import scan
+from messaging.admin.timed_reads import attempt
 from messaging.admin.topics import fits
 from messaging.avro.scalars import FractionWarning
 from messaging.cli.output import Follow, Form, TopicName, note, options, show_result
@@ -252,7 +252,7 @@ def send(cluster: KafkaReader, topic: str, messages: Iterable[dict[str, Any]], l
         producer.flush(SECONDS + 5)
     if failures:
         problem = failures[0]
-        reason = str(problem) if isinstance(problem, MessagingError) else words(problem)
+        reason = str(problem) if isinstance(problem, MessagingError) else error_text(problem)
         raise ProjectError(f"{sent - len(failures)} were written to {topic}, then: {reason}")
     return sent
 

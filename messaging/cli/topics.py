@@ -17,10 +17,10 @@ from confluent_kafka.admin import (
 )
 
 from messaging.admin import dead_letters
-from messaging.admin.alter.answers import answer
+from messaging.admin.alter.results import answer
 from messaging.admin.cluster import KafkaReader
-from messaging.admin.model import Partition, Place, Topic, Watermarks
-from messaging.admin.parts import attempt
+from messaging.admin.model import Partition, PartitionId, Topic, Watermarks
+from messaging.admin.timed_reads import attempt
 from messaging.admin.topics import fits, messages_in
 from messaging.cli import output
 from messaging.cli.output import DryRun, Form, Internal, TopicName, TopicNames, Yes, options
@@ -57,7 +57,9 @@ def list_(
         return
     listed = shown if every else dead_letters.without_queues(shown)
     queues = {topic.name: dead_letters.queues_of(topic.name, there) for topic in listed}
-    places = sorted({place for found in queues.values() for queue in found for place in queue.places})
+    places = sorted(
+        {place for found in queues.values() for queue in found for place in queue.online_partitions}
+    )
     marks, problem = attempt(lambda: cluster.watermarks(places, connection.deadline()))
     output.show(
         [_brief(topic) | {"deadLetters": messages_in(queues[topic.name], marks or {})} for topic in listed]
@@ -82,7 +84,9 @@ def describe(
     there = cluster.metadata(connection.deadline()).topics.values()
     named = [connection.topic(cluster, name) for name in names or ()]
     chosen = named or [topic for topic in there if not topic.internal]
-    marks = cluster.watermarks([place for topic in chosen for place in topic.places], connection.deadline())
+    marks = cluster.watermarks(
+        [place for topic in chosen for place in topic.online_partitions], connection.deadline()
+    )
     sizes = _sizes(cluster)
     readers = groups.list_groups(cluster, connection.deadline(), most=_MOST_GROUPS).rows
     rows: list[dict[str, Any]] = []
@@ -90,7 +94,7 @@ def describe(
     for topic in chosen:
         partitions = [_partition(topic, partition, marks, sizes) for partition in topic.partitions]
         size = sum(partition["bytes"] or 0 for partition in partitions)
-        own_marks = {place: marks[place] for place in topic.places if place in marks}
+        own_marks = {place: marks[place] for place in topic.online_partitions if place in marks}
         counted = _counted(cluster, own_marks) if named and size <= _READ * topic.replication else None
         by_offsets += [topic.name] if counted is None else []
         reading = [
@@ -159,7 +163,8 @@ def delete(names: TopicNames, yes: Yes = False) -> None:
     admin = connection.own(platform, cluster)
     for topic in found:
         count = sum(
-            watermark.count for watermark in cluster.watermarks(topic.places, connection.deadline()).values()
+            watermark.count
+            for watermark in cluster.watermarks(topic.online_partitions, connection.deadline()).values()
         )
         loss = f"This deletes {topic.name} of {platform.name} with up to {count:,} messages"
         if topic.name in platform.topics:
@@ -224,7 +229,7 @@ def trim(
 
     platform, cluster = connection.connect()
     topic = connection.topic(cluster, name)
-    marks = cluster.watermarks(topic.places, connection.deadline())
+    marks = cluster.watermarks(topic.online_partitions, connection.deadline())
     ends = connection.offsets(cluster, marks, position(before))
     lost = sum(ends[place] - marks[place].low for place in marks)
     admin = connection.own(platform, cluster)
@@ -271,7 +276,7 @@ def _brief(topic: Topic) -> dict[str, Any]:
 
 
 def _partition(
-    topic: Topic, one: Partition, marks: Mapping[Place, Watermarks], sizes: Mapping[Place, int]
+    topic: Topic, one: Partition, marks: Mapping[PartitionId, Watermarks], sizes: Mapping[PartitionId, int]
 ) -> dict[str, Any]:
     place = (topic.name, one.id)
     return {
@@ -285,7 +290,7 @@ def _partition(
     }
 
 
-def _counted(cluster: KafkaReader, marks: Mapping[Place, Watermarks]) -> int | None:
+def _counted(cluster: KafkaReader, marks: Mapping[PartitionId, Watermarks]) -> int | None:
     """How many messages a consumer gets of these partitions; None if they cannot be read."""
     from messaging.kafka.protocol import NodeError
     from messaging.operations.backup import batches
@@ -304,12 +309,12 @@ def _counted(cluster: KafkaReader, marks: Mapping[Place, Watermarks]) -> int | N
     return count
 
 
-def _sizes(cluster: KafkaReader) -> dict[Place, int]:
+def _sizes(cluster: KafkaReader) -> dict[PartitionId, int]:
     """Bytes on the disks of all brokers that answer."""
     from messaging.kafka.cluster import log_sizes
     from messaging.kafka.protocol import NodeError
 
-    found: Counter[Place] = Counter()
+    found: Counter[PartitionId] = Counter()
     for broker in cluster.addresses(connection.deadline()):
         try:
             found.update(log_sizes(broker))

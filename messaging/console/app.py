@@ -14,7 +14,7 @@ from werkzeug.exceptions import HTTPException, MethodNotAllowed
 
 from messaging.admin import coordinators, formats  # noqa: F401 - no page should wait for coordinators to load
 from messaging.admin.dead_letters import SUFFIXES
-from messaging.admin.parts import gather
+from messaging.admin.timed_reads import gather
 from messaging.console import metrics, views
 from messaging.console.views import Cluster, View
 

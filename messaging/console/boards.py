@@ -14,8 +14,8 @@ from pathlib import Path
 from typing import Any
 
 from messaging.admin import formats
-from messaging.admin.parts import Deadline
 from messaging.admin.prometheus import Prometheus
+from messaging.admin.timed_reads import Deadline
 
 FOLDER = Path("/etc/dashboards")
 WIDTH, HEIGHT = 600, 180

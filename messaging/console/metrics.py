@@ -10,8 +10,8 @@ from itertools import chain
 
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.groups import GroupLag, list_groups
-from messaging.admin.model import Metadata, Place, Watermarks
-from messaging.admin.parts import Deadline, attempt, gather
+from messaging.admin.model import Metadata, PartitionId, Watermarks
+from messaging.admin.timed_reads import Deadline, attempt, gather
 
 CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8"
 
@@ -36,7 +36,7 @@ def scrape(clusters: Mapping[str, KafkaReader]) -> str:
 
 def _offsets(cluster: KafkaReader, deadline: Deadline) -> _Samples:
     metadata = cluster.metadata(deadline)
-    places = [place for topic in metadata.topics.values() for place in topic.places]
+    places = [place for topic in metadata.topics.values() for place in topic.online_partitions]
     marks, _ = attempt(lambda: cluster.watermarks(places, deadline))
     return list(_of_cluster(metadata, marks or {}))
 
@@ -56,7 +56,7 @@ def render(clusters: Iterable[tuple[str, _Samples]]) -> str:
     return "".join(f"# TYPE {name} gauge\n{''.join(lines)}" for name, lines in families.items())
 
 
-def _of_cluster(metadata: Metadata, watermarks: Mapping[Place, Watermarks]) -> _Samples:
+def _of_cluster(metadata: Metadata, watermarks: Mapping[PartitionId, Watermarks]) -> _Samples:
     yield "console_cluster_up", 1, {}
     for (name, number), marks in sorted(watermarks.items()):
         yield "kafka_topic_partition_current_offset", marks.high, {"topic": name, "partition": number}

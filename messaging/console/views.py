@@ -11,10 +11,10 @@ from flask import abort, request
 from messaging.admin import dead_letters, groups, messages, subjects, topics
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.messages import Query
-from messaging.admin.parts import Deadline, attempt
 from messaging.admin.positions import PositionError, moment
 from messaging.admin.prometheus import Prometheus
 from messaging.admin.search import Texts
+from messaging.admin.timed_reads import Deadline, attempt
 from messaging.console import boards
 from messaging.registry.client import RegistryClient
 

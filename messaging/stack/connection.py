@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING
 from confluent_kafka import TopicPartition
 from confluent_kafka.admin import AdminClient
 
-from messaging.admin.alter.answers import SECONDS, answer
+from messaging.admin.alter.results import SECONDS, answer
 from messaging.admin.cluster import KafkaReader
-from messaging.admin.parts import Deadline, ReadError
+from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.cli import output
 from messaging.cli.output import options
 from messaging.kafka.protocol import AccessError, Address, NodeError, enter_first
@@ -22,7 +22,7 @@ from messaging.stack.state_file import ProjectError
 
 if TYPE_CHECKING:
     from messaging.admin.groups import GroupLag
-    from messaging.admin.model import Metadata, Place, Topic, Watermarks
+    from messaging.admin.model import Metadata, PartitionId, Topic, Watermarks
     from messaging.admin.positions import Position
     from messaging.security.credentials import Credentials
 
@@ -113,7 +113,9 @@ def own(platform: Platform, cluster: KafkaReader) -> AdminClient:
     return AdminClient(cluster.client)
 
 
-def offsets(cluster: KafkaReader, marks: Mapping[Place, Watermarks], position: Position) -> dict[Place, int]:
+def offsets(
+    cluster: KafkaReader, marks: Mapping[PartitionId, Watermarks], position: Position
+) -> dict[PartitionId, int]:
     """The offset of a position in each of these partitions."""
     times = cluster.offsets_at(list(marks), position.number, deadline()) if position.base == "time" else {}
     return {place: position.offset(mark, times.get(place)) for place, mark in marks.items()}
@@ -144,16 +146,16 @@ def of_topic(group: GroupLag, topic: str) -> GroupLag:
     )
 
 
-def places_of(cluster: KafkaReader, name: str, numbers: str) -> list[Place]:
+def places_of(cluster: KafkaReader, name: str, numbers: str) -> list[PartitionId]:
     """Partitions of a topic, such as ``0,2``; all by default."""
-    places = {str(place[1]): place for place in topic(cluster, name).places}
+    places = {str(place[1]): place for place in topic(cluster, name).online_partitions}
     chosen = [number.strip() for number in numbers.split(",") if number.strip()]
     if strange := [number for number in chosen if number not in places]:
         raise ProjectError(f"{name} has no partition {', '.join(strange)}. There are: {', '.join(places)}")
     return [places[number] for number in chosen or places]
 
 
-def delete_before(admin: AdminClient, offsets: Mapping[Place, int]) -> None:
+def delete_before(admin: AdminClient, offsets: Mapping[PartitionId, int]) -> None:
     """Deletes the messages of partitions up to an offset."""
     partitions = [TopicPartition(*place, offset) for place, offset in offsets.items()]
     for place, future in admin.delete_records(partitions).items():

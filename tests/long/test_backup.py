@@ -15,8 +15,8 @@ from confluent_kafka import Producer
 
 from messaging import client
 from messaging.admin.cluster import KafkaReader
-from messaging.admin.parts import Deadline
 from messaging.admin.scan import scan
+from messaging.admin.timed_reads import Deadline
 from messaging.operations.backup import records as partitions
 from messaging.registry.client import RegistryClient, SchemaReference
 from tests.platform import letters
@@ -24,14 +24,14 @@ from tests.platform.test_backup_in_use import Kafka
 from tests.support import cluster, harness
 
 pytestmark = pytest.mark.filterwarnings("ignore:(read|open)_text is deprecated")  # kafka-python's
-PLACE = """{"type": "record", "name": "Place", "namespace": "kinds", "fields": [
+PLACE = """{"type": "record", "name": "PartitionId", "namespace": "kinds", "fields": [
     {"name": "site", "type": "string"}, {"name": "floor", "type": ["null", "int"], "default": null}]}"""
 ORDER = """{"type": "record", "name": "Order", "namespace": "kinds", "fields": [
     {"name": "id", "type": "string"},
     {"name": "state", "type": {"type": "enum", "name": "State", "symbols": ["OPEN", "PAID"]}},
     {"name": "price", "type": {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2}},
     {"name": "at", "type": {"type": "long", "logicalType": "timestamp-millis"}},
-    {"name": "place", "type": ["null", "kinds.Place"], "default": null},
+    {"name": "place", "type": ["null", "kinds.PartitionId"], "default": null},
     {"name": "buyer", "type": [
         {"type": "record", "name": "Person", "fields": [{"name": "name", "type": "string"}]},
         {"type": "record", "name": "Company", "fields": [{"name": "number", "type": "long"}]}]}]}"""
@@ -74,7 +74,7 @@ class Platform:
     def records(self, names=tuple(TOPICS)):
         """The records of each partition, with the texts of their schemas in place of ids."""
         topics = self._kafka.metadata(Deadline(20), fresh=True).topics
-        places = [place for name in names for place in topics[name].places]
+        places = [place for name in names for place in topics[name].online_partitions]
         marks = self._kafka.watermarks(places, Deadline(20))
         begin, end = ({place: getattr(one, side) for place, one in marks.items()} for side in ("low", "high"))
         found = {place: [] for place in places}
@@ -121,7 +121,7 @@ def fill(platform):
         platform.run("topic", "create", name, *settings)
     with closing(RegistryClient(platform.registry_url)) as registry:
         registry.register("orders-place", PLACE)
-        place = SchemaReference(name="kinds.Place", subject="orders-place", version=1)
+        place = SchemaReference(name="kinds.PartitionId", subject="orders-place", version=1)
         registry.register("orders-value", ORDER, [place])
         registry.register("orders-key", KEY)
     with client.Producer(platform.servers, {"url": platform.registry_url}) as producer:

@@ -13,7 +13,7 @@ from unittest.mock import patch
 
 from messaging.operations.backup import batches, snapshot
 from messaging.operations.backup.archive import Reader, Writer
-from messaging.operations.replay import replay
+from messaging.operations.replay import messages
 from tests.platform.history_kafka import SECONDS, Kafka, Member, number_of, until
 from tests.platform.history_model import (
     ABORTED,
@@ -142,14 +142,14 @@ class History:
         for key in self._chance.sample(KEYS, 2):
             self._write(STATES, key, failing=GROUPS[:1])
         self.check()
-        racing, room_for = [key], replay.room_for
+        racing, room_for = [key], messages.room_for
 
         def write_first(*arguments):
             while racing:
                 self._write(STATES, racing.pop())
             return room_for(*arguments)
 
-        with patch.object(replay, "room_for", write_first):
+        with patch.object(messages, "room_for", write_first):
             self._replay(STATES)
         assert not racing
 

@@ -13,8 +13,8 @@ from typer.testing import CliRunner
 
 from messaging import client
 from messaging.admin.cluster import KafkaReader
-from messaging.admin.parts import Deadline
 from messaging.admin.scan import scan
+from messaging.admin.timed_reads import Deadline
 from messaging.cli.main import app
 from messaging.cli.output import options
 from messaging.kafka.protocol import CLIENT_ID
@@ -179,7 +179,7 @@ class Kafka:
         return all(committed.get(place, 0) >= end for place, end in ends.items())
 
     def records(self, topic, isolation="read_committed"):
-        places = self._cluster.metadata(Deadline(SECONDS), fresh=True).topics[topic].places
+        places = self._cluster.metadata(Deadline(SECONDS), fresh=True).topics[topic].online_partitions
         ends = ledger.ends(self._admin, places, IsolationLevel.READ_UNCOMMITTED)
         return list(scan(self.settings | {"isolation.level": isolation}, dict.fromkeys(places, 0), ends))
 

@@ -15,7 +15,7 @@ from confluent_kafka.admin import AdminClient
 from messaging.admin.alter import topic_setting
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.model import Topic
-from messaging.admin.parts import Deadline
+from messaging.admin.timed_reads import Deadline
 from messaging.kafka.protocol import Connection, NodeError
 from messaging.operations.backup import batches, records, snapshot
 from messaging.operations.backup.archive import Reader, Writer

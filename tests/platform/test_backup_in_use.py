@@ -12,7 +12,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from messaging.admin.alter import groups, topic_setting
 from messaging.admin.cluster import KafkaReader
-from messaging.admin.parts import Deadline
+from messaging.admin.timed_reads import Deadline
 from messaging.errors import MessagingError
 from messaging.kafka import cluster as nodes
 from messaging.kafka import protocol

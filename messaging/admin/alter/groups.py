@@ -9,10 +9,10 @@ from functools import partial
 from itertools import groupby
 from typing import Any
 
-from messaging.admin.alter.answers import SECONDS
+from messaging.admin.alter.results import SECONDS
 from messaging.admin.cluster import KafkaReader
-from messaging.admin.model import Place
-from messaging.admin.parts import Deadline, ReadError
+from messaging.admin.model import PartitionId
+from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.errors import MessagingError
 from messaging.kafka.protocol import Address, NodeError, ask, call, error_name, first
 
@@ -25,7 +25,7 @@ _PASSING = frozenset({3, 7, 14, 15, 16})
 _NO_GROUP = 69
 
 
-def commit(cluster: KafkaReader, group: str, offsets: Mapping[Place, int], note: str = "") -> None:
+def commit(cluster: KafkaReader, group: str, offsets: Mapping[PartitionId, int], note: str = "") -> None:
     """Sets where a group goes on; Kafka keeps the note beside each offset."""
     from kafka.protocol.consumer import OffsetCommitRequest, OffsetCommitResponse
 

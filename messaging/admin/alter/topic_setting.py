@@ -12,8 +12,8 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from messaging.admin.alter import groups
-from messaging.admin.alter.answers import SECONDS
-from messaging.admin.parts import Deadline, ReadError
+from messaging.admin.alter.results import SECONDS
+from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.errors import MessagingError
 from messaging.kafka import cluster as nodes
 from messaging.kafka.protocol import Address, NodeError, first

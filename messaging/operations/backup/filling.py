@@ -11,15 +11,15 @@ from contextlib import ExitStack
 from typing import TYPE_CHECKING, Self
 
 from messaging.admin.alter import topic_setting
-from messaging.admin.alter.answers import SECONDS
-from messaging.admin.parts import Deadline
+from messaging.admin.alter.results import SECONDS
+from messaging.admin.timed_reads import Deadline
 from messaging.operations.backup.log import TimestampError, TooLargeError
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from messaging.admin.cluster import KafkaReader
-    from messaging.admin.model import Place
+    from messaging.admin.model import PartitionId
     from messaging.operations.backup.log import Log
 
 _STAMPS, _SIZE = "message.timestamp.type", "max.message.bytes"
@@ -58,11 +58,11 @@ class Filling:
         """Sets all settings back."""
         self._afterwards.close()
 
-    def write(self, place: Place, data: bytes, producer: int, sequence: int) -> None:
+    def write(self, partition: PartitionId, data: bytes, producer: int, sequence: int) -> None:
         """Appends one batch, as :meth:`Log.write` does."""
         for _ in range(_ATTEMPTS):
             try:
-                return self._log.write(place, data, producer, sequence)
+                return self._log.write(partition, data, producer, sequence)
             except TimestampError:
                 self._tell(f"{self._topic} takes any timestamp until it is filled")
                 for name in _AGES:
@@ -74,7 +74,7 @@ class Filling:
                 self._tell(f"{self._topic} has {_SIZE}={self._size} until it is filled")
                 self._change(_SIZE, str(self._size))
             time.sleep(_PAUSE_SECONDS)
-        return self._log.write(place, data, producer, sequence)
+        return self._log.write(partition, data, producer, sequence)
 
     def _change(self, name: str, value: str) -> None:
         self._afterwards.callback(topic_setting.put_back, self._cluster, self._topic, name)

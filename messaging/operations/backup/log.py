@@ -6,7 +6,7 @@ import time
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from messaging.admin.parts import Deadline, ReadError
+from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.kafka.protocol import CLIENT_ID, Address, Connection, NodeError, error_name
 from messaging.operations.backup import batches
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from confluent_kafka.admin import BrokerMetadata
 
     from messaging.admin.cluster import KafkaReader
-    from messaging.admin.model import Place, Watermarks
+    from messaging.admin.model import PartitionId, Watermarks
     from messaging.operations.backup.batches import Batch
 
 BYTES = 16 * 1024 * 1024
@@ -64,16 +64,16 @@ class Fetched(NamedTuple):
     """Whether compaction removed records from this piece."""
 
 
-def watermarks(cluster: KafkaReader, places: Sequence[Place]) -> dict[Place, Watermarks]:
+def watermarks(cluster: KafkaReader, partitions: Sequence[PartitionId]) -> dict[PartitionId, Watermarks]:
     """First and next offset of all these partitions; waits while one has no leader."""
     patience = Deadline(PATIENCE_SECONDS)
-    marks: dict[Place, Watermarks] = {}
+    marks: dict[PartitionId, Watermarks] = {}
     while True:
         with suppress(ReadError):
             marks |= cluster.watermarks(
-                [place for place in places if place not in marks], Deadline(ANSWER_SECONDS)
+                [partition for partition in partitions if partition not in marks], Deadline(ANSWER_SECONDS)
             )
-        missing = [f"{topic}-{number}" for topic, number in places if (topic, number) not in marks]
+        missing = [f"{topic}-{number}" for topic, number in partitions if (topic, number) not in marks]
         if not missing:
             return marks
         if not patience.left():
@@ -95,13 +95,13 @@ class Log:
             connection.close()
         self._connections.clear()
 
-    def read(self, place: Place, offset: int) -> Fetched:
+    def read(self, partition: PartitionId, offset: int) -> Fetched:
         """The committed batches from an offset on; waits while a quota holds them back."""
         patience = Deadline(self._throttled_seconds)
-        while (answer := self._fetch(place, offset)) is None:
+        while (answer := self._fetch(partition, offset)) is None:
             if not patience.left():
                 raise NodeError(
-                    f"{place[0]}-{place[1]}: a quota lets nothing through at offset {offset}. Raise "
+                    f"{partition[0]}-{partition[1]}: a quota lets nothing through at offset {offset}. Raise "
                     f"consumer_byte_rate for this user or the client id {CLIENT_ID}, and run it again"
                 )
             # Kafka drops a whole response that is above the quota, so a smaller one passes sooner.
@@ -120,24 +120,24 @@ class Log:
             is_compacted=batches.lack_offsets(stored, offset),
         )
 
-    def _fetch(self, place: Place, offset: int) -> Any:
+    def _fetch(self, partition_id: PartitionId, offset: int) -> Any:
         from kafka.protocol.consumer import FetchRequest, FetchResponse
 
         topics = FetchRequest.FetchTopic
         partition = topics.FetchPartition(
-            partition=place[1], fetch_offset=offset, partition_max_bytes=self._bytes
+            partition=partition_id[1], fetch_offset=offset, partition_max_bytes=self._bytes
         )
         request = FetchRequest(
             max_wait_ms=100,
             min_bytes=1,
             max_bytes=self._bytes,
             isolation_level=_COMMITTED,
-            topics=[topics(topic=place[0], partitions=[partition])],
+            topics=[topics(topic=partition_id[0], partitions=[partition])],
             version=11,
         )
-        return self._ask_leader(place, request, FetchResponse)
+        return self._ask_leader(partition_id, request, FetchResponse)
 
-    def write(self, place: Place, data: bytes, producer: int, sequence: int) -> None:
+    def write(self, partition: PartitionId, data: bytes, producer: int, sequence: int) -> None:
         """Appends one batch, acknowledged by all in-sync replicas.
 
         Kafka recognizes a batch that it already has by its producer and sequence number.
@@ -145,10 +145,10 @@ class Log:
         from kafka.protocol.producer import ProduceRequest, ProduceResponse
 
         signed = batches.signed(data, producer, sequence % _SEQUENCES)
-        records = [(place[0], [(place[1], signed)])]
+        records = [(partition[0], [(partition[1], signed)])]
         patience = int(ANSWER_SECONDS * 1000)
         request = ProduceRequest(acks=_ALL, timeout_ms=patience, topic_data=records, version=8)
-        self._ask_leader(place, request, ProduceResponse)
+        self._ask_leader(partition, request, ProduceResponse)
 
     def new_producer(self) -> int:
         """A new producer id."""
@@ -162,11 +162,11 @@ class Log:
 
         return int(self._patiently("a producer's id", ask).producer_id)
 
-    def _ask_leader(self, place: Place, request: Any, response: Any) -> Any:
+    def _ask_leader(self, partition: PartitionId, request: Any, response: Any) -> Any:
         """The response of the partition's leader, None if it is throttled; waits while there is no leader."""
 
         def ask() -> tuple[Any, int]:
-            leader = self._leader(place)
+            leader = self._leader(partition)
             if leader is None:
                 return None, _NO_LEADER
             whole = self._connection(leader).ask(request, response)
@@ -176,7 +176,7 @@ class Log:
             (answer,) = getattr(topic, "partitions", None) or topic.partition_responses
             return answer, answer.error_code
 
-        return self._patiently(f"{place[0]}-{place[1]}", ask)
+        return self._patiently(f"{partition[0]}-{partition[1]}", ask)
 
     def _patiently(self, what: str, ask: Callable[[], tuple[Any, int]]) -> Any:
         """A response without an error. Temporary errors and broken connections are retried."""
@@ -202,11 +202,13 @@ class Log:
             self._connections[address] = Connection(address, ANSWER_SECONDS)
         return self._connections[address]
 
-    def _leader(self, place: Place) -> Address | None:
+    def _leader(self, partition_id: PartitionId) -> Address | None:
         metadata = self._cluster.metadata(Deadline(ANSWER_SECONDS))
-        topic = metadata.topics.get(place[0])
+        topic = metadata.topics.get(partition_id[0])
         leaders = {partition.id: partition.leader for partition in topic.partitions} if topic else {}
-        broker = next((broker for broker in metadata.brokers if broker.id == leaders.get(place[1])), None)
+        broker = next(
+            (broker for broker in metadata.brokers if broker.id == leaders.get(partition_id[1])), None
+        )
         return self._address(broker) if broker else None
 
     def _address(self, broker: BrokerMetadata) -> Address:

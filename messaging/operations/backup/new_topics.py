@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Any
 from confluent_kafka import KafkaError, KafkaException
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from messaging.admin.alter.answers import SECONDS, answer
-from messaging.admin.cluster import words
+from messaging.admin.alter.results import SECONDS, answer
+from messaging.admin.cluster import error_text
 from messaging.errors import MessagingError
 
 if TYPE_CHECKING:
@@ -53,7 +53,7 @@ class Planned:
         try:
             self._request(admin, is_trial=True).result()
         except KafkaException as error:
-            return words(error) if error.args[0].code() in _REFUSALS else ""
+            return error_text(error) if error.args[0].code() in _REFUSALS else ""
         return ""
 
     def _request(self, admin: AdminClient, *, is_trial: bool) -> Any:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from messaging.admin.parts import Deadline
+from messaging.admin.timed_reads import Deadline
 from messaging.errors import MessagingError
 from messaging.kafka.protocol import Address, UnknownRequestError, call, error_name, first
 

@@ -7,7 +7,7 @@ from contextlib import closing, suppress
 from functools import cache
 from typing import TYPE_CHECKING, Any
 
-from messaging.admin.parts import Deadline
+from messaging.admin.timed_reads import Deadline
 from messaging.errors import MessagingError
 from messaging.operations.backup.log import GoneError, Log, watermarks
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Sequence
 
     from messaging.admin.cluster import KafkaReader
-    from messaging.admin.model import Place
+    from messaging.admin.model import PartitionId
     from messaging.operations.backup.archive import Writer
 
 RECORDS = "records"
@@ -67,8 +67,8 @@ def copy(
 
     `wait` is the time for all open transactions together, from the first one that is met.
     """
-    reached: dict[Place, int] = {}
-    ends: dict[Place, int] = {}
+    reached: dict[PartitionId, int] = {}
+    ends: dict[PartitionId, int] = {}
     for name in writer.names:
         if name.startswith((f"{RECORDS}/", f"{LACKS}/", f"{_ENDS}/")):
             folder, topic, number, stretch = name.split("/")
@@ -76,8 +76,10 @@ def copy(
     patience = cache(lambda: Deadline(wait))
     with closing(Log(cluster)) as log:
         for topic, number, start, end in stretches:
-            place = (topic, number)
-            partition = _Partition(writer, place, reached.get(place, start), ends.get(place, end))
+            partition_id = (topic, number)
+            partition = _Partition(
+                writer, partition_id, reached.get(partition_id, start), ends.get(partition_id, end)
+            )
             if partition.is_open and topic not in cluster.metadata(Deadline(_SECONDS), fresh=True).topics:
                 partition.skip(partition.end, partition.end)
             _read(cluster, log, partition, patience, tell)
@@ -88,10 +90,10 @@ def copy(
 class _Partition:
     """The members of one partition."""
 
-    def __init__(self, writer: Writer, place: Place, at: int, end: int) -> None:
-        self._writer, self._folder = writer, f"{place[0]}/{place[1]}"
+    def __init__(self, writer: Writer, partition: PartitionId, at: int, end: int) -> None:
+        self._writer, self._folder = writer, f"{partition[0]}/{partition[1]}"
         self._first, self._waiting = at, bytearray()
-        self.place, self.at, self.end = place, at, end
+        self.place, self.at, self.end = partition, at, end
 
     @property
     def is_open(self) -> bool:
@@ -130,12 +132,12 @@ def _read(
     patience: Callable[[], Deadline],
     tell: Callable[[str], None],
 ) -> None:
-    place, blocked_at = partition.place, None
+    partition_id, blocked_at = partition.place, None
     while partition.is_open:
         try:
-            fetched = log.read(place, partition.at)
+            fetched = log.read(partition_id, partition.at)
         except GoneError:
-            partition.skip(*_behind_gap(cluster, log, place, partition.at))
+            partition.skip(*_behind_gap(cluster, log, partition_id, partition.at))
             continue
         if fetched.is_compacted:
             # The record that replaced a removed one may be younger than the backup, but it is stable.
@@ -146,24 +148,26 @@ def _read(
         elif patience().left():
             if blocked_at != partition.at:
                 blocked_at = partition.at
-                tell(f"{place[0]}-{place[1]}: waiting for the open transaction at offset {blocked_at}")
+                tell(
+                    f"{partition_id[0]}-{partition_id[1]}: waiting for the open transaction at offset {blocked_at}"
+                )
             time.sleep(_PAUSE_SECONDS)
         else:
             partition.skip(partition.end, partition.end, is_undecided=True)
 
 
-def _behind_gap(cluster: KafkaReader, log: Log, place: Place, missed: int) -> tuple[int, int]:
+def _behind_gap(cluster: KafkaReader, log: Log, partition: PartitionId, missed: int) -> tuple[int, int]:
     """The next offset with a record after a gap in a partition, and the offset to continue reading at.
 
     The first is smaller if its batch begins within the gap.
     """
     while True:
-        marks = watermarks(cluster, [place])[place]
+        marks = watermarks(cluster, [partition])[partition]
         if marks.low <= missed:
             raise MessagingError(
-                f"{place[0]}-{place[1]} ends at {marks.high}, and its backup was at {missed}: "
+                f"{partition[0]}-{partition[1]} ends at {marks.high}, and its backup was at {missed}: "
                 "it was made anew. Remove the .partial file and begin again"
             )
         with suppress(GoneError):
-            batches = log.read(place, marks.low).batches
+            batches = log.read(partition, marks.low).batches
             return min([marks.low, *(batch.head.base_offset for batch in batches)]), marks.low

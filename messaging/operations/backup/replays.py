@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, Any
 
 from confluent_kafka import Producer
 
-from messaging.admin.alter.answers import SECONDS
-from messaging.admin.parts import Deadline
+from messaging.admin.alter.results import SECONDS
+from messaging.admin.timed_reads import Deadline
 from messaging.errors import MessagingError
 from messaging.operations.backup.log import watermarks
 from messaging.operations.replay import ledger
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Mapping
 
     from messaging.admin.cluster import KafkaReader
-    from messaging.admin.model import Place, Topic
+    from messaging.admin.model import PartitionId, Topic
     from messaging.operations.backup.batches import Batch
     from messaging.operations.replay.ledger import Ledger
 
@@ -32,11 +32,11 @@ def read(
     )
     if not (stream_of(queue.name) and is_noted):
         return []
-    marks = watermarks(cluster, queue.places)
+    marks = watermarks(cluster, queue.online_partitions)
     if not any(mark.count for mark in marks.values()):
         return []
-    book = ledger.read(cluster, queue.name, {place: mark.low for place, mark in marks.items()}, tell)
-    return [[*place, *letters.summary()] for place, letters in book.partitions.items()]
+    book = ledger.read(cluster, queue.name, {partition: mark.low for partition, mark in marks.items()}, tell)
+    return [[*partition, *letters.summary()] for partition, letters in book.partitions.items()]
 
 
 def marks(batches: Iterable[Batch], start: int, old: Ledger) -> list[bool]:
@@ -46,7 +46,7 @@ def marks(batches: Iterable[Batch], start: int, old: Ledger) -> list[bool]:
 
 
 def write(
-    cluster: KafkaReader, went: Mapping[Place, tuple[int, list[bool]]], tell: Callable[[str], None]
+    cluster: KafkaReader, went: Mapping[PartitionId, tuple[int, list[bool]]], tell: Callable[[str], None]
 ) -> None:
     """Records which letters of restored partitions were replayed; each partition begins at its offset."""
     producer = Producer({**cluster.client, "acks": "all", "message.max.bytes": ledger.LARGEST_RECORD})
@@ -54,13 +54,13 @@ def write(
     errors: list[Any] = []
     for queue in sorted({topic for topic, _ in went}):
         ledger.make_topic(cluster, topics[queue])
-        starts = {place: begun for place, (begun, _) in went.items() if place[0] == queue}
+        starts = {partition: begun for partition, (begun, _) in went.items() if partition[0] == queue}
         book = ledger.read(cluster, queue, starts, tell)
-        for place, begun in starts.items():
-            for offset, done in enumerate(went[place][1], begun):
-                book.partitions[place].mark(offset, done=done)
+        for partition, begun in starts.items():
+            for offset, done in enumerate(went[partition][1], begun):
+                book.partitions[partition].mark(offset, done=done)
             producer.produce(
-                ledger.TOPIC, **book.record(place), on_delivery=lambda error, _: errors.append(error)
+                ledger.TOPIC, **book.record(partition), on_delivery=lambda error, _: errors.append(error)
             )
     if producer.flush(SECONDS) or any(errors):
         reason = next((error.str() for error in errors if error), "no answer in time")

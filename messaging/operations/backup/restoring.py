@@ -13,8 +13,8 @@ from itertools import groupby
 from typing import TYPE_CHECKING, Any
 
 from messaging.admin.alter import groups
-from messaging.admin.alter.answers import SECONDS
-from messaging.admin.parts import Deadline
+from messaging.admin.alter.results import SECONDS
+from messaging.admin.timed_reads import Deadline
 from messaging.errors import MessagingError
 from messaging.kafka.availability import is_internal
 from messaging.operations.backup import batches, new_topics, quotas, records, replays, retention, snapshot
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from confluent_kafka.admin import AdminClient
 
     from messaging.admin.cluster import KafkaReader
-    from messaging.admin.model import Place, Topic, Watermarks
+    from messaging.admin.model import PartitionId, Topic, Watermarks
     from messaging.operations.backup.archive import Reader
     from messaging.operations.backup.batches import Batch
     from messaging.registry.client import RegistryClient
@@ -82,23 +82,23 @@ class Restore:
                 names = {subject for topic in chosen for subject in subjects_of(topic)}
                 subjects, deleted = needed(subjects, deleted, names, ids)
             self._schemas = Schemas(registry, subjects, deleted, tell)
-        self._starts: dict[Place, int] = {}
-        self._totals: dict[Place, int] = {}
+        self._starts: dict[PartitionId, int] = {}
+        self._totals: dict[PartitionId, int] = {}
         """Number of records that the backup has of each partition."""
         for topic, number, start, _ in about["partitions"]:
             if topic in self._topics and "records" in parts:
-                place = (topic, number)
-                self._starts[place] = start
+                partition = (topic, number)
+                self._starts[partition] = start
                 kept = (
                     batches.count_before(batch, start, batch.head.next_offset)
-                    for batch in self._members(place)
+                    for batch in self._members(partition)
                 )
-                self._totals[place] = sum(kept)
+                self._totals[partition] = sum(kept)
         standing = {
-            group: {(topic, number): offset for topic, number, offset in places if topic in self._topics}
-            for group, places in archive.document(snapshot.GROUPS).items()
+            group: {(topic, number): offset for topic, number, offset in partitions if topic in self._topics}
+            for group, partitions in archive.document(snapshot.GROUPS).items()
         }
-        self._groups = {group: places for group, places in standing.items() if places}
+        self._groups = {group: partitions for group, partitions in standing.items() if partitions}
 
     def plan(self) -> list[dict[str, Any]]:
         """The steps of the restore, by part; an error if it is impossible."""
@@ -116,14 +116,16 @@ class Restore:
                     self._tell(records.explain(gap))
             faults += self._unfit_topics(there)
             begun = self._begun()
-            for place, total in self._totals.items():
-                done, fault = self._done(place, begun) if place[0] in there else (0, "")
+            for partition, total in self._totals.items():
+                done, fault = self._done(partition, begun) if partition[0] in there else (0, "")
                 faults += [fault] if fault else []
-                steps.append(("records", f"write {place[0]}-{place[1]}", total - done))
+                steps.append(("records", f"write {partition[0]}-{partition[1]}", total - done))
             steps += [("records", self._aging(name), count) for name, count in self._old().items()]
         if "offsets" in self._parts:
             faults += self._unfit_groups()
-            steps += [("offsets", f"set {name}", len(places)) for name, places in self._groups.items()]
+            steps += [
+                ("offsets", f"set {name}", len(partitions)) for name, partitions in self._groups.items()
+            ]
         if faults:
             raise MessagingError("nothing was restored:\n" + "\n".join(f"  {fault}" for fault in faults))
         return [
@@ -137,9 +139,9 @@ class Restore:
         now, counts = int(time.time() * 1000), dict.fromkeys(self._topics, 0)
         for name, topic in self._topics.items():
             kept = retention.of_topic(self._cluster, name, topic["config"])
-            for place in self._totals if kept >= 0 else ():
-                if place[0] == name:
-                    counts[name] += retention.expired(self._members(place), now - kept)
+            for partition in self._totals if kept >= 0 else ():
+                if partition[0] == name:
+                    counts[name] += retention.expired(self._members(partition), now - kept)
         return {name: count for name, count in counts.items() if count}
 
     def _aging(self, topic: str) -> str:
@@ -221,11 +223,13 @@ class Restore:
 
     def _is_led(self, name: str) -> bool:
         topic = self._cluster.metadata(Deadline(SECONDS), fresh=True).topics.get(name)
-        return topic is not None and len(topic.places) == self._topics[name]["partitions"]
+        return topic is not None and len(topic.online_partitions) == self._topics[name]["partitions"]
 
     def _used_by(self, topic: str) -> tuple[set[int], set[int], set[int]]:
-        places = ((topic, number) for number in range(self._topics[topic]["partitions"]))
-        return self._ids.used(topic, (batch for place in places for batch in self._members(place)))
+        partitions = ((topic, number) for number in range(self._topics[topic]["partitions"]))
+        return self._ids.used(
+            topic, (batch for partition in partitions for batch in self._members(partition))
+        )
 
     def _new_ids(self, topic: str, side: int) -> Mapping[int, int]:
         """New schema ids for the keys (0) or values (1) of a topic, by the old ones."""
@@ -238,88 +242,95 @@ class Restore:
             return new
         return {old: new[old] for old in self._used(topic)[side] if new[old] != old}
 
-    def _members(self, place: Place) -> Iterator[Batch]:
-        for name in self._archive.names(f"{records.RECORDS}/{place[0]}/{place[1]}"):
+    def _members(self, partition: PartitionId) -> Iterator[Batch]:
+        for name in self._archive.names(f"{records.RECORDS}/{partition[0]}/{partition[1]}"):
             yield from batches.split(self._archive.read(name))
 
-    def _begun(self) -> dict[Place, int]:
+    def _begun(self) -> dict[PartitionId, int]:
         """Where an interrupted restore began to fill each partition."""
         return self._cluster.committed([GROUP], Deadline(SECONDS)).get(GROUP, {})
 
-    def _marks(self, place: Place) -> Watermarks:
-        return watermarks(self._cluster, [place])[place]
+    def _marks(self, partition: PartitionId) -> Watermarks:
+        return watermarks(self._cluster, [partition])[partition]
 
-    def _end(self, place: Place) -> int:
-        return self._marks(place).high
+    def _end(self, partition: PartitionId) -> int:
+        return self._marks(partition).high
 
-    def _done(self, place: Place, begun: Mapping[Place, int]) -> tuple[int, str]:
+    def _done(self, partition: PartitionId, begun: Mapping[PartitionId, int]) -> tuple[int, str]:
         """How many records of a partition are restored, and the reason if it cannot be restored."""
-        name, total = f"{place[0]}-{place[1]}", self._totals[place]
-        marks = self._marks(place)
-        if place in begun:
-            done = marks.high - begun[place]
+        name, total = f"{partition[0]}-{partition[1]}", self._totals[partition]
+        marks = self._marks(partition)
+        if partition in begun:
+            done = marks.high - begun[partition]
             return done, "" if done <= total else f"{name} was written to by others"
         if total and marks.count:
             return 0, f"{name} has {marks.count:,} messages already: delete or trim the topic first"
         return 0, ""
 
-    def _write(self) -> dict[Place, int]:
+    def _write(self) -> dict[PartitionId, int]:
         """Restores the records; returns the offset where each partition began."""
         begun, producers = self._begun(), self._cluster.notes(GROUP, Deadline(SECONDS))
-        filled = [place for place, total in self._totals.items() if total]
+        filled = [partition for partition, total in self._totals.items() if total]
         with closing(Log(self._cluster)) as log:
-            for topic, places in groupby(filled, key=lambda place: place[0]):
+            for topic, partitions in groupby(filled, key=lambda partition: partition[0]):
                 with Filling(self._cluster, log, topic, self._tell) as filling:
-                    for place in places:
-                        if place not in producers:
-                            begun.setdefault(place, self._end(place))
-                            producers[place] = str(log.new_producer())
-                            groups.commit(self._cluster, GROUP, {place: begun[place]}, producers[place])
-                        self._fill(filling, place, begun, int(producers[place]))
-                        self._tell(f"{place[0]}-{place[1]}: {self._totals[place]:,} records")
+                    for partition in partitions:
+                        if partition not in producers:
+                            begun.setdefault(partition, self._end(partition))
+                            producers[partition] = str(log.new_producer())
+                            groups.commit(
+                                self._cluster, GROUP, {partition: begun[partition]}, producers[partition]
+                            )
+                        self._fill(filling, partition, begun, int(producers[partition]))
+                        self._tell(f"{partition[0]}-{partition[1]}: {self._totals[partition]:,} records")
         return begun
 
-    def _fill(self, filling: Filling, place: Place, begun: Mapping[Place, int], producer: int) -> None:
+    def _fill(
+        self, filling: Filling, partition: PartitionId, begun: Mapping[PartitionId, int], producer: int
+    ) -> None:
         """Writes the records that a partition lacks.
 
         An earlier run may have been killed while sending a batch. Kafka stores that batch once, as this run
         sends it with the same producer id and sequence number.
         """
-        done, fault = self._done(place, begun)
-        keys, values = (self._new_ids(place[0], side) for side in (0, 1))
-        if not fault and done < self._totals[place]:
-            start = batches.offset_after(self._members(place), self._starts[place], done)
-            for data, count in batches.pieces(self._members(place), start, keys, values, filling.limit):
-                filling.write(place, data, producer, done)
+        done, fault = self._done(partition, begun)
+        keys, values = (self._new_ids(partition[0], side) for side in (0, 1))
+        if not fault and done < self._totals[partition]:
+            start = batches.offset_after(self._members(partition), self._starts[partition], done)
+            for data, count in batches.pieces(self._members(partition), start, keys, values, filling.limit):
+                filling.write(partition, data, producer, done)
                 done += count
-        written = self._end(place) - begun[place]
-        if written != self._totals[place]:
-            name = f"{place[0]}-{place[1]} has {written} of {self._totals[place]} records"
+        written = self._end(partition) - begun[partition]
+        if written != self._totals[partition]:
+            name = f"{partition[0]}-{partition[1]} has {written} of {self._totals[partition]} records"
             raise MessagingError(f"{name}: something else wrote to it. Delete the topic and restore it again")
 
-    def _set_groups(self, begun: Mapping[Place, int]) -> None:
-        for group, places in self._groups.items():
-            offsets = {place: self._new_offset(place, offset, begun) for place, offset in places.items()}
+    def _set_groups(self, begun: Mapping[PartitionId, int]) -> None:
+        for group, partitions in self._groups.items():
+            offsets = {
+                partition: self._new_offset(partition, offset, begun)
+                for partition, offset in partitions.items()
+            }
             groups.commit(self._cluster, group, offsets)
             self._tell(f"{group}: {len(offsets)} offsets")
 
-    def _note_replays(self, begun: Mapping[Place, int]) -> None:
+    def _note_replays(self, begun: Mapping[PartitionId, int]) -> None:
         went = {}
         for topic, number, first, note in self._archive.document(snapshot.REPLAYS, []):
-            place = (topic, number)
-            if place in begun and self._totals.get(place):
+            partition = (topic, number)
+            if partition in begun and self._totals.get(partition):
                 old = Ledger(first, note)
-                if any(marks := replays.marks(self._members(place), self._starts[place], old)):
-                    went[place] = (begun[place], marks)
+                if any(marks := replays.marks(self._members(partition), self._starts[partition], old)):
+                    went[partition] = (begun[partition], marks)
         if went:
             replays.write(self._cluster, went, self._tell)
 
-    def _new_offset(self, place: Place, offset: int, begun: Mapping[Place, int]) -> int:
+    def _new_offset(self, partition: PartitionId, offset: int, begun: Mapping[PartitionId, int]) -> int:
         """The restored offset that corresponds to an offset of the backup."""
         if "records" not in self._parts:
             return offset
-        if place not in begun:
-            return self._end(place)
-        start = self._starts[place]
-        read = sum(batches.count_before(batch, start, offset) for batch in self._members(place))
-        return begun[place] + read
+        if partition not in begun:
+            return self._end(partition)
+        start = self._starts[partition]
+        read = sum(batches.count_before(batch, start, offset) for batch in self._members(partition))
+        return begun[partition] + read

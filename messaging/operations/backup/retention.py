@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, Any
 
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, ResourceType
 
-from messaging.admin.alter.answers import SECONDS, answer
-from messaging.admin.parts import Deadline, attempt
+from messaging.admin.alter.results import SECONDS, answer
+from messaging.admin.timed_reads import Deadline, attempt
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping

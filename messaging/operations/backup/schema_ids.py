@@ -101,8 +101,8 @@ class SchemaIds:
             return _check_protobuf
         with suppress(avro.SchemaError, wire.WireError):
             types, waiting = {}, list(schema["references"])
-            for name, *place in waiting:
-                if name not in types and (version := self._versions.get(tuple(place))):
+            for name, *partition in waiting:
+                if name not in types and (version := self._versions.get(tuple(partition))):
                     types[name] = avro.read(version["schema"])
                     waiting += version["references"]
             parsed = wire.Schema(number, avro.whole(avro.read(schema["schema"]), types).text)

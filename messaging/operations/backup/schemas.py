@@ -109,8 +109,8 @@ class Schemas:
         self.ids: dict[int, int] = {}
         """Schema ids in the registry, by those in the backup."""
         for subject, version in self._versions:
-            if place := self._find(subject, version):
-                self._note(subject, version, *place)
+            if partition := self._find(subject, version):
+                self._note(subject, version, *partition)
             else:
                 self.missing[subject] += 1
 
@@ -143,9 +143,9 @@ class Schemas:
         self.missing.clear()
 
     def _register(self, subject: str, version: dict[str, Any]) -> None:
-        place, references = self._place(subject), self._references(version)
+        partition, references = self._place(subject), self._references(version)
         try:
-            new = self._registry.register(place, version["schema"], references, kind=kind_of(version))
+            new = self._registry.register(partition, version["schema"], references, kind=kind_of(version))
         except UnreachableError:
             raise
         except RegistryError as error:
@@ -156,7 +156,7 @@ class Schemas:
                 f"deleted schema {version['id']} was not restored, so its messages cannot be read: {error}"
             )
         else:
-            self._note(subject, version, place, new)
+            self._note(subject, version, partition, new)
 
     @contextmanager
     def _deleted_subject(self) -> Iterator[None]:
@@ -203,14 +203,15 @@ class Schemas:
         return (DELETED, schema) if schema else None
 
     def _references(self, version: dict[str, Any]) -> list[SchemaReference]:
-        places = [
+        partitions = [
             (name, *self._places.get((subject, number), (subject, number)))
             for name, subject, number in version["references"]
         ]
         return [
-            SchemaReference(name=name, subject=subject, version=number) for name, subject, number in places
+            SchemaReference(name=name, subject=subject, version=number)
+            for name, subject, number in partitions
         ]
 
-    def _note(self, subject: str, version: dict[str, Any], place: str, schema: RegisteredSchema) -> None:
+    def _note(self, subject: str, version: dict[str, Any], partition: str, schema: RegisteredSchema) -> None:
         self.ids[version["id"]] = schema.id
-        self._places[subject, version["version"]] = (place, schema.version)
+        self._places[subject, version["version"]] = (partition, schema.version)

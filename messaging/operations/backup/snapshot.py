@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from messaging.admin import groups, topics
 from messaging.admin.alter import topic_setting
-from messaging.admin.parts import Deadline
+from messaging.admin.timed_reads import Deadline
 from messaging.errors import MessagingError
 from messaging.kafka.protocol import call, first
 from messaging.operations.backup import quotas, replays
@@ -83,7 +83,7 @@ def take(
         for name in sorted(metadata.topics.keys() - {topic.name for topic in wanted}):
             if not name.startswith(OF_SERVICES):
                 tell(f"{name} is not in the backup, as its name marks it as internal: save it with -t {name}")
-    places = [place for topic in wanted for place in topic.places]
+    partition_ids = [partition for topic in wanted for partition in topic.online_partitions]
     if begun is None or not {GROUPS, REPLAYS} <= {*writer.names}:
         # Groups and replays come before the ends, so that the backup has all that they count as done.
         ids = _topic_ids(cluster)
@@ -91,10 +91,15 @@ def take(
         went = _of_each(cluster, wanted, lambda topic: replays.read(cluster, topic, standing, tell), tell)
         writer.add(GROUPS, standing)
         writer.add(REPLAYS, [*chain(*went)])
-        marks = watermarks(cluster, places) if records else cluster.watermarks(places, Deadline(_SECONDS))
+        marks = (
+            watermarks(cluster, partition_ids)
+            if records
+            else cluster.watermarks(partition_ids, Deadline(_SECONDS))
+        )
         starts = {(topic, number): start for topic, number, start, _ in begun["partitions"]} if begun else {}
         stretches = [
-            [*place, starts.get(place, mark.low), mark.high] for place, mark in sorted(marks.items())
+            [*partition, starts.get(partition, mark.low), mark.high]
+            for partition, mark in sorted(marks.items())
         ]
         begun = {"format": FORMAT, "madeAt": int(time.time() * 1000), "asked": asked, "partitions": stretches}
         begun["topicIds"] = {topic.name: ids[topic.name] for topic in wanted if topic.name in ids}
@@ -125,7 +130,7 @@ def take(
     for gap in gaps:
         tell(partitions.explain(gap))
     gone = sum(gap["to"] - gap["from"] + 1 for gap in gaps)
-    return {"topics": len(wanted), "partitions": len(places), "lost": gone}
+    return {"topics": len(wanted), "partitions": len(partition_ids), "lost": gone}
 
 
 def _of_each(
@@ -172,14 +177,14 @@ def _groups(cluster: KafkaReader, kept: set[str]) -> dict[str, list[list[Any]]]:
         raise MessagingError(f"not all groups say where they stand: {'; '.join(listing.problems)}")
     standing = {
         row.group.id: [
-            [place.topic, place.partition, place.committed]
-            for place in row.partitions
-            if place.committed is not None and place.topic in kept
+            [partition.topic, partition.partition, partition.committed]
+            for partition in row.partitions
+            if partition.committed is not None and partition.topic in kept
         ]
         for row in listing.rows
         if row.group.id != RESTORE_GROUP and not row.group.id.startswith(topic_setting.GROUPS)
     }
-    return {name: places for name, places in standing.items() if places}
+    return {name: partitions for name, partitions in standing.items() if partitions}
 
 
 def _schemas(registry: RegistryClient) -> list[dict[str, Any]]:

@@ -15,10 +15,12 @@ _IDS = 2**31
 
 def newest_records(cluster: KafkaReader, topics: Iterable[Topic]) -> dict[str, Record]:
     """The newest message with a value, by topic."""
-    marks = cluster.watermarks([place for topic in topics for place in topic.places], connection.deadline())
-    ends = {place: mark.high for place, mark in marks.items() if mark.count}
+    marks = cluster.watermarks(
+        [partition for topic in topics for partition in topic.online_partitions], connection.deadline()
+    )
+    ends = {partition: mark.high for partition, mark in marks.items() if mark.count}
     # the last offset of a transaction is no message
-    begins = {place: max(marks[place].low, end - 2) for place, end in ends.items()}
+    begins = {partition: max(marks[partition].low, end - 2) for partition, end in ends.items()}
     newest: dict[str, Record] = {}
     for record in cluster.scan(begins, ends, connection.deadline(), 2):
         before = newest.get(record.topic)

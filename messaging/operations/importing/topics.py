@@ -7,7 +7,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from messaging.admin.alter.answers import SECONDS
+from messaging.admin.alter.results import SECONDS
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.model import Topic
 from messaging.config.environments import LEVELS

@@ -6,10 +6,10 @@ from contextlib import suppress
 from functools import cached_property
 from typing import Any
 
-from messaging.admin import foreign, record
+from messaging.admin import other_tools, record
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.codec import LANGUAGES, TopicCodec
-from messaging.admin.parts import Deadline, attempt
+from messaging.admin.timed_reads import Deadline, attempt
 from messaging.cli.output import note
 from messaging.registry.client import AVRO, RegisteredSchema, RegistryError
 from messaging.registry.wire import Schema, WireError, id_of
@@ -59,7 +59,7 @@ class Outgoing:
     def saved(self, text: str | bytes) -> dict[str, Any]:
         """The message for a line of `consume -o json` or of another tool, with the same bytes."""
         codec = None if self._raw else self._codec
-        message = record.arguments(foreign.document(_json(text), codec), codec)
+        message = record.arguments(other_tools.document(_json(text), codec), codec)
         if message["key"] is None and self._key is not None:
             message["key"] = message_of(None, self._key, None, self._key_schema)["key"]
         for part in ("key", "value") if codec else ():
@@ -180,10 +180,13 @@ def _newest_schema_ids(cluster: KafkaReader, topic: str) -> set[int | None]:
 
     def sample() -> None:
         deadline = Deadline(_SAMPLE_SECONDS)
-        marks = cluster.watermarks(cluster.metadata(deadline).topics[topic].places, deadline)
-        filled = [place for place, mark in marks.items() if mark.count][:_SAMPLE_PARTITIONS]
-        begin = {place: max(marks[place].low, marks[place].high - _SAMPLE_OFFSETS) for place in filled}
-        end = {place: marks[place].high for place in filled}
+        marks = cluster.watermarks(cluster.metadata(deadline).topics[topic].online_partitions, deadline)
+        filled = [partition for partition, mark in marks.items() if mark.count][:_SAMPLE_PARTITIONS]
+        begin = {
+            partition: max(marks[partition].low, marks[partition].high - _SAMPLE_OFFSETS)
+            for partition in filled
+        }
+        end = {partition: marks[partition].high for partition in filled}
         records = cluster.scan(begin, end, deadline, _SAMPLE_OFFSETS) if filled else ()
         numbers.update(id_of(message.value) for message in records if message.value is not None)
 

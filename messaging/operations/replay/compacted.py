@@ -13,15 +13,15 @@ from typing import TYPE_CHECKING, Any
 from confluent_kafka import IsolationLevel, KafkaException
 from confluent_kafka.admin import AdminClient
 
-from messaging.admin.cluster import words
+from messaging.admin.cluster import error_text
 from messaging.admin.scan import scan
-from messaging.operations.replay import ledger, replay
+from messaging.operations.replay import ledger, messages
 from messaging.operations.replay.ledger import ReplayError
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping
 
-    from messaging.admin.model import Place, Record, Topic
+    from messaging.admin.model import PartitionId, Record, Topic
 
 NO_KEY = "stays: a compacted stream needs a key"
 OUTDATED = "stays: its key has a later record"
@@ -61,15 +61,15 @@ class NewestRecords:
         newest, own = self._newest.get(letter.key), _version(letter)
         if newest is None:
             # Kafka removes a tombstone after some time, and the letter would bring the key back.
-            return replay.GOES if letter.value is None else DELETED
+            return messages.GOES if letter.value is None else DELETED
         # Offsets alone do not identify the original: a restore changes them.
-        is_at_source = replay.header(letter, "dlq.source.offset") == b"%d" % newest.offset
+        is_at_source = messages.header(letter, "dlq.source.offset") == b"%d" % newest.offset
         if newest.value != own.value or not (newest.headers == own.headers or is_at_source):
             return OUTDATED
         if newest.replays > own.replays:
-            return replay.WENT_FOR_ALL
+            return messages.WENT_FOR_ALL
         self._newest[letter.key] = replace(newest, replays=own.replays + 1)
-        return replay.GOES
+        return messages.GOES
 
     def partition(self, key: bytes | None) -> int | None:
         """The partition of a key's newest record."""
@@ -84,7 +84,7 @@ class CompactedStream:
         self._client, self._stream, self._keys = client, stream, keys
         self._admin = AdminClient(client)
         self._position = self._ends(IsolationLevel.READ_COMMITTED)
-        records = scan(client, dict.fromkeys(stream.places, 0), self._position) if keys else ()
+        records = scan(client, dict.fromkeys(stream.online_partitions, 0), self._position) if keys else ()
         self._newest = NewestRecords(keys, records)
         self._own: set[tuple[int, int]] = set()
         """Partition and offset of replayed messages that `catch_up` has not passed."""
@@ -96,11 +96,11 @@ class CompactedStream:
     def fate(self, letter: Record) -> str:
         """What happens to a letter, unless its key is written before the replay is committed."""
         fate = self._newest.fate(letter)
-        return replay.UNDECIDED if letter.key in self.written and fate != OUTDATED else fate
+        return messages.UNDECIDED if letter.key in self.written and fate != OUTDATED else fate
 
     def message(self, letter: Record) -> dict[str, Any]:
         """The message for a letter: for all groups, and in the partition where its key is."""
-        message = replay.message(letter, len(self._stream.partitions))
+        message = messages.message(letter, len(self._stream.partitions))
         if (partition := self._newest.partition(letter.key)) is not None:
             message["partition"] = partition
         return message | {"on_delivery": self._delivered}
@@ -118,26 +118,28 @@ class CompactedStream:
         if error is None:
             self._own.add((record.partition(), record.offset()))
 
-    def _ends(self, isolation: IsolationLevel) -> dict[Place, int]:
+    def _ends(self, isolation: IsolationLevel) -> dict[PartitionId, int]:
         try:
-            return ledger.ends(self._admin, self._stream.places, isolation)
+            return ledger.ends(self._admin, self._stream.online_partitions, isolation)
         except KafkaException as error:
             raise ReplayError(
-                f"cannot read the newest records of {self._stream.name}: {words(error)}. Try again"
+                f"cannot read the newest records of {self._stream.name}: {error_text(error)}. Try again"
             ) from None
 
 
 def _is_for_one_group(record: Record) -> bool:
     """Whether the clients of all groups but one skip a record."""
-    is_here = replay.header(record, "dlq.source.topic") in (None, record.topic.encode())
+    is_here = messages.header(record, "dlq.source.topic") in (None, record.topic.encode())
     return (
-        is_here and bool(replay.header(record, "dlq.group")) and not replay.header(record, "dlq.error.class")
+        is_here
+        and bool(messages.header(record, "dlq.group"))
+        and not messages.header(record, "dlq.error.class")
     )
 
 
 def _version(record: Record) -> _Version:
     headers = sorted(
-        repr(header) for header in record.headers if not header[0].startswith(replay.OWN_HEADERS)
+        repr(header) for header in record.headers if not header[0].startswith(messages.OWN_HEADERS)
     )
     return _Version(
         partition=record.partition,
@@ -145,5 +147,5 @@ def _version(record: Record) -> _Version:
         timestamp=record.timestamp or 0,
         value=None if record.value is None else hashlib.sha256(record.value).digest(),
         headers=hashlib.sha256(repr(headers).encode()).digest(),
-        replays=replay.replays(record),
+        replays=messages.replays(record),
     )

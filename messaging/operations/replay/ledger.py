@@ -24,16 +24,16 @@ from confluent_kafka import (
 )
 from confluent_kafka.admin import AdminClient, NewTopic, OffsetSpec
 
-from messaging.admin.cluster import words
-from messaging.admin.parts import Deadline
+from messaging.admin.cluster import error_text
 from messaging.admin.scan import scan
+from messaging.admin.timed_reads import Deadline
 from messaging.errors import MessagingError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
 
     from messaging.admin.cluster import KafkaReader
-    from messaging.admin.model import Place, Topic
+    from messaging.admin.model import PartitionId, Topic
 
 TOPIC = "_messaging-replays"
 LARGEST_RECORD = 8 * 1024 * 1024
@@ -58,7 +58,7 @@ class Ledger:
         """All before `first` were replayed; the note has a byte for each letter after it, 1 if replayed."""
         marks = zlib.decompress(base64.b64decode(note)) if note else b""
         self._next = first + len(marks)
-        self._left = {first + place for place, went in enumerate(marks) if not went}
+        self._left = {first + partition for partition, went in enumerate(marks) if not went}
 
     @property
     def first(self) -> int:
@@ -93,16 +93,16 @@ class Ledger:
 class QueueLedger:
     """The ledgers of all partitions of a queue."""
 
-    def __init__(self, queue_id: str, partitions: Mapping[Place, Ledger]) -> None:
+    def __init__(self, queue_id: str, partitions: Mapping[PartitionId, Ledger]) -> None:
         """The id is Kafka's topic id of the queue."""
         self._queue_id = queue_id
         self.partitions = partitions
 
-    def record(self, place: Place) -> dict[str, Any]:
+    def record(self, partition: PartitionId) -> dict[str, Any]:
         """The record for one partition."""
-        first, note = self.partitions[place].summary()
+        first, note = self.partitions[partition].summary()
         content = {"queueId": self._queue_id, "first": first, "note": note}
-        return {"key": _key(place), "value": json.dumps(content).encode()}
+        return {"key": _key(partition), "value": json.dumps(content).encode()}
 
 
 def group_of(queue: str) -> str:
@@ -111,7 +111,7 @@ def group_of(queue: str) -> str:
 
 
 def read(
-    cluster: KafkaReader, queue: str, starts: Mapping[Place, int], tell: Callable[[str], None]
+    cluster: KafkaReader, queue: str, starts: Mapping[PartitionId, int], tell: Callable[[str], None]
 ) -> QueueLedger:
     """The ledger of a queue whose partitions begin at these offsets."""
     admin = AdminClient(cluster.client)
@@ -120,16 +120,16 @@ def read(
         queue_id = str(described.result().topic_id)
         records = _records(cluster, admin, tell)
         ledgers = {}
-        for place in starts:
-            content = records.get(_key(place), {})
+        for partition in starts:
+            content = records.get(_key(partition), {})
             if content.get("queueId") == queue_id:
-                ledgers[place] = Ledger(content["first"], content["note"])
-        missing = [place for place in starts if place not in ledgers]
+                ledgers[partition] = Ledger(content["first"], content["note"])
+        missing = [partition for partition in starts if partition not in ledgers]
         ledgers |= _of_group(cluster, queue, missing) if missing else {}
     except KafkaException as error:
-        raise ReplayError(f"cannot read how far the replay of {queue} has got: {words(error)}") from None
-    for place, ledger in ledgers.items():
-        ledger.start(starts[place])
+        raise ReplayError(f"cannot read how far the replay of {queue} has got: {error_text(error)}") from None
+    for partition, ledger in ledgers.items():
+        ledger.start(starts[partition])
     return QueueLedger(queue_id, ledgers)
 
 
@@ -157,19 +157,23 @@ def make_topic(cluster: KafkaReader, queue: Topic) -> None:
             if settings and error.args[0].code() in _REFUSED_SETTING:
                 continue
             if error.args[0].code() != KafkaError.TOPIC_ALREADY_EXISTS:
-                raise ReplayError(f"nothing was replayed: cannot create {TOPIC}: {words(error)}") from None
+                raise ReplayError(
+                    f"nothing was replayed: cannot create {TOPIC}: {error_text(error)}"
+                ) from None
         return
 
 
-def ends(admin: AdminClient, places: Iterable[Place], isolation: IsolationLevel) -> dict[Place, int]:
+def ends(
+    admin: AdminClient, partitions: Iterable[PartitionId], isolation: IsolationLevel
+) -> dict[PartitionId, int]:
     """The end offsets of partitions; for READ_COMMITTED, where the first open transaction begins."""
-    query = {TopicPartition(*place): OffsetSpec.latest() for place in places}
+    query = {TopicPartition(*partition): OffsetSpec.latest() for partition in partitions}
     answers = admin.list_offsets(query, isolation_level=isolation, request_timeout=_SECONDS)
     return {(at.topic, at.partition): int(answer.result().offset) for at, answer in answers.items()}
 
 
-def _key(place: Place) -> bytes:
-    queue, partition = place
+def _key(partition_id: PartitionId) -> bytes:
+    queue, partition = partition_id
     return f"{queue}/{partition}".encode()
 
 
@@ -179,28 +183,30 @@ def _records(
     """The topic's latest records, by key."""
     if TOPIC not in cluster.metadata(Deadline(_SECONDS), fresh=True).topics:
         return {}
-    place = (TOPIC, 0)
-    end = ends(admin, [place], IsolationLevel.READ_UNCOMMITTED)[place]
+    partition = (TOPIC, 0)
+    end = ends(admin, [partition], IsolationLevel.READ_UNCOMMITTED)[partition]
     # An open transaction, even one of another queue's replay, hides all records after its beginning.
     deadline = Deadline(_STABLE_SECONDS)
     is_told = False
-    while ends(admin, [place], IsolationLevel.READ_COMMITTED)[place] < end:
+    while ends(admin, [partition], IsolationLevel.READ_COMMITTED)[partition] < end:
         if not is_told:
             tell("another replay runs or was interrupted: Kafka ends what that left open within a minute")
             is_told = True
         if not deadline.left():
             raise ReplayError(f"cannot read what was replayed: a transaction in {TOPIC} does not end")
         time.sleep(_PAUSE_SECONDS)
-    records = scan(cluster.client, {place: 0}, {place: end})
+    records = scan(cluster.client, {partition: 0}, {partition: end})
     return {record.key: json.loads(record.value or b"{}") for record in records}
 
 
-def _of_group(cluster: KafkaReader, queue: str, places: list[Place]) -> dict[Place, Ledger]:
+def _of_group(cluster: KafkaReader, queue: str, partitions: list[PartitionId]) -> dict[PartitionId, Ledger]:
     """The ledgers that earlier releases kept as committed offsets, which Kafka deletes with the queue."""
     settings = {**cluster.client, "group.id": group_of(queue), "enable.auto.commit": False}
     consumer = Consumer(settings)
     try:
-        committed = consumer.committed([TopicPartition(*place) for place in places], timeout=_SECONDS)
+        committed = consumer.committed(
+            [TopicPartition(*partition) for partition in partitions], timeout=_SECONDS
+        )
     finally:
         consumer.close()
     return {(at.topic, at.partition): Ledger(max(at.offset, 0), at.metadata or "") for at in committed}

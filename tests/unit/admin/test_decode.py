@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 from messaging.admin import record
 from messaging.admin.decode import MAX_PARSED_BYTES, MAX_TEXT, decode, has
 from messaging.admin.model import Record
-from messaging.admin.parts import attempt
+from messaging.admin.timed_reads import attempt
 from messaging.registry.client import RegisteredSchema, SchemaReference
 from messaging.registry.wire import Codec, Schema, WireError
 from tests.unit.admin.known import Known

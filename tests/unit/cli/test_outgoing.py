@@ -10,8 +10,8 @@ from messaging.admin import messages as pages
 from messaging.admin import record
 from messaging.admin.codec import TopicCodec
 from messaging.admin.model import Record
-from messaging.admin.parts import Deadline
 from messaging.admin.search import Texts
+from messaging.admin.timed_reads import Deadline
 from messaging.cli import messages
 from messaging.errors import MessagingError
 from messaging.operations.produce.records import Outgoing

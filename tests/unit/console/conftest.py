@@ -8,8 +8,8 @@ from types import SimpleNamespace
 import pytest
 
 from messaging.admin.model import Group, Metadata, Partition, Record, Topic, Watermarks
-from messaging.admin.parts import ReadError
 from messaging.admin.scan import LateError
+from messaging.admin.timed_reads import ReadError
 
 with warnings.catch_warnings():
     warnings.filterwarnings("ignore", "(read|open)_text is deprecated", DeprecationWarning)

@@ -7,7 +7,7 @@ from kafka.protocol.consumer.metadata import ConsumerProtocolAssignment
 
 from messaging.admin import coordinators, groups
 from messaging.admin.model import Group, Member, Watermarks
-from messaging.admin.parts import Deadline, NotFoundError, ReadError
+from messaging.admin.timed_reads import Deadline, NotFoundError, ReadError
 from messaging.kafka.protocol import Address, NodeError
 
 ANY = Address(host="k", port=1)

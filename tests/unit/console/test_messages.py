@@ -6,8 +6,8 @@ from werkzeug.exceptions import BadRequest
 
 from messaging.admin import messages
 from messaging.admin.messages import MAX_HEADERS, MAX_MESSAGES, Query
-from messaging.admin.parts import Deadline, NotFoundError, ReadError
 from messaging.admin.search import Texts
+from messaging.admin.timed_reads import Deadline, NotFoundError, ReadError
 from messaging.console import views
 
 

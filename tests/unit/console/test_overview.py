@@ -5,10 +5,10 @@ import time
 
 import pytest
 
-from messaging.admin import dead_letters, formats, parts, topics
+from messaging.admin import dead_letters, formats, timed_reads, topics
 from messaging.admin.messages import Query, read
 from messaging.admin.model import ConfigEntry, Partition, Topic, Watermarks
-from messaging.admin.parts import Deadline, gather
+from messaging.admin.timed_reads import Deadline, gather
 from messaging.console.views import overview
 
 
@@ -123,7 +123,7 @@ def test_headers_of_a_dead_letter_become_columns(kafka):
 
 
 def test_a_late_part_leaves_the_others(monkeypatch):
-    monkeypatch.setattr(parts, "Deadline", lambda: Deadline(0.05))
+    monkeypatch.setattr(timed_reads, "Deadline", lambda: Deadline(0.05))
     release, started = threading.Event(), time.monotonic()
     found = gather({"late": lambda _: release.wait(), "good": lambda _: 1})
     release.set()

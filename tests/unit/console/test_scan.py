@@ -9,8 +9,8 @@ from confluent_kafka import Producer, TopicPartition
 
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.model import Watermarks
-from messaging.admin.parts import Deadline, ReadError
 from messaging.admin.scan import LateError, scan
+from messaging.admin.timed_reads import Deadline, ReadError
 
 TOPIC = "readings"
 
@@ -60,7 +60,7 @@ def test_a_read_ends_at_its_deadline(cluster):
 
 def test_metadata_offsets_and_times_are_read(cluster):
     metadata = cluster.metadata(Deadline())
-    places = metadata.topics[TOPIC].places
+    places = metadata.topics[TOPIC].online_partitions
     marks = cluster.watermarks(places, Deadline())
     assert len(metadata.brokers) == 3
     assert [(marks[place].low, marks[place].high) for place in places] == [(0, 40), (0, 3), (0, 0), (0, 0)]

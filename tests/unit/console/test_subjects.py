@@ -3,7 +3,7 @@
 import json
 
 from messaging.admin import subjects
-from messaging.admin.parts import Deadline
+from messaging.admin.timed_reads import Deadline
 
 V1 = {"type": "record", "name": "R", "fields": [{"name": "a", "type": "string"}]}
 V2 = V1 | {"fields": [{"name": "a", "type": "string"}, {"name": "b", "type": "long"}]}

@@ -14,7 +14,7 @@ from confluent_kafka.admin import AdminClient
 from kafka.protocol import admin, metadata, sasl
 
 from messaging.admin import coordinators
-from messaging.admin.parts import Deadline
+from messaging.admin.timed_reads import Deadline
 from messaging.kafka.protocol import AccessError, Address, NodeError, UnknownRequestError, ask, enter, first
 from messaging.security import certificates
 from messaging.security.credentials import Credentials, PasswordAccount, TokenAccount, load

@@ -4,7 +4,7 @@ import pytest
 
 from messaging.admin.model import Record
 from messaging.operations.replay.compacted import DELETED, NO_KEY, OUTDATED, NewestRecords
-from messaging.operations.replay.replay import GOES, WENT_FOR_ALL
+from messaging.operations.replay.messages import GOES, WENT_FOR_ALL
 
 REPLAYED = ("dlq.replays", b"1")
 FOR_BILLING = (("dlq.group", b"billing"), ("dlq.source.topic", b"states"), REPLAYED)

@@ -6,7 +6,7 @@ import pytest
 
 from messaging.admin.model import Record
 from messaging.operations.replay.ledger import Ledger
-from messaging.operations.replay.replay import message, replays, room_for
+from messaging.operations.replay.messages import message, replays, room_for
 
 
 def gone_through(ledger, letters, chosen):

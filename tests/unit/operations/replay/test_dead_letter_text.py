@@ -2,7 +2,7 @@
 
 from messaging.admin.model import Record
 from messaging.admin.record import document
-from messaging.operations.replay.letter_text import MOST_CHARACTERS, text_of
+from messaging.operations.replay.dead_letter_text import MOST_CHARACTERS, text_of
 
 
 def shown(key, value, **headers):

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from messaging.admin import foreign, record
+from messaging.admin import other_tools, record
 from messaging.errors import MessagingError
 from messaging.registry.wire import Schema
 from tests.unit.admin.known import Known
@@ -17,7 +17,7 @@ HEADERS = [("trace", b"7")]
 
 
 def read(content, codec=None):
-    return record.arguments(foreign.document(content, codec), codec)
+    return record.arguments(other_tools.document(content, codec), codec)
 
 
 @pytest.mark.parametrize(

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from confluent_kafka import KafkaException
 
-from messaging.admin.cluster import words
+from messaging.admin.cluster import error_text
 from messaging.operations.replay import ledger
 from messaging.operations.replay.ledger import ReplayError
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
     from confluent_kafka import Producer
 
-    from messaging.admin.model import Place, Record
+    from messaging.admin.model import PartitionId, Record
     from messaging.operations.replay.compacted import CompactedStream
     from messaging.operations.replay.ledger import QueueLedger
 
@@ -103,7 +103,7 @@ def begin(producer: Producer) -> None:
     try:
         producer.init_transactions(TRANSACTION_SECONDS)
     except KafkaException as error:
-        raise ReplayError(f"nothing was replayed: {words(error)}") from None
+        raise ReplayError(f"nothing was replayed: {error_text(error)}") from None
 
 
 def replay(
@@ -130,7 +130,7 @@ def replay(
     """
     count, sure, began = 0, 0, time.monotonic()
     # Every partition is written at first: the earlier releases' ledger is deleted after a week.
-    touched: set[Place] = set(book.partitions)
+    touched: set[PartitionId] = set(book.partitions)
     waiting, is_open = iter(letters), False
 
     def write(record: Record) -> None:
@@ -162,7 +162,7 @@ def replay(
             if sure:
                 tell(f"{queue}: {sure} went")
     except KafkaException as error:
-        raise ReplayError(f"{sure} went to {stream}, then: {words(error)}") from None
+        raise ReplayError(f"{sure} went to {stream}, then: {error_text(error)}") from None
     finally:
         if is_open:
             with suppress(KafkaException):  # the next replay aborts it

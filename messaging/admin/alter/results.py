@@ -5,7 +5,7 @@ from typing import Any
 
 from confluent_kafka import KafkaException
 
-from messaging.admin.cluster import words
+from messaging.admin.cluster import error_text
 from messaging.errors import MessagingError
 
 SECONDS = 30.0
@@ -17,6 +17,6 @@ def answer(future: Future[Any], problem: str) -> Any:
     try:
         return future.result(timeout=SECONDS)
     except KafkaException as error:
-        raise MessagingError(f"{problem}: {words(error)}") from None
+        raise MessagingError(f"{problem}: {error_text(error)}") from None
     except TimeoutError:
         raise MessagingError(f"{problem}: Kafka gave no answer in {SECONDS:.0f} s") from None
