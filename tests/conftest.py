@@ -20,7 +20,7 @@ from pulumi.runtime import mocks, rpc, stack
 from pulumi.runtime.config import _SECRET_KEYS, CONFIG
 
 from messaging import ports
-from messaging.config.cluster_settings import Cluster, Java, Place
+from messaging.config.cluster_settings import BrokerAddress, Cluster, Java
 from messaging.config.environments import LEVELS
 from messaging.config.hosts import Host
 from messaging.config.monitoring_settings import Monitoring
@@ -222,7 +222,7 @@ def dev() -> Settings:
             kafka=Java(heap_mib=512, memory_mib=1024),
             dedicated=False,
             controller=Java(heap_mib=512, memory_mib=1024),
-            places=places(1, racks=False),
+            addresses=places(1, racks=False),
             ready_timeout_seconds=180,
             kafka_settings={},
         ),
@@ -254,7 +254,7 @@ def prod(dev: Settings) -> Settings:
             dev.cluster,
             level=LEVELS["prod"],
             kafka=Java(heap_mib=2048, memory_mib=3072),
-            places=places(3, racks=True),
+            addresses=places(3, racks=True),
         ),
         load_balancer=LoadBalancer(mode="bootstrap", drain_seconds=30, memory_mib=256),
         monitoring=Monitoring(
@@ -269,10 +269,10 @@ def prod(dev: Settings) -> Settings:
     )
 
 
-def places(brokers: int, *, racks: bool) -> tuple[Place, ...]:
+def places(brokers: int, *, racks: bool) -> tuple[BrokerAddress, ...]:
     """Where brokers are if a stack says nothing about it."""
     return tuple(
-        Place(
+        BrokerAddress(
             advertised_host="localhost",
             port=ports.broker(number),
             jmx_port=ports.FIRST_JMX + number - 1,

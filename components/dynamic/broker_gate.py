@@ -1,14 +1,12 @@
-"""BrokerGate: stands before each node's container, and lets it be replaced only when nobody would notice.
+"""BrokerGate: lets a node's container be replaced only when that interrupts no client.
 
-It runs when the running container is not built from what is wanted, which is when the container behind it is
-about to be replaced; a pass that was not followed by the replacement is therefore asked for again. A gate
-that refuses stops the run, and everything behind it stays as it is; the next run begins there. While it
-looks, brokers that were replaced before get back what they led (:mod:`messaging.kafka.leadership`).
+The gate runs whenever the running container differs from the declared one, so it runs again if an earlier
+update passed it and then failed. If it refuses, the update stops and later nodes keep running. While it
+waits, it moves partition leaders back to brokers that were already restarted
+(:mod:`messaging.kafka.leadership`).
 
-Before that the image that will run judges new settings (:mod:`components.dynamic.start_check`), in the preview
-and again in the update.
-
-It is removed after its container, when a broker goes for good: then the cluster is told to forget the broker.
+Its check validates new settings with the new image first (:mod:`components.dynamic.start_check`). When a
+broker is removed for good, deleting its gate unregisters the broker from the cluster.
 """
 
 import re
@@ -25,13 +23,13 @@ from components.dynamic.provider import (
     Wait,
     addresses,
     tell,
-    told_plainly,
+    without_traceback,
 )
 from messaging.config import site
 from messaging.docker_engine import EngineError, NoAnswerError
-from messaging.kafka import cluster, look, roll
+from messaging.kafka import cluster, observe, roll
 from messaging.kafka.cluster import View
-from messaging.kafka.leadership import Homecoming
+from messaging.kafka.leadership import LeaderRebalance
 from messaging.kafka.protocol import Address, NodeError, first
 from messaging.listing import some
 
@@ -74,7 +72,7 @@ class BrokerGateProvider(EmptyProvider):
     def changed(self, olds: dict[str, Any], news: dict[str, Any]) -> bool:
         """Whether the running container is another than the wanted one."""
         own = next(node for node in _nodes(news) if node.name == news["node"])
-        running = look.containers({own.name: _engines(olds, news)[own.name]})[own.name]
+        running = observe.containers({own.name: _engines(olds, news)[own.name]})[own.name]
         return super().changed(olds, news) if running is None else not own.is_built(running)
 
     def do(self, olds: dict[str, Any], news: dict[str, Any]) -> None:
@@ -85,13 +83,16 @@ class BrokerGateProvider(EmptyProvider):
         nodes, wanted, engines = _nodes(news), _by_name(news), _engines(olds, news)
         names = [node.name for node in nodes]
         target = next(node for node in nodes if node.name == news["node"])
-        homecoming = Homecoming({node.name: node.id for node in nodes}, leaving=target.id)
+        leaders = LeaderRebalance({node.name: node.id for node in nodes}, leaving=target.id)
         facts: dict[str, roll.Fact] = {}
 
         def ask() -> roll.Verdict:
-            containers = look.containers(engines)
-            found = look.facts(
-                look.places(wanted, containers), containers, names, cluster_id=str(news["clusterId"])
+            containers = observe.containers(engines)
+            found = observe.facts(
+                observe.candidate_addresses(wanted, containers),
+                containers,
+                names,
+                cluster_id=str(news["clusterId"]),
             )
             facts.update(found)
             verdict = roll.decide(target, nodes, found)
@@ -99,13 +100,13 @@ class BrokerGateProvider(EmptyProvider):
                 return verdict
             answering = {node.id: address for node in nodes if (address := found[node.name].address)}
             views = [fact.view for fact in found.values() if isinstance(fact.view, View)]
-            return roll.decide(target, nodes, found, behind=look.bytes_behind(answering, views))
+            return roll.decide(target, nodes, found, behind=observe.bytes_behind(answering, views))
 
         wait_until_safe(
-            ask, target.name, timeout=float(news["timeoutSeconds"]), settle=lambda: homecoming.go_on(facts)
+            ask, target.name, timeout=float(news["timeoutSeconds"]), settle=lambda: leaders.move_batch(facts)
         )
 
-    @told_plainly
+    @without_traceback
     def delete(self, _id: str, _props: dict[str, Any]) -> None:
         """Lets the cluster forget the broker, whose container is gone: new topics could be placed on it."""
         own = next(node for node in _props["nodes"] if node["name"] == _props["node"])
@@ -113,7 +114,9 @@ class BrokerGateProvider(EmptyProvider):
             return
         others = {name: address for name, address in _by_name(_props).items() if name != own["name"]}
         engines = _engines({}, _props)
-        found = look.places(others, look.containers({name: engines[name] for name in others}))
+        found = observe.candidate_addresses(
+            others, observe.containers({name: engines[name] for name in others})
+        )
 
         def forget(address: Address) -> None:
             cluster.confirm(address, str(_props["clusterId"]))
@@ -201,7 +204,7 @@ def _against(props: Mapping[str, Any], before: Mapping[str, str], *, pull: bool)
         return []
     try:
         return start_check.faults(props["dockerHost"], wanted["image"], environment, changed, pull=pull)
-    except (EngineError, start_check.NoWordError) as error:
+    except (EngineError, start_check.InconclusiveError) as error:
         if pull and isinstance(error, EngineError):
             return [f"{props['node']} was not restarted: {error}"]
         # That no engine answers has been said by who looks at the host.

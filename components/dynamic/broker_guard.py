@@ -7,7 +7,7 @@ stays. Moving replicas away is left to ``messaging rebalance``.
 from collections.abc import Mapping
 from typing import Any
 
-from components.dynamic.provider import DynamicResource, EmptyProvider, Refusal, addresses, told_plainly
+from components.dynamic.provider import DynamicResource, EmptyProvider, Refusal, addresses, without_traceback
 from messaging.kafka import cluster
 from messaging.kafka.protocol import NodeError, first
 from messaging.listing import some
@@ -18,7 +18,7 @@ class BrokerGuardProvider(EmptyProvider):
 
     called = "{node}"
 
-    @told_plainly
+    @without_traceback
     def delete(self, _id: str, _props: dict[str, Any]) -> None:
         """Refuses while the broker holds anything, and where nobody can tell."""
         try:

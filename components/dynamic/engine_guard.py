@@ -14,7 +14,7 @@ from pulumi.dynamic import ReadResult
 from pulumi.runtime.rpc import UNKNOWN
 
 from components.dynamic import preflight_facts
-from components.dynamic.provider import DynamicResource, EmptyProvider, Refusal, told_plainly
+from components.dynamic.provider import DynamicResource, EmptyProvider, Refusal, without_traceback
 from messaging import stack_engine
 from messaging.stack_engine import Finding, StackEngine
 
@@ -40,14 +40,14 @@ class EngineGuardProvider(EmptyProvider):
             "machines": [stack_engine.machine_at(host["dockerHost"]) for host in news["hosts"]],
         }
 
-    @told_plainly
+    @without_traceback
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
         """Fails a refresh on an engine with a namesake of the stack."""
         if refusals := _namesakes(props):
             raise Refusal("; ".join(refusals))
         return ReadResult(id_, props)
 
-    @told_plainly
+    @without_traceback
     def delete(self, _id: str, _props: dict[str, Any]) -> None:
         """Refuses unless the stack's engines answer."""
         if refusals := stack_engine.check(_engines(_props), must_answer=True):

@@ -16,8 +16,8 @@ from typing import Any
 
 from components.dynamic.broker_guard import why_kept
 from components.dynamic.provider import DynamicResource, EmptyProvider, Refusal, Wait, addresses, tell
-from messaging.kafka import cluster, look
-from messaging.kafka.availability import Lack, missing, unserved
+from messaging.kafka import cluster, observe
+from messaging.kafka.availability import Problems, missing, unserved
 from messaging.kafka.cluster import View
 from messaging.kafka.protocol import Address, NodeError
 
@@ -56,15 +56,17 @@ class ClusterReadyProvider(EmptyProvider):
         places = {name: (address,) for name, address in zip(names, brokers.values(), strict=True)}
         turns = itertools.count()
 
-        def lack() -> Lack:
-            facts = look.facts(places, None, names, cluster_id=str(news["clusterId"]))
+        def lack() -> Problems:
+            facts = observe.facts(places, None, names, cluster_id=str(news["clusterId"]))
             views = [fact.view for fact in facts.values() if isinstance(fact.view, View)]
             # Another one each time: a node that has just come back may know less than the others.
             view = views[next(turns) % len(views)] if views else None
             quorums = {name: fact.quorum for name, fact in facts.items()}
             reasons = missing(quorums, view.broker_ids if view else brokers, brokers=brokers, voters=voters)
             return (
-                unserved(view.partitions, brokers=brokers) if view and not reasons else Lack(needed=reasons)
+                unserved(view.partitions, brokers=brokers)
+                if view and not reasons
+                else Problems(blocking=reasons)
             )
 
         wait_until_complete(lack, names, timeout=float(news["timeoutSeconds"]))
@@ -90,18 +92,18 @@ def _make_known(topics: Sequence[str], brokers: Sequence[Address]) -> None:
         tell(f"warning: the Schema Registry creates its topics itself, which takes longer: {error}")
 
 
-def wait_until_complete(ask: Callable[[], Lack], containers: Sequence[str], *, timeout: float) -> None:
+def wait_until_complete(ask: Callable[[], Problems], containers: Sequence[str], *, timeout: float) -> None:
     """Asks until nothing has been lacking several times in a row, and says meanwhile what is."""
     wait = Wait(WORD_SECONDS)
     complete, enough = 0, TIMES_IN_A_ROW if len(containers) > 1 else 1
     while True:
         lack = ask()
-        reasons = [*lack.needed, *lack.hoped]
+        reasons = [*lack.blocking, *lack.temporary]
         complete = 0 if reasons else complete + 1
-        if lack.needed and wait.seconds > timeout + GRACE_SECONDS:
-            raise Refusal(_refusal(lack.needed, containers, timeout))
-        if complete >= enough or (reasons and not lack.needed and wait.seconds > timeout):
-            for left in (*lack.hoped, *lack.lost):
+        if lack.blocking and wait.seconds > timeout + GRACE_SECONDS:
+            raise Refusal(_refusal(lack.blocking, containers, timeout))
+        if complete >= enough or (reasons and not lack.blocking and wait.seconds > timeout):
+            for left in (*lack.temporary, *lack.permanent):
                 tell(f"warning: the Kafka cluster is ready, but for {left}. `messaging health` shows them")
             return
         wait.go_on(PAUSE_SECONDS, "waiting for the Kafka cluster" if reasons else "", "; ".join(reasons))

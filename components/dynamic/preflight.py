@@ -29,7 +29,7 @@ from components.dynamic.provider import (
     EmptyProvider,
     Refusal,
     tell,
-    told_plainly,
+    without_traceback,
 )
 from components.plan import host_requirements
 from components.plan.host_requirements import HostFacts
@@ -122,7 +122,7 @@ class PreflightProvider(EmptyProvider):
             found += _between(seen)
         return found if found or previewing else _pull(seen)
 
-    @told_plainly
+    @without_traceback
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
         """Fails a refresh on another engine in its preview, before the state has lost anything."""
         if CHECKED_WITH not in props:

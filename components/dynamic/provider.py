@@ -43,7 +43,7 @@ class Refusal(MessagingError):
 Refusal.__module__ = "builtins"
 
 
-def told_plainly(method: Callable[P, R]) -> Callable[P, R]:
+def without_traceback(method: Callable[P, R]) -> Callable[P, R]:
     """Lets what a person can mend reach the user without a traceback.
 
     The SDK's server answers every exception with its formatted traceback, and the limit of its length,
@@ -101,12 +101,12 @@ class EmptyProvider(dynamic.ResourceProvider):
         """Whatever changes is an update."""
         return dynamic.DiffResult(changes=self.changed(_olds, _news), replaces=[])
 
-    @told_plainly
+    @without_traceback
     def create(self, props: dict[str, Any]) -> dynamic.CreateResult:
         """Does it."""
         return dynamic.CreateResult(self.named(props), props | (self.do({}, props) or {}))
 
-    @told_plainly
+    @without_traceback
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> dynamic.UpdateResult:
         """Does it again."""
         return dynamic.UpdateResult(_news | (self.do(_olds, _news) or {}))

@@ -30,7 +30,7 @@ _SLIP = 0.955
 """So alike are a name and a slip of the pen in it; two settings of Kafka are never."""
 
 
-class NoWordError(MessagingError):
+class InconclusiveError(MessagingError):
     """An image does not say whether Kafka starts; the message has what it says instead."""
 
 
@@ -47,7 +47,7 @@ def faults(
     if fault := _FAULT.search(said):
         return [f"Kafka does not start with messaging:cluster.settings: {fault[1].strip().removesuffix('.')}"]
     if not _READ.search(said):
-        raise NoWordError(
+        raise InconclusiveError(
             f"{image} did not report whether Kafka starts: {said.strip()[-200:] or 'no output'}"
         )
     return slips(names, _LISTED.findall(said))

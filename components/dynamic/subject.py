@@ -12,7 +12,7 @@ from typing import Any, TypeVar
 
 from pulumi.dynamic import DiffResult, ReadResult
 
-from components.dynamic.provider import DynamicResource, EmptyProvider, Refusal, Wait, tell, told_plainly
+from components.dynamic.provider import DynamicResource, EmptyProvider, Refusal, Wait, tell, without_traceback
 from messaging.avro import schema as avro
 from messaging.registry.check import breaches, registered_references, wanted_of
 from messaging.registry.client import (
@@ -91,7 +91,7 @@ class SubjectProvider(EmptyProvider):
             "ownVersions": sorted({*_own_versions(olds), version.version}),
         }
 
-    @told_plainly
+    @without_traceback
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
         """Whether it is there, and at which level; what others have registered beside it is their affair."""
         with opened(props) as registry:
@@ -99,7 +99,7 @@ class SubjectProvider(EmptyProvider):
                 return ReadResult("", {})
             return ReadResult(id_, props | {"compatibility": registry.compatibility(props["subject"])})
 
-    @told_plainly
+    @without_traceback
     def delete(self, _id: str, _props: dict[str, Any]) -> None:
         """Hides the subject, unless others need it. Messages can still be read by their schema's id."""
         try:

@@ -8,7 +8,7 @@ from components.plan.pages import Page
 from components.plan.service import JAVA_TLS, Service
 from components.plan.topology import Topology
 from messaging import ports
-from messaging.config.cluster_settings import in_turn
+from messaging.config.cluster_settings import round_robin
 from messaging.config.hosts import Host
 from messaging.config.keys import LOCAL, REGISTRY
 from messaging.config.security import SWITCHED
@@ -36,7 +36,7 @@ _RULES = (
 def service(settings: Settings, cluster: Topology) -> Service:
     """The registries that the settings ask for."""
     names = _names(settings)
-    hosts = in_turn(settings.hosts if cluster.is_spread else (pages.host(settings),), len(names))
+    hosts = round_robin(settings.hosts if cluster.is_spread else (pages.host(settings),), len(names))
     return Service(
         containers=tuple(
             _registry(name, host, _advertised(name, host, hosts, cluster, settings), cluster, settings)

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 
 from components.plan import listeners
 from messaging import ports
-from messaging.config.cluster_settings import in_turn
+from messaging.config.cluster_settings import round_robin
 from messaging.config.hosts import Host
 from messaging.config.keys import PROXY
 from messaging.config.security import DONE, OPEN, PLAIN, SWITCHED, Security
@@ -126,7 +126,7 @@ def _brokers(settings: Settings) -> Iterator[Node]:
     level, offset, proxied = settings.level, settings.port_offset, is_proxied(settings)
     voters = 0 if settings.cluster.dedicated else level.controllers
     names = numbered("kafka", level.brokers, level.suffix)
-    for number, (name, place) in enumerate(zip(names, settings.cluster.places, strict=True), start=1):
+    for number, (name, place) in enumerate(zip(names, settings.cluster.addresses, strict=True), start=1):
         yield Node(
             id=number,
             name=settings.owner.name(name),
@@ -145,7 +145,9 @@ def _controllers(settings: Settings) -> Iterator[Node]:
     """Those that are no brokers."""
     level = settings.level
     count = level.controllers if settings.cluster.dedicated else 0
-    hosts = in_turn(settings.hosts, count) if settings.spread in (PLAIN, DONE) else [settings.host] * count
+    hosts = (
+        round_robin(settings.hosts, count) if settings.spread in (PLAIN, DONE) else [settings.host] * count
+    )
     names = numbered("kafka-controller", count, level.suffix)
     for number, (name, host) in enumerate(zip(names, hosts, strict=True)):
         yield Node(

@@ -17,7 +17,7 @@ from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.cli import output
 from messaging.cli.output import Watch, note, options
 from messaging.errors import MessagingError
-from messaging.kafka import cluster, look
+from messaging.kafka import cluster, observe
 from messaging.kafka.cluster import METADATA_VERSION
 from messaging.kafka.protocol import Address, NodeError
 from messaging.kafka.release import unfinished
@@ -140,7 +140,7 @@ def report_elsewhere(stack: str) -> Report:
         name: (Address(host=one.host, port=one.port, login=reader.login),) for name, one in known.items()
     }
     found = judge(
-        look.facts(places, None, places, cluster_id=platform.cluster_id),
+        observe.facts(places, None, places, cluster_id=platform.cluster_id),
         {name: one.id for name, one in known.items()},
         stack=stack,
         declared=state.declared,

@@ -30,7 +30,7 @@ class Java:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Place:
+class BrokerAddress:
     """Where one broker is, for its clients and for the spread of replicas."""
 
     advertised_host: str
@@ -49,7 +49,7 @@ class Cluster:
     kafka: Java
     dedicated: bool
     controller: Java
-    places: tuple[Place, ...]
+    addresses: tuple[BrokerAddress, ...]
     ready_timeout_seconds: int
     kafka_settings: Mapping[str, str]
 
@@ -76,7 +76,7 @@ def read(
     _check_quorum(config, level, overrides, dedicated=dedicated)
     places = _places(said["nodes"], config, level, hosts, is_reached=is_reached)
     if level.durable and len(hosts) > 1:
-        voters = in_turn(hosts, level.controllers) if dedicated else [place.host for place in places]
+        voters = round_robin(hosts, level.controllers) if dedicated else [place.host for place in places]
         _check_hosts(config, voters[: level.controllers])
     if not is_spread:
         places = tuple(
@@ -91,7 +91,7 @@ def read(
         kafka=kafka,
         dedicated=dedicated,
         controller=java("cluster.controllerNodes", said["controllerNodes"], config),
-        places=places,
+        addresses=places,
         ready_timeout_seconds=said["readyTimeout"],
         kafka_settings=_kafka_settings(said["settings"], durable=level.durable),
     )
@@ -107,7 +107,7 @@ def java(section: str, said: Mapping[str, Any], config: Fields) -> Java:
     return Java(heap_mib=heap, memory_mib=memory)
 
 
-def in_turn(hosts: Sequence[Host], count: int) -> list[Host]:
+def round_robin(hosts: Sequence[Host], count: int) -> list[Host]:
     """The hosts of so many nodes that are spread over all of them."""
     return [hosts[number % len(hosts)] for number in range(count)]
 
@@ -190,13 +190,13 @@ def _check_hosts(config: Fields, voters: Sequence[Host]) -> None:
 
 def _places(
     said: Mapping[str, Any], config: Fields, level: Level, hosts: Sequence[Host], *, is_reached: bool
-) -> tuple[Place, ...]:
+) -> tuple[BrokerAddress, ...]:
     places = []
     numbers = [str(number) for number in range(1, level.brokers + 1)]
     for name in said.keys() - set(numbers):
         config.fault(f"cluster.nodes.{name}", f"is no broker. There are {', '.join(numbers)}")
     by_name = {host.name: host for host in hosts}
-    for number, usual in enumerate(in_turn(hosts, level.brokers), start=1):
+    for number, usual in enumerate(round_robin(hosts, level.brokers), start=1):
         own = said.get(str(number), {})
         if (chosen := own.get("host")) and chosen not in by_name:
             known = ", ".join(name for name in by_name if name) or "none"
@@ -211,7 +211,7 @@ def _places(
                 f"this host itself, such as kafka-{number}.localhost"
             )
             config.fault(f"cluster.nodes.{number}.advertisedHost", problem)
-        place = Place(
+        place = BrokerAddress(
             host=host,
             advertised_host=advertised,
             port=own.get("port") or ports.broker(number),

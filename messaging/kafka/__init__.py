@@ -2,7 +2,7 @@
 
 Two brokers are never down at once, and no acknowledged message is lost:
 
-1. ``look`` asks each node at its own listener, and Docker for its container.
+1. ``observe`` asks each node at its own listener, and Docker for its container.
 2. ``roll`` decides whether the next node may stop: nodes restarted before are back, and neither a partition
    nor the controllers need this one.
 3. If so, ``leadership`` first gives recovered brokers their partitions back. If not, step 1 is repeated while

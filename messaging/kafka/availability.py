@@ -150,18 +150,18 @@ def missing(
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Lack:
+class Problems:
     """Problems of a cluster, each as a sentence without a full stop."""
 
-    needed: tuple[str, ...] = ()
+    blocking: tuple[str, ...] = ()
     """Problems that must be solved before the cluster is ready."""
-    hoped: tuple[str, ...] = ()
+    temporary: tuple[str, ...] = ()
     """Problems that the cluster solves by itself; it serves less until then."""
-    lost: tuple[str, ...] = ()
+    permanent: tuple[str, ...] = ()
     """Problems that do not pass."""
 
 
-def unserved(partitions: Iterable[Partition], *, brokers: Collection[int]) -> Lack:
+def unserved(partitions: Iterable[Partition], *, brokers: Collection[int]) -> Problems:
     """Partitions that a complete cluster of these brokers does not serve."""
     leaderless: list[str] = []
     below: list[str] = []
@@ -173,10 +173,10 @@ def unserved(partitions: Iterable[Partition], *, brokers: Collection[int]) -> La
         elif partition.is_under_min:
             enough = here >= min(partition.min_in_sync, len(partition.replicas))
             (below if enough else lost).append(partition.name)
-    return Lack(
-        needed=_named(leaderless, "without a leader, so that nobody can read or write them"),
-        hoped=_named(below, "below their min.insync.replicas, so that acks=all is refused"),
-        lost=_named(lost, "not served, with replicas on brokers that this stack does not have"),
+    return Problems(
+        blocking=_named(leaderless, "without a leader, so that nobody can read or write them"),
+        temporary=_named(below, "below their min.insync.replicas, so that acks=all is refused"),
+        permanent=_named(lost, "not served, with replicas on brokers that this stack does not have"),
     )
 
 

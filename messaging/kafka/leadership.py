@@ -17,7 +17,7 @@ AT_ONCE = 40
 """Partitions whose leaders move together; a broker takes over that many in a fraction of a second."""
 
 
-class Homecoming:
+class LeaderRebalance:
     """Moves leaders back, once for each partition, but none to the broker that stops next."""
 
     def __init__(self, ids: Mapping[str, int], leaving: int | None = None) -> None:
@@ -25,7 +25,7 @@ class Homecoming:
         self._leaving = leaving
         self._tried: set[tuple[str, int]] = set()
 
-    def go_on(self, facts: Mapping[str, Fact]) -> bool:
+    def move_batch(self, facts: Mapping[str, Fact]) -> bool:
         """Moves the next few leaders; returns whether it did, as there may be more.
 
         It ends if a node refuses or does not answer: leaders that stay where they are do no harm.
@@ -36,7 +36,11 @@ class Homecoming:
             return False
         address, view = views[0]
         homes = {self._ids[name] for name, fact in facts.items() if fact.answers} - {self._leaving}
-        untried = [partition for partition in astray(view.partitions, homes) if partition not in self._tried]
+        untried = [
+            partition
+            for partition in misplaced_leaders(view.partitions, homes)
+            if partition not in self._tried
+        ]
         away = untried[:AT_ONCE]
         self._tried.update(away)
         with suppress(NodeError):
@@ -46,7 +50,7 @@ class Homecoming:
         return False
 
 
-def astray(partitions: Iterable[Partition], homes: Collection[int]) -> list[tuple[str, int]]:
+def misplaced_leaders(partitions: Iterable[Partition], homes: Collection[int]) -> list[tuple[str, int]]:
     """Partitions that are not led by their preferred replica, although it could lead them.
 
     ``homes`` are the brokers that may become leaders: they answer, and do not stop next.

@@ -4,9 +4,9 @@ import time
 from collections.abc import Callable
 
 from messaging.cli.output import note
-from messaging.kafka import look, maintenance
+from messaging.kafka import maintenance, observe
 from messaging.kafka.cluster import View
-from messaging.kafka.leadership import Homecoming
+from messaging.kafka.leadership import LeaderRebalance
 from messaging.kafka.roll import Fact, Node, Patience, Verdict
 from messaging.naming import BROKER, CONTROLLER
 from messaging.stack import state as states
@@ -83,8 +83,8 @@ def _bring_leaders_home(stack: StackOnHost) -> None:
     """Moves leaders back to their preferred brokers; else the next host to stop could lead half of them."""
     state = states.read(stack.stack)
     nodes, facts = _look(stack, state)
-    homecoming = Homecoming({node.name: node.id for node in nodes})
-    while homecoming.go_on(facts):
+    leaders = LeaderRebalance({node.name: node.id for node in nodes})
+    while leaders.move_batch(facts):
         time.sleep(PAUSE_SECONDS)
         _, facts = _look(stack, state)
 
@@ -110,4 +110,6 @@ def _look(stack: StackOnHost, state: State) -> tuple[list[Node], dict[str, Fact]
 def _behind(nodes: list[Node], facts: dict[str, Fact]) -> int:
     """Bytes that replicas out of sync have still to fetch, as far as anybody knows."""
     addresses = {node.id: address for node in nodes if (address := facts[node.name].address)}
-    return look.bytes_behind(addresses, [fact.view for fact in facts.values() if isinstance(fact.view, View)])
+    return observe.bytes_behind(
+        addresses, [fact.view for fact in facts.values() if isinstance(fact.view, View)]
+    )

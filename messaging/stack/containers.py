@@ -15,7 +15,7 @@ from typing import Any
 from messaging import naming
 from messaging.cli.output import note, options
 from messaging.docker_engine import health
-from messaging.kafka import cluster, look
+from messaging.kafka import cluster, observe
 from messaging.kafka.cluster import View
 from messaging.kafka.protocol import Address, NodeError, first
 from messaging.kafka.roll import MISSING, Container, Fact
@@ -68,7 +68,7 @@ class KafkaNodes:
         gone = {name: Container(state=MISSING, built_from="") for name in missing}
         containers = {**self.containers, **gone}
         addresses = {name: (address,) for name, address in self.addresses.items()}
-        facts = look.facts(addresses, containers, containers)
+        facts = observe.facts(addresses, containers, containers)
         return facts | {
             name: Fact(container=None, view=why, quorum=why) for name, why in (unknown or {}).items()
         }
@@ -172,10 +172,10 @@ class StackOnHost:
         details = {name: self._details(name) for name in names}
         ids = {name: int(_variables(found)["KAFKA_NODE_ID"]) for name, found in details.items()}
         containers = {
-            name: look.container(details[name], self.engine(name).address)
+            name: observe.container(details[name], self.engine(name).address)
             for name in sorted(names, key=ids.__getitem__)
         }
-        nodes = KafkaNodes(ids=ids, containers=look.in_common(containers))
+        nodes = KafkaNodes(ids=ids, containers=observe.prefer_operator_listener(containers))
         if broker and not nodes.addresses:
             stack = self.stack
             raise ProjectError(f"the stack {stack} has no broker here. Make it: `pulumi up --stack {stack}`")

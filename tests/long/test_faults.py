@@ -19,7 +19,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from components.plan.broker_properties import DATA_FOLDER
 from messaging.kafka import cluster as kafka
-from messaging.kafka import look
+from messaging.kafka import observe
 from tests.support import harness
 from tests.support.cluster import (
     BROKERS,
@@ -166,7 +166,7 @@ class Behind:
 
     def catch_up_in(self, seconds: float) -> None:
         """Lets broker 1 copy so fast that it takes about that long."""
-        left = look.bytes_behind(self._addresses, [kafka.look(self._addresses[2])])
+        left = observe.bytes_behind(self._addresses, [kafka.look(self._addresses[2])])
         self._brake(str(int(left / seconds)))
 
     @property

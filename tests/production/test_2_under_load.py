@@ -14,7 +14,7 @@ import requests
 from confluent_kafka.admin import AdminClient
 
 from messaging.kafka import cluster as kafka
-from messaging.kafka.leadership import astray
+from messaging.kafka.leadership import misplaced_leaders
 from tests.support import harness
 from tests.support.cluster import (
     BROKERS,
@@ -67,7 +67,7 @@ def test_a_setting_that_needs_a_restart_rolls_through_all_brokers_unnoticed(
     assert_unnoticed(stretch, nodes=3)
     assert not set(ids(production)) & set(before)
     partitions = kafka.look(broker(production, 3)).partitions
-    assert astray(partitions, {1, 2}) == [], "those that came back before lead what is theirs"
+    assert misplaced_leaders(partitions, {1, 2}) == [], "those that came back before lead what is theirs"
     assert alarmed(production) <= {"DeadLetters", "DiskNearlyFull"}, "a planned roll wakes nobody"
     production.pulumi("preview", "--expect-no-changes")
 

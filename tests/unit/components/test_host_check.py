@@ -107,8 +107,8 @@ def test_a_port_that_another_container_publishes_is_refused_by_its_name(wanted, 
 
 
 def test_a_port_that_two_containers_are_to_publish_is_refused(prod):
-    nodes = [replace(one, jmx_port=8404) for one in prod.cluster.places[:1]]
-    cluster = replace(prod.cluster, places=(*nodes, *prod.cluster.places[1:]))
+    nodes = [replace(one, jmx_port=8404) for one in prod.cluster.addresses[:1]]
+    cluster = replace(prod.cluster, addresses=(*nodes, *prod.cluster.addresses[1:]))
 
     wanted = claim(platform.plan(replace(prod, cluster=cluster), NO_STREAMS))
 

@@ -33,7 +33,7 @@ def with_cluster(settings, *, brokers=3, **changes):
     cluster = replace(
         settings.cluster,
         level=replace(settings.level, brokers=brokers),
-        places=places(brokers, racks=True),
+        addresses=places(brokers, racks=True),
         **changes,
     )
     return replace(settings, cluster=cluster)

@@ -101,7 +101,7 @@ def test_production_is_three_brokers_that_keep_three_copies(load: Load) -> None:
     level = settings.level
     assert (level.brokers, level.controllers) == (3, 3)
     assert (level.replication_factor, level.min_insync_replicas) == (3, 2)
-    assert [place.rack for place in settings.cluster.places] == ["rack-1", "rack-2", "rack-3"]
+    assert [place.rack for place in settings.cluster.addresses] == ["rack-1", "rack-2", "rack-3"]
     assert (settings.cluster.kafka.heap_mib, level.cpus) == (2048, 2)
     assert settings.load_balancer is not None
     assert (settings.load_balancer.mode, settings.load_balancer.drain_seconds) == ("bootstrap", 30)
@@ -137,8 +137,8 @@ def test_what_a_production_stack_says_of_its_cluster_is_taken(load: Load) -> Non
     )
     assert (level.cpus, level.open_files) == (4, 100_000)
     assert (cluster.controller.heap_mib, cluster.controller.memory_mib) == (256, 768)
-    assert (cluster.places[3].rack, cluster.places[3].port) == ("east", 19_444)
-    assert cluster.places[3].advertised_host == "four.example.org"
+    assert (cluster.addresses[3].rack, cluster.addresses[3].port) == ("east", 19_444)
+    assert cluster.addresses[3].advertised_host == "four.example.org"
     assert settings.load_balancer is not None
     assert (settings.load_balancer.mode, settings.load_balancer.drain_seconds) == ("proxy", 120)
 

@@ -5,7 +5,7 @@ import pytest
 from messaging.kafka import leadership
 from messaging.kafka.availability import Partition
 from messaging.kafka.cluster import Broker, View
-from messaging.kafka.leadership import AT_ONCE, Homecoming, astray
+from messaging.kafka.leadership import AT_ONCE, LeaderRebalance, misplaced_leaders
 from messaging.kafka.protocol import Address, NodeError
 from messaging.kafka.roll import Fact
 
@@ -53,23 +53,23 @@ def elected(monkeypatch):
     ids=["led by another", "at home", "not in sync", "its home is stopped next", "led by nobody"],
 )
 def test_a_partition_goes_back_to_a_broker_that_has_it_all_and_stays(partition, goes):
-    assert bool(astray([partition], {1, 2})) is goes
+    assert bool(misplaced_leaders([partition], {1, 2})) is goes
 
 
 def test_leaders_go_back_a_few_at_a_time_and_each_once(elected):
-    homecoming = Homecoming(IDS, leaving=2)
+    leaders = LeaderRebalance(IDS, leaving=2)
     away = facts([led(number, leader=3) for number in range(AT_ONCE + 5)])
 
     # None ever gets there: it is not tried for ever.
-    assert [homecoming.go_on(away) for _ in range(3)] == [True, True, False]
+    assert [leaders.move_batch(away) for _ in range(3)] == [True, True, False]
     assert [len(partitions) for _, partitions in elected] == [AT_ONCE, 5]
 
 
 def test_a_broker_that_does_not_answer_is_given_nothing(elected):
     away = facts([led(0, leader=3)], silent="kafka-1")
 
-    assert not Homecoming(IDS, leaving=2).go_on(away)
-    assert not Homecoming(IDS, leaving=2).go_on({})
+    assert not LeaderRebalance(IDS, leaving=2).move_batch(away)
+    assert not LeaderRebalance(IDS, leaving=2).move_batch({})
     assert elected == []
 
 
@@ -79,4 +79,4 @@ def test_a_cluster_that_refuses_is_left_alone(monkeypatch):
 
     monkeypatch.setattr(leadership, "elect", refuse)
 
-    assert not Homecoming(IDS, leaving=2).go_on(facts([led(0, leader=3)]))
+    assert not LeaderRebalance(IDS, leaving=2).move_batch(facts([led(0, leader=3)]))

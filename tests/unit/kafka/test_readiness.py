@@ -5,8 +5,8 @@ import pytest
 from messaging.kafka.availability import (
     NO_BROKER,
     NO_LEADER,
-    Lack,
     Partition,
+    Problems,
     Quorum,
     missing,
     unserved,
@@ -72,21 +72,21 @@ def lack(*partitions):
     ids=["whole", "one copy behind", "a single copy", "a minimum that it cannot reach", "a copy elsewhere"],
 )
 def test_a_partition_that_serves_is_no_reason(served):
-    assert lack(served) == Lack()
+    assert lack(served) == Problems()
 
 
 def test_a_partition_without_a_leader_is_needed():
     found = lack(partition("b", leader=NO_BROKER, isr=()), partition("a", leader=NO_BROKER, isr=(2,)))
 
-    assert found.needed == ("partitions without a leader, so that nobody can read or write them: a-0, b-0",)
-    assert not found.hoped
+    assert found.blocking == ("partitions without a leader, so that nobody can read or write them: a-0, b-0",)
+    assert not found.temporary
 
 
 def test_a_partition_below_its_minimum_is_hoped_for_where_enough_brokers_have_it():
     found = lack(partition(isr=(1,)), partition("b", of=(1, 2, 9), isr=(1,)))
 
-    assert found == Lack(
-        hoped=("partitions below their min.insync.replicas, so that acks=all is refused: a-0, b-0",)
+    assert found == Problems(
+        temporary=("partitions below their min.insync.replicas, so that acks=all is refused: a-0, b-0",)
     )
 
 
@@ -95,15 +95,15 @@ def test_what_only_brokers_of_another_time_could_bring_back_is_lost():
         partition("gone", leader=NO_BROKER, of=(8, 9), isr=(9,)), partition("half", of=(1, 9), isr=(1,))
     )
 
-    assert found == Lack(
-        lost=(
+    assert found == Problems(
+        permanent=(
             "partitions not served, with replicas on brokers that this stack does not have: gone-0, half-0",
         )
     )
 
 
 def test_many_partitions_are_counted():
-    (said,) = lack(*(partition(f"t{n}", leader=NO_BROKER) for n in range(SHOWN + 3))).needed
+    (said,) = lack(*(partition(f"t{n}", leader=NO_BROKER) for n in range(SHOWN + 3))).blocking
 
     assert said.count("-0") == SHOWN
     assert said.endswith(" and 3 more")

@@ -5,7 +5,7 @@ import pytest
 from components.dynamic import broker_gate, start_check
 from components.dynamic.provider import Refusal
 from messaging.docker_engine import NoAnswerError
-from messaging.kafka import cluster, look
+from messaging.kafka import cluster, observe
 from messaging.kafka.protocol import NodeError
 from messaging.kafka.roll import Container, Verdict
 
@@ -100,7 +100,7 @@ def test_what_only_a_person_can_change_is_refused_soon():
     ],
 )
 def test_it_compares_the_running_container_with_the_wanted_one(monkeypatch, running, change, waits):
-    monkeypatch.setattr(look, "containers", lambda _engines: {"kafka-2": running})
+    monkeypatch.setattr(observe, "containers", lambda _engines: {"kafka-2": running})
     node = {
         "id": 2,
         "name": "kafka-2",
@@ -172,7 +172,7 @@ def removed(monkeypatch, *, broker=True, answers=True, strangers=()):
 
     monkeypatch.setattr(cluster, "unregister", unregister)
     monkeypatch.setattr(cluster, "confirm", confirm)
-    monkeypatch.setattr(look, "containers", dict.fromkeys)
+    monkeypatch.setattr(observe, "containers", dict.fromkeys)
     nodes = [
         {
             "id": float(number),
@@ -299,7 +299,7 @@ def test_an_update_stops_no_node_that_would_not_start_again(kafka):
 
 
 def test_an_image_that_says_nothing_of_settings_may_run(kafka, capsys):
-    kafka.error = start_check.NoWordError("no such tool")
+    kafka.error = start_check.InconclusiveError("no such tool")
 
     assert checked(gate(), gate(image="i:4"), previewing=False) == []
     assert "no such tool" in capsys.readouterr().out

@@ -5,7 +5,7 @@ import pytest
 from components.dynamic import gate
 from components.dynamic.provider import Refusal
 from messaging.kafka import cluster
-from messaging.kafka.availability import Lack, Partition, Quorum
+from messaging.kafka.availability import Partition, Problems, Quorum
 from messaging.kafka.protocol import NodeError
 
 NODE = {"id": 1, "name": "kafka-dev", "host": "localhost", "port": 9092}
@@ -17,7 +17,7 @@ def wait(answers, timeout=60, containers=("kafka-1", "kafka-2")):
 
 def lacking(answer):
     """Of what is in a list, all is needed."""
-    return answer if isinstance(answer, Lack) else Lack(needed=tuple(answer))
+    return answer if isinstance(answer, Problems) else Problems(blocking=tuple(answer))
 
 
 def forever(answer):
@@ -94,7 +94,7 @@ def test_it_waits_again_when_a_node_is_another_one(change, waits):
 
 
 def test_a_partition_below_its_minimum_is_waited_for_and_then_named(clock, capsys):
-    below = Lack(hoped=("partitions below their min.insync.replicas: a-0",))
+    below = Problems(temporary=("partitions below their min.insync.replicas: a-0",))
 
     wait(forever(below), timeout=30)
 
@@ -109,14 +109,14 @@ def test_a_partition_below_its_minimum_is_waited_for_and_then_named(clock, capsy
 
 
 def test_what_is_lost_for_good_is_named_and_not_waited_for(clock, capsys):
-    wait(forever(Lack(lost=("partitions not served: old-0",))))
+    wait(forever(Problems(permanent=("partitions not served: old-0",))))
 
     assert clock.now < 1003
     assert "ready, but for partitions not served: old-0" in capsys.readouterr().out
 
 
 def test_a_partition_without_a_leader_ends_the_run_though_others_may_recover():
-    lack = Lack(needed=("partitions without a leader: a-0",), hoped=("partitions below: b-0",))
+    lack = Problems(blocking=("partitions without a leader: a-0",), temporary=("partitions below: b-0",))
 
     with pytest.raises(Refusal) as refused:
         wait(forever(lack), timeout=30)
@@ -125,13 +125,13 @@ def test_a_partition_without_a_leader_ends_the_run_though_others_may_recover():
     assert '"A partition has no leader"' in str(refused.value)
 
 
-BELOW = Lack(hoped=("partitions below: b-0",))
+BELOW = Problems(temporary=("partitions below: b-0",))
 
 
 def test_an_answer_that_does_not_come_after_a_long_wait_for_what_is_hoped_fails_no_run(capsys):
     def answers():
         yield from [BELOW] * 100
-        yield from [Lack(needed=("no node says how the partitions are",))] * 5
+        yield from [Problems(blocking=("no node says how the partitions are",))] * 5
         yield from forever(BELOW)
 
     wait(answers(), timeout=30)
@@ -140,7 +140,7 @@ def test_an_answer_that_does_not_come_after_a_long_wait_for_what_is_hoped_fails_
 
 
 def test_an_election_at_the_end_is_waited_for_and_a_partition_that_stays_without_a_leader_is_not():
-    unled = Lack(needed=("partitions without a leader: a-0",))
+    unled = Problems(blocking=("partitions without a leader: a-0",))
 
     def answers():
         yield from [BELOW] * 100
@@ -150,7 +150,7 @@ def test_an_election_at_the_end_is_waited_for_and_a_partition_that_stays_without
         wait(answers(), timeout=30)
 
     assert "a-0" in str(refused.value)
-    wait(iter([*[BELOW] * 99, *[unled] * 20, *[Lack()] * 3]), timeout=30)
+    wait(iter([*[BELOW] * 99, *[unled] * 20, *[Problems()] * 3]), timeout=30)
 
 
 BROKERS = tuple(cluster.Broker(id=number, rack=None) for number in (1, 2, 3))

@@ -92,7 +92,7 @@ def test_a_slip_of_the_pen_is_told_with_the_name_that_is_meant(monkeypatch: pyte
 
 
 def test_an_image_that_cannot_be_asked_is_no_fault_of_the_settings(monkeypatch: pytest.MonkeyPatch) -> None:
-    with pytest.raises(start_check.NoWordError, match="kafka-storage: command not found"):
+    with pytest.raises(start_check.InconclusiveError, match="kafka-storage: command not found"):
         ask(monkeypatch, Engine("bash: kafka-storage: command not found"))
 
 

@@ -59,7 +59,7 @@ def _ask(places: Sequence[Address], cluster_id: str) -> tuple[Address | None, Vi
     return None, why, why
 
 
-def places(
+def candidate_addresses(
     wanted: Mapping[str, Address], containers: Mapping[str, Container | None] | None
 ) -> dict[str, tuple[Address, ...]]:
     """Possible addresses of each broker, the most likely one first.
@@ -106,7 +106,7 @@ def containers(engines: Mapping[str, Sequence[str]]) -> dict[str, Container | No
         there = [known[name] for known in asked if known is not None and known[name].state != MISSING]
         missing = None if None in asked else Container(state=MISSING, built_from="")
         states[name] = next((state for state in there if state.runs), there[0] if there else missing)
-    return states | in_common({name: state for name, state in states.items() if state})
+    return states | prefer_operator_listener({name: state for name, state in states.items() if state})
 
 
 def _on_engine(docker_host: str, names: Iterable[str]) -> dict[str, Container] | None:
@@ -131,7 +131,7 @@ def _on_engine(docker_host: str, names: Iterable[str]) -> dict[str, Container] |
     return states
 
 
-def in_common(containers: dict[str, Container]) -> dict[str, Container]:
+def prefer_operator_listener(containers: dict[str, Container]) -> dict[str, Container]:
     """Uses the operators' listener if all brokers have it: it advertises only brokers that have it."""
     brokers = [container for container in containers.values() if container.advertised and container.runs]
     if not all(broker.operators for broker in brokers):

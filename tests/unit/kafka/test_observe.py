@@ -2,7 +2,7 @@
 
 import pytest
 
-from messaging.kafka import cluster, look
+from messaging.kafka import cluster, observe
 from messaging.kafka.availability import Partition, Quorum
 from messaging.kafka.cluster import Broker, View
 from messaging.kafka.protocol import Address, NodeError
@@ -53,11 +53,11 @@ ADDRESSES = {number: Address(host="h", port=9090 + number) for number in (1, 2, 
     ],
 )
 def test_bytes_behind_are_what_the_leaders_have_more(seen, expected):
-    assert look.bytes_behind(ADDRESSES, [seen]) == expected
+    assert observe.bytes_behind(ADDRESSES, [seen]) == expected
 
 
 def test_without_any_view_nothing_is_known_to_be_behind():
-    assert look.bytes_behind(ADDRESSES, []) == 0
+    assert observe.bytes_behind(ADDRESSES, []) == 0
 
 
 def at(port):
@@ -78,21 +78,23 @@ def test_a_running_node_is_asked_where_it_listens_now_before_where_it_is_to_list
     wanted = {"kafka-1": at(10092), "kafka-2": at(10093)}
     running = {"kafka-1": container(9092), "kafka-2": container(9093, inside="172.18.0.3")}
 
-    found = look.places(wanted, running)
+    found = observe.candidate_addresses(wanted, running)
 
     assert found["kafka-1"] == (at(9092), at(10092))
     assert found["kafka-2"] == (at(9093), at(10093), Address(host="172.18.0.3", port=9092))
 
 
 def test_an_address_that_does_not_change_is_asked_once():
-    assert look.places({"kafka-1": at(9092)}, {"kafka-1": container(9092)}) == {"kafka-1": (at(9092),)}
+    assert observe.candidate_addresses({"kafka-1": at(9092)}, {"kafka-1": container(9092)}) == {
+        "kafka-1": (at(9092),)
+    }
 
 
 def test_a_node_is_not_asked_where_another_one_listens_now():
     wanted = {"kafka-1": at(9093), "kafka-2": at(9092)}
     running = {"kafka-1": container(9092), "kafka-2": container(9093)}
 
-    assert look.places(wanted, running) == {"kafka-1": (at(9092),), "kafka-2": (at(9093),)}
+    assert observe.candidate_addresses(wanted, running) == {"kafka-1": (at(9092),), "kafka-2": (at(9093),)}
 
 
 def test_a_node_that_stopped_is_not_asked_where_another_one_listens_now(monkeypatch):
@@ -100,8 +102,8 @@ def test_a_node_that_stopped_is_not_asked_where_another_one_listens_now(monkeypa
     monkeypatch.setattr(cluster, "look", lambda address, **_: view((1, 2, 3)))
     monkeypatch.setattr(cluster, "quorum", lambda _address: Quorum(leader_id=1, voters={}))
 
-    places = look.places({"kafka-1": at(9092), "kafka-2": at(9092)}, running)
-    found = look.facts(places, running, places)
+    places = observe.candidate_addresses({"kafka-1": at(9092), "kafka-2": at(9092)}, running)
+    found = observe.facts(places, running, places)
 
     assert places["kafka-2"] == ()
     assert found["kafka-2"].view == "another node has the address where it is to listen"
@@ -109,13 +111,13 @@ def test_a_node_that_stopped_is_not_asked_where_another_one_listens_now(monkeypa
 
 @pytest.mark.parametrize("containers", [None, {"kafka-1": Container(state="missing", built_from="")}])
 def test_without_a_running_container_the_wanted_address_is_all_there_is(containers):
-    assert look.places({"kafka-1": at(9092)}, containers) == {"kafka-1": (at(9092),)}
+    assert observe.candidate_addresses({"kafka-1": at(9092)}, containers) == {"kafka-1": (at(9092),)}
 
 
 def test_a_container_that_stopped_is_not_asked_where_it_listened():
     running = {"kafka-1": container(9092, state="exited")}
 
-    assert look.places({"kafka-1": at(10092)}, running) == {"kafka-1": (at(10092),)}
+    assert observe.candidate_addresses({"kafka-1": at(10092)}, running) == {"kafka-1": (at(10092),)}
 
 
 def test_the_first_answer_of_the_cluster_itself_counts(monkeypatch):
@@ -132,7 +134,7 @@ def test_the_first_answer_of_the_cluster_itself_counts(monkeypatch):
     monkeypatch.setattr(cluster, "quorum", lambda _address: Quorum(leader_id=1, voters={}))
     places = {"kafka-1": (at(9092), at(10092)), "kafka-2": (at(9093),)}
 
-    found = look.facts(places, None, places, cluster_id="c")
+    found = observe.facts(places, None, places, cluster_id="c")
 
     assert (found["kafka-1"].view, found["kafka-1"].address) == (ours, at(10092))
     assert not found["kafka-2"].answers
@@ -144,10 +146,10 @@ def test_a_container_says_where_clients_find_it():
         "KAFKA_ADVERTISED_LISTENERS=INTERNAL://kafka-1:29092,CLIENT://kafka-1:9092,EXTERNAL://h.example:9201"
     )
 
-    found = look.advertised({"Config": {"Env": ["A=b", told]}})
+    found = observe.advertised({"Config": {"Env": ["A=b", told]}})
 
     assert found == {
         "CLIENT": Address(host="kafka-1", port=9092),
         "EXTERNAL": Address(host="h.example", port=9201),
     }
-    assert look.advertised({"Config": {"Env": None}}) == {}
+    assert observe.advertised({"Config": {"Env": None}}) == {}
