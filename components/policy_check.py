@@ -23,7 +23,7 @@ from pulumi.runtime.proto import analyzer_pb2, analyzer_pb2_grpc
 from components.sdk_tuning import is_mocked
 from messaging.config.settings import Settings
 from messaging.documents import load_json
-from messaging.texts import read_text
+from messaging.text import read_text
 
 ERROR_WAS_SHOWN = 32
 """The exit code that tells Pulumi's language host that the user knows why the program ended."""

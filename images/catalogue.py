@@ -139,7 +139,6 @@ _CONSOLE = Image(
     parent=_BASE,
     sources=(
         "messaging/__init__.py",
-        "messaging/causes.py",
         "messaging/config/__init__.py",
         "messaging/documents.py",
         "messaging/config/fields.py",
@@ -157,7 +156,9 @@ _CONSOLE = Image(
         "messaging/avro",
         "messaging/registry",
         "messaging/streams",
-        "messaging/texts.py",
+        "messaging/text.py",
+        "messaging/tokens.py",
+        "messaging/waiting.py",
     ),
     site_key="console",
 )

@@ -14,7 +14,7 @@ from typing import Any
 from urllib.parse import unquote
 
 from messaging.stack_files import short_name
-from messaging.texts import read_bytes
+from messaging.text import read_bytes
 
 FOLDER = "file://"
 CLOUD = ("https://", "http://")

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any
 
 from host import context
 from host.errors import HostError, UnreachableError
-from messaging.causes import root_cause, root_error
 from messaging.errors import MessagingError
+from messaging.text import root_cause, root_error
 
 if TYPE_CHECKING:
     import docker

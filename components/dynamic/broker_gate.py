@@ -31,7 +31,7 @@ from messaging.kafka import cluster, observe, roll
 from messaging.kafka.cluster import View
 from messaging.kafka.leadership import LeaderRebalance
 from messaging.kafka.protocol import Address, NodeError, first
-from messaging.listing import some
+from messaging.text import some
 
 TIMES_IN_A_ROW = 4
 """After a hard kill the others still count the node as in sync for a moment."""

@@ -10,7 +10,7 @@ from typing import Any
 from components.dynamic.provider import DynamicResource, EmptyProvider, Refusal, addresses, without_traceback
 from messaging.kafka import cluster
 from messaging.kafka.protocol import NodeError, first
-from messaging.listing import some
+from messaging.text import some
 
 
 class BrokerGuardProvider(EmptyProvider):

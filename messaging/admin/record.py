@@ -22,7 +22,7 @@ from messaging.avro.from_json import SavedEncoder
 from messaging.documents import load_json
 from messaging.errors import MessagingError
 from messaging.registry.wire import WireError, id_of
-from messaging.texts import LimitError
+from messaging.text import LimitError
 
 _PARTS = [part + suffix for part in ("key", "value") for suffix in ("", "Schema", "Base64", "Problem")]
 MEMBERS = frozenset(("topic", "partition", "offset", "timestamp", "headers", *_PARTS))

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from messaging.avro.scalars import name_of
-from messaging.config.fields import shown
+from messaging.text import shown
 
 _SYMBOL = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
 _ORDERS = ("ascending", "descending", "ignore")

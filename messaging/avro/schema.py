@@ -15,8 +15,8 @@ from messaging.avro import rules
 from messaging.avro.defaults import Defaults
 from messaging.avro.logical import logical_type
 from messaging.avro.scalars import name_of
-from messaging.config.fields import shown
 from messaging.documents import DocumentError, read_json
+from messaging.text import shown
 
 PRIMITIVES = ("null", "boolean", "int", "long", "float", "double", "bytes", "string")
 NAMED = ("record", "enum", "fixed")

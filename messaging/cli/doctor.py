@@ -8,7 +8,6 @@ from typing import Any
 import docker
 import typer
 
-from messaging.causes import root_cause
 from messaging.cli import output
 from messaging.cli.output import Form, options
 from messaging.errors import MessagingError
@@ -16,6 +15,7 @@ from messaging.naming import PROJECT_LABEL, Owner
 from messaging.stack import connection, project, pulumi_cli
 from messaging.stack.containers import on_host, unanswered
 from messaging.stack.project import owner_of
+from messaging.text import root_cause
 
 app = typer.Typer(add_completion=False)
 

@@ -24,7 +24,7 @@ from messaging.stack_files import file_name, short_name
 from messaging.streams import catalogue, schema_history
 from messaging.streams.catalogue_keys import OWNER_RULE
 from messaging.streams.model import Catalogue
-from messaging.texts import text_of
+from messaging.text import text_of
 
 app = typer.Typer(add_completion=False)
 

@@ -15,7 +15,7 @@ from messaging.report.changes import Case, Caution
 from messaging.report.preview import EventsError, Message, Preview, read
 from messaging.report.redact import Redactor
 from messaging.stack_files import file_name
-from messaging.texts import MAX_GENERATED_BYTES, read_stream, read_text, text_of
+from messaging.text import MAX_GENERATED_BYTES, read_stream, read_text, text_of
 
 BLOCKED, DRIFTED = 1, 7
 """Exit codes: the change must not be made; the stack is not as it should be (the CLI's own number)."""

@@ -18,7 +18,6 @@ from messaging.kafka import cluster
 from messaging.kafka.availability import NO_BROKER
 from messaging.kafka.cluster import View
 from messaging.kafka.protocol import NodeError
-from messaging.listing import some
 from messaging.naming import BROKER, CONTROLLER, SCHEMA_REGISTRY, data_volume
 from messaging.operations.repair import killed_run, lost_hosts
 from messaging.report.preview import CREATE, DELETE, REPLACE, UPDATE
@@ -28,6 +27,7 @@ from messaging.stack.containers import StackOnHost, on_host, unanswered
 from messaging.stack.declared import SCHEMAS_TOPIC, Loss, lost, unled_in
 from messaging.stack.state import Item, State
 from messaging.stack.state_file import ProjectError
+from messaging.text import some
 
 _ASLEEP = frozenset({"exited", "created", "dead", "paused"})
 _STAND_BY = frozenset(

@@ -21,7 +21,7 @@ from messaging.stack.project import text_in, unknown
 from messaging.stack.state_file import ProjectError, find_project
 from messaging.streams import catalogue, schema_history, stream_docs
 from messaging.streams.model import Catalogue
-from messaging.texts import read_text
+from messaging.text import read_text
 
 app = output.verbs("schema", "Schemas: in the Schema Registry, and in git (check, record).")
 

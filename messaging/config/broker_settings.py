@@ -4,7 +4,7 @@ import math
 import re
 from contextlib import suppress
 
-from messaging.config.fields import shown
+from messaging.text import shown
 
 DYNAMIC = frozenset(
     """

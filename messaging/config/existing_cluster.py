@@ -13,7 +13,7 @@ from messaging.config.keys import AWS_IAM, CERTIFICATE, CONSOLE, KAFKA_UI, NO_LO
 from messaging.security import aws
 from messaging.security.client_settings import servers
 from messaging.security.credentials import Account, Credentials, PasswordAccount, TokenAccount
-from messaging.texts import read_text
+from messaging.text import read_text
 
 if TYPE_CHECKING:
     from messaging.config.settings import Settings

@@ -4,11 +4,11 @@ What breaks a rule becomes a :class:`Fault` with the place, what was given and w
 on, so that all faults of a file are told at once. How they are shown is decided by the callers.
 """
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-_LONGEST_SHOWN = 60
+from messaging.text import LONGEST_SHOWN, shown
 
 
 @dataclass(frozen=True, slots=True)
@@ -107,33 +107,7 @@ class Fields:
                 continue
             from difflib import get_close_matches  # needed after a slip alone
 
-            close = get_close_matches(key[:_LONGEST_SHOWN], self._known, n=1)
+            close = get_close_matches(key[:LONGEST_SHOWN], self._known, n=1)
             meant = f"Did you mean {close[0]}? " if close else ""
             valid = ", ".join(sorted(self._known)) or "nothing"
             self.fault(key, f"is not known. {meant}Valid here: {valid}")
-
-
-def shown(value: object) -> str:
-    """A value as a message quotes it: short, and on one line."""
-    text = ""
-    for part in ("empty",) if value is None else _parts(value):
-        text += part
-        if len(text) > _LONGEST_SHOWN:
-            break
-    return text if len(text) <= _LONGEST_SHOWN else f"{text[:_LONGEST_SHOWN]}…"
-
-
-def _parts(value: object) -> Iterator[str]:
-    """A value's `repr` in pieces, so that only the beginning of a large value is built."""
-    if not isinstance(value, dict | list):
-        yield repr(value[: 2 * _LONGEST_SHOWN] if isinstance(value, str) else value)
-        return
-    brackets = "{}" if isinstance(value, dict) else "[]"
-    yield brackets[0]
-    for number, member in enumerate(value):
-        yield ", " if number else ""
-        yield from _parts(member)
-        if isinstance(value, dict):
-            yield ": "
-            yield from _parts(value[member])
-    yield brackets[1]

@@ -7,7 +7,7 @@ from typing import Any
 
 from messaging.config.fields import Fields
 from messaging.security.own_users import reserved
-from messaging.texts import read_text
+from messaging.text import read_text
 
 NONE, TLS, SCRAM, MTLS = "none", "tls", "tls+scram", "mtls"
 PREPARE, SWITCH, DONE = "prepare", "switch", "done"

@@ -8,7 +8,7 @@ its own state does not matter.
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
-from messaging.listing import some
+from messaging.text import some
 
 NO_BROKER = -1
 NO_LEADER = -1

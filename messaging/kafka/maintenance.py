@@ -11,7 +11,7 @@ from messaging.kafka import availability, roll
 from messaging.kafka.availability import Quorum
 from messaging.kafka.cluster import View
 from messaging.kafka.roll import Fact, Node, Verdict
-from messaging.listing import some
+from messaging.text import some
 
 _LEAST_QUORUM = 3
 """Controllers of which one may be missing."""

@@ -8,7 +8,7 @@ from messaging.kafka import availability
 from messaging.kafka.availability import Quorum
 from messaging.kafka.cluster import View
 from messaging.kafka.protocol import Address
-from messaging.listing import some
+from messaging.text import some
 
 SHOWN = 8
 

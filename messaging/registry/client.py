@@ -14,9 +14,9 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
 from messaging.avro import schema as avro
-from messaging.causes import root_cause, root_error
 from messaging.errors import MessagingError
 from messaging.security.credentials import Credentials, Files, Login, NoCredentialsError
+from messaging.text import root_cause, root_error
 
 if TYPE_CHECKING:
     from requests import Response

@@ -16,7 +16,7 @@ from typing import Any
 from messaging import stack_files
 from messaging.documents import read_yaml_strings
 from messaging.report.changes import differences
-from messaging.texts import LimitError, read_bytes, read_text
+from messaging.text import LimitError, read_bytes, read_text
 
 EXCEPTIONS = "policies/exceptions.json"
 """Its changes are allowed: the report lists exceptions."""

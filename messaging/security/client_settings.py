@@ -12,7 +12,7 @@ from urllib.parse import unquote, urlsplit
 from messaging.errors import MessagingError
 from messaging.security import aws
 from messaging.security.credentials import MECHANISMS, Account, Credentials, PasswordAccount
-from messaging.texts import read_bytes, text_of
+from messaging.text import read_bytes, text_of
 
 CONNECTION = (
     *("bootstrap.servers", "security.protocol", "sasl.mechanism", "sasl.username", "sasl.password"),

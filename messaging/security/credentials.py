@@ -20,7 +20,7 @@ from threading import Thread
 from typing import Any, Protocol
 
 from messaging.errors import MessagingError
-from messaging.texts import read_text
+from messaging.text import read_text
 
 FOLDER = "/etc/kafka/secrets"
 """Where a node finds its files. None of the images' own."""

@@ -18,7 +18,7 @@ from messaging.security import client_settings
 from messaging.security.credentials import Credentials, Login
 from messaging.stack.state_file import ProjectError, find_project, outputs_in, read_file
 from messaging.stack_files import PROJECT_FILE, configuration, file_name, short_name
-from messaging.texts import read_text
+from messaging.text import read_text
 
 if TYPE_CHECKING:
     from messaging.registry.client import RegistryClient

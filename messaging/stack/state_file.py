@@ -11,7 +11,7 @@ from typing import Any
 from messaging import backends
 from messaging.errors import MessagingError
 from messaging.stack_files import PROJECT_FILE
-from messaging.texts import MAX_GENERATED_BYTES, read_bytes, read_text
+from messaging.text import MAX_GENERATED_BYTES, read_bytes, read_text
 
 STACK = "pulumi:pulumi:Stack"
 

@@ -29,7 +29,7 @@ from messaging.streams.catalogue_keys import (
 from messaging.streams.catalogue_names import name_faults, placed
 from messaging.streams.dead_letters import DeadLetterClass
 from messaging.streams.model import Catalogue, Pin, Quota, Size, Stream, Subject
-from messaging.texts import read_text
+from messaging.text import read_text
 
 FILE = "streams.yaml"
 _ONLY_AVRO = ". Streams are Avro: declare a topic with JSON Schema, Protobuf or no schema under `topics`"

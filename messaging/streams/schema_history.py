@@ -11,7 +11,7 @@ from messaging.avro import schema
 from messaging.avro.compatibility import Version
 from messaging.errors import MessagingError
 from messaging.streams.model import Subject
-from messaging.texts import read_text
+from messaging.text import read_text
 
 FOLDER = "history"
 

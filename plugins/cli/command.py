@@ -15,7 +15,7 @@ from host import context
 from messaging import backends
 from messaging.documents import read_yaml_strings
 from messaging.stack_files import PROJECT_FILE, configuration, file_name, short_name
-from messaging.texts import LimitError
+from messaging.text import LimitError
 from plugins.cli import engine, find, passphrase
 from plugins.cli.request import read
 from plugins.cli.routing import Router

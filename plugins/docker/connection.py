@@ -78,7 +78,7 @@ class Connection:
         from docker.errors import APIError, DockerException
         from requests import RequestException
 
-        from messaging.causes import root_cause
+        from messaging.text import root_cause
 
         try:
             yield

@@ -14,7 +14,7 @@ import pytest
 from messaging import documents
 from messaging.avro import schema
 from messaging.config import existing_cluster
-from messaging.config.fields import Fields, shown
+from messaging.config.fields import Fields
 from messaging.documents import load_json, read_json, read_placed_yaml
 from messaging.errors import MessagingError
 from messaging.operations.backup import archive
@@ -23,7 +23,7 @@ from messaging.report import sources
 from messaging.security import client_settings
 from messaging.security.credentials import Files
 from messaging.stack import project
-from messaging.texts import MAX_FILE_BYTES, MAX_GENERATED_BYTES, MIB, LimitError, read_bytes
+from messaging.text import MAX_FILE_BYTES, MAX_GENERATED_BYTES, MIB, LimitError, read_bytes, shown
 from policies.guardrails import exceptions
 
 ROOT = Path(__file__).resolve().parents[2]

@@ -11,8 +11,8 @@ from messaging.kafka.availability import NO_BROKER, NO_LEADER, Partition, Quorum
 from messaging.kafka.cluster import METADATA_VERSION, Features, View
 from messaging.kafka.release import unfinished
 from messaging.kafka.roll import Fact
-from messaging.listing import some
 from messaging.stack.declared import NOTHING, SCHEMAS_TOPIC, Declared
+from messaging.text import some
 
 
 class Status(enum.IntEnum):

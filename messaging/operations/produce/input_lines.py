@@ -14,7 +14,7 @@ from typing import IO, TypeVar
 
 from messaging.errors import MessagingError
 from messaging.stack.state_file import ProjectError
-from messaging.texts import MIB
+from messaging.text import MIB
 
 MAX_LINE_BYTES = 64 * MIB
 _SHOWN = 10

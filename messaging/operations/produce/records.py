@@ -15,7 +15,7 @@ from messaging.registry.client import AVRO, RegisteredSchema, RegistryError
 from messaging.registry.wire import Schema, WireError, id_of
 from messaging.stack.project import unknown
 from messaging.stack.state_file import ProjectError
-from messaging.texts import LimitError
+from messaging.text import LimitError
 
 _RECORD_NAME = r"[A-Za-z_]\w*(\.[A-Za-z_]\w*)*"
 _SAMPLE_OFFSETS = 3

@@ -11,7 +11,7 @@ from messaging.kafka.availability import (
     missing,
     unserved,
 )
-from messaging.listing import SHOWN
+from messaging.text import SHOWN
 
 NOW = 1_700_000_000_000
 

@@ -1,0 +1,100 @@
+"""Reads text files up to a size limit, and shortens values, lists and errors for messages."""
+
+import codecs
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import IO
+
+from messaging.errors import MessagingError
+
+MIB = 1024 * 1024
+MAX_FILE_BYTES = 16 * MIB
+"""The size limit of files that people write: the catalogue, schemas, settings, certificates."""
+MAX_GENERATED_BYTES = 256 * MIB
+"""The size limit of files that Pulumi writes: states and the events of a preview."""
+SHOWN = 5
+LONGEST_SHOWN = 60
+
+
+class LimitError(MessagingError, ValueError):
+    """A file is past a limit of size, depth or aliases; the message names the limit."""
+
+
+def read_text(file: Path, limit: int = MAX_FILE_BYTES) -> str:
+    """The text of a file; raises an OSError, or a ValueError if it is too large or no text."""
+    return text_of(read_bytes(file, limit))
+
+
+def read_bytes(file: Path, limit: int = MAX_FILE_BYTES) -> bytes:
+    """The bytes of a file or pipe; raises an OSError, or a LimitError if it has more than `limit`."""
+    with file.open("rb") as stream:
+        return read_stream(stream, limit)
+
+
+def read_stream(stream: IO[bytes], limit: int = MAX_FILE_BYTES) -> bytes:
+    """The rest of a stream; raises a LimitError as soon as it has more than `limit` bytes."""
+    chunks, size = [], 0
+    while chunk := stream.read(MIB):
+        size += len(chunk)
+        if size > limit:
+            raise LimitError(f"it is larger than the limit of {limit / MIB:g} MiB")
+        chunks.append(chunk)
+    return b"".join(chunks)
+
+
+def text_of(data: bytes) -> str:
+    """Decodes UTF-8 with or without a byte order mark, or UTF-16."""
+    encoding = "utf-16" if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig"
+    try:
+        return data.decode(encoding)
+    except UnicodeDecodeError as error:
+        line = data[: error.start].count(b"\n") + 1
+        raise ValueError(f"line {line} is no UTF-8: save it as UTF-8") from None
+
+
+def some(names: Sequence[str], *, shown: int = SHOWN) -> str:
+    """The first names of a list, and the number of others."""
+    more = f" and {len(names) - shown} more" if len(names) > shown else ""
+    return f"{', '.join(names[:shown])}{more}"
+
+
+def shown(value: object) -> str:
+    """A value as a message quotes it: short, and on one line."""
+    text = ""
+    for part in ("empty",) if value is None else _parts(value):
+        text += part
+        if len(text) > LONGEST_SHOWN:
+            break
+    return text if len(text) <= LONGEST_SHOWN else f"{text[:LONGEST_SHOWN]}…"
+
+
+def _parts(value: object) -> Iterator[str]:
+    """A value's `repr` in pieces, so that only the beginning of a large value is built."""
+    if not isinstance(value, dict | list):
+        yield repr(value[: 2 * LONGEST_SHOWN] if isinstance(value, str) else value)
+        return
+    brackets = "{}" if isinstance(value, dict) else "[]"
+    yield brackets[0]
+    for number, member in enumerate(value):
+        yield ", " if number else ""
+        yield from _parts(member)
+        if isinstance(value, dict):
+            yield ": "
+            yield from _parts(value[member])
+    yield brackets[1]
+
+
+def root_error(error: BaseException) -> BaseException:
+    """The innermost error: HTTP clients wrap the system's error several times."""
+    seen: set[int] = set()
+    while id(error) not in seen:
+        seen.add(id(error))
+        wrapped = (*error.args, getattr(error, "reason", None), error.__cause__, error.__context__)
+        error = next((inner for inner in wrapped if isinstance(inner, BaseException)), error)
+    return error
+
+
+def root_cause(error: BaseException) -> str:
+    """The innermost error's message."""
+    innermost = root_error(error)
+    return getattr(innermost, "strerror", None) or str(innermost) or type(innermost).__name__
