@@ -10,11 +10,11 @@ import typer
 from messaging.admin import formats
 from messaging.cli import output
 from messaging.cli.output import Execute, Form, options
+from messaging.errors import CommandError
 from messaging.operations.backup import records as partitions
 from messaging.operations.backup import restoring, snapshot
 from messaging.operations.backup.archive import Reader, Writer
 from messaging.stack import connection, project
-from messaging.stack.state_file import ProjectError
 
 app = output.verbs(
     "backup", "Backups of topics, quotas, schemas, consumer group offsets and, if you want, messages."
@@ -46,14 +46,14 @@ def create(
     Exit code 3: the backup was written, but lacks the messages that it names.
     """
     if file.exists():
-        raise ProjectError(f"{file} already exists: choose another name")
+        raise CommandError(f"{file} already exists: choose another name")
     platform, cluster = connection.connect()
     for name in topic or ():
         if (
             connection.topic(cluster, name).name.startswith(snapshot.OF_SERVICES)
             and name not in platform.topics
         ):
-            raise ProjectError(
+            raise CommandError(
                 f"{name} is not backed up: it is internal to a service, which creates it again"
             )
     try:
@@ -70,7 +70,7 @@ def create(
             )
             writer.complete()
     except OSError as error:
-        raise ProjectError(f"{file} cannot be written: {error.strerror or error}") from None
+        raise CommandError(f"{file} cannot be written: {error.strerror or error}") from None
     size = file.stat().st_size
     lacks = (
         f", without {done['lost']:,} offsets: `messaging backup inspect` names them" if done["lost"] else ""
@@ -131,7 +131,7 @@ def restore(
     """Restore a backup; existing data stays. To continue an interrupted restore, run the command again."""
     parts = {part.strip() for part in only.split(",") if part.strip()}
     if strange := sorted(parts - set(restoring.PARTS)):
-        raise ProjectError(f"there is no part {', '.join(strange)}. There are: {', '.join(restoring.PARTS)}")
+        raise CommandError(f"there is no part {', '.join(strange)}. There are: {', '.join(restoring.PARTS)}")
     platform, cluster = connection.connect()
     admin = connection.own(platform, cluster)
     with closing(Reader(file)) as archive, project.registry_of(platform) as registry:

@@ -8,6 +8,7 @@ import typer
 
 from messaging.cli import output
 from messaging.cli.output import options
+from messaging.errors import CommandError
 from messaging.naming import BROKER
 from messaging.operations.client_config import formats
 from messaging.operations.client_config.formats import Connection, Registry, Setting
@@ -15,7 +16,6 @@ from messaging.security.credentials import Credentials, TokenAccount
 from messaging.stack import project, pulumi_cli
 from messaging.stack import state as states
 from messaging.stack.project import Platform, mapping
-from messaging.stack.state_file import ProjectError
 from messaging.stack_files import short_name
 
 _PRODUCER: Mapping[str, Mapping[str, Setting]] = {
@@ -69,14 +69,14 @@ def _connection(platform: Platform, user: str) -> Connection:
     """How an application connects to a platform as this user."""
     login = platform.login if isinstance(platform.login, Credentials) else None
     if login and isinstance(login.account, TokenAccount):
-        raise ProjectError("this login has no settings to print: an application gets its tokens by code")
+        raise CommandError("this login has no settings to print: an application gets its tokens by code")
     if platform.is_foreign:
         settings = _producer(platform, "prod") | (login.librdkafka() if login else {})
         return Connection(settings=settings, registry=_named_registry(platform, settings))
     kind = str(project.configured(options.stack, "environment")[1] or short_name(options.stack))
     if kind not in _PRODUCER:
         known = ", ".join(_PRODUCER)
-        raise ProjectError(f"the stack {options.stack} has no messaging:environment. There are: {known}")
+        raise CommandError(f"the stack {options.stack} has no messaging:environment. There are: {known}")
     settings = _producer(platform, kind)
     if platform.is_existing:
         settings |= _account_elsewhere(platform, user)
@@ -110,7 +110,7 @@ def _kafka_tools(platform: Platform, connection: Connection, user: str) -> Itera
     state = states.State() if platform.is_foreign else states.read(options.stack)
     container = next((one for one in state.objects if (one.kind, one.role) == ("container", BROKER)), None)
     if not container:
-        raise ProjectError(
+        raise CommandError(
             f"{platform.name} has no broker in a container here. `--for java` prints the settings for the "
             "tools' option --command-config"
         )
@@ -179,7 +179,7 @@ def _login(outputs: Mapping[str, Any], user: str) -> dict[str, str]:
     logins = json.loads(pulumi_cli.ask(*asked))
     if user not in logins:
         known = ", ".join(logins) or "none: schemas/streams.yaml says who may use a stream, in access"
-        raise ProjectError(f"the brokers require a login: choose a user with --user. There are: {known}")
+        raise CommandError(f"the brokers require a login: choose a user with --user. There are: {known}")
     own = logins[user]
     if "password" not in own:
         return found | {"ssl.certificate.pem": own["certificate"], "ssl.key.pem": own["key"]}

@@ -11,13 +11,13 @@ import typer
 from messaging.admin.positions import moment
 from messaging.cli import output
 from messaging.cli.output import Follow, Form, Yes, note, options
+from messaging.errors import CommandError
 from messaging.naming import BROKER, CONTROLLER
 from messaging.operations import maintenance
 from messaging.operations.repair import lost_hosts
 from messaging.stack import state as states
 from messaging.stack.containers import StackOnHost, on_host, unanswered
 from messaging.stack.state import Item, State
-from messaging.stack.state_file import ProjectError
 
 app = typer.Typer(add_completion=False)
 
@@ -49,7 +49,7 @@ def _run(done: str, host: str, operation: Callable[[StackOnHost, str], Sequence[
         if host:
             _refuse_unknown(host, stack)
         if not stack.states(host):
-            raise ProjectError(
+            raise CommandError(
                 f"there are no containers here: `pulumi up --stack {options.stack}` makes them"
             )
         names = operation(stack, host)
@@ -57,16 +57,16 @@ def _run(done: str, host: str, operation: Callable[[StackOnHost, str], Sequence[
     silent = {} if host else stack.silent
     output.show_result(text, **{done: list(names)}, **({"silentHosts": silent} if silent else {}))
     if silent:
-        raise ProjectError(f"not {done}: what is on {', '.join(silent)}. {'; '.join(unanswered(silent))}")
+        raise CommandError(f"not {done}: what is on {', '.join(silent)}. {'; '.join(unanswered(silent))}")
 
 
 def _refuse_unknown(host: str, stack: StackOnHost) -> None:
     if host in stack.silent:
-        raise ProjectError(*unanswered({host: stack.silent[host]}))
+        raise CommandError(*unanswered({host: stack.silent[host]}))
     if host not in stack.engines:
         known = ", ".join(filter(None, (*stack.engines, *stack.silent)))
         there = f"There are: {known}" if known else "The stack has a single one: leave --host out"
-        raise ProjectError(f"there is no host {host}. {there}")
+        raise CommandError(f"there is no host {host}. {there}")
 
 
 @app.command()
@@ -96,7 +96,7 @@ def reclaim(
         if removed and (yes or not is_json):
             output.ask_for(options.stack, f"This removes {len(removed)} Docker objects", yes=yes)
             if not yes and states.settled(host.stack).objects != state.objects:
-                raise ProjectError(
+                raise CommandError(
                     "nothing was removed: the state has changed meanwhile. Run the command again"
                 )
             host.remove(removed)
@@ -147,7 +147,7 @@ def logs(
             note(problem)
         roles = {item.name: item.role for item in host.items() if item.kind == "container"}
         if strange := sorted(set(names or ()) - roles.keys()):
-            raise ProjectError(f"there is no container {', '.join(strange)}. There are: {', '.join(roles)}")
+            raise CommandError(f"there is no container {', '.join(strange)}. There are: {', '.join(roles)}")
         chosen = names or [name for name, role in roles.items() if role in {BROKER, CONTROLLER}]
         sources = [_written(host.engine(name).client, name, start, follow=follow) for name in chosen]
         width = max(map(len, chosen), default=0)

@@ -21,13 +21,13 @@ from messaging.admin.timed_reads import ReadError
 from messaging.cli import output
 from messaging.cli.messages import consume, decoder, is_like, producer_of, settings_of
 from messaging.cli.output import Form, options
+from messaging.errors import CommandError
 from messaging.operations.replay import ledger
 from messaging.operations.replay import messages as replaying
 from messaging.operations.replay.compacted import CompactedStream
 from messaging.operations.replay.dead_letter_text import text_of
 from messaging.operations.replay.ledger import QueueLedger
 from messaging.stack import connection
-from messaging.stack.state_file import ProjectError
 
 app = output.verbs("dlq", "Dead letters: show, replay or delete them.")
 
@@ -228,7 +228,7 @@ def _is_compacted(cluster: KafkaReader, stream: str) -> bool:
     try:
         settings = cluster.topic_config(stream, connection.deadline())
     except ReadError as error:
-        raise ProjectError(
+        raise CommandError(
             f"nothing was replayed: cannot read whether {stream} is compacted: {error}. "
             "Try again, as a user who may describe the topic's configuration"
         ) from None
@@ -250,7 +250,7 @@ def _readers(cluster: KafkaReader, stream: str) -> list[str]:
     names = [group.id for group in cluster.groups(connection.deadline())[0]]
     standing = cluster.committed(names, connection.deadline())
     if silent := sorted(set(names) - standing.keys()):
-        raise ProjectError(
+        raise CommandError(
             f"cannot read whether {', '.join(silent)} read {stream}, so messages might go to the "
             "wrong consumer groups. Try again, or replay them for all groups with --all-groups"
         )
@@ -266,7 +266,7 @@ def _queues(cluster: KafkaReader, name: str, error_class: str) -> list[Topic]:
     chosen = [there[queue] for one, queue in queues.items() if error_class in ("", one)]
     if not chosen:
         known = ", ".join(queues) or "none"
-        raise ProjectError(f"{name} has no dead letters of class {error_class or 'any'}. There are: {known}")
+        raise CommandError(f"{name} has no dead letters of class {error_class or 'any'}. There are: {known}")
     return chosen
 
 

@@ -9,10 +9,10 @@ import typer
 
 from messaging.cli import output
 from messaging.cli.output import options
+from messaging.errors import CommandError
 from messaging.naming import BROKER
 from messaging.stack import project
 from messaging.stack import state as states
-from messaging.stack.state_file import ProjectError
 
 ADDRESSES = {
     "bootstrapServers": "Kafka",
@@ -37,7 +37,7 @@ def endpoints() -> None:
     is_elsewhere = project.runs_elsewhere(options.stack)
     addresses = {name: str(state.outputs[name]) for name in ADDRESSES if name in state.outputs}
     if not addresses or not (is_elsewhere or state.names("container", BROKER)):
-        raise ProjectError(f"the stack {options.stack} is not there yet. Make it: `pulumi up {stack}`")
+        raise CommandError(f"the stack {options.stack} is not there yet. Make it: `pulumi up {stack}`")
     own, pulumi = _command("messaging"), _command("pulumi")
     topics = state.outputs.get("topics") or ["TOPIC"]
     commands = {

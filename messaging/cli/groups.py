@@ -14,8 +14,8 @@ from messaging.admin.model import PartitionId
 from messaging.admin.positions import GRAMMAR, Position, position
 from messaging.cli import output
 from messaging.cli.output import Execute, Form, Internal, Watch, Yes, options
+from messaging.errors import CommandError
 from messaging.stack import connection
-from messaging.stack.state_file import ProjectError
 
 app = output.verbs("group", "Consumer groups: their members, lag and offsets.")
 
@@ -76,7 +76,7 @@ def reset_offsets(
     group = connection.group(cluster, name, new=bool(topic))
     if group.group.state not in IDLE:
         members = ", ".join(sorted({member.client_id for member in group.group.members})) or group.group.state
-        raise ProjectError(
+        raise CommandError(
             f"{name} has running members ({members}): stop them first, or they keep their old offsets"
         )
     committed = {
@@ -166,5 +166,5 @@ def _places(
         name, _, numbers = text.partition(":")
         places += connection.places_of(cluster, name, numbers)
     if not places:
-        raise ProjectError("nothing was changed: the group has no offsets yet, so name a --topic")
+        raise CommandError("nothing was changed: the group has no offsets yet, so name a --topic")
     return places

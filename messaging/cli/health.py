@@ -16,7 +16,7 @@ from messaging.admin.prometheus import Prometheus
 from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.cli import output
 from messaging.cli.output import Watch, note, options
-from messaging.errors import MessagingError
+from messaging.errors import CommandError, MessagingError
 from messaging.kafka import cluster, observe
 from messaging.kafka.cluster import METADATA_VERSION
 from messaging.kafka.protocol import Address, NodeError
@@ -31,7 +31,6 @@ from messaging.stack import state as states
 from messaging.stack.containers import KafkaNodes, StackOnHost, on_host, unanswered
 from messaging.stack.project import Platform
 from messaging.stack.state import State
-from messaging.stack.state_file import ProjectError
 
 EXIT_CODES = {Status.HEALTHY: 0, Status.DEGRADED: 3, Status.CRITICAL: 4}
 """What ``messaging health`` ends with."""
@@ -82,7 +81,7 @@ def report(host: StackOnHost) -> Report:
     # While a run is under way this is what was last written: enough to notice that a node is missing.
     try:
         state, why = states.read(stack), f"Pulumi knows no stack {stack}"
-    except ProjectError as error:
+    except CommandError as error:
         state, why = states.State(), str(error)
     if not state.there:
         note(f"missing nodes, topics and subjects cannot be detected: {why}")
@@ -103,7 +102,7 @@ def report(host: StackOnHost) -> Report:
     released: dict[str, int] = {}
     try:
         released = released_levels(host, features)
-    except ProjectError as error:
+    except CommandError as error:
         note(f"an unfinished upgrade may go unnoticed: {error}")
     brokers = {name: number for number, name in state.declared.brokers.items() if name in unknown}
     found = judge(
@@ -321,7 +320,7 @@ def released_levels(host: StackOnHost, known: Mapping[str, cluster.Features]) ->
     """The level of each feature in the oldest release that a broker runs: a new cluster has them.
 
     Kafka's own tool is asked for it in that broker's container, and only where a broker could do more than is
-    agreed. It is a ProjectError if the tool does not say it.
+    agreed. It is a CommandError if the tool does not say it.
     """
     if not any(
         one.finalized.get(name, 0) < level
@@ -334,5 +333,5 @@ def released_levels(host: StackOnHost, known: Mapping[str, cluster.Features]) ->
     said = host.run(oldest, _ASK, _TOOL_JVM)
     brought = dict(re.findall(r"^([a-z.]+)=(\d+)", said, re.MULTILINE))
     if not brought:
-        raise ProjectError(f"{oldest} does not say what its release of Kafka brings: {said.strip()}")
+        raise CommandError(f"{oldest} does not say what its release of Kafka brings: {said.strip()}")
     return {name: int(level) for name, level in brought.items() if name != _KEPT}

@@ -15,11 +15,11 @@ from messaging.admin.topics import fits
 from messaging.cli import output
 from messaging.cli.output import note, options
 from messaging.config.environments import LEVELS
-from messaging.errors import MessagingError
+from messaging.errors import CommandError, MessagingError
 from messaging.operations.importing import catalogue_text
 from messaging.operations.importing.topics import Import, find
 from messaging.stack import connection, project, pulumi_cli
-from messaging.stack.state_file import ProjectError, find_project
+from messaging.stack.state_file import find_project
 from messaging.stack_files import file_name, short_name
 from messaging.streams import catalogue, schema_history
 from messaging.streams.catalogue_keys import OWNER_RULE
@@ -43,10 +43,10 @@ def import_(
 ) -> None:
     """Add existing topics to the catalogue, unchanged."""
     if not re.fullmatch(OWNER_RULE, owner):
-        raise ProjectError(f"--owner is {owner!r}. It must be a team's name, such as shop or data-platform")
+        raise CommandError(f"--owner is {owner!r}. It must be a team's name, such as shop or data-platform")
     platform, cluster = connection.connect()
     if write and not (platform.is_foreign or platform.is_existing):
-        raise ProjectError(
+        raise CommandError(
             f"the stack {options.stack} runs its own brokers. Only topics of a cluster that runs elsewhere "
             "can be taken over. Name that cluster in messaging:kafka.brokers, or with --brokers"
         )
@@ -95,7 +95,7 @@ def import_(
 def _schemas() -> Path | None:
     try:
         return find_project() / "schemas"
-    except ProjectError:
+    except CommandError:
         return None
 
 
@@ -112,7 +112,7 @@ def _environment() -> str:
     """The stack's environment, whose number of replicas the cluster has."""
     try:
         environment = project.configured(options.stack, "environment")[1]
-    except ProjectError:
+    except CommandError:
         environment = short_name(options.stack)
     return str(environment) if environment in LEVELS else "dev"
 
@@ -135,7 +135,7 @@ def _write(folder: Path, plan: Import, owner: str) -> None:
         try:
             catalogue.load(copy)
         except MessagingError as error:
-            raise ProjectError(f"nothing was written, because it would not load again: {error}") from None
+            raise CommandError(f"nothing was written, because it would not load again: {error}") from None
         for path in sorted(copy.rglob("*")):
             if (name := path.relative_to(copy)) not in old and path.is_file() and path.name != catalogue.FILE:
                 (folder / name).parent.mkdir(parents=True, exist_ok=True)
@@ -165,5 +165,5 @@ def _adopt(names: list[str], *, is_ours: bool) -> None:
                 typed = ("--path", "--type", "string", "--stack", options.stack)
                 pulumi_cli.ask("config", "set", *typed, "--", key, name)
     except pulumi_cli.PulumiError as error:
-        raise ProjectError(f"{error}\nThe catalogue is written. Now {listed}") from None
+        raise CommandError(f"{error}\nThe catalogue is written. Now {listed}") from None
     note(f"{len(more)} topics are in {_ADOPT}: `pulumi preview --stack {options.stack}` shows what changes")

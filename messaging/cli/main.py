@@ -3,6 +3,7 @@
 A command's module is loaded when the command is named: who lists topics does not wait for Docker's client.
 """
 
+import logging
 import os
 import sys
 from typing import Annotated, Any
@@ -10,7 +11,7 @@ from typing import Annotated, Any
 import typer
 
 from host import context
-from messaging.cli.output import OUTPUT, STACK, Commands, Form, options, show_json
+from messaging.cli.output import OUTPUT, STACK, Commands, Form, note, options, show_json
 from messaging.errors import MessagingError
 
 _MODULES = {
@@ -49,6 +50,16 @@ class _All(Commands):
 
 
 app = typer.Typer(name="messaging", cls=_All, no_args_is_help=True, pretty_exceptions_enable=False)
+
+
+class _Progress(logging.Handler):
+    """Shows what the modules below the command line log."""
+
+    def emit(self, record: logging.LogRecord) -> None:
+        note(record.getMessage())
+
+
+_PROGRESS = _Progress()
 
 
 def _print_version(is_asked: bool) -> None:
@@ -102,6 +113,10 @@ def messaging(
     """
     vars(options).update(stack=stack, output=output, brokers=brokers, registry=registry, quiet=quiet)
     vars(options).update(client_config=client_config, properties=properties or ())
+    for package in ("admin", "operations", "stack"):
+        log = logging.getLogger(f"messaging.{package}")
+        log.setLevel(logging.INFO)
+        log.addHandler(_PROGRESS)
 
 
 def main() -> None:

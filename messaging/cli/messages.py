@@ -23,12 +23,11 @@ from messaging.admin.timed_reads import attempt
 from messaging.admin.topics import fits
 from messaging.avro.scalars import FractionWarning
 from messaging.cli.output import Follow, Form, TopicName, note, options, show_result
-from messaging.errors import MessagingError
+from messaging.errors import CommandError, MessagingError
 from messaging.operations.produce import input_lines
 from messaging.operations.produce.records import Outgoing, encoded
 from messaging.stack import connection, project
 from messaging.stack.project import Platform
-from messaging.stack.state_file import ProjectError
 
 app = typer.Typer(add_completion=False)
 
@@ -65,7 +64,7 @@ def consume(
     With -o json each line is a record that `messaging topic produce --records` writes again.
     """
     if sum(map(bool, (offset, tail, from_beginning, group))) > 1:
-        raise ProjectError("use only one of --offset, --tail, --from-beginning and --group")
+        raise CommandError("use only one of --offset, --tail, --from-beginning and --group")
     platform, cluster = connection.connect()
     marks = cluster.watermarks(connection.places_of(cluster, name, partition), connection.deadline())
     begin, end = (connection.offsets(cluster, marks, position) for position in stretch(offset))
@@ -165,7 +164,7 @@ def produce(
 ) -> None:
     """Write messages: JSON by the topic's schema, one a line. All replicas in sync acknowledge each."""
     if subject and (raw or records):
-        raise ProjectError("--subject encodes JSON, so it cannot be used with --raw or --records")
+        raise CommandError("--subject encodes JSON, so it cannot be used with --raw or --records")
     warnings.simplefilter("error", FractionWarning)
     platform, cluster = connection.connect()
     connection.topic(cluster, name)
@@ -183,11 +182,11 @@ def produce(
         def message(text: str | bytes | None) -> dict[str, Any]:
             content = outgoing.saved(text) if records and text is not None else outgoing.typed(text)
             if settings.needs_keys and content["key"] is None:
-                raise ProjectError(f"{name} is compacted, so each of its messages needs a key: say --key")
+                raise CommandError(f"{name} is compacted, so each of its messages needs a key: say --key")
             return content | extra
 
         if tombstone and key is None:
-            raise ProjectError("nothing was written: a tombstone needs the key that it deletes, --key")
+            raise CommandError("nothing was written: a tombstone needs the key that it deletes, --key")
         if tombstone or value is not None:
             count = send(cluster, name, [message(None if tombstone else value)], settings.largest)
         else:
@@ -253,7 +252,7 @@ def send(cluster: KafkaReader, topic: str, messages: Iterable[dict[str, Any]], l
     if failures:
         problem = failures[0]
         reason = str(problem) if isinstance(problem, MessagingError) else error_text(problem)
-        raise ProjectError(f"{sent - len(failures)} were written to {topic}, then: {reason}")
+        raise CommandError(f"{sent - len(failures)} were written to {topic}, then: {reason}")
     return sent
 
 

@@ -10,8 +10,9 @@ from typing import Annotated
 import typer
 
 import messaging
+from messaging.errors import CommandError
 from messaging.stack import pulumi_cli
-from messaging.stack.state_file import ProjectError, find_project
+from messaging.stack.state_file import find_project
 from messaging.stack_files import PROJECT_FILE
 from messaging.streams import catalogue, schema_history, stream_docs
 
@@ -26,9 +27,9 @@ app = typer.Typer(add_completion=False)
 def new(folder: Annotated[Path, typer.Argument(metavar="DIR", help="Where it is to be.")]) -> None:
     """Write a small Pulumi project: program, stacks, a catalogue with its schemas, policies."""
     if (FILES.parents[1] / PROJECT_FILE).exists():
-        raise ProjectError("this is a checkout, which is a project itself: `make up`")
+        raise CommandError("this is a checkout, which is a project itself: `make up`")
     if existing := sorted(file.name for file in FILES.iterdir() if (folder / file.name).exists()):
-        raise ProjectError(f"{folder} has {', '.join(existing)} already. Name another folder")
+        raise CommandError(f"{folder} has {', '.join(existing)} already. Name another folder")
     freeze = [sys.executable, "-m", "pip", "freeze"]
     # A virtual environment that uv made has no pip.
     installed = subprocess.run(freeze, check=False, capture_output=True, text=True).stdout.splitlines()

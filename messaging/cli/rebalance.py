@@ -18,12 +18,12 @@ import typer
 
 from messaging.cli import output
 from messaging.cli.output import Execute, note
+from messaging.errors import CommandError
 from messaging.kafka import cluster
 from messaging.kafka.protocol import Address, NodeError
 from messaging.operations.rebalance import placement
 from messaging.operations.rebalance.placement import Key, Move
 from messaging.stack.containers import KafkaNodes, on_host
-from messaging.stack.state_file import ProjectError
 
 app = typer.Typer(add_completion=False)
 
@@ -71,17 +71,17 @@ def plan(nodes: KafkaNodes, without: Sequence[str], copies: int | None = None) -
     Without a number of `copies`, only internal topics get more replicas: as many as a new topic.
     """
     if unknown := sorted(set(without) - set(nodes.brokers)):
-        raise ProjectError(f"no broker is called {', '.join(unknown)}. There are {', '.join(nodes.brokers)}")
+        raise CommandError(f"no broker is called {', '.join(unknown)}. There are {', '.join(nodes.brokers)}")
     address = nodes.anyone()
     # Read first: a move that ends in the meantime still counts for its target brokers.
     targets = cluster.moving(address)
     view = cluster.look(address)
     if absent := [name for name, broker in nodes.brokers.items() if broker not in view.broker_ids]:
-        raise ProjectError(f"not running: {', '.join(absent)}. Run `messaging repair` first, then rebalance")
+        raise CommandError(f"not running: {', '.join(absent)}. Run `messaging repair` first, then rebalance")
     emptied = {nodes.brokers[name] for name in without}
     left = len(view.broker_ids - emptied)
     if copies is not None and copies > left:
-        raise ProjectError(f"{copies} replicas need {copies} brokers, but only {left} can have them")
+        raise CommandError(f"{copies} replicas need {copies} brokers, but only {left} can have them")
     partitions = [
         replace(partition, replicas=targets.get((partition.topic, partition.number), partition.replicas))
         for partition in view.partitions
@@ -116,7 +116,7 @@ def carry_out(nodes: KafkaNodes, without: Sequence[str], copies: int | None, *, 
             cluster.move(nodes.anyone(), replicas)
             _wait(nodes, replicas)
     except KeyboardInterrupt:
-        raise ProjectError(
+        raise CommandError(
             "interrupted: Kafka completes the moves that have begun. Run the same command again for the rest"
         ) from None
     _release(nodes)

@@ -10,8 +10,8 @@ import typer
 
 from messaging.cli import output
 from messaging.cli.output import DryRun, note, options
+from messaging.errors import CommandError
 from messaging.stack import pulumi_cli, state
-from messaging.stack.state_file import ProjectError
 from messaging.stack_files import file_name
 
 app = typer.Typer(add_completion=False)
@@ -28,7 +28,7 @@ def release(
 ) -> None:
     """Stop managing a stream or topic. It stays in Kafka with its messages, queues and schemas."""
     if options.brokers:
-        raise ProjectError("release changes a stack's state, not a cluster. Leave out --brokers")
+        raise CommandError("release changes a stack's state, not a cluster. Leave out --brokers")
     state.settled(options.stack)  # a run that ended between export and import would be overwritten
     exported = json.loads(pulumi_cli.ask("stack", "export", "--stack", options.stack))
     exported["deployment"], topics = released(exported.get("deployment") or {}, name)
@@ -55,9 +55,9 @@ def released(deployment: Mapping[str, Any], name: str) -> tuple[dict[str, Any], 
     streams = {item["urn"].rpartition("::")[2]: item["urn"] for item in resources if item["type"] == _STREAM}
     checked = [item.get("inputs", {}).get("streams", ()) for item in resources if _is(item, "CatalogueCheck")]
     if name not in streams and not any(name in names for names in checked):
-        raise ProjectError(f"the stack {options.stack} has no stream or plain topic {name}")
+        raise CommandError(f"the stack {options.stack} has no stream or plain topic {name}")
     if deployment.get("pending_operations"):
-        raise ProjectError("the stack has unfinished operations. Run `messaging repair` first")
+        raise CommandError("the stack has unfinished operations. Run `messaging repair` first")
     gone = [
         item for item in resources if name in streams and streams[name] in (item["urn"], item.get("parent"))
     ]

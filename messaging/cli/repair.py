@@ -14,6 +14,7 @@ import typer
 
 from messaging.cli import output
 from messaging.cli.output import DryRun, note
+from messaging.errors import CommandError
 from messaging.kafka import cluster
 from messaging.kafka.availability import NO_BROKER
 from messaging.kafka.cluster import View
@@ -26,7 +27,6 @@ from messaging.stack import state as states
 from messaging.stack.containers import StackOnHost, on_host, unanswered
 from messaging.stack.declared import SCHEMAS_TOPIC, Loss, lost, unled_in
 from messaging.stack.state import Item, State
-from messaging.stack.state_file import ProjectError
 from messaging.text import some
 
 _ASLEEP = frozenset({"exited", "created", "dead", "paused"})
@@ -65,7 +65,7 @@ def repair(
     told = [f"would {step}" if dry_run else step for step in done] or [nothing]
     output.show_result("\n".join(told), dryRun=dry_run, steps=done)
     if host.silent:
-        raise ProjectError(f"{'; '.join(unanswered(host.silent))}. {_EMPTY_MACHINE}")
+        raise CommandError(f"{'; '.join(unanswered(host.silent))}. {_EMPTY_MACHINE}")
 
 
 def settle(host: StackOnHost, *, dry_run: bool) -> list[str]:
@@ -103,7 +103,7 @@ def mend(host: StackOnHost, *, dry_run: bool, accept_loss: bool) -> list[str]:
     stack = host.stack
     state = states.settled(stack)
     if not state.there:
-        raise ProjectError(
+        raise CommandError(
             f"nothing was repaired: Pulumi knows no stack {stack}, so it is unknown what is missing. "
             f"Restore {state.place}, or set PULUMI_BACKEND_URL. {_only_stopped(stack)}"
         )
@@ -115,7 +115,7 @@ def mend(host: StackOnHost, *, dry_run: bool, accept_loss: bool) -> list[str]:
     loss = _assess(host, state, [one.name for one in gone if one.kind == "volume"])
     # What was lost before is no reason not to bring back the rest.
     if not accept_loss and (loss.goes or (loss and not asleep and not any(one.urn for one in gone))):
-        raise ProjectError(f"nothing was repaired: {_told(loss, stack)}")
+        raise CommandError(f"nothing was repaired: {_told(loss, stack)}")
     refresh = _refresh(stack, [one.urn for one in gone if one.urn])
     again = lost_hosts.done_again(host, state, gone, replaced)
     if gone or accept_loss:
@@ -167,7 +167,7 @@ def _gone(host: StackOnHost, state: State, items: Iterable[Item]) -> list[Item]:
     if gone and host.silent:
         names = ", ".join(item.name for item in gone)
         silent = "; ".join(unanswered(host.silent))
-        raise ProjectError(f"nothing was repaired: {names} can be made again once all hosts answer. {silent}")
+        raise CommandError(f"nothing was repaired: {names} can be made again once all hosts answer. {silent}")
     return gone
 
 
@@ -212,7 +212,7 @@ def _refuse_undeployed(
         or step.operation in {REPLACE, DELETE}
     ]
     if found:
-        raise ProjectError(
+        raise CommandError(
             f"nothing was repaired: this checkout is not what is deployed: {some(found)}. Check that out, or "
             f"deploy, too: `pulumi {refresh}`, then `pulumi up --stack {stack}`. {_only_stopped(stack)}"
         )
@@ -282,7 +282,7 @@ def _given_up(host: StackOnHost, loss: Loss) -> Iterator[None]:
     def go_on() -> None:
         looks: Counter[tuple[str, int]] = Counter()
         while True:
-            with suppress(ProjectError, docker.errors.DockerException, requests.RequestException, NodeError):
+            with suppress(CommandError, docker.errors.DockerException, requests.RequestException, NodeError):
                 address, view = host.nodes(broker=False).look()
                 looks = Counter({one: looks[one] + 1 for one in unled_in(view)})
                 chosen = known & _leaderless(view, without=loss.brokers)

@@ -14,11 +14,12 @@ from messaging.avro import schema as avro
 from messaging.avro.compatibility import LEVELS
 from messaging.cli import output
 from messaging.cli.output import Form, Yes, options
+from messaging.errors import CommandError
 from messaging.registry.check import refusal, registered_references, wanted_of
 from messaging.registry.client import AVRO, RegisteredSchema, RegistryClient
 from messaging.stack import project
 from messaging.stack.project import text_in, unknown
-from messaging.stack.state_file import ProjectError, find_project
+from messaging.stack.state_file import find_project
 from messaging.streams import catalogue, schema_history, stream_docs
 from messaging.streams.model import Catalogue
 from messaging.text import read_text
@@ -44,7 +45,7 @@ def check() -> None:
     if options.output is Form.JSON:
         output.show_json({"subjects": [subject.name for subject in read.subjects], "unrecorded": missing})
     if missing:
-        raise ProjectError(f"no version in git yet: {', '.join(missing)}. Keep it: messaging schema record")
+        raise CommandError(f"no version in git yet: {', '.join(missing)}. Keep it: messaging schema record")
     if options.output is not Form.JSON:
         typer.echo(f"{len(read.subjects)} subjects are compatible with their versions, and recorded")
 
@@ -55,7 +56,7 @@ def record(subjects: Annotated[list[str] | None, typer.Argument(help="All by def
     folder, read = _catalogue()
     by_name = {subject.name: subject for subject in read.subjects}
     if unknown := sorted(set(subjects or ()) - by_name.keys()):
-        raise ProjectError(f"no stream has the subject {', '.join(unknown)}. There are: {', '.join(by_name)}")
+        raise CommandError(f"no stream has the subject {', '.join(unknown)}. There are: {', '.join(by_name)}")
     written = {}
     for name, count in _unrecorded(folder, read).items():
         if not subjects or name in subjects:
@@ -81,7 +82,7 @@ def docs(
     stale = sorted(name for name, text in generated.items() if not _holds(root / name, text))
     if check_only and (stale or left_over):
         files = ", ".join([*stale, *left_over])
-        raise ProjectError(f"out of date: {files}. Run: messaging docs")
+        raise CommandError(f"out of date: {files}. Run: messaging docs")
     for name in stale:
         (root / name).parent.mkdir(parents=True, exist_ok=True)
         (root / name).write_text(generated[name], encoding="utf-8")
@@ -142,7 +143,7 @@ def get(
         with _registry() as registry:
             schema = registry.by_id(number)
     if schema is None:
-        raise ProjectError(f"no schema has the id {number}")
+        raise CommandError(f"no schema has the id {number}")
     typer.echo(subjects.pretty(schema.text))
 
 
@@ -210,7 +211,7 @@ def config_(
     """Show or set a subject's compatibility level."""
     chosen = level.upper().replace("-", "_")
     if level and chosen not in LEVELS:
-        raise ProjectError(f"there is no level {level}. There are: {', '.join(LEVELS)}")
+        raise CommandError(f"there is no level {level}. There are: {', '.join(LEVELS)}")
     with _subject(name) as (registry, subject):
         if level:
             registry.set_compatibility(subject, chosen)
@@ -230,7 +231,7 @@ def register_iot_schemas() -> None:
             if subject.name in missing:
                 references = registered_references(registry, subject)
                 if references is None:
-                    raise ProjectError(f"{subject.name} has types that are not registered")
+                    raise CommandError(f"{subject.name} has types that are not registered")
                 registry.register(subject.name, subject.schema.text, references)
                 registry.set_compatibility(subject.name, subject.compatibility)
                 output.note(f"registered {subject.name}")
@@ -242,7 +243,7 @@ def register_iot_schemas() -> None:
 def _registry() -> Iterator[RegistryClient]:
     with project.registry_of(project.platform_of(options.stack)) as registry:
         if registry is None:
-            raise ProjectError("say where it is: messaging --registry http://host:8081 schema ...")
+            raise CommandError("say where it is: messaging --registry http://host:8081 schema ...")
         yield registry
 
 
@@ -262,7 +263,7 @@ def _version(registry: RegistryClient, subject: str, number: int | None) -> Regi
     schema = registry.latest(subject) if number is None else registry.version(subject, number)
     if schema is None:
         numbers = ", ".join(map(str, registry.versions(subject)))
-        raise ProjectError(f"{subject} has no version {number}. There are: {numbers}")
+        raise CommandError(f"{subject} has no version {number}. There are: {numbers}")
     return schema
 
 
@@ -270,16 +271,16 @@ def _fitting(registry: RegistryClient, subject: str, file: Path) -> str:
     """The schema in a file; an error if it is incompatible with the subject."""
     source, newest = text_in(file), registry.latest(subject)
     if newest and newest.kind != AVRO:
-        raise ProjectError(f"{subject} is {LANGUAGES.get(newest.kind, newest.kind)}. {_ONLY_AVRO}")
+        raise CommandError(f"{subject} is {LANGUAGES.get(newest.kind, newest.kind)}. {_ONLY_AVRO}")
     try:
         text = avro.parse(source).text
     except avro.SchemaError as error:
         if file.suffix == ".proto" or re.search(r"""(?m)^[ \t]*syntax *= *["']proto""", source):
-            raise ProjectError(f"{file} is Protobuf. {_ONLY_AVRO}") from None
+            raise CommandError(f"{file} is Protobuf. {_ONLY_AVRO}") from None
         if re.search(r'"\$schema"\s*:|"type"\s*:\s*"object"', source) and '"fields"' not in source:
-            raise ProjectError(f"{file} is JSON Schema. {_ONLY_AVRO}") from None
-        raise ProjectError("\n".join(f"{file}:{line}: {problem}" for line, problem in error.faults)) from None
+            raise CommandError(f"{file} is JSON Schema. {_ONLY_AVRO}") from None
+        raise CommandError("\n".join(f"{file}:{line}: {problem}" for line, problem in error.faults)) from None
     level = registry.compatibility(subject) or "NONE"
     if reason := refusal(registry, wanted_of({"subject": subject, "schema": text, "compatibility": level})):
-        raise ProjectError(reason)
+        raise CommandError(reason)
     return text

@@ -24,9 +24,9 @@ from messaging.admin.timed_reads import attempt
 from messaging.admin.topics import fits, messages_in
 from messaging.cli import output
 from messaging.cli.output import DryRun, Form, Internal, TopicName, TopicNames, Yes, options
+from messaging.errors import CommandError
 from messaging.stack import connection, project
 from messaging.stack.project import Platform
-from messaging.stack.state_file import ProjectError
 
 app = output.verbs(
     "topic", "Topics and their messages.", consume="messages", produce="messages", release="release"
@@ -178,7 +178,7 @@ def delete(names: TopicNames, yes: Yes = False) -> None:
 def alter(name: TopicName, partitions: Partitions = None, config: Settings = None, yes: Yes = False) -> None:
     """Give a topic more partitions, or other settings."""
     if partitions is None and not config:
-        raise ProjectError(
+        raise CommandError(
             f"nothing was changed: name a new value for {name}, such as -p 12 or -c retention.ms=1"
         )
     platform, cluster = connection.connect()
@@ -326,7 +326,7 @@ def _sizes(cluster: KafkaReader) -> dict[PartitionId, int]:
 def _assignments(texts: Iterable[str] | None) -> dict[str, str]:
     pairs = [text.partition("=") for text in texts or ()]
     if strange := [name for name, equals, _ in pairs if not equals]:
-        raise ProjectError(f"{', '.join(strange)}: no setting. Such as: retention.ms=3600000")
+        raise CommandError(f"{', '.join(strange)}: no setting. Such as: retention.ms=3600000")
     return {name.strip(): value.strip() for name, _, value in pairs}
 
 

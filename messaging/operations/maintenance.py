@@ -1,9 +1,10 @@
 """``messaging stop --host`` and ``start --host``: one Docker host goes, and comes back, unnoticed."""
 
+import logging
 import time
 from collections.abc import Callable
 
-from messaging.cli.output import note
+from messaging.errors import CommandError
 from messaging.kafka import maintenance, observe
 from messaging.kafka.cluster import View
 from messaging.kafka.leadership import LeaderRebalance
@@ -12,7 +13,8 @@ from messaging.naming import BROKER, CONTROLLER
 from messaging.stack import state as states
 from messaging.stack.containers import StackOnHost
 from messaging.stack.state import State
-from messaging.stack.state_file import ProjectError
+
+log = logging.getLogger(__name__)
 
 TIMES_IN_A_ROW = 4
 """After a hard kill the others still count a node as in sync for a moment."""
@@ -40,7 +42,7 @@ def start_host(stack: StackOnHost, host: str) -> list[str]:
     names = _kafka_on(stack, host)
     running = {name for name, status in stack.states().items() if status == "running"}
     if names and running.isdisjoint(stack.nodes().ids):
-        raise ProjectError(
+        raise CommandError(
             "all Kafka nodes are stopped, and one host alone cannot start. Start all: "
             f"`messaging start --stack {stack.stack}`"
         )
@@ -72,10 +74,10 @@ def _wait(stack: StackOnHost, names: set[str], decide: _Decision, waiting: str, 
         now = time.monotonic()
         if not verdict.passes and patience.is_over(verdict, now - began):
             reasons = "".join(f"\n  - {reason}" for reason in verdict.reasons)
-            raise ProjectError(f"{refusal}. After {now - began:.0f} s:{reasons}")
+            raise CommandError(f"{refusal}. After {now - began:.0f} s:{reasons}")
         if not verdict.passes and now - last_note > NEXT_WORD_SECONDS:
             last_note = now
-            note(f"{waiting} ({now - began:.0f} s): {'; '.join(verdict.reasons[:3])}")
+            log.info("%s (%.0f s): %s", waiting, now - began, "; ".join(verdict.reasons[:3]))
         time.sleep(PAUSE_SECONDS)
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import socket
 from collections.abc import Mapping
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from confluent_kafka import TopicPartition
 from confluent_kafka.admin import AdminClient
@@ -15,10 +15,11 @@ from messaging.admin.cluster import KafkaReader
 from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.cli import output
 from messaging.cli.output import options
+from messaging.errors import CommandError
 from messaging.kafka.protocol import AccessError, Address, NodeError, enter_first
 from messaging.stack import project
-from messaging.stack.project import Platform, unknown
-from messaging.stack.state_file import ProjectError
+from messaging.stack.project import Platform as Platform  # noqa: PLC0414
+from messaging.stack.project import unknown as unknown  # noqa: PLC0414
 
 if TYPE_CHECKING:
     from messaging.admin.groups import GroupLag
@@ -49,18 +50,29 @@ class _StackReader(KafkaReader):
             raise ReadError(f"{error}. {_way_out()}") from error
 
 
-def connect() -> tuple[Platform, KafkaReader]:
+class Connection(NamedTuple):
+    """A platform, and a client that reads its cluster."""
+
+    platform: Platform
+    cluster: KafkaReader
+
+    def admin_client(self) -> AdminClient:
+        """Return a client that can change the cluster; raise an error if another cluster answers."""
+        return own(self.platform, self.cluster)
+
+
+def connect() -> Connection:
     """The platform of the command, and a client to read its cluster."""
     platform = project.platform_of(options.stack)
     login = platform.login.credentials() if platform.login else None
     bootstrap = platform.operators or platform.brokers
     if platform.is_foreign or platform.is_existing:
         _enter(bootstrap, login)
-        return platform, KafkaReader(bootstrap, login, call_seconds=CALL_SECONDS)
+        return Connection(platform, KafkaReader(bootstrap, login, call_seconds=CALL_SECONDS))
     if all(_refuses(server) for server in bootstrap.split(",")):
         # librdkafka would try again until its time is over.
-        raise ProjectError(f"Kafka does not listen at {bootstrap}. {_way_out()}")
-    return platform, _StackReader(bootstrap, login, call_seconds=CALL_SECONDS)
+        raise CommandError(f"Kafka does not listen at {bootstrap}. {_way_out()}")
+    return Connection(platform, _StackReader(bootstrap, login, call_seconds=CALL_SECONDS))
 
 
 def _refuses(server: str) -> bool:
@@ -80,9 +92,9 @@ def _enter(bootstrap: str, login: Credentials | None) -> None:
     try:
         enter_first(brokers, timeout=ENTER_SECONDS)
     except AccessError as error:
-        raise ProjectError(str(error)) from None
+        raise CommandError(str(error)) from None
     except NodeError as error:
-        raise ProjectError(
+        raise CommandError(
             f"no broker answers: {error}. Correct the address, or check whether the brokers run"
         ) from None
 
@@ -109,7 +121,7 @@ def own(platform: Platform, cluster: KafkaReader) -> AdminClient:
     cluster_id = cluster.metadata(deadline()).cluster_id
     if platform.cluster_id and cluster_id != platform.cluster_id:
         problem = f"at {platform.brokers} answers the Kafka cluster {cluster_id}"
-        raise ProjectError(f"nothing was changed: {problem}, and not {platform.name}, {platform.cluster_id}")
+        raise CommandError(f"nothing was changed: {problem}, and not {platform.name}, {platform.cluster_id}")
     return AdminClient(cluster.client)
 
 
@@ -151,7 +163,7 @@ def places_of(cluster: KafkaReader, name: str, numbers: str) -> list[PartitionId
     places = {str(place[1]): place for place in topic(cluster, name).online_partitions}
     chosen = [number.strip() for number in numbers.split(",") if number.strip()]
     if strange := [number for number in chosen if number not in places]:
-        raise ProjectError(f"{name} has no partition {', '.join(strange)}. There are: {', '.join(places)}")
+        raise CommandError(f"{name} has no partition {', '.join(strange)}. There are: {', '.join(places)}")
     return [places[number] for number in chosen or places]
 
 

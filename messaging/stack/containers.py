@@ -4,6 +4,7 @@ Two checkouts of the project give the same labels. Nothing is stopped or started
 not know.
 """
 
+import logging
 import time
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
@@ -13,8 +14,9 @@ from dataclasses import dataclass
 from typing import Any
 
 from messaging import naming
-from messaging.cli.output import note, options
+from messaging.cli.output import options
 from messaging.docker_engine import health
+from messaging.errors import CommandError
 from messaging.kafka import cluster, observe
 from messaging.kafka.cluster import View
 from messaging.kafka.protocol import Address, NodeError, first
@@ -23,7 +25,8 @@ from messaging.stack import state as states
 from messaging.stack.engines import Engine, connected_to, engines_of
 from messaging.stack.project import owner_of, runs_elsewhere
 from messaging.stack.state import Item, State
-from messaging.stack.state_file import ProjectError
+
+log = logging.getLogger(__name__)
 
 START_ORDER = (
     (naming.CONTROLLER, naming.BROKER),
@@ -95,13 +98,13 @@ def on_host(*, partly: bool = False) -> Iterator["StackOnHost"]:
     """
     owner = owner_of(options.stack)
     if runs_elsewhere(options.stack):
-        raise ProjectError(
+        raise CommandError(
             f"the brokers of the stack {options.stack} are run by somebody else (messaging:kafka.brokers). "
             "Who runs them does this; here, `messaging health` shows how they are"
         )
     with connected_to(engines_of(options.stack)) as (engines, silent):
         if silent and not partly:
-            raise ProjectError("; ".join(unanswered(silent)))
+            raise CommandError("; ".join(unanswered(silent)))
         yield StackOnHost(engines, owner, silent, options.stack)
 
 
@@ -178,7 +181,7 @@ class StackOnHost:
         nodes = KafkaNodes(ids=ids, containers=observe.prefer_operator_listener(containers))
         if broker and not nodes.addresses:
             stack = self.stack
-            raise ProjectError(f"the stack {stack} has no broker here. Make it: `pulumi up --stack {stack}`")
+            raise CommandError(f"the stack {stack} has no broker here. Make it: `pulumi up --stack {stack}`")
         return nodes
 
     def unknown_nodes(self, state: State) -> dict[str, str]:
@@ -197,7 +200,7 @@ class StackOnHost:
         items = [] if self._is_known else self.items()
         names = [item.name for item in items if item.kind == "container"]
         if names and not (state or states.read(stack)).made({item.id for item in items if item.id}):
-            raise ProjectError(
+            raise CommandError(
                 f"{', '.join(names)} are not in this checkout's state. If another checkout created "
                 "them, run the command there, and choose other names here: `pulumi config set "
                 f"messaging:instance NAME --stack {stack}`. If their state was lost, restore it, or "
@@ -242,7 +245,7 @@ class StackOnHost:
                 state = self._state(name)
                 if state["Status"] == _RUNNING:
                     continue
-                note(f"starting {name}")
+                log.info("starting %s", name)
                 client = self.engine(name).client
                 if state["Paused"]:
                     client.unpause(name)
@@ -256,7 +259,7 @@ class StackOnHost:
         while others := {name: how for name in names if (how := self._health(name)) != "healthy"}:
             if time.monotonic() > end:
                 listed = [f"\n  {one} is {how}: docker logs {one} --tail 50" for one, how in others.items()]
-                raise ProjectError(f"not healthy after {HEALTHY_SECONDS:.0f} s:{''.join(listed)}")
+                raise CommandError(f"not healthy after {HEALTHY_SECONDS:.0f} s:{''.join(listed)}")
             time.sleep(PAUSE_SECONDS)
 
     def remove(self, items: Sequence[Item]) -> None:
@@ -284,14 +287,14 @@ class StackOnHost:
             running = [name for name, found in details.items() if found["State"]["Running"]]
             quorum = [name for name in running if name in voters]
             if len(quorum) > 1:
-                with suppress(ProjectError, NodeError):  # then nobody says who leads
+                with suppress(CommandError, NodeError):  # then nobody says who leads
                     leads = self.nodes().leads()
                     quorum.sort(key=lambda name: -leads.get(name, 0))
             # What is no voter needs the quorum, and the quorum does not need it.
             others = [name for name in running if name not in voters]
             for batch in (others, *batches(quorum, voters=len(voters))):
                 for name in batch:
-                    note(f"stopping {name}")
+                    log.info("stopping %s", name)
                 graces = [details[name]["Config"].get("StopTimeout") or GRACE_SECONDS for name in batch]
                 clients = [self.engine(name).client for name in batch]
                 with ThreadPoolExecutor(len(batch) + 1) as pool:

@@ -7,10 +7,11 @@ from typing import Any
 from messaging.config import existing_cluster, keys
 from messaging.config.existing_cluster import KEY, PASSWORD, ExistingCluster
 from messaging.config.fields import Fault, Fields
+from messaging.errors import CommandError
 from messaging.security import client_settings
 from messaging.stack import pulumi_cli
 from messaging.stack.project import Platform, configured, mapping
-from messaging.stack.state_file import ProjectError, find_project
+from messaging.stack.state_file import find_project
 
 _SECTION = next(key for key in keys.TREE if key.path == "kafka")
 _REGISTRY_URL = next(key for key in keys.KEYS if key.path == "schemaRegistry.url")
@@ -50,7 +51,7 @@ def registry_trust(stack: str) -> str:
 
 
 def read(stack: str) -> ExistingCluster:
-    """Reads the stack's configuration of it; raises a ProjectError with all faults."""
+    """Reads the stack's configuration of it; raises a CommandError with all faults."""
     _, section = configured(stack, "kafka")
     faults: list[Fault] = []
     config = Fields({"kafka": section}, faults)
@@ -60,14 +61,14 @@ def read(stack: str) -> ExistingCluster:
     cluster = existing_cluster.read(settings, config, find_project(), password=password, key=key)
     _raise(stack, faults)
     if cluster is None:
-        raise ProjectError(f"the stack {stack} names no cluster in messaging:kafka.brokers")
+        raise CommandError(f"the stack {stack} names no cluster in messaging:kafka.brokers")
     return cluster
 
 
 def _raise(stack: str, faults: Sequence[Fault]) -> None:
     if faults:
         lines = "".join(f"\n  - {'.'.join(fault.path)} {fault.problem}" for fault in faults)
-        raise ProjectError(f"the stack {stack} does not say how to reach its cluster:{lines}")
+        raise CommandError(f"the stack {stack} does not say how to reach its cluster:{lines}")
 
 
 def _secret(stack: str, name: str, user: str = "") -> str:
@@ -79,6 +80,6 @@ def _secret(stack: str, name: str, user: str = "") -> str:
         return pulumi_cli.configuration(stack)[name]
     except KeyError:
         way = f"pulumi config set --secret messaging:{name} --stack {stack}"
-        raise ProjectError(f"messaging:{name} is missing. Set it: {way}") from None
+        raise CommandError(f"messaging:{name} is missing. Set it: {way}") from None
     except pulumi_cli.PulumiError as error:
-        raise ProjectError(f"messaging:{name} cannot be read: {error}") from None
+        raise CommandError(f"messaging:{name} cannot be read: {error}") from None

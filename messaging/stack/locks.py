@@ -4,8 +4,8 @@ import json
 import re
 
 from messaging.backends import CLOUD, FOLDER, folder_of
+from messaging.errors import CommandError
 from messaging.stack import pulumi_cli
-from messaging.stack.state_file import ProjectError
 from messaging.stack_files import short_name
 
 _HOLDER = re.compile(r"created by (.+)")
@@ -19,7 +19,7 @@ def refuse_locked(stack: str, project: str, backend: str) -> None:
     else:
         holders = _in_cloud(stack) if backend.startswith(CLOUD) else _in_storage(stack)
     if holders:
-        raise ProjectError(
+        raise CommandError(
             f"a run of the stack {stack} is under way, or was killed. Wait for it to end; if it was killed, "
             f"`pulumi cancel --stack {stack}` frees the stack, which {' and '.join(holders)} holds"
         )
@@ -37,7 +37,7 @@ def _in_storage(stack: str) -> list[str]:
         return _HOLDER.findall(attempt.stderr) or ["another process"]
     if attempt.returncode == pulumi_cli.NO_SUCH_STACK or "already exists" in attempt.stderr:
         return []
-    raise ProjectError(
+    raise CommandError(
         f"cannot tell whether the stack {stack} is locked: {pulumi_cli.public(attempt.stderr)}"
     )
 

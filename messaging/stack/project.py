@@ -13,10 +13,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from messaging.cli.output import options
+from messaging.errors import CommandError
 from messaging.naming import Owner
 from messaging.security import client_settings
 from messaging.security.credentials import Credentials, Login
-from messaging.stack.state_file import ProjectError, find_project, outputs_in, read_file
+from messaging.stack.state_file import find_project, outputs_in, read_file
 from messaging.stack_files import PROJECT_FILE, configuration, file_name, short_name
 from messaging.text import read_text
 
@@ -30,7 +31,7 @@ def owner_of(stack: str) -> Owner:
     """The owner of a stack's Docker objects, as their labels name it."""
     project, instance = configured(stack, "instance")
     if not isinstance(instance, str | None):
-        raise ProjectError(f"{project}:instance is {instance!r}: a text is needed, such as team-a")
+        raise CommandError(f"{project}:instance is {instance!r}: a text is needed, such as team-a")
     return Owner(project=project, stack=short_name(stack), instance=instance or "")
 
 
@@ -39,7 +40,7 @@ def engine_of(stack: str) -> str:
     project, section = configured(stack, "docker")
     engine = mapping(section).get("host", "")
     if not isinstance(engine, str):
-        raise ProjectError(
+        raise CommandError(
             f"{project}:docker.host is {engine!r}: an address is needed, such as tcp://HOST:2375"
         )
     return engine
@@ -51,7 +52,7 @@ def configured(stack: str, key: str) -> tuple[str, object]:
     file = folder / file_name(stack)
     if not file.exists():
         stacks = sorted(path.name.split(".")[1] for path in folder.glob("Pulumi.*.yaml"))
-        raise ProjectError(f"there is no stack {stack}: {file} is missing. Known: {', '.join(stacks)}")
+        raise CommandError(f"there is no stack {stack}: {file} is missing. Known: {', '.join(stacks)}")
     return str(document(folder / PROJECT_FILE).get("name")), configuration_of(stack).get(key)
 
 
@@ -70,7 +71,7 @@ def document(file: Path) -> Mapping[str, Any]:
     try:
         return mapping(read_yaml_file(file))
     except DocumentError as error:
-        raise ProjectError(f"{file} cannot be read: {error}") from None
+        raise CommandError(f"{file} cannot be read: {error}") from None
 
 
 def text_in(file: Path) -> str:
@@ -78,14 +79,14 @@ def text_in(file: Path) -> str:
     try:
         return read_text(file)
     except (OSError, ValueError) as error:
-        raise ProjectError(f"{file} cannot be read: {error}") from None
+        raise CommandError(f"{file} cannot be read: {error}") from None
 
 
-def unknown(kind: str, name: str, known: Iterable[str]) -> ProjectError:
+def unknown(kind: str, name: str, known: Iterable[str]) -> CommandError:
     """An error for a missing object, with similar names."""
     near = difflib.get_close_matches(name, list(known), n=3, cutoff=0.5)
     meant = f". Did you mean {' or '.join(near)}?" if near else f". `messaging {kind} list` has them all"
-    return ProjectError(f"there is no {kind} {name}{meant}")
+    return CommandError(f"there is no {kind} {name}{meant}")
 
 
 def mapping(value: object) -> Mapping[str, Any]:
@@ -116,6 +117,15 @@ class Platform:
     topics: tuple[str, ...] = ()
     """The topics of the catalogue."""
 
+    @property
+    def stack_name(self) -> str:
+        """The name of its stack; empty for the cluster of ``--brokers``."""
+        return "" if self.is_foreign else options.stack
+
+    def registry_client(self) -> AbstractContextManager["RegistryClient | None"]:
+        """Return a client for the Schema Registry, to be closed by `with`; None if there is no registry."""
+        return registry_of(self)
+
 
 def platform_of(stack: str) -> Platform:
     """The platform of a stack, or of the addresses on the command line."""
@@ -125,7 +135,7 @@ def platform_of(stack: str) -> Platform:
         return existing
     outputs = outputs_of(stack)
     if "bootstrapServers" not in outputs:
-        raise ProjectError(f"the stack {stack} is not there yet. Make it: `pulumi up --stack {stack}`")
+        raise CommandError(f"the stack {stack} is not there yet. Make it: `pulumi up --stack {stack}`")
     own = outputs.get("operators") or {}
     return Platform(
         name=f"the stack {stack}",
@@ -175,7 +185,7 @@ def _client_settings() -> Mapping[str, str]:
 def _is_in_project() -> bool:
     try:
         find_project()
-    except ProjectError:
+    except CommandError:
         return False
     return True
 

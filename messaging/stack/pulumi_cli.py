@@ -10,16 +10,16 @@ from contextlib import suppress
 from pathlib import Path
 from subprocess import CompletedProcess
 
+from messaging.errors import CommandError
 from messaging.report import preview as events
 from messaging.report.redact import Redactor
 from messaging.stack.project import owner_of
-from messaging.stack.state_file import ProjectError
 
 NO_SUCH_STACK = 6
 """The Pulumi CLI's exit code for a stack that does not exist."""
 
 
-class PulumiError(ProjectError):
+class PulumiError(CommandError):
     """A Pulumi command failed; the message has its last output."""
 
     def __init__(self, arguments: tuple[str, ...], code: int, text: str = "") -> None:

@@ -9,15 +9,11 @@ from pathlib import Path
 from typing import Any
 
 from messaging import backends
-from messaging.errors import MessagingError
+from messaging.errors import CommandError
 from messaging.stack_files import PROJECT_FILE
 from messaging.text import MAX_GENERATED_BYTES, read_bytes, read_text
 
 STACK = "pulumi:pulumi:Stack"
-
-
-class ProjectError(MessagingError):
-    """The project, the stack or its state cannot be read; the message says what to do."""
 
 
 def find_project(folder: Path | None = None) -> Path:
@@ -26,7 +22,7 @@ def find_project(folder: Path | None = None) -> Path:
     for place in (folder, *folder.parents):
         if (place / PROJECT_FILE).is_file():
             return place
-    raise ProjectError(f"no {PROJECT_FILE} in {folder} or above: run this inside the project")
+    raise CommandError(f"no {PROJECT_FILE} in {folder} or above: run this inside the project")
 
 
 def read_file(folder: Path, stack: str) -> Sequence[Mapping[str, Any]] | None:

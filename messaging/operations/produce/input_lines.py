@@ -12,8 +12,7 @@ from functools import partial
 from pathlib import Path
 from typing import IO, TypeVar
 
-from messaging.errors import MessagingError
-from messaging.stack.state_file import ProjectError
+from messaging.errors import CommandError, MessagingError
 from messaging.text import MIB
 
 MAX_LINE_BYTES = 64 * MIB
@@ -28,13 +27,13 @@ def source(file: Path | None) -> Iterator[IO[bytes]]:
     """The bytes of a file, which can be read twice, or of standard input."""
     if file is None:
         if sys.stdin is None:
-            raise ProjectError("standard input is closed: name a file with --file")
+            raise CommandError("standard input is closed: name a file with --file")
         yield sys.stdin.buffer
         return
     try:
         stream = file.open("rb")
     except OSError as error:
-        raise ProjectError(f"{file} cannot be read: {error}") from None
+        raise CommandError(f"{file} cannot be read: {error}") from None
     with stream, tempfile.TemporaryFile() as copy:
         if stream.seekable():
             yield stream
@@ -52,12 +51,12 @@ def checked(stream: IO[bytes], make: Callable[[str | bytes], Record], *, raw: bo
         for number, line in _lines(stream, raw=raw):
             try:
                 _record(number, line, make, raw=raw)
-            except ProjectError as error:
+            except CommandError as error:
                 count += 1
                 problems += [str(error)] if count <= _SHOWN else []
         if count:
             more = [f"and {count - _SHOWN} more"] if count > _SHOWN else []
-            raise ProjectError("\n".join(["nothing was written:", *problems, *more]))
+            raise CommandError("\n".join(["nothing was written:", *problems, *more]))
         stream.seek(begin)
     return (_record(number, line, make, raw=raw) for number, line in _lines(stream, raw=raw))
 
@@ -66,9 +65,9 @@ def _record(number: int, line: bytes, make: Callable[[str | bytes], Record], *, 
     try:
         return make(line if raw else line.decode())
     except UnicodeDecodeError:
-        raise ProjectError(f"line {number}: this is no UTF-8. With --raw it is written as it is") from None
+        raise CommandError(f"line {number}: this is no UTF-8. With --raw it is written as it is") from None
     except MessagingError as error:
-        raise ProjectError(f"line {number}: {error}") from None
+        raise CommandError(f"line {number}: {error}") from None
 
 
 def _lines(stream: IO[bytes], *, raw: bool) -> Iterator[tuple[int, bytes]]:
@@ -83,7 +82,7 @@ def _lines(stream: IO[bytes], *, raw: bool) -> Iterator[tuple[int, bytes]]:
     for piece in itertools.chain(pieces, [b"\n"]):
         line += piece
         if len(line) - piece.endswith(b"\n") > MAX_LINE_BYTES:
-            raise ProjectError(f"line {number} is longer than the limit of {MAX_LINE_BYTES // MIB} MiB")
+            raise CommandError(f"line {number} is longer than the limit of {MAX_LINE_BYTES // MIB} MiB")
         if piece.endswith(b"\n"):
             content = bytes(line[:-1]).removesuffix(b"\r")
             if content if raw else content.strip():
@@ -97,4 +96,4 @@ def _from_utf16(pieces: Iterable[bytes]) -> Iterator[bytes]:
         for text in codecs.iterdecode(pieces, "utf-16"):
             yield from io.BytesIO(text.encode())
     except UnicodeDecodeError as error:
-        raise ProjectError(f"this begins like UTF-16, but is none: {error.reason}") from None
+        raise CommandError(f"this begins like UTF-16, but is none: {error.reason}") from None

@@ -1,5 +1,6 @@
 """Turns what ``messaging topic produce`` is given into keys and values that fit the topic's schemas."""
 
+import logging
 import os
 import re
 from contextlib import suppress
@@ -10,12 +11,13 @@ from messaging.admin import other_tools, record
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.codec import LANGUAGES, TopicCodec
 from messaging.admin.timed_reads import Deadline, attempt
-from messaging.cli.output import note
+from messaging.errors import CommandError
 from messaging.registry.client import AVRO, RegisteredSchema, RegistryError
 from messaging.registry.wire import Schema, WireError, id_of
 from messaging.stack.project import unknown
-from messaging.stack.state_file import ProjectError
 from messaging.text import LimitError
+
+log = logging.getLogger(__name__)
 
 _RECORD_NAME = r"[A-Za-z_]\w*(\.[A-Za-z_]\w*)*"
 _SAMPLE_OFFSETS = 3
@@ -44,7 +46,7 @@ class Outgoing:
         self._raw = raw
         self._warnings: set[str] = set()
         if subject and codec is None:
-            raise ProjectError("--subject needs a Schema Registry: name it with --registry")
+            raise CommandError("--subject needs a Schema Registry: name it with --registry")
         if subject and codec and not self._value_version:
             raise unknown("schema", subject, codec.registry.subjects())
 
@@ -73,7 +75,7 @@ class Outgoing:
         return self._with_key(message)
 
     def refuse_plain_among_encoded(self, cluster: KafkaReader) -> None:
-        """Raises a ProjectError if values would be plain text in a topic whose messages have schemas.
+        """Raises a CommandError if values would be plain text in a topic whose messages have schemas.
 
         With RecordNameStrategy and TopicRecordNameStrategy, such a topic has no subject `TOPIC-value`.
         """
@@ -81,7 +83,7 @@ class Outgoing:
             return
         way_out = "Name the schema with --subject, or write the text as it is with --raw"
         if subjects := self._record_subjects():
-            raise ProjectError(
+            raise CommandError(
                 f"nothing was written: {self._topic} has a subject for each record type "
                 f"({', '.join(subjects)}), so its consumers cannot read plain text. {way_out}"
             )
@@ -93,7 +95,7 @@ class Outgoing:
         if self._codec is None:
             self._warn(f"{problem}, but plain text is written: no --registry is given")
         elif named == numbers:
-            raise ProjectError(f"nothing was written: {problem}, but no subject {self._subject}. {way_out}")
+            raise CommandError(f"nothing was written: {problem}, but no subject {self._subject}. {way_out}")
         else:
             self._warn(f"{problem}, but plain text is written: there is no subject {self._subject}")
 
@@ -118,7 +120,7 @@ class Outgoing:
         if message["key"] is None and self._needs_key:
             fields = self._key_schema.fields if self._key_schema else None
             wanted = f" ({', '.join(fields)})" if fields else ""
-            raise ProjectError(
+            raise CommandError(
                 f"{self._topic} has a key schema, so each message needs a key{wanted}: give it with --key"
             )
         return message
@@ -161,7 +163,7 @@ class Outgoing:
 
     def _avro(self, version: RegisteredSchema | None, part: str) -> Schema | None:
         if version and version.kind != AVRO:
-            raise ProjectError(
+            raise CommandError(
                 f"the {part}s of {self._topic} are {LANGUAGES.get(version.kind, version.kind)}, and produce "
                 "encodes only Avro. To copy such messages, pass the lines of `consume -o json`, with their "
                 "keys, to --records"
@@ -171,7 +173,7 @@ class Outgoing:
     def _warn(self, text: str) -> None:
         if text not in self._warnings:
             self._warnings.add(text)
-            note(f"warning: {text}")
+            log.info("warning: %s", text)
 
 
 def _newest_schema_ids(cluster: KafkaReader, topic: str) -> set[int | None]:
@@ -217,7 +219,7 @@ def _key(text: str, schema: Schema) -> bytes:
     if fields is not None and (len(fields) != 1 or text.lstrip().startswith("{")):
         return schema.write_json(_json(text))
     number_or_text: list[Any] = [text]
-    with suppress(ProjectError):
+    with suppress(CommandError):
         number_or_text.append(_json(text))
     if fields is None:  # "home" with its quotes is JSON, too
         number_or_text.reverse()
@@ -234,10 +236,10 @@ def _json(text: str | bytes) -> Any:
     try:
         return record.parsed(text)
     except LimitError as error:
-        raise ProjectError(str(error)) from None
+        raise CommandError(str(error)) from None
     except ValueError as error:
         shown = text if isinstance(text, str) else text.decode(errors="backslashreplace")
-        raise ProjectError(f"this is no JSON: {error}: {shown[:80]}") from None
+        raise CommandError(f"this is no JSON: {error}: {shown[:80]}") from None
 
 
 def encoded(text: str | bytes | None) -> bytes | None:

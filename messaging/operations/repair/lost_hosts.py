@@ -5,13 +5,13 @@ from collections.abc import Collection, Iterable
 from contextlib import suppress
 
 from messaging import stack_engine
+from messaging.errors import CommandError
 from messaging.kafka import cluster
 from messaging.kafka.availability import NO_LEADER
 from messaging.kafka.protocol import NodeError
 from messaging.naming import data_volume
 from messaging.stack.containers import HEALTHY_SECONDS, PAUSE_SECONDS, StackOnHost
 from messaging.stack.state import Item, State
-from messaging.stack.state_file import ProjectError
 from messaging.stack.state_hosts import KnownHost
 from messaging.stack_engine import Finding, StackEngine
 
@@ -40,7 +40,7 @@ def replaced_in(host: StackOnHost, state: State, items: Collection[Item]) -> lis
             has_objects=bool(there),
         )
     if refusals := stack_engine.refusals(findings):
-        raise ProjectError(f"nothing was changed: {'; '.join(refusals)}")
+        raise CommandError(f"nothing was changed: {'; '.join(refusals)}")
     return [state.hosts[engine.host] for engine, finding in findings.items() if finding is Finding.EMPTY]
 
 
@@ -75,7 +75,7 @@ def wait_for_quorum(host: StackOnHost, state: State, gone: Iterable[Item]) -> No
             if quorum.leader_id != NO_LEADER and len(quorum.voters) - len(quorum.behind) > len(voters) // 2:
                 return
         if time.monotonic() > end:
-            raise ProjectError(
+            raise CommandError(
                 f"nothing was made again: {', '.join(sorted(able))} must have all metadata before another "
                 "controller begins with an empty disk. `messaging health` says what is wrong"
             )

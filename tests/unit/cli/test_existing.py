@@ -7,10 +7,10 @@ from typer.testing import CliRunner
 from messaging.cli import output
 from messaging.cli.main import app
 from messaging.cli.output import options
+from messaging.errors import CommandError
 from messaging.security.credentials import PasswordAccount
 from messaging.stack import connection, pulumi_cli
 from messaging.stack import project as projects
-from messaging.stack.state_file import ProjectError
 
 SECTION = {"brokers": "b-1.example.org:9096", "login": "scram-sha-512", "user": "platform"}
 
@@ -54,21 +54,21 @@ def test_the_stacks_file_says_how_to_log_in_before_the_first_update(stack, monke
 def test_a_registry_without_an_address_is_refused(stack, url):
     stack({"url": url})
 
-    with pytest.raises(ProjectError, match=r"schemaRegistry\.url is"):
+    with pytest.raises(CommandError, match=r"schemaRegistry\.url is"):
         projects.platform_of("dev")
 
 
 def test_empty_brokers_are_refused_by_their_key(stack):
     stack(brokers=None)
 
-    with pytest.raises(ProjectError, match=r"kafka\.brokers is empty"):
+    with pytest.raises(CommandError, match=r"kafka\.brokers is empty"):
         projects.platform_of("dev")
 
 
 def test_all_mistakes_in_the_section_are_told(stack):
     stack(authority="missing.pem", login="kerberos")
 
-    with pytest.raises(ProjectError) as refused:
+    with pytest.raises(CommandError) as refused:
         projects.platform_of("dev")
 
     assert "kafka.authority" in str(refused.value)

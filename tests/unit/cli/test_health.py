@@ -6,12 +6,12 @@ import pytest
 
 from messaging.cli import health
 from messaging.cli.health import finish, released_levels
+from messaging.errors import CommandError
 from messaging.kafka import cluster
 from messaging.kafka.cluster import Features
 from messaging.kafka.protocol import Address, NodeError
 from messaging.stack.containers import KafkaNodes, StackOnHost
 from messaging.stack.engines import Engine
-from messaging.stack.state_file import ProjectError
 from tests.fakes.docker_containers import OWNER, STOPPED
 from tests.fakes.pulumi_cli import CONTAINER, DYNAMIC, docker, resource
 
@@ -147,7 +147,7 @@ def test_the_tool_starts_where_an_image_adds_a_garbage_collector_of_its_own(brok
 
 def test_health_says_that_it_cannot_see_an_unfinished_upgrade(report, monkeypatch, pulumi):
     def silent(*_):
-        raise ProjectError("kafka-dev says nothing")
+        raise CommandError("kafka-dev says nothing")
 
     monkeypatch.setattr(health, "released_levels", silent)
     monkeypatch.setattr(StackOnHost, "nodes", lambda *_, **__: NOBODY)
@@ -156,7 +156,7 @@ def test_health_says_that_it_cannot_see_an_unfinished_upgrade(report, monkeypatc
 
 
 def test_nothing_is_agreed_that_somebody_may_not_know(brokers):
-    with pytest.raises(ProjectError):
+    with pytest.raises(CommandError):
         finish(Containers("no such file"), NOBODY, dry_run=False)
     brokers["kafka-3"] = None
     with pytest.raises(NodeError):

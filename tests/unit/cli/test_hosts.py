@@ -9,7 +9,7 @@ from typer.testing import CliRunner
 from messaging.cli import health, main
 from messaging.cli.repair import mend, settle
 from messaging.docker_engine import NoAnswerError
-from messaging.errors import MessagingError
+from messaging.errors import CommandError, MessagingError
 from messaging.kafka import cluster
 from messaging.kafka.availability import Quorum
 from messaging.kafka.protocol import NodeError
@@ -18,7 +18,7 @@ from messaging.stack import containers, engines
 from messaging.stack import project as projects
 from messaging.stack.containers import StackOnHost, on_host
 from messaging.stack.engines import engines_of
-from messaging.stack.state_file import ProjectError, find_project
+from messaging.stack.state_file import find_project
 from tests.fakes.docker_containers import Engine
 from tests.fakes.lost_kafka import Kafka
 from tests.fakes.pulumi_cli import CONTAINER, DYNAMIC, VOLUME, docker, resource
@@ -136,7 +136,7 @@ def test_what_can_be_stopped_is_and_the_host_that_does_not_answer_is_named(machi
     assert isinstance(done.exception, MessagingError)
     assert "host b does not answer: no route" in str(done.exception)
     assert {*json.loads(done.stdout)["stopped"]} == {"page", "kafka-1", "kafka-3"}
-    with pytest.raises(ProjectError, match="host b does not answer"), on_host():
+    with pytest.raises(CommandError, match="host b does not answer"), on_host():
         pass
 
 
@@ -216,16 +216,16 @@ def test_no_controller_begins_empty_before_most_others_have_everything(machines,
     behind = Quorum(leader_id=1, voters={1: 9000, 2: 0, 3: 0})
     monkeypatch.setattr(cluster, "quorum", lambda _: behind)
 
-    with pytest.raises(ProjectError, match="kafka-1, kafka-3 must have all metadata"):
+    with pytest.raises(CommandError, match="kafka-1, kafka-3 must have all metadata"):
         repair()
     assert pulumi.verbs == ["preview"]
 
     machines.silent = {"c"}
-    with pytest.raises(ProjectError, match=r"once all hosts answer.*host c does not answer"):
+    with pytest.raises(CommandError, match=r"once all hosts answer.*host c does not answer"):
         repair()
     machines.silent = set()
     machines.lose("c")
-    with pytest.raises(ProjectError, match="--accept-loss"):
+    with pytest.raises(CommandError, match="--accept-loss"):
         repair()
     assert pulumi.verbs == ["preview"]
 

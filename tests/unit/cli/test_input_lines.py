@@ -6,9 +6,8 @@ import threading
 
 import pytest
 
-from messaging.errors import MessagingError
+from messaging.errors import CommandError, MessagingError
 from messaging.operations.produce import input_lines
-from messaging.stack.state_file import ProjectError
 
 
 def read(data, *, raw=False):
@@ -37,7 +36,7 @@ def test_all_lines_of_a_file_are_checked_before_the_first_is_used():
             raise MessagingError("it is bad")
         used.append(line)
 
-    with pytest.raises(ProjectError) as refused:
+    with pytest.raises(CommandError) as refused:
         input_lines.checked(io.BytesIO(b"good\n" + b"bad\n" * 11 + b"\xff\n"), make, raw=False)
 
     assert "line 2: it is bad" in str(refused.value)
@@ -49,7 +48,7 @@ def test_all_lines_of_a_file_are_checked_before_the_first_is_used():
 def test_a_closed_input_is_an_error_to_read(monkeypatch):
     monkeypatch.setattr("sys.stdin", None)
 
-    with pytest.raises(ProjectError, match="--file"), input_lines.source(None):
+    with pytest.raises(CommandError, match="--file"), input_lines.source(None):
         pass
 
 

@@ -5,8 +5,8 @@ from types import SimpleNamespace
 
 import pytest
 
+from messaging.errors import CommandError
 from messaging.stack import connection, project
-from messaging.stack.state_file import ProjectError
 
 
 @pytest.fixture
@@ -23,7 +23,7 @@ def listener(monkeypatch):
 
 
 def test_where_nothing_listens_a_command_says_at_once_how_to_start_the_platform(listener):
-    with pytest.raises(ProjectError, match="messaging start"):
+    with pytest.raises(CommandError, match="messaging start"):
         connection.connect()
 
 

@@ -6,10 +6,10 @@ import pytest
 
 from messaging.cli import repair as repairs
 from messaging.cli.repair import mend as mend_stack
+from messaging.errors import CommandError
 from messaging.stack.containers import StackOnHost
 from messaging.stack.declared import Loss
 from messaging.stack.engines import Engine
-from messaging.stack.state_file import ProjectError
 from tests.fakes.docker_containers import OWNER
 from tests.fakes.lost_kafka import Kafka, state_of
 from tests.fakes.pulumi_cli import CONTAINER, DYNAMIC, TOPIC, VOLUME, resource, step
@@ -56,7 +56,7 @@ def repair(engine, **options):
 
 
 def test_a_loss_is_told_and_nothing_is_done_without_consent(host, pulumi):
-    with pytest.raises(ProjectError) as refused:
+    with pytest.raises(CommandError) as refused:
         repair(host)
 
     assert f"kafka-dev-data had the only copy of {THINGS}, and maybe more" in str(refused.value)
@@ -97,18 +97,18 @@ def test_where_others_have_a_copy_a_lost_volume_is_made_again_unasked(host, pulu
     assert pulumi.verbs == ["preview", "refresh", "up"]
 
     kafka.have("by-hand", 2, in_sync=(2,))
-    with pytest.raises(ProjectError, match=r"kafka-2-data had the only copy of 1 topics \(by-hand\)"):
+    with pytest.raises(CommandError, match=r"kafka-2-data had the only copy of 1 topics \(by-hand\)"):
         repair(host)
 
     kafka.answers = False
-    with pytest.raises(ProjectError, match=r"kafka-2-data had the only copy of .* maybe more"):
+    with pytest.raises(CommandError, match=r"kafka-2-data had the only copy of .* maybe more"):
         repair(host)
 
 
 def test_with_consent_kafka_goes_on_without_what_is_lost(host, pulumi, pair):
     pair.have("half", 1, 2)
     pulumi.will_say(step("create", CONTAINER, "kafka-3-container", new={"name": "kafka-3"}))
-    with pytest.raises(ProjectError, match="this checkout is not what is deployed"):
+    with pytest.raises(CommandError, match="this checkout is not what is deployed"):
         repair(host, accept_loss=True)
     assert pair.calls == []
     pulumi.will_say()
@@ -138,7 +138,7 @@ def test_an_interrupted_repair_goes_on_though_no_volume_is_missing_any_more(host
     mend(host)
     pair.brokers = (1, 2)
 
-    with pytest.raises(ProjectError, match=r"2 partitions of 2 topics \(_schemas, readings\) have no leader"):
+    with pytest.raises(CommandError, match=r"2 partitions of 2 topics \(_schemas, readings\) have no leader"):
         repair(host)
 
     assert repair(host, accept_loss=True)[-1].endswith("is lost: 1 topics (readings)")
@@ -157,7 +157,7 @@ def test_a_topic_that_a_killed_run_has_not_created_yet_is_no_loss(host, pulumi, 
     assert repair(host) == []
 
     pulumi.knows(*known, pending=pending)
-    with pytest.raises(ProjectError, match=r"\(readings\) are not there"):
+    with pytest.raises(CommandError, match=r"\(readings\) are not there"):
         repair(host)
 
 
@@ -181,10 +181,10 @@ def test_an_interrupted_repair_goes_on_though_the_state_forgot_a_node(host, pulu
 
 def test_another_docker_engine_that_has_nothing_of_the_stack_has_lost_nothing(host, monkeypatch):
     monkeypatch.setattr(host, "info", lambda: {"ID": "elsewhere"})
-    with pytest.raises(ProjectError, match="--accept-loss"):
+    with pytest.raises(CommandError, match="--accept-loss"):
         repair(host)
     host.lose("schema-registry-dev")
     host.network_names = []
 
-    with pytest.raises(ProjectError, match="is on another Docker engine than the one at unix:///"):
+    with pytest.raises(CommandError, match="is on another Docker engine than the one at unix:///"):
         repair(host)

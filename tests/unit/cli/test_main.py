@@ -11,8 +11,8 @@ import pytest
 from typer.testing import CliRunner
 
 from messaging.cli import main
+from messaging.errors import CommandError
 from messaging.stack import engines
-from messaging.stack.state_file import ProjectError
 from tests.fakes.docker_containers import STOPPED
 from tests.fakes.pulumi_cli import CONTAINER, docker, resource
 
@@ -104,7 +104,7 @@ def test_machines_can_look_before_anything_is_removed(host, project):
 def test_without_a_stack_everything_is_left_over_once_nobody_runs_it(host, pulumi):
     (pulumi.folder / "state").unlink()
 
-    with pytest.raises(ProjectError, match="another checkout"):
+    with pytest.raises(CommandError, match="another checkout"):
         run("reclaim", "--yes")
     assert host.calls == []
     host.states = dict.fromkeys(host.states, STOPPED)

@@ -4,9 +4,10 @@ from contextlib import nullcontext
 
 import pytest
 
+from messaging.errors import CommandError
 from messaging.stack import containers, engines
 from messaging.stack.project import engine_of, owner_of, runs_elsewhere
-from messaging.stack.state_file import ProjectError, find_project
+from messaging.stack.state_file import find_project
 
 
 def test_the_project_is_found_from_anywhere_inside_and_nowhere_else(project, tmp_path):
@@ -14,7 +15,7 @@ def test_the_project_is_found_from_anywhere_inside_and_nowhere_else(project, tmp
     inner.mkdir(parents=True)
 
     assert find_project(inner) == project.folder
-    with pytest.raises(ProjectError, match="run this inside the project"):
+    with pytest.raises(CommandError, match="run this inside the project"):
         find_project(tmp_path)
 
 
@@ -31,7 +32,7 @@ def test_labels_name_the_project_and_the_instance_of_the_stack_or_else_of_the_pr
 def test_an_instance_that_is_no_text_is_refused(project):
     (project.folder / "Pulumi.dev.yaml").write_text("config:\n  messaging:instance: {secure: v1:abc}\n")
 
-    with pytest.raises(ProjectError, match=r"messaging:instance is .*a text is needed"):
+    with pytest.raises(CommandError, match=r"messaging:instance is .*a text is needed"):
         owner_of("dev")
 
 

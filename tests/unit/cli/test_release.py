@@ -4,7 +4,7 @@ import pytest
 
 from components.dynamic.catalogue import CatalogueCheckProvider
 from messaging.cli.release import released
-from messaging.stack.state_file import ProjectError
+from messaging.errors import CommandError
 
 DYNAMIC = "pulumi-python:dynamic/messaging:"
 
@@ -63,7 +63,7 @@ def test_the_entry_may_go_once_the_state_has_nothing_of_it():
     ],
 )
 def test_a_release_that_would_break_the_state_is_refused(before, name, words):
-    with pytest.raises(ProjectError, match=words):
+    with pytest.raises(CommandError, match=words):
         released(before, name)
 
 

@@ -3,10 +3,10 @@
 import pytest
 
 from messaging.cli.repair import mend as mend_stack
+from messaging.errors import CommandError
 from messaging.stack import containers
 from messaging.stack.containers import StackOnHost
 from messaging.stack.engines import Engine
-from messaging.stack.state_file import ProjectError
 from tests.fakes.docker_containers import OWNER, STOPPED
 from tests.fakes.pulumi_cli import CONTAINER, DYNAMIC, docker, step
 
@@ -60,7 +60,7 @@ def test_a_checkout_with_changes_that_are_not_deployed_is_refused(host, pulumi):
         step("update", f"{DYNAMIC}:ClusterSettings", "kafka-settings", {"settings": {"a": 1}}, {}),
     )
 
-    with pytest.raises(ProjectError) as refused:
+    with pytest.raises(CommandError) as refused:
         repair(host)
 
     assert "replace kafka-1-container, update kafka-settings. " in str(refused.value)
@@ -92,7 +92,7 @@ def test_a_preview_that_fails_says_why_and_nothing_is_done(host, pulumi, error):
     said = [] if error else [{"diagnosticEvent": {"message": "port 9092 is taken", "severity": "error"}}]
     pulumi.will_say(*said, code=1, error=error)
 
-    with pytest.raises(ProjectError, match=r"`pulumi preview` ended with code 1:\n.*port 9092 is taken"):
+    with pytest.raises(CommandError, match=r"`pulumi preview` ended with code 1:\n.*port 9092 is taken"):
         repair(host)
 
     assert pulumi.verbs == ["preview"]
@@ -102,7 +102,7 @@ def test_stopped_nodes_are_waited_for_only_when_those_that_are_gone_are_back(hos
     host.states["kafka-1"] = STOPPED
     host.lose("kafka-2")
 
-    with pytest.raises(ProjectError, match="kafka-1 is unhealthy"):
+    with pytest.raises(CommandError, match="kafka-1 is unhealthy"):
         repair(host)
 
     assert pulumi.verbs == ["preview", "refresh", "up"], "only then is kafka-1 waited for"
@@ -112,7 +112,7 @@ def test_without_a_state_nobody_knows_what_is_missing(host, pulumi):
     host.states["kafka-1"] = STOPPED
     (pulumi.folder / "state").unlink()
 
-    with pytest.raises(ProjectError, match=r"Pulumi knows no stack dev, so .*`messaging start --stack dev`"):
+    with pytest.raises(CommandError, match=r"Pulumi knows no stack dev, so .*`messaging start --stack dev`"):
         repair(host)
 
     assert host.calls == []

@@ -5,10 +5,10 @@ from types import SimpleNamespace
 
 import pytest
 
+from messaging.errors import CommandError
 from messaging.stack import containers
 from messaging.stack.containers import StackOnHost
 from messaging.stack.engines import Engine
-from messaging.stack.state_file import ProjectError
 from tests.fakes.docker_containers import OWNER, PAUSED, STOPPED
 from tests.fakes.pulumi_cli import CONTAINER, docker
 
@@ -44,7 +44,7 @@ def test_what_another_checkout_has_made_is_left_alone(on_host, engine, pulumi, k
     pulumi.knows(*known)
     engine.states["kafka-ui-dev"] = STOPPED
 
-    with pytest.raises(ProjectError, match=r"kafka-dev.*another checkout"):
+    with pytest.raises(CommandError, match=r"kafka-dev.*another checkout"):
         act(on_host)
 
     assert engine.calls == []
@@ -113,7 +113,7 @@ def test_who_does_not_get_healthy_is_named(on_host, engine, monkeypatch):
     monkeypatch.setattr(containers, "HEALTHY_SECONDS", 0.0)
     engine.states["kafka-ui-dev"] = STOPPED
 
-    with pytest.raises(ProjectError, match="kafka-ui-dev is ended with exit code 0: docker logs") as refused:
+    with pytest.raises(CommandError, match="kafka-ui-dev is ended with exit code 0: docker logs") as refused:
         on_host.wait_for(["kafka-dev", "kafka-ui-dev"])
 
     assert "kafka-dev" not in str(refused.value)

@@ -4,8 +4,8 @@ import json
 
 import pytest
 
+from messaging.errors import CommandError
 from messaging.stack import state
-from messaging.stack.state_file import ProjectError
 from tests.fakes.pulumi_cli import CONTAINER, TOPIC, VOLUME, docker, resource
 
 
@@ -39,7 +39,7 @@ def test_a_stack_that_is_not_there_knows_nothing_and_its_place_is_named(pulumi, 
 def test_whatever_else_goes_wrong_is_no_empty_state_and_told_without_secrets(pulumi, project):
     pulumi.refuses("error: s3://key:word@bucket does not answer")
 
-    with pytest.raises(ProjectError) as refused:
+    with pytest.raises(CommandError) as refused:
         state.settled("dev")
 
     assert str(refused.value) == (
@@ -55,7 +55,7 @@ def test_a_stack_that_a_run_holds_is_refused(pulumi, project):
         (locks / stack).mkdir(parents=True)
         (locks / stack / "5e0e.json").touch()
 
-    with pytest.raises(ProjectError, match=r"`pulumi cancel --stack dev` frees .*/dev/5e0e\.json"):
+    with pytest.raises(CommandError, match=r"`pulumi cancel --stack dev` frees .*/dev/5e0e\.json"):
         state.settled("dev")
 
 
@@ -81,7 +81,7 @@ def test_a_lock_in_a_database_or_bucket_is_refused_and_so_is_no_answer(pulumi, p
     pulumi.knows()
     pulumi.answers_a_rename(answer)
 
-    with pytest.raises(ProjectError, match=expected):
+    with pytest.raises(CommandError, match=expected):
         state.settled("dev")
 
 
@@ -93,5 +93,5 @@ def test_pulumi_cloud_is_asked_for_an_update_of_this_very_stack(pulumi, project)
     assert state.settled("team/messaging/dev").there
 
     (pulumi.folder / "stacks").write_text(json.dumps([{"current": True, "updateInProgress": True}]))
-    with pytest.raises(ProjectError, match="pulumi cancel --stack team/messaging/dev"):
+    with pytest.raises(CommandError, match="pulumi cancel --stack team/messaging/dev"):
         state.settled("team/messaging/dev")
