@@ -20,7 +20,6 @@ import typer
 from typer.core import TyperGroup, TyperOption
 
 from messaging.admin import formats
-from messaging.cli.postponing import postponed
 from messaging.errors import MessagingError
 
 
@@ -77,8 +76,6 @@ Execute = Annotated[
 
 _ALSO = {"ls": "list", "rm": "delete", "info": "describe", "seek": "reset-offsets"}
 """Verbs of other tools."""
-_RARELY_USED = ("asyncio", "hashlib", "ssl", "tempfile")
-"""Modules that come with Kafka's client and with logins, and would take a sixth of a short command's time."""
 
 
 class Commands(TyperGroup):
@@ -96,8 +93,7 @@ class Commands(TyperGroup):
         """The command, also by the verb of another tool."""
         command: Any
         if cmd_name in self.modules:
-            with postponed(*_RARELY_USED):
-                module = import_module(f"messaging.cli.{self.modules[cmd_name]}")
+            module = import_module(f"messaging.cli.{self.modules[cmd_name]}")
             command = typer.main.get_command(module.app)
             if command.name != cmd_name and isinstance(command, TyperGroup):
                 command = command.commands[cmd_name]

@@ -19,6 +19,7 @@ def main() -> None:
     if os.environ.get("_MESSAGING_COMPLETE") == "complete_bash" and (names := _topics(words)):
         sys.stdout.write("\n".join(names))
         return
+    gc.set_threshold(50_000)  # imports create many objects and no garbage
     atexit.register(gc.freeze)  # spares the last garbage collection: a tenth of a short command's time
     from messaging.cli.main import main as run
 

@@ -7,10 +7,12 @@ from __future__ import annotations
 
 import json
 import re
+import sys
 import threading
 from base64 import b64encode
 from dataclasses import dataclass, field
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
 from urllib.parse import unquote
 
@@ -18,6 +20,7 @@ import pytest
 
 from messaging.config import settings as configuration
 from messaging.registry.client import RegistryClient
+from tests.fakes.pulumi_cli import Pulumi
 from tests.unit.configured import PINS
 
 if TYPE_CHECKING:
@@ -233,3 +236,23 @@ def load(tmp_path: Path, engine: Engine, configure: Configure) -> Load:
         return configuration.load(tmp_path)
 
     return read
+
+
+@pytest.fixture
+def project(tmp_path, monkeypatch):
+    """A project with the stack dev, as the current folder."""
+    folder = tmp_path / "project"
+    folder.mkdir()
+    (folder / "Pulumi.yaml").write_text("name: messaging\nruntime: python\n")
+    (folder / "Pulumi.dev.yaml").write_text("config:\n  messaging:environment: dev\n")
+    monkeypatch.chdir(folder)
+    return SimpleNamespace(folder=folder)
+
+
+@pytest.fixture
+def pulumi(project, tmp_path, monkeypatch):
+    """A fake Pulumi CLI without any stack."""
+    folder = tmp_path / "bin"
+    folder.mkdir()
+    monkeypatch.setattr(sys, "executable", str(folder / "python"))
+    return Pulumi(folder, project.folder.as_uri())

@@ -139,3 +139,15 @@ def test_a_screen_says_where_to_connect_and_what_to_try(pulumi):
 
     pulumi.knows(stack, broker | {"protect": True})
     assert "destroy" not in run("endpoints")
+
+
+def test_commands_for_topics_start_without_libraries_that_they_do_not_use():
+    program = (
+        "import sys, typer.main; from messaging.cli.main import app; "
+        "typer.main.get_command(app).get_command(None, 'topic'); print(*sys.modules)"
+    )
+
+    loaded = {*subprocess.check_output([sys.executable, "-c", program], text=True).split()}
+
+    assert "confluent_kafka" in loaded
+    assert not loaded & {"docker", "requests", "kafka", "rich"}
