@@ -57,7 +57,7 @@ test-hosts: tools test-host ## platforms on other machines; production on three,
 	@$(PYTEST) tests/hosts
 
 test-long: tools test-host ## what takes hours or the whole machine
-	@$(PYTEST) tests/long
+	@$(PYTEST) tests/long -k '$(ONLY)'
 
 parity: tools ## the same questions to Pulumi's docker and kafka plugins, where those are on PATH
 	@PLUGINS=official $(PYTEST) tests/platform/plugins

@@ -23,8 +23,10 @@ if TYPE_CHECKING:
 
 OWN_ENGINE, PULUMI_CLI = "392a704", "6fd6768"
 """The last release that brought a Pulumi engine of its own, and the first one without."""
-PREVIOUS = "f21dfea"
+FIRST_VERSION = "f21dfea"
 """The last commit of 0.1.0."""
+LAST_RELEASE = "534faf1"
+"""The last commit of the version before this one. The gate upgrades from it."""
 TOPIC = "sensor-data.dlq"
 
 
@@ -57,18 +59,23 @@ def deploy(release: str, earlier: Workspace) -> None:
         earlier.command(*launcher, *arguments, "--stack", "dev", environment=variables)
 
 
-@pytest.mark.parametrize("release", [OWN_ENGINE, PULUMI_CLI, PREVIOUS])
+@pytest.mark.parametrize(
+    "release", [OWN_ENGINE, PULUMI_CLI, FIRST_VERSION, pytest.param(LAST_RELEASE, id="last_release")]
+)
 def test_a_stack_of_an_earlier_release_opens_whole(release: str, tmp_path: Path) -> None:
     today = harness.new_workspace(tmp_path, f"u{uuid.uuid4().hex[:6]}")
     try:
         shutil.rmtree(today.root / ".pulumi")
         deploy(release, install(release, tmp_path / "released", today))
         today.command("messaging", "topic", "produce", TOPIC, "--raw", text="written before\n")
+        broker = today.container("kafka-dev").id
 
         # The steps of docs/upgrading.md.
         today.pulumi("refresh", "--yes")
         today.up()
 
+        if release == LAST_RELEASE:
+            assert today.container("kafka-dev").id == broker
         today.pulumi("preview", "--expect-no-changes")
         assert "written before" in today.command("messaging", "topic", "consume", TOPIC).out
         today.command("messaging", "health")

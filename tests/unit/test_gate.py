@@ -53,3 +53,4 @@ def test_production_is_tested_unless_a_change_cannot_reach_a_broker(tmp_path, fi
 
     assert "make test\n" in printed
     assert ("make test-production" in printed) == reaches_brokers
+    assert ("make test-long ONLY=last_release" in printed) == reaches_brokers
