@@ -1,17 +1,80 @@
-"""Turns a rule of the catalogue into one of Kafka's."""
+"""Users and Rights: who may log in to a cluster, and their ACLs."""
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 import pulumi
 import pulumi_kafka as kafka
 
+from messaging.config.security import SCRAM
+
 if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+    from components.certificates import Certificates
+    from components.existing_cluster import ExistingCluster
+    from components.kafka_cluster import KafkaCluster
+    from messaging.config.existing_cluster import ExistingCluster as Cluster
     from messaging.streams.rights import Rule
 
+_PLATFORM = "the-platform"
+"""Stands for this program in the names of its ACLs."""
 
-def acl(rule: Rule, principal: str, options: pulumi.ResourceOptions) -> kafka.Acl:
+
+class Users(pulumi.ComponentResource):
+    """Users and their rights. Kafka allows nothing else to anybody but the nodes."""
+
+    service_acls: list[pulumi.Resource]
+    """The rules of the platform's own services, which wait for them."""
+
+    def __init__(
+        self,
+        name: str,
+        cluster: KafkaCluster,
+        certificates: Certificates,
+        *,
+        own: Sequence[Rule],
+        rules: Iterable[Rule],
+    ) -> None:
+        """Declares them; ``own`` are the rules of the platform's services, ``rules`` those of all others."""
+        super().__init__(
+            "messaging:index:Users", name, None, pulumi.ResourceOptions(providers=[cluster.provider])
+        )
+        options = pulumi.ResourceOptions(parent=self, deleted_with=cluster.identity)
+        made = {rule: _acl(rule, f"User:{rule.user}", options) for rule in (*own, *rules)}
+        self.service_acls = [made[rule] for rule in own]
+        for user, login in certificates.logins.items() if certificates.profile == SCRAM else ():
+            kafka.UserScramCredential(
+                f"{user}-credential",
+                username=user,
+                password=login["password"],
+                scram_mechanism="SCRAM-SHA-512",
+                scram_iterations=8192,
+                opts=options,
+            )
+        self.register_outputs({})
+
+
+class Rights(pulumi.ComponentResource):
+    """What the catalogue allows services, as ACLs. `pulumi destroy` removes them."""
+
+    def __init__(self, name: str, cluster: ExistingCluster, existing: Cluster, rules: Sequence[Rule]) -> None:
+        super().__init__("messaging:index:Rights", name, None, pulumi.ResourceOptions(parent=cluster))
+        inside = pulumi.ResourceOptions(parent=self, provider=cluster.provider)
+        # Where a topic without rules is open, its first rule shuts out everybody else, this program, too.
+        own = [
+            _acl(replace(rule, user=_PLATFORM, operation="All"), existing.own_principal, inside)
+            for rule in {(rule.kind, rule.name, rule.pattern): rule for rule in rules}.values()
+        ]
+        others = pulumi.ResourceOptions.merge(inside, pulumi.ResourceOptions(depends_on=own))
+        for rule in rules:
+            _acl(rule, existing.principal(rule.user), others)
+        self.register_outputs({})
+
+
+def _acl(rule: Rule, principal: str, options: pulumi.ResourceOptions) -> kafka.Acl:
     """The rule for whom the cluster calls so."""
     if rule.former_words:
         # Under a new name it would be created, and then deleted with the old resource.

@@ -3,32 +3,27 @@
 Containers have theirs on a volume of each. There is nothing of it for a platform that is open to everybody.
 """
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Iterable, Mapping, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import pulumi
 
 from components.container import volume
+from components.docker_hosts import DockerHosts
 from components.dynamic.certificates import DUE_DAYS, Authority, Certificate
 from components.dynamic.password import Password
 from components.dynamic.secret_files import SecretFiles
+from components.plan.blueprint import Blueprint
 from components.plan.haproxy_config import OPERATORS_FILE, USERS_FILE
 from components.plan.listeners import CLIENTS_FILE, CLIENTS_TRUST_FILE, OPERATOR, SECURE
+from components.plan.platform import Platform
 from messaging import ports
 from messaging.config.security import MTLS
 from messaging.errors import MessagingError
 from messaging.naming import LOAD_BALANCER, MONITORING, SECRETS
 from messaging.security import certificates, own_users
 from messaging.security.credentials import OWN_FILE, OWN_TRUST_FILE
-
-if TYPE_CHECKING:
-    import pulumi_docker as docker
-
-    from components.plan.blueprint import Blueprint
-    from components.plan.platform import Platform
 
 DAYS = 365
 """Of what applications see and users show, which is renewed while brokers run."""
@@ -57,17 +52,10 @@ class Certificates(pulumi.ComponentResource):
     files: list[pulumi.Resource]
     """What every container waits for."""
 
-    def __init__(
-        self,
-        name: str,
-        planned: Platform,
-        users: Iterable[str],
-        providers: Mapping[str, docker.Provider],
-        opts: pulumi.ResourceOptions,
-    ) -> None:
-        """Declares them; ``users`` log in, beside the platform's own. ``providers`` are by host."""
-        super().__init__("messaging:index:Certificates", name, None, opts)
-        self._providers = providers
+    def __init__(self, name: str, planned: Platform, users: Iterable[str], hosts: DockerHosts) -> None:
+        """Declares the certificates of all containers, and a login for each of ``users``."""
+        super().__init__("messaging:index:Certificates", name, None, hosts.options)
+        self._providers = hosts.providers
         self._planned, self._below, self.files = planned, pulumi.ResourceOptions(parent=self), []
         self._security, self.profile = planned.settings.security, planned.settings.security.profile
         self._ends: dict[str, pulumi.Output[str]] = {}
@@ -84,6 +72,17 @@ class Certificates(pulumi.ComponentResource):
             if blueprint.user:
                 self._give(blueprint)
         self.register_outputs({})
+
+    @property
+    def exports(self) -> dict[str, Any]:
+        """The outputs that a secured stack has in addition."""
+        plan = self._planned
+        servers = ",".join(plan.topology.published(OPERATOR))
+        logins = (
+            {"logins": self.logins, "operatorPassword": self.password} if self._security.has_users else {}
+        )
+        operators = {"servers": servers, **plan.login.inputs, **plan.own_urls}
+        return {**logins, "authorities": self.trust, "operators": operators}
 
     def _authority(self, name: str) -> Authority:
         common_name = f"{self._planned.topology.network} {name}"
@@ -182,7 +181,7 @@ def _passwords(logins: Iterable[pulumi.Input[Mapping[str, Any]]]) -> pulumi.Outp
     )
 
 
-def refuse_unusable(planned: Platform) -> None:
+def check_given_certificate(planned: Platform) -> None:
     """Returns if applications will take what the platform is to show them; before that ends, it warns."""
     security = planned.topology.security
     if not security.given:

@@ -4,23 +4,16 @@ What a container is given is decided in :mod:`components.plan.blueprint` alone: 
 is in no fingerprint, and no gate would see that it replaces the container.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
 
 import pulumi
 import pulumi_docker as docker
 
-from components.plan.blueprint import arguments, label_list
-from messaging.naming import DATA
-
-if TYPE_CHECKING:
-    from components.plan.blueprint import Blueprint
-    from components.plan.service import Service
-    from messaging.config.settings import Settings
-    from messaging.naming import Owner
+from components.plan.blueprint import Blueprint, arguments, label_list
+from components.plan.service import Service
+from messaging.config.settings import Settings
+from messaging.naming import DATA, Owner
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,10 +46,25 @@ class ServiceArgs:
             provider=self.providers.get(blueprint.host.name),
         )
 
+    def all_containers(self, name: str, *, parent: pulumi.Resource) -> None:
+        """Declares all of the service's containers, with ``name`` as the prefix of their logical names."""
+        prefix = self.settings.owner.name("")
+        for blueprint in self.service.containers:
+            self.container(f"{name}-{blueprint.name.removeprefix(prefix)}", blueprint, parent=parent)
+
     @property
     def url(self) -> str:
         """Where people find its page."""
         return self.service.pages[0].url(self.settings)
+
+
+class OtherService(pulumi.ComponentResource):
+    """A service without a component of its own. No other resource depends on it."""
+
+    def __init__(self, name: str, args: ServiceArgs, opts: pulumi.ResourceOptions) -> None:
+        super().__init__("messaging:index:Service", name, None, opts)
+        args.all_containers(name, parent=self)
+        self.register_outputs({})
 
 
 def container(
@@ -80,14 +88,13 @@ def container(
         given.setdefault("uploads", []).append({"file": path, "content": pulumi.Output.secret(text)})
     if blueprint.data_volume:
         data = f"{data or f'{logical_name}-data'}{host.suffix}"
-        kept = (
-            _retained(data, blueprint.data_volume, owner, parent=parent, provider=provider)
-            if protect and host.name
-            else volume(
-                data, blueprint.data_volume, owner, DATA, parent=parent, protect=protect, provider=provider
-            )
-        )
-        depends_on = [*depends_on, kept]
+        holder, opts = parent, pulumi.ResourceOptions(protect=protect)
+        if protect and host.name:
+            holder = RetainedVolume(data, parent)
+            # The alias finds the volume of a stack that had a single host before.
+            opts = pulumi.ResourceOptions(retain_on_delete=True, aliases=[pulumi.Alias(parent=parent)])
+        disk = volume(data, blueprint.data_volume, owner, DATA, parent=holder, provider=provider, opts=opts)
+        depends_on = [*depends_on, disk]
     return docker.Container(
         logical_name,
         **given,
@@ -114,21 +121,14 @@ def volume(
     role: str,
     *,
     parent: pulumi.Resource,
-    protect: bool | None = None,
     provider: docker.Provider | None = None,
     opts: pulumi.ResourceOptions | None = None,
 ) -> docker.Volume:
     """A named volume. It is replaced by deleting it first: no other label is worth the data."""
+    options = pulumi.ResourceOptions(parent=parent, provider=provider, ignore_changes=["labels"])
+    labels = label_list(owner.labels(role))
     return docker.Volume(
-        logical_name,
-        name=name,
-        labels=label_list(owner.labels(role)),
-        opts=pulumi.ResourceOptions.merge(
-            pulumi.ResourceOptions(
-                parent=parent, provider=provider, protect=protect, ignore_changes=["labels"]
-            ),
-            opts,
-        ),
+        logical_name, name=name, labels=labels, opts=pulumi.ResourceOptions.merge(options, opts)
     )
 
 
@@ -140,18 +140,3 @@ class RetainedVolume(pulumi.ComponentResource):
 
     def __init__(self, name: str, parent: pulumi.Resource) -> None:
         super().__init__("messaging:index:RetainedVolume", name, None, pulumi.ResourceOptions(parent=parent))
-
-
-def _retained(
-    logical_name: str,
-    name: str,
-    owner: Owner,
-    *,
-    parent: pulumi.Resource,
-    provider: docker.Provider | None,
-) -> docker.Volume:
-    # On a single host, it was protected, and had no component of its own.
-    before = pulumi.Alias(parent=parent)
-    opts = pulumi.ResourceOptions(retain_on_delete=True, aliases=[before])
-    retained = RetainedVolume(logical_name, parent)
-    return volume(logical_name, name, owner, DATA, parent=retained, provider=provider, opts=opts)

@@ -9,8 +9,7 @@ from typing import TYPE_CHECKING
 import pulumi
 import pulumi_docker as docker
 
-from components import absent_engine, sdk_tuning
-from components.container import volume
+from components.container import ServiceArgs, volume
 from components.dynamic.engine_guard import EngineGuard
 from components.dynamic.host_images import HostImages
 from components.dynamic.host_names import HostNames
@@ -19,6 +18,7 @@ from components.dynamic.provider import FROM_SITE, PREVIEWING
 from components.plan import hosts_file
 from components.plan.blueprint import label_list
 from components.plan.host_requirements import claim, images
+from components.runtime import absent_engine, sdk_tuning
 from messaging.config.keys import LOCAL
 from messaging.config.security import PLAIN
 from messaging.docker_engine import ssh_options
@@ -90,17 +90,13 @@ class NodeNames(pulumi.ComponentResource):
         called = hosts_file.volume(cluster)
         kept = volume(f"{name}-volume", called, settings.owner, NAMES, parent=self, provider=parent.provider)
         self._name = name
-        self._inputs = {
-            "dockerHost": host.engine,
-            "volume": called,
-            "image": settings.images.kafka,
-        }
+        self._inputs = {"dockerHost": host.engine, "volume": called, "image": settings.images.kafka}
         files = {"files": hosts_file.files(cluster, settings.hosts)}
         options = pulumi.ResourceOptions(parent=self, depends_on=[kept])
         self.written = HostNames(name, self._inputs | files, options)
         self.register_outputs({})
 
-    def settle(self, cluster: Topology, ready: pulumi.Resource) -> None:
+    def pin(self, cluster: Topology, ready: pulumi.Resource) -> None:
         """Leaves only the host on which each node is, once all of them have moved."""
         options = pulumi.ResourceOptions(parent=self, depends_on=[self.written, ready])
         HostNames(f"{self._name}-settled", self._inputs | {"files": hosts_file.files(cluster)}, options)
@@ -138,9 +134,16 @@ def _preflight(planned: Platform, host: Host) -> dict[str, Any]:
 class DockerHosts:
     """All hosts of a platform."""
 
+    ready: list[pulumi.Resource]
+    """Every container depends on these."""
+    providers: dict[str, docker.Provider]
+    """The Docker provider of each host, by host name."""
+    options: pulumi.ResourceOptions
+    """Gives a component the first host's provider as its default."""
+
     def __init__(self, name: str, planned: Platform) -> None:
         """Declares them; the first is called as the only one is."""
-        settings = planned.settings
+        self._plan, settings = planned, planned.settings
         self._hosts: dict[str, DockerHost] = {}
         # The first host's preflight checks all of them, with an image that must be there.
         before: list[pulumi.Resource] = [
@@ -159,6 +162,9 @@ class DockerHosts:
         for host in settings.hosts:
             self._hosts[host.name] = made = DockerHost(f"{name}{host.suffix}", planned, host, before)
             before = [made.preflight]
+        self.ready = [resource for host in self._hosts.values() for resource in host.ready]
+        self.providers = {name: host.provider for name, host in self._hosts.items()}
+        self.options = pulumi.ResourceOptions(providers=[self.providers[settings.host.name]])
         owner = settings.owner
         hosts = [
             {"host": host.name, "dockerHost": host.engine, "network": self._hosts[host.name].network.id}
@@ -172,18 +178,13 @@ class DockerHosts:
             ),
         )
 
-    def settle(self, cluster: Topology, ready: pulumi.Resource) -> None:
-        """Has nodes look for each other only where they are, once the cluster is ready."""
+    def service(self, role: str, *depends_on: pulumi.Resource) -> ServiceArgs:
+        """Returns the arguments for a service's component, which also waits for the hosts."""
+        plan = self._plan
+        return ServiceArgs(plan.services[role], plan.settings, [*self.ready, *depends_on], self.providers)
+
+    def pin_node_addresses(self, *, after: pulumi.Resource) -> None:
+        """Leaves one address for each node in the hosts files, once all nodes have moved."""
         for host in self._hosts.values():
             if host.names:
-                host.names.settle(cluster, ready)
-
-    @property
-    def ready(self) -> list[pulumi.Resource]:
-        """What every container waits for."""
-        return [resource for host in self._hosts.values() for resource in host.ready]
-
-    @property
-    def providers(self) -> dict[str, docker.Provider]:
-        """Who makes the containers of each host, by its name."""
-        return {name: host.provider for name, host in self._hosts.items()}
+                host.names.pin(self._plan.topology, after)

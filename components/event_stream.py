@@ -1,10 +1,8 @@
 """EventStream: a stream or a plain topic. StreamCatalogue: all of them, checked before all else."""
 
-from __future__ import annotations
-
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import pulumi
 import pulumi_kafka as kafka
@@ -13,14 +11,29 @@ from components.dynamic.catalogue import REGISTRY_MUST_ANSWER, CatalogueCheck
 from components.dynamic.provider import PREVIEWING
 from components.dynamic.subject import Subject, wanted_inputs
 from components.dynamic.topics import TopicCheck
+from components.kafka_cluster import KafkaCluster
+from messaging.config.settings import RegistryAccess
 from messaging.naming import THROTTLES
+from messaging.streams import model
 from messaging.streams.dead_letters import DeadLetterClass
 
-if TYPE_CHECKING:
-    from components.kafka_cluster import KafkaCluster
-    from components.target import Target
-    from messaging.config.settings import RegistryAccess
-    from messaging.streams import model
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Target:
+    """Where topics and schemas go."""
+
+    provider: kafka.Provider
+    registry: RegistryAccess
+    identity: pulumi.Resource | None
+    """When it is deleted, nobody asks the cluster to delete what is in it: the data went with the containers,
+    or the cluster is somebody else's and keeps it. None: each topic is deleted by itself."""
+    depends_on: Sequence[pulumi.Resource]
+    """What schemas wait for."""
+    protect_data: bool
+    adopted: Collection[str] = ()
+    """Topics that exist already: the first update takes them over, and shows what it changes."""
+    without: Collection[str] = ()
+    """Settings of topics that the cluster decides alone, whatever it shows."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -50,7 +63,7 @@ class EventStream(pulumi.ComponentResource):
         target = args.target
         checks = []
         if args.cluster:
-            inputs = args.cluster.asked | {
+            inputs = args.cluster.connection_inputs | {
                 "partitions": {topic.name: topic.partitions for topic in args.topics},
                 PREVIEWING: pulumi.runtime.is_dry_run(),
             }

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
@@ -10,7 +10,6 @@ import pulumi
 import pulumi_docker as docker  # noqa: TC002 - Pulumi looks at the types of a resource's attributes
 import pulumi_kafka as kafka
 
-from components.access import acl
 from components.container import container
 from components.dynamic.broker_gate import CHOSEN, BrokerGate
 from components.dynamic.broker_guard import BrokerGuard
@@ -22,7 +21,7 @@ from components.plan import broker_properties
 from components.plan.blueprint import arguments, built_from
 from components.plan.listeners import OPERATOR
 from messaging.config.keys import COMBINED, DEDICATED, LOCAL
-from messaging.config.security import SCRAM, SWITCHED
+from messaging.config.security import SWITCHED
 from messaging.kafka.release import kafka_release
 
 if TYPE_CHECKING:
@@ -31,9 +30,9 @@ if TYPE_CHECKING:
     from components.plan.topology import Node, Topology
     from messaging.config.settings import Settings
     from messaging.streams.model import Topic
-    from messaging.streams.rights import Rule
 
 
+_Inputs = Sequence[Mapping[str, Any]]
 _REGISTRY_TOPICS = ("_schemas", "_schemas-snapshots", "_schemas-events")
 
 
@@ -65,94 +64,74 @@ class KafkaCluster(pulumi.ComponentResource):
     """What services depend on that wait for a broker by themselves."""
     provider: kafka.Provider
     """For topics and the like; it waits for :attr:`ready`."""
-    asked: dict[str, Any]
-    """Its id, and where its brokers answer, as dynamic resources take them."""
+    connection_inputs: dict[str, Any]
+    """The cluster's id and the brokers' addresses, as inputs for dynamic resources."""
 
     def __init__(self, name: str, args: KafkaClusterArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("messaging:index:KafkaCluster", name, None, opts)
-        topology, settings = args.topology, args.settings
-        # Every container waits for it: it refuses a change that the data would not survive.
-        self.identity = ClusterIdentity(
-            f"{name}-identity", _identity(args), pulumi.ResourceOptions(parent=self)
-        )
-        nodes = _nodes(args)
+        nodes = _node_inputs(args)
         brokers = [node for node in nodes if node["broker"]]
-        self.asked = {"clusterId": topology.cluster_id, "nodes": _only(brokers, "id", "host", "port")}
-        containers: dict[int, docker.Container] = {}
-        for node, blueprint in _in_order(args):
-            # Nobody waits for health: a quorum forms only when most of its members run. Once it has, the
-            # gates wait.
-            previous = list(containers.values())[-1:]
-            gate = {
-                "node": node.name,
-                "clusterId": topology.cluster_id,
-                "nodes": nodes,
-                "previous": [one.id for one in previous],
-                "settings": blueprint.described,
-                "dockerHost": blueprint.host.engine,
-                "timeoutSeconds": settings.cluster.ready_timeout_seconds,
-                PREVIEWING: pulumi.runtime.is_dry_run(),
-                CHOSEN: bool(settings.cluster.kafka_settings),
-                FROM_SITE: {**settings.from_site, "stack": settings.owner.stack},
-            }
-            guard = self.asked | {"broker": node.id, "node": node.name} if node.is_broker else None
-            # Components pass on nothing of their own ``depends_on``.
-            before = [*args.depends_on, self.identity, *previous]
-            made = KafkaNode(
-                f"{name}-{node.id}",
-                self,
-                settings,
-                blueprint,
-                gate=gate,
-                guard=guard,
-                depends_on=before,
-                provider=args.providers.get(blueprint.host.name),
-            )
-            containers[node.id] = made.container
-        in_order = [containers[node.id] for node in topology.nodes]
+        self.connection_inputs = {"clusterId": args.topology.cluster_id, "nodes": _addresses(brokers)}
+        # Every container waits for the identity, which refuses a change that would lose data.
+        self.identity = ClusterIdentity(
+            f"{name}-identity", _identity_inputs(args), pulumi.ResourceOptions(parent=self)
+        )
+        containers = self._declare_nodes(name, args, nodes)
         self.ready = ClusterReady(
             f"{name}-ready",
-            {
-                "clusterId": topology.cluster_id,
-                "nodes": _only(brokers, "id", "name", "host", "port"),
-                "voters": [node.id for node in topology.controllers],
-                "containers": [one.id for one in in_order],
-                "timeoutSeconds": settings.cluster.ready_timeout_seconds,
-                "topics": _REGISTRY_TOPICS if settings.images.source == LOCAL and len(brokers) > 1 else [],
-            },
-            pulumi.ResourceOptions(parent=self, depends_on=in_order),
+            _ready_inputs(args, brokers, containers),
+            pulumi.ResourceOptions(parent=self, depends_on=containers),
         )
-        # A registry creates its topic with no more replicas than there are brokers at that moment: only where
-        # there will never be a second one may it start beside the first.
+        # A registry gives its topic no more replicas than there are brokers at that moment, so it may start
+        # early only beside a single broker.
         self.started = [*args.depends_on, self.identity] if len(brokers) == 1 else [self.ready]
-        told = ClusterSettings(
+        dynamic_settings = ClusterSettings(
             f"{name}-settings",
-            self.asked
-            | {
-                "settings": broker_properties.dynamic(settings),
-                "partitions": {topic.name: topic.partitions for topic in args.topics},
-                "topicSettings": {topic.name: dict(topic.config) for topic in args.topics},
-                "overrides": settings.overrides,
-                PREVIEWING: pulumi.runtime.is_dry_run(),
-            },
+            self.connection_inputs | _settings_inputs(args),
             pulumi.ResourceOptions(parent=self, depends_on=[self.ready], deleted_with=self.identity),
         )
-        is_secure = topology.security.step in SWITCHED
+        is_secure = args.topology.security.step in SWITCHED
         certificates = args.certificates if is_secure else None
         self.provider = kafka.Provider(
             f"{name}-provider",
             bootstrap_servers=[f"{node['host']}:{node['port']}" for node in brokers],
             tls_enabled=is_secure,
-            # The defaults. If they were left out, the SDK would store those of the operator's environment.
+            # Without these defaults, the SDK would store values from the operator's environment.
             sasl_mechanism="plain",
             skip_tls_verify=False,
             ca_cert=certificates and certificates.own.certificate,
             client_cert=certificates and certificates.operator.certificate,
             client_key=certificates and certificates.operator.key,
-            # It connects once, at its first resource, and remembers a failure for as long as it runs.
-            opts=pulumi.ResourceOptions(parent=self, depends_on=[self.ready, told]),
+            # The provider connects once, for its first resource, and never retries after a failure.
+            opts=pulumi.ResourceOptions(parent=self, depends_on=[self.ready, dynamic_settings]),
         )
-        self.register_outputs({"bootstrapServers": ",".join(topology.external_bootstrap)})
+        self.register_outputs({"bootstrapServers": ",".join(args.topology.external_bootstrap)})
+
+    @property
+    def asked(self) -> dict[str, Any]:
+        """The former name of :attr:`connection_inputs`."""
+        return self.connection_inputs
+
+    def _declare_nodes(self, name: str, args: KafkaClusterArgs, nodes: _Inputs) -> list[docker.Container]:
+        """Chains the nodes for a rolling restart, and returns their containers in the topology's order."""
+        containers: dict[int, docker.Container] = {}
+        for node, blueprint in _in_restart_order(args):
+            # A node does not wait for the previous one to be healthy: the quorum forms only when a majority
+            # runs. Once it has formed, the gates do the waiting.
+            previous = list(containers.values())[-1:]
+            guard = self.connection_inputs | {"broker": node.id, "node": node.name}
+            containers[node.id] = KafkaNode(
+                f"{name}-{node.id}",
+                self,
+                args.settings,
+                blueprint,
+                gate=_gate_inputs(args, blueprint, nodes, previous),
+                guard=guard if node.is_broker else None,
+                # Children do not inherit a component's ``depends_on``.
+                depends_on=[*args.depends_on, self.identity, *previous],
+                provider=args.providers.get(blueprint.host.name),
+            ).container
+        return [containers[node.id] for node in args.topology.nodes]
 
 
 class KafkaNode(pulumi.ComponentResource):
@@ -195,40 +174,7 @@ class KafkaNode(pulumi.ComponentResource):
         self.register_outputs({"containerName": blueprint.name})
 
 
-class Users(pulumi.ComponentResource):
-    """Users and their rights. Kafka allows nothing else to anybody but the nodes."""
-
-    of_services: list[pulumi.Resource]
-    """The rules of the platform's own services, which wait for them."""
-
-    def __init__(
-        self,
-        name: str,
-        cluster: KafkaCluster,
-        certificates: Certificates,
-        *,
-        own: Sequence[Rule],
-        rules: Iterable[Rule],
-        opts: pulumi.ResourceOptions,
-    ) -> None:
-        """Declares them; ``own`` are the rules of the platform's services, ``rules`` those of all others."""
-        super().__init__("messaging:index:Users", name, None, opts)
-        options = pulumi.ResourceOptions(parent=self, deleted_with=cluster.identity)
-        made = {rule: acl(rule, f"User:{rule.user}", options) for rule in (*own, *rules)}
-        self.of_services = [made[rule] for rule in own]
-        for user, login in certificates.logins.items() if certificates.profile == SCRAM else ():
-            kafka.UserScramCredential(
-                f"{user}-credential",
-                username=user,
-                password=login["password"],
-                scram_mechanism="SCRAM-SHA-512",
-                scram_iterations=8192,
-                opts=options,
-            )
-        self.register_outputs({})
-
-
-def _identity(args: KafkaClusterArgs) -> dict[str, Any]:
+def _identity_inputs(args: KafkaClusterArgs) -> dict[str, Any]:
     topology, settings = args.topology, args.settings
     facts = {
         "clusterId": topology.cluster_id,
@@ -253,7 +199,7 @@ def _identity(args: KafkaClusterArgs) -> dict[str, Any]:
     return facts
 
 
-def _nodes(args: KafkaClusterArgs) -> list[dict[str, Any]]:
+def _node_inputs(args: KafkaClusterArgs) -> list[dict[str, Any]]:
     """All nodes, as gates ask them."""
     settings = args.settings
     is_secure = settings.security.step in SWITCHED
@@ -276,11 +222,53 @@ def _nodes(args: KafkaClusterArgs) -> list[dict[str, Any]]:
     ]
 
 
-def _only(nodes: Sequence[Mapping[str, Any]], *keys: str) -> list[dict[str, Any]]:
-    return [{key: node[key] for key in (*keys, "login") if key in node} for node in nodes]
+def _gate_inputs(
+    args: KafkaClusterArgs, blueprint: Blueprint, nodes: _Inputs, previous: Sequence[docker.Container]
+) -> dict[str, Any]:
+    settings = args.settings
+    return {
+        "node": blueprint.name,
+        "clusterId": args.topology.cluster_id,
+        "nodes": nodes,
+        "previous": [container.id for container in previous],
+        "settings": blueprint.described,
+        "dockerHost": blueprint.host.engine,
+        "timeoutSeconds": settings.cluster.ready_timeout_seconds,
+        PREVIEWING: pulumi.runtime.is_dry_run(),
+        CHOSEN: bool(settings.cluster.kafka_settings),
+        FROM_SITE: {**settings.from_site, "stack": settings.owner.stack},
+    }
 
 
-def _in_order(args: KafkaClusterArgs) -> list[tuple[Node, Blueprint]]:
+def _ready_inputs(
+    args: KafkaClusterArgs, brokers: _Inputs, containers: Sequence[docker.Container]
+) -> dict[str, Any]:
+    return {
+        "clusterId": args.topology.cluster_id,
+        "nodes": _addresses(brokers, "name"),
+        "voters": [node.id for node in args.topology.controllers],
+        "containers": [container.id for container in containers],
+        "timeoutSeconds": args.settings.cluster.ready_timeout_seconds,
+        "topics": _REGISTRY_TOPICS if args.settings.images.source == LOCAL and len(brokers) > 1 else [],
+    }
+
+
+def _settings_inputs(args: KafkaClusterArgs) -> dict[str, Any]:
+    return {
+        "settings": broker_properties.dynamic(args.settings),
+        "partitions": {topic.name: topic.partitions for topic in args.topics},
+        "topicSettings": {topic.name: dict(topic.config) for topic in args.topics},
+        "overrides": args.settings.overrides,
+        PREVIEWING: pulumi.runtime.is_dry_run(),
+    }
+
+
+def _addresses(nodes: _Inputs, *more_keys: str) -> list[dict[str, Any]]:
+    keys = ("id", *more_keys, "host", "port", "login")
+    return [{key: node[key] for key in keys if key in node} for node in nodes]
+
+
+def _in_restart_order(args: KafkaClusterArgs) -> list[tuple[Node, Blueprint]]:
     """The nodes in the order in which they are replaced."""
     first, names = args.settings.roll_first, [node.name for node in args.topology.nodes]
     if first and first not in names:

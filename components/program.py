@@ -1,131 +1,148 @@
-"""The messaging platform: settings to components to outputs."""
+"""The Pulumi program: reads the settings and the catalogue, declares the components, exports the outputs."""
+
+from __future__ import annotations
 
 import signal
 import sys
-from pathlib import Path
+from typing import TYPE_CHECKING, Any
 
 import pulumi
 
-from components import existing_cluster, policy_check, sdk_tuning
-from components.container import ServiceArgs
+from components.access import Rights, Users
+from components.container import OtherService
 from components.docker_hosts import DockerHosts
-from components.event_stream import StreamCatalogue, make_streams
-from components.kafka_cluster import KafkaCluster, KafkaClusterArgs, Users
-from components.plan import haproxy_config, pages, platform, topology
-from components.plan.listeners import OPERATOR
+from components.event_stream import StreamCatalogue, Target, make_streams
+from components.existing_cluster import ExistingCluster
+from components.kafka_cluster import KafkaCluster, KafkaClusterArgs
+from components.kafka_ui import KafkaUI
+from components.load_balancer import LoadBalancer
+from components.monitoring import Monitoring
+from components.plan import existing_cluster, platform, topology
+from components.runtime import policy_check, sdk_tuning
 from components.schema_registry import SchemaRegistry
-from components.services import KafkaUI, LoadBalancer, Monitoring, OtherService
-from components.target import Target
-from messaging.config import settings as configuration
+from messaging.config.settings import RegistryAccess, Settings
+from messaging.config.settings import load as load_settings
 from messaging.errors import MessagingError
 from messaging.naming import LOAD_BALANCER, MONITORING, SCHEMA_REGISTRY, UI
-from messaging.streams import catalogue, overruled, rights
-from messaging.streams.model import Catalogue
+from messaging.streams import overruled, rights
+from messaging.streams.catalogue import load as load_catalogue
 
-_IN_THEIR_PLACE = (LOAD_BALANCER, SCHEMA_REGISTRY, UI)
-"""Services that others wait for, or that begin earlier than the rest."""
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from messaging.config.existing_cluster import ExistingCluster as Cluster
+    from messaging.streams.model import Catalogue
 
 
 def deploy(project: Path) -> None:
-    """Declares the platform of a project's folder: its ``schemas/``, its stack's file, its ``.site.yaml``."""
-    try:
-        _declare(project)
-    except (pulumi.RunError, MessagingError) as error:
-        pulumi.log.error(str(error))
-        sys.exit(policy_check.ERROR_WAS_SHOWN)
-
-
-def _plan(settings: configuration.Settings, wanted: Catalogue) -> platform.Platform:
-    """Plans the platform, and warns of values in the catalogue that have no effect."""
-    for entry in wanted.entries:
-        for setting, value in entry.overruled(settings.environment).items():
-            pulumi.log.warn(overruled.message(entry.name, setting, value))
-    return platform.plan(settings, wanted)
-
-
-def _declare(project: Path) -> None:
+    """Declares the platform of a project folder, from its ``schemas/``, stack file and ``.site.yaml``."""
     # Python's own handler would show a traceback when the engine ends the program of a failed deployment.
     signal.signal(signal.SIGINT, signal.SIG_DFL)
     sdk_tuning.tune()
-    settings = configuration.load(project)
-    security = settings.security
-    wanted = catalogue.load(project / "schemas")
-    policy_check.enforce(project, settings)
-    if settings.existing:
-        existing_cluster.declare(settings, settings.existing, wanted)
-        return
-    planned = _plan(settings, wanted)
-    users = rights.users(wanted.entries, security.acting) if security.has_users else {}
+    try:
+        settings = load_settings(project)
+        catalogue = load_catalogue(project / "schemas")
+        policy_check.enforce(project, settings)
+        if settings.existing:
+            outputs = _existing_cluster(settings, settings.existing, catalogue)
+        else:
+            outputs = _own_cluster(settings, catalogue)
+    except (pulumi.RunError, MessagingError) as error:
+        pulumi.log.error(str(error))
+        sys.exit(policy_check.ERROR_WAS_SHOWN)
+    for name, value in outputs.items():
+        pulumi.export(name, value)
+
+
+def _own_cluster(settings: Settings, catalogue: Catalogue) -> dict[str, Any]:
+    """Declares a Kafka cluster with its services and streams, and returns the outputs."""
+    for entry in catalogue.entries:
+        for setting, value in entry.overruled(settings.environment).items():
+            pulumi.log.warn(overruled.message(entry.name, setting, value))
+    plan, security = platform.plan(settings, catalogue), settings.security
+    users = rights.users(catalogue.entries, security.acting) if security.has_users else {}
     if security.is_on:
-        # Imported here: cryptography takes long to load, and most platforms are open.
-        from components.certificates import Certificates, refuse_unusable
+        # Imported here: cryptography is slow to load, and only secured platforms need it.
+        from components.certificates import Certificates, check_given_certificate
 
-        refuse_unusable(planned)
+        check_given_certificate(plan)
 
-    access = settings.registry_access or configuration.RegistryAccess(
-        url=planned.own_urls["schemaRegistryUrl"],
-        login=planned.login if pages.are_behind_balancer(settings) else None,
-    )
-    streams = StreamCatalogue("streams", wanted, access)
-    hosts = DockerHosts("docker", planned)
-    providers = hosts.providers
-    on_host = pulumi.ResourceOptions(providers=[providers[settings.host.name]])
-    certificates, before = None, hosts.ready
-    if security.is_on:
-        certificates = Certificates("certificates", planned, users, providers, on_host)
-        before += certificates.files
-
-    def service(role: str, *needed: pulumi.Resource) -> ServiceArgs:
-        return ServiceArgs(planned.services[role], settings, [*before, *needed], providers)
-
+    streams = StreamCatalogue("streams", catalogue, plan.registry_access)
+    hosts = DockerHosts("docker", plan)
+    certificates = Certificates("certificates", plan, users, hosts) if security.is_on else None
+    files = certificates.files if certificates else []
     balancers = []
-    if LOAD_BALANCER in planned.services:
-        configs = {
-            balancer.name: haproxy_config.render(planned, balancer.host)
-            for balancer in planned.containers_of(LOAD_BALANCER)
-        }
-        balancers = LoadBalancer("load-balancer", service(LOAD_BALANCER), configs, on_host).ready
-    # In proxy mode, whoever waits for brokers reaches them through the load balancer alone.
-    in_the_way = balancers if topology.is_proxied(settings) else []
+    if LOAD_BALANCER in plan.services:
+        args = hosts.service(LOAD_BALANCER, *files)
+        balancers = LoadBalancer("load-balancer", args, plan.haproxy_configs, hosts.options).ready
+    # In proxy mode, the gates reach the brokers only through the load balancer.
+    proxies = balancers if topology.is_proxied(settings) else []
     cluster_args = KafkaClusterArgs(
         settings=settings,
-        topology=planned.topology,
-        nodes=planned.nodes,
-        topics=planned.topics,
-        depends_on=[*before, streams.checked, *in_the_way],
+        topology=plan.topology,
+        nodes=plan.nodes,
+        topics=plan.topics,
+        depends_on=[*hosts.ready, *files, streams.checked, *proxies],
         certificates=certificates,
-        providers=providers,
+        providers=hosts.providers,
     )
-    cluster = KafkaCluster("kafka", cluster_args, on_host)
-    hosts.settle(planned.topology, cluster.ready)
+    cluster = KafkaCluster("kafka", cluster_args, hosts.options)
+    hosts.pin_node_addresses(after=cluster.ready)
+    logins = files
     if certificates and security.has_users:
-        inside = pulumi.ResourceOptions(providers=[cluster.provider])
-        rules = rights.rules(wanted.entries, users)
-        own = planned.rules
-        before += Users("users", cluster, certificates, own=own, rules=rules, opts=inside).of_services
-        pulumi.export("logins", certificates.logins)
-        pulumi.export("operatorPassword", certificates.password)
-    registry = SchemaRegistry("schema-registry", service(SCHEMA_REGISTRY, *cluster.started), on_host)
-    # Nothing waits for it, and brokers that start need the processors.
-    KafkaUI("kafka-ui", service(UI, cluster.ready), on_host)
-    # Monitoring that watched from the beginning would alert because of what is not there yet.
-    for role in planned.services:
-        if role not in _IN_THEIR_PLACE:
-            component = Monitoring if role == MONITORING else OtherService
-            component(role, service(role, *registry.containers), on_host)
+        rules = rights.rules(catalogue.entries, users)
+        logins = [*files, *Users("users", cluster, certificates, own=plan.rules, rules=rules).service_acls]
+    registry_args = hosts.service(SCHEMA_REGISTRY, *logins, *cluster.started)
+    registries = SchemaRegistry("schema-registry", registry_args, hosts.options).containers
+    # The UI starts after the brokers, which need the CPU while they start.
+    KafkaUI("kafka-ui", hosts.service(UI, *logins, cluster.ready), hosts.options)
+    # Monitoring starts last, or it would alert about containers that do not exist yet.
+    if MONITORING in plan.services:
+        Monitoring(MONITORING, hosts.service(MONITORING, *logins, *registries), hosts.options)
+    for role in sorted(plan.services.keys() - {LOAD_BALANCER, SCHEMA_REGISTRY, UI, MONITORING}):
+        OtherService(role, hosts.service(role, *logins, *registries), hosts.options)
     target = Target(
         provider=cluster.provider,
-        registry=access,
+        registry=plan.registry_access,
         identity=cluster.identity,
-        depends_on=[*registry.containers, *balancers],
+        depends_on=[*registries, *balancers],
         protect_data=settings.level.protect_data,
     )
-    make_streams(wanted, planned.streams, target)
-    for output, value in planned.outputs.items():
-        pulumi.export(output, value)
-    if certificates:
-        servers = ",".join(
-            f"{node.advertised_host}:{node.external_port + OPERATOR}" for node in planned.topology.brokers
+    make_streams(catalogue, plan.streams, target)
+    return plan.outputs | (certificates.exports if certificates else {})
+
+
+def _existing_cluster(settings: Settings, existing: Cluster, catalogue: Catalogue) -> dict[str, Any]:
+    """Declares streams and services for a cluster that somebody else runs, and returns the outputs."""
+    plan = existing_cluster.plan(settings, existing, catalogue)
+    registry = settings.registry_access or RegistryAccess(url="")
+
+    streams = StreamCatalogue("streams", catalogue, registry, is_external=True)
+    cluster = ExistingCluster("kafka", existing, plan, catalogue, after=streams.checked)
+    target = Target(
+        provider=cluster.provider,
+        registry=registry,
+        identity=cluster.identity,
+        depends_on=[],
+        protect_data=settings.level.protect_data,
+        adopted=existing.adopted,
+        without=existing.without,
+    )
+    make_streams(catalogue, plan.streams, target)
+    if plan.services:
+        hosts = DockerHosts("docker", plan)
+        if UI in plan.services:
+            KafkaUI("kafka-ui", hosts.service(UI, cluster.identity), hosts.options)
+        if MONITORING in plan.services:
+            Monitoring(MONITORING, hosts.service(MONITORING, cluster.identity), hosts.options)
+    if existing.has_rights:
+        Rights(
+            "rights", cluster, existing, rights.rules(catalogue.entries, rights.users(catalogue.entries, {}))
         )
-        pulumi.export("authorities", certificates.trust)
-        pulumi.export("operators", {"servers": servers, **planned.login.inputs, **planned.own_urls})
+    return {
+        **plan.page_urls,
+        "bootstrapServers": existing.brokers,
+        **({"schemaRegistryUrl": registry.url} if registry.url else {}),
+        "clusterId": cluster.identity.id,
+        "topics": [topic.name for topic in plan.topics],
+    }

@@ -1,26 +1,19 @@
 """The components in a program of one's own: a few plain values become their arguments."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import TYPE_CHECKING
+
+import pulumi
 
 from components.container import ServiceArgs
-from components.event_stream import EventStreamArgs
-from components.kafka_cluster import KafkaClusterArgs
+from components.event_stream import EventStreamArgs, Target
+from components.kafka_cluster import KafkaCluster, KafkaClusterArgs
 from components.plan import platform
-from components.target import Target
+from components.schema_registry import SchemaRegistry
 from messaging.avro import schema as avro
 from messaging.config import settings
 from messaging.naming import SCHEMA_REGISTRY
 from messaging.streams import model
-
-if TYPE_CHECKING:
-    import pulumi
-
-    from components.kafka_cluster import KafkaCluster
-    from components.schema_registry import SchemaRegistry
 
 _DAY_MS = 86_400_000
 _MOST_COPIES = 3

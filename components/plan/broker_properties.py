@@ -8,12 +8,15 @@ import json
 
 import yaml
 
-from components.plan import hosts_file, listeners
+from components.plan import hosts_file
+from components.plan.listeners import CLIENTS_FILE, CLIENTS_TRUST_FILE, HEALTH_PORT, SECURE, Listener
 from components.plan.topology import Node, Topology
 from messaging import DATA
 from messaging.config.broker_settings import DYNAMIC
-from messaging.config.security import PLAIN
+from messaging.config.security import DONE, PLAIN, SCRAM, SWITCH, SWITCHED, Security
 from messaging.config.settings import Settings
+from messaging.security.credentials import FOLDER, OWN_FILE, OWN_TRUST_FILE
+from messaging.security.own_users import NODE
 
 DATA_FOLDER = "/var/lib/kafka/data"
 START_COMMAND = "/etc/confluent/docker/run"
@@ -23,6 +26,8 @@ METRICS_PORT = 9404
 JMX_HOST = "localhost"
 """Where JMX sends its clients: they are on the Docker host itself."""
 
+_ON_NETWORK = {"CLIENT": 0, "APPS": SECURE}
+"""Those for applications on the Docker network, and which published ones are for the same."""
 _MIB = 1024 * 1024
 _AGENT_SETTINGS = DATA / "monitoring" / "agent.yaml"
 # Always started, so that monitoring is switched on and off without a restart of Kafka.
@@ -63,7 +68,7 @@ def environment(node: Node, topology: Topology, settings: Settings) -> dict[str,
         "node.id": str(node.id),
         "process.roles": ",".join(["broker"] * node.is_broker + ["controller"] * node.is_controller),
         "controller.quorum.voters": ",".join(topology.voters),
-        **listeners.of_node(node, topology),
+        **listener_properties(node, topology),
         "log.dirs": DATA_FOLDER,
         "log.cleaner.dedupe.buffer.size": str(level.cleaner_buffer_mib * _MIB),
         "auto.create.topics.enable": "false",
@@ -163,3 +168,87 @@ def start_command(node: Node, cluster: Topology, settings: Settings) -> tuple[st
         # collections that nobody removes.
         "EXTRA_ARGS=-name kafkaServer",
     )
+
+
+def listener_properties(node: Node, cluster: Topology) -> dict[str, str]:
+    """A node's own listeners, and which of them the nodes use among themselves, by Kafka's names."""
+    security, every = cluster.security, cluster.listeners_of(node)
+    controllers = [listener.name for listener in every if listener.of_controllers]
+    if SWITCH in (security.step, cluster.spread):
+        controllers.reverse()
+    found = {
+        "controller.listener.names": ",".join(controllers),
+        "listeners": ",".join(
+            f"{listener.name}://{listener.host}:{listener.port}"
+            for listener in every
+            if (node.is_controller if listener.of_controllers else node.is_broker)
+        ),
+        "listener.security.protocol.map": ",".join(f"{one.name}:{one.protocol}" for one in every),
+    }
+    if node.is_broker:
+        found["inter.broker.listener.name"] = "PEERS" if security.step in SWITCHED else "INTERNAL"
+        found["advertised.listeners"] = ",".join(
+            f"{listener.name}://{_advertised(listener, node, cluster)}"
+            for listener in every
+            if listener.port != HEALTH_PORT
+            # The active controller tells the others where it listens.
+            and (node.is_controller and listener.between_hosts if listener.of_controllers else True)
+        )
+    return found | _security_properties(security, every)
+
+
+def _advertised(listener: Listener, node: Node, cluster: Topology) -> str:
+    if listener.between_hosts and not listener.of_controllers:
+        # A broker that copies from another one tries only one address of a name, and gets this one anew each
+        # time that the other registers.
+        return f"{node.host.address}:{listener.port}"
+    outside = listener.outside
+    if outside is None and cluster.is_spread and listener.name in _ON_NETWORK:
+        outside = _ON_NETWORK[listener.name]  # its clients must find brokers on other hosts, too
+    if outside is None:
+        return f"{node.name}:{listener.port}"
+    return f"{node.advertised_host}:{node.external_port + outside}"
+
+
+def _security_properties(security: Security, every: tuple[Listener, ...]) -> dict[str, str]:
+    """What secure listeners need beside their names and ports; nothing for a plain cluster."""
+    if security.step == PLAIN:
+        return {}
+    found = {
+        "ssl.keystore.type": "PEM",
+        "ssl.truststore.type": "PEM",
+        # Renewed while a node runs, a certificate never reaches the quorum's own client. So what nodes show
+        # each other lasts, and only what applications see is renewed.
+        "ssl.keystore.location": f"{FOLDER}/{OWN_FILE}",
+        "ssl.truststore.location": f"{FOLDER}/{OWN_TRUST_FILE}",
+        "ssl.allow.san.changes": "true",
+        "ssl.allow.dn.changes": "true",
+        **{
+            f"listener.name.{name}.ssl.{store}.location": f"{FOLDER}/{file}"
+            for name in ("apps", "outside")
+            for store, file in (("keystore", CLIENTS_FILE), ("truststore", CLIENTS_TRUST_FILE))
+        },
+        **{
+            f"listener.name.{listener.name.lower()}.ssl.client.auth": "required"
+            for listener in every
+            if listener.needs_certificate
+        },
+    }
+    if security.has_users:
+        # Until the plain listeners are gone, whoever comes through them may do what was always allowed.
+        nobody = "" if security.step == DONE else ";User:ANONYMOUS"
+        found |= {
+            "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "super.users": f"User:{NODE}{nobody}",
+            "ssl.principal.mapping.rules": "RULE:^CN=([^,]+).*$/$1/,DEFAULT",
+        }
+    if security.profile == SCRAM:
+        login = "org.apache.kafka.common.security.scram.ScramLoginModule required;"
+        found |= {
+            "sasl.enabled.mechanisms": "SCRAM-SHA-512",
+            "listener.name.apps.scram-sha-512.sasl.jaas.config": login,
+            "listener.name.outside.scram-sha-512.sasl.jaas.config": login,
+            # Whoever was removed is out after so long.
+            "connections.max.reauth.ms": "300000",
+        }
+    return found

@@ -8,28 +8,22 @@ On a secured platform, pages have doors: each encrypts, and asks who comes where
 platform's own programs have a port of their own there, and show their certificate.
 """
 
-from __future__ import annotations
-
 import hashlib
-from collections.abc import Iterator
-from typing import TYPE_CHECKING, NamedTuple
+from collections.abc import Iterator, Mapping, Sequence
+from typing import NamedTuple
 
 from components.plan import listeners
-from components.plan.topology import is_proxied
+from components.plan.blueprint import Blueprint
+from components.plan.pages import Page
+from components.plan.service import Service
+from components.plan.topology import Node, Topology, is_proxied
 from messaging import ports
-from messaging.config.security import DONE, MTLS, PLAIN
+from messaging.config.hosts import Host
+from messaging.config.security import DONE, MTLS, PLAIN, Security
+from messaging.config.settings import Settings
 from messaging.naming import SCHEMA_REGISTRY
 from messaging.security.credentials import FOLDER as SECRETS
 from messaging.security.credentials import OWN_FILE, OWN_TRUST_FILE
-
-if TYPE_CHECKING:
-    from components.plan.blueprint import Blueprint
-    from components.plan.pages import Page
-    from components.plan.platform import Platform
-    from components.plan.topology import Node, Topology
-    from messaging.config.hosts import Host
-    from messaging.config.security import Security
-    from messaging.config.settings import Settings
 
 INSIDE_PORT = 9095
 """Bootstrap for applications on the Docker network."""
@@ -68,17 +62,18 @@ class Config(NamedTuple):
     version: str
 
 
-def render(planned: Platform, host: Host | None = None) -> Config:
-    """The configuration for what stands behind, on a host: the platform's first one unless given."""
-    settings, host = planned.settings, host or planned.settings.host
+def render(settings: Settings, cluster: Topology, services: Mapping[str, Service], host: Host) -> Config:
+    """Returns the configuration of a host's load balancer. ``services`` are by role."""
+    registries = services[SCHEMA_REGISTRY].containers
     parts = [_general(settings)]
     for secure in _WAYS.get(settings.security.step, (False, True)):
-        parts += _brokers(planned.topology, settings, secure=secure)
-    parts.append(_registry(planned, host))
-    if planned.topology.is_spread:
-        parts += (_between_hosts(planned, host), *_other_registry(planned, host))
+        parts += _brokers(cluster, settings, secure=secure)
+    parts.append(_registry(registries, host, settings))
+    if cluster.is_spread:
+        parts += (_between_hosts(cluster, services, host), *_other_registry(registries, host, settings))
     if settings.security.is_on:
-        parts += (_door(page, settings.security) for page in planned.pages if page.is_on(host))
+        pages = (page for service in services.values() for page in service.pages)
+        parts += (_door(page, settings.security) for page in pages if page.is_on(host))
     body = "\n".join(parts)
     version = hashlib.sha256((body + _statistics("")).encode()).hexdigest()[:16]
     return Config(text=body + "\n" + _statistics(version), version=version)
@@ -176,13 +171,13 @@ listen {node.name}{suffix}
 """
 
 
-def _registry(planned: Platform, host: Host) -> str:
+def _registry(registries: Sequence[Blueprint], host: Host, settings: Settings) -> str:
     """One registry serves everyone as long as it can: who has just written reads the same one."""
     # A request that failed is sent to the other one; shutting down sessions would end it first.
     watch = "check observe layer4 error-limit 1 on-error mark-down"
     servers = ""
-    for number, registry in enumerate(planned.containers_of(SCHEMA_REGISTRY)):
-        address, tls = _route(registry, host, planned.settings)
+    for number, registry in enumerate(registries):
+        address, tls = _route(registry, host, settings)
         servers += f"  server {registry.name} {address} {watch}{tls}{' backup' if number else ''}\n"
     return f"""\
 frontend registry
@@ -196,12 +191,11 @@ backend registries
 {_REGISTRIES}{servers}"""
 
 
-def _other_registry(planned: Platform, host: Host) -> Iterator[str]:
+def _other_registry(registries: Sequence[Blueprint], host: Host, settings: Settings) -> Iterator[str]:
     """Yields the route by which this host's registry forwards writes to the one on another host, if any."""
-    registries = planned.containers_of(SCHEMA_REGISTRY)
     others = [registry for registry in registries if registry.host.name != host.name]
     if len(others) == 1 < len(registries):
-        address, tls = _route(others[0], host, planned.settings)
+        address, tls = _route(others[0], host, settings)
         yield f"""\
 listen other-registry
   mode http
@@ -232,18 +226,17 @@ _REGISTRIES = """\
 """
 
 
-def _between_hosts(planned: Platform, host: Host) -> str:
+def _between_hosts(cluster: Topology, services: Mapping[str, Service], host: Host) -> str:
     """What load balancers and Prometheus of other hosts reach here: this host's registries and metrics."""
-    here = {blueprint.name for blueprint in planned.containers if blueprint.host.name == host.name}
-    registries = [one.name for one in planned.containers_of(SCHEMA_REGISTRY) if one.name in here]
+    containers = [blueprint for service in services.values() for blueprint in service.containers]
+    here = {blueprint.name for blueprint in containers if blueprint.host.name == host.name}
+    here |= {node.name for node in cluster.nodes if node.host.name == host.name}
+    registries = [registry.name for registry in services[SCHEMA_REGISTRY].containers if registry.name in here]
     addresses = [
-        address
-        for service in planned.services.values()
-        for some in service.metrics.values()
-        for address in some
+        address for service in services.values() for job in service.metrics.values() for address in job
     ]
     metrics = {name: address for address in addresses if (name := address.partition(":")[0]) in here}
-    tls = _OWN_TLS if planned.settings.security.is_on else ""
+    tls = _OWN_TLS if cluster.security.is_on else ""
     uses = "".join(f"  use_backend metrics-{name} if {{ path /metrics/{name} }}\n" for name in metrics)
     servers = "".join(f"  server {name} {name}:{ports.SCHEMA_REGISTRY} check\n" for name in registries)
     backends = "".join(

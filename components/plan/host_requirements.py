@@ -4,22 +4,18 @@ A claim is the preflight resource's inputs, as a state keeps them: numbers may h
 a host is done in :mod:`components.dynamic.preflight_facts`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
+from components.plan.platform import Platform
 from messaging import ports as numbers
+from messaging.config.hosts import Host
 from messaging.config.keys import LOCAL
 from messaging.naming import LOAD_BALANCER, Owner, data_volume
 from messaging.stack_engine import Finding, StackEngine, is_elsewhere, is_given_up
 
-if TYPE_CHECKING:
-    from components.plan.platform import Platform
-    from messaging.config.hosts import Host
-
-    Claim = Mapping[str, Any]
+Claim = Mapping[str, Any]
 
 _WILDCARDS = frozenset({"", "0.0.0.0", "::"})  # noqa: S104 - compared with, not bound to
 _CLOCK_WARNING_SECONDS = 1
@@ -33,7 +29,7 @@ class Port(NamedTuple):
     address: str
     number: int
 
-    def clashes(self, other: Port) -> bool:
+    def clashes(self, other: "Port") -> bool:
         """Whether the two cannot be bound at the same time."""
         everywhere = not _WILDCARDS.isdisjoint((self.address, other.address))
         return self.number == other.number and (everywhere or self.address == other.address)

@@ -17,7 +17,7 @@ def blueprint(node: Node, cluster: Topology, settings: Settings) -> Blueprint:
     proxied = topology.is_proxied(settings)
     published = {
         listener.port: node.external_port + listener.outside
-        for listener in listeners.of_host(node, cluster)
+        for listener in cluster.listeners_of(node)
         if listener.outside is not None
         and node.is_broker
         # In proxy mode, clients go through the load balancer; operators still reach brokers directly.
@@ -25,7 +25,7 @@ def blueprint(node: Node, cluster: Topology, settings: Settings) -> Blueprint:
     }
     published |= {
         listener.port: listener.port
-        for listener in listeners.of_host(node, cluster)
+        for listener in cluster.listeners_of(node)
         if listener.between_hosts and (node.is_controller if listener.of_controllers else node.is_broker)
     }
     jmx = {node.jmx_port: node.jmx_port}

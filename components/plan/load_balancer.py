@@ -52,7 +52,7 @@ def _balancer(host: Host, cluster: Topology, settings: Settings) -> Blueprint:
     )
 
 
-def before(pages: Iterable[Page], balancer: Service, settings: Settings) -> Service:
+def with_page_ports(pages: Iterable[Page], balancer: Service, settings: Settings) -> Service:
     """The load balancers with two encrypted ports for each web page: for people, and for the platform."""
     if not settings.security.is_on:
         return balancer

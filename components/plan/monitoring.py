@@ -2,10 +2,10 @@
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
-from typing import Any
 
-from components.plan import broker_properties, health_checks, login_files, monitoring_files, pages
+from components.plan import broker_properties, login_files, monitoring_files, pages
 from components.plan.blueprint import Blueprint
+from components.plan.health_checks import http_by_wget
 from components.plan.pages import Page
 from components.plan.service import Service
 from components.plan.topology import Topology
@@ -103,18 +103,10 @@ def address(settings: Settings) -> str:
 
 
 def _prometheus(
-    chosen: Monitoring,
-    config: str,
-    page: Page,
-    cluster: Topology,
-    settings: Settings,
+    chosen: Monitoring, config: str, page: Page, cluster: Topology, settings: Settings
 ) -> Blueprint:
-    return _blueprint(
-        "prometheus",
-        _PROMETHEUS,
-        "/-/ready",
-        cluster,
-        settings,
+    return replace(
+        _base("prometheus", "prometheus", http_by_wget(_PROMETHEUS, "/-/ready"), cluster, settings),
         memory_mib=chosen.memory_mib,
         entrypoint="/bin/prometheus",
         command=(
@@ -137,12 +129,8 @@ def _prometheus(
 
 def _alertmanager(chosen: Monitoring, page: Page, cluster: Topology, settings: Settings) -> Blueprint:
     receivers = chosen.receivers
-    return _blueprint(
-        "alertmanager",
-        _ALERTMANAGER,
-        "/-/ready",
-        cluster,
-        settings,
+    return replace(
+        _base("alertmanager", "alertmanager", http_by_wget(_ALERTMANAGER, "/-/ready"), cluster, settings),
         entrypoint="/bin/alertmanager",
         command=(
             "--config.file=/etc/alertmanager/alertmanager.yml",
@@ -165,12 +153,8 @@ def _alertmanager(chosen: Monitoring, page: Page, cluster: Topology, settings: S
 
 def _node_exporter(host: Host, cluster: Topology, settings: Settings) -> Blueprint:
     secured = settings.security.is_on
-    return _blueprint(
-        "node-exporter",
-        _NODE_EXPORTER,
-        "/",
-        cluster,
-        settings,
+    return replace(
+        _base("node-exporter", "nodeExporter", http_by_wget(_NODE_EXPORTER, "/"), cluster, settings),
         entrypoint="/bin/node_exporter",
         name=f"{_name('node-exporter', settings)}{host.suffix}",
         host=host,
@@ -188,12 +172,10 @@ def _kafka_exporter(cluster: Topology, settings: Settings) -> tuple[Blueprint, .
     login: Mapping[str, str] = {}
     if settings.existing:
         arguments, login = (f"@{login_files.EXPORTER}",), login_files.of_exporter(settings.existing)
-    exporter = _blueprint(
-        "kafka-exporter",
-        _KAFKA_EXPORTER,
-        "/healthz",
-        cluster,
-        settings,
+    exporter = replace(
+        _base(
+            "kafka-exporter", "kafkaExporter", http_by_wget(_KAFKA_EXPORTER, "/healthz"), cluster, settings
+        ),
         command=(
             *arguments,
             "--concurrent.enable",  # without it, one group's lag is missing from some scrapes
@@ -209,12 +191,8 @@ def _grafana(cluster: Topology, settings: Settings) -> tuple[Blueprint, ...]:
     """None where there is no image."""
     if "grafana" not in settings.images.monitoring:
         return ()
-    grafana = _blueprint(
-        "grafana",
-        _GRAFANA,
-        "/api/health",
-        cluster,
-        settings,
+    grafana = replace(
+        _base("grafana", "grafana", http_by_wget(_GRAFANA, "/api/health"), cluster, settings),
         memory_mib=_GRAFANA_MIB,
         environment=_GRAFANA_SETTINGS,
         files={
@@ -240,17 +218,14 @@ def _name(kind: str, settings: Settings) -> str:
     return settings.owner.name(f"{kind}{settings.level.suffix}")
 
 
-def _blueprint(
-    kind: str, port: int, health_path: str, cluster: Topology, settings: Settings, **more: Any
-) -> Blueprint:
-    first, _, second = kind.partition("-")
-    given: dict[str, Any] = {
-        "name": _name(kind, settings),
-        "role": MONITORING,
-        "image": settings.images.monitoring[first + second.title()],  # `nodeExporter` for a node-exporter
-        "network": cluster.network,
-        "host": pages.host(settings),
-        "health": health_checks.http_by_wget(port, health_path),
-        "memory_mib": _SMALL_MIB,
-    }
-    return Blueprint(**given | more)
+def _base(kind: str, image: str, health: tuple[str, ...], cluster: Topology, settings: Settings) -> Blueprint:
+    """Returns what all monitoring containers have in common. ``image`` is a key of ``messaging:images``."""
+    return Blueprint(
+        name=_name(kind, settings),
+        role=MONITORING,
+        image=settings.images.monitoring[image],
+        network=cluster.network,
+        host=pages.host(settings),
+        health=health,
+        memory_mib=_SMALL_MIB,
+    )

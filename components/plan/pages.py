@@ -1,7 +1,7 @@
-"""The web pages of a platform, and how they are reached from beyond the Docker network. Pure.
+"""The web pages of a platform, and their addresses outside the Docker network.
 
-On a secured platform, its load balancer has an encrypted port for each (:mod:`components.plan.haproxy_config`). On
-the Docker network, and on the host of a platform without a load balancer, pages ask nobody for a login.
+On a secured platform, the load balancer has a TLS port for each page. Pages require no login on the Docker
+network, or on the host of a platform without a load balancer.
 """
 
 from dataclasses import dataclass, replace

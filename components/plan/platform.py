@@ -4,15 +4,23 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import Any
 
-from components.plan import kafka_cluster, kafka_ui, listeners, load_balancer, schema_registry, topology
-from components.plan import monitoring as monitoring_plan
+from components.plan import (
+    haproxy_config,
+    kafka_cluster,
+    kafka_ui,
+    listeners,
+    load_balancer,
+    monitoring,
+    schema_registry,
+    topology,
+)
 from components.plan.blueprint import Blueprint
 from components.plan.broker_properties import JMX_HOST
 from components.plan.pages import Page, are_behind_balancer
 from components.plan.service import Service
 from components.plan.topology import Topology
 from messaging import ports
-from messaging.config.settings import Settings
+from messaging.config.settings import RegistryAccess, Settings
 from messaging.naming import LOAD_BALANCER, MONITORING, SCHEMA_REGISTRY, UI
 from messaging.security.credentials import Login
 from messaging.streams import model, topics
@@ -82,12 +90,33 @@ class Platform:
             kafka = {"bootstrapServers": addresses, "brokers": brokers}
         return {
             **kafka,
-            **{page.output: page.url(settings) for page in self.pages if page.output},
+            **self.page_urls,
             **({"schemaRegistryUrls": ",".join(self._registries())} if settings.other_hosts else {}),
             "jmx": ",".join(f"{JMX_HOST}:{node.jmx_port}" for node in self.topology.nodes),
             "clusterId": self.topology.cluster_id,
             "topics": [topic.name for topic in self.topics],
         }
+
+    @property
+    def page_urls(self) -> dict[str, str]:
+        """The URLs of the web pages, by output name."""
+        return {page.output: page.url(self.settings) for page in self.pages if page.output}
+
+    @property
+    def haproxy_configs(self) -> dict[str, haproxy_config.Config]:
+        """The configuration of each load balancer, by container name."""
+        return {
+            balancer.name: haproxy_config.render(self.settings, self.topology, self.services, balancer.host)
+            for balancer in self.containers_of(LOAD_BALANCER)
+        }
+
+    @property
+    def registry_access(self) -> RegistryAccess:
+        """How Pulumi reaches the Schema Registry."""
+        login = self.login if are_behind_balancer(self.settings) else None
+        return self.settings.registry_access or RegistryAccess(
+            url=self.own_urls["schemaRegistryUrl"], login=login
+        )
 
     def _registries(self, *, own: bool = False) -> Iterator[str]:
         """Where applications, or the platform's own programs, find a registry on any of several hosts."""
@@ -131,11 +160,11 @@ def plan(settings: Settings, catalogue: Catalogue) -> Platform:
 
 def _services(cluster: Topology, settings: Settings) -> dict[str, Service]:
     services = {role: made for role, make in SERVICES.items() if (made := make(settings, cluster))}
-    if monitoring := monitoring_plan.service(settings, cluster, services.values()):
-        services[MONITORING] = monitoring
+    if watcher := monitoring.service(settings, cluster, services.values()):
+        services[MONITORING] = watcher
     if LOAD_BALANCER in services:
         pages = [page for service in services.values() for page in service.pages]
-        services[LOAD_BALANCER] = load_balancer.before(pages, services[LOAD_BALANCER], settings)
+        services[LOAD_BALANCER] = load_balancer.with_page_ports(pages, services[LOAD_BALANCER], settings)
     return services
 
 

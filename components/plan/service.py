@@ -4,18 +4,13 @@ The load balancer's encrypted ports, the stack's outputs, Prometheus' targets an
 it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
 
+from components.plan.blueprint import Blueprint
+from components.plan.pages import Page
 from messaging.security.credentials import FOLDER, OWN_FILE, OWN_TRUST_FILE
-
-if TYPE_CHECKING:
-    from components.plan.blueprint import Blueprint
-    from components.plan.pages import Page
-    from messaging.streams.rights import Rule
+from messaging.streams.rights import Rule
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

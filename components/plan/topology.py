@@ -77,13 +77,13 @@ class Topology:
     @property
     def external_bootstrap(self) -> tuple[str, ...]:
         """The brokers' own addresses for clients outside the Docker network."""
-        return self._published(listeners.SECURE if self.security.is_on else 0)
+        return self.published(listeners.SECURE if self.security.is_on else 0)
 
     @property
     def service_bootstrap(self) -> tuple[str, ...]:
         """Where the platform's own services begin."""
         if self.is_spread:  # there is no Docker network over all hosts
-            return self._published(listeners.OPERATOR if self._above else 0)
+            return self.published(listeners.OPERATOR if self._above else 0)
         if not self._above:
             return tuple(f"{node.name}:{listeners.CLIENT_PORT}" for node in self.brokers)
         return tuple(
@@ -101,7 +101,14 @@ class Topology:
         """What the ports that are in use are above the plain ones."""
         return listeners.SECURE if self.security.step in SWITCHED else 0
 
-    def _published(self, above: int) -> tuple[str, ...]:
+    def listeners_of(self, node: Node) -> tuple[listeners.Listener, ...]:
+        """Returns the listeners that a node would have as both broker and controller."""
+        if self.spread == PLAIN:
+            return listeners.listeners(self.security)
+        return tuple(listeners.between_hosts(self.security, self.spread, node.peer_port, node.voter_port))
+
+    def published(self, above: int) -> tuple[str, ...]:
+        """Returns the brokers' published addresses, with ``above`` added to each plaintext port."""
         return tuple(f"{node.advertised_host}:{node.external_port + above}" for node in self.brokers)
 
 

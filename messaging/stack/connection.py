@@ -18,8 +18,10 @@ from messaging.cli.output import options
 from messaging.errors import CommandError
 from messaging.kafka.protocol import AccessError, Address, NodeError, enter_first
 from messaging.stack import project
-from messaging.stack.project import Platform as Platform  # noqa: PLC0414
-from messaging.stack.project import unknown as unknown  # noqa: PLC0414
+from messaging.stack.project import (
+    Platform,  # noqa: PLC0414
+    unknown,  # noqa: PLC0414
+)
 
 if TYPE_CHECKING:
     from messaging.admin.groups import GroupLag

@@ -60,7 +60,7 @@ def test_it_takes_up_a_configuration_whose_names_nobody_knows(network: Any, prod
         volumes=[haproxy_config.FOLDER],
         detach=True,
     )
-    config = haproxy_config.render(platform.plan(prod, Catalogue(streams=())))
+    (config,) = platform.plan(prod, Catalogue(streams=())).haproxy_configs.values()
     wanted = {
         "container": balancer.name,
         "dockerHost": "",

@@ -4,8 +4,7 @@ from dataclasses import replace
 
 import pulumi_kafka as kafka
 
-from components.event_stream import StreamCatalogue, make_streams
-from components.target import Target
+from components.event_stream import StreamCatalogue, Target, make_streams
 from messaging.config.settings import RegistryAccess
 from messaging.streams import catalogue
 from messaging.streams.model import Catalogue

@@ -2,7 +2,7 @@
 
 import pytest
 
-from components.plan import hosts_file, listeners, platform, topology
+from components.plan import broker_properties, hosts_file, platform, topology
 from messaging.streams.model import Catalogue
 from tests.unit.configured import refusal
 
@@ -42,7 +42,9 @@ def test_a_node_that_moves_changes_nothing_for_the_others(production):
 @pytest.mark.parametrize(("security", "listener"), [(TLS, "PEERS"), ({}, "INTERNAL")])
 def test_a_broker_tells_the_others_on_which_host_it_is(production, security, listener):
     cluster = topology.plan(production(security=security, overrides=PLAIN_NETWORK))
-    advertised = listeners.of_node(cluster.nodes[1], cluster)["advertised.listeners"].split(",")
+    advertised = broker_properties.listener_properties(cluster.nodes[1], cluster)[
+        "advertised.listeners"
+    ].split(",")
 
     (address,) = (one.partition("://")[2] for one in advertised if one.startswith(f"{listener}://"))
     assert address.startswith("10.0.0.2:")

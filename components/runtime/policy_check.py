@@ -20,7 +20,7 @@ from google.protobuf import empty_pb2, json_format
 from pulumi.runtime import settings
 from pulumi.runtime.proto import analyzer_pb2, analyzer_pb2_grpc
 
-from components.sdk_tuning import is_mocked
+from components.runtime.sdk_tuning import is_mocked
 from messaging.config.settings import Settings
 from messaging.documents import load_json
 from messaging.text import read_text

@@ -6,7 +6,7 @@ import pulumi
 import pytest
 from pulumi.runtime import stack
 
-from components import sdk_tuning
+from components.runtime import sdk_tuning
 
 
 def run(program):

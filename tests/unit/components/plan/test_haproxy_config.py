@@ -11,7 +11,8 @@ from messaging.streams.model import Catalogue
 
 
 def render(settings):
-    return haproxy_config.render(platform.plan(settings, Catalogue(streams=())))
+    planned = platform.plan(settings, Catalogue(streams=()))
+    return haproxy_config.render(settings, planned.topology, planned.services, settings.host)
 
 
 @pytest.fixture
@@ -87,8 +88,11 @@ def test_on_several_hosts_each_registry_reaches_the_other_at_the_address_that_it
 
     for follower, leader in permutations(planned.containers_of("schema-registry")):
         near, far = balancers[follower.host.name], balancers[leader.host.name]
-        route = section(haproxy_config.render(planned, near.host).text, "other-registry")
-        there = haproxy_config.render(planned, far.host).text
+        route = section(
+            haproxy_config.render(planned.settings, planned.topology, planned.services, near.host).text,
+            "other-registry",
+        )
+        there = haproxy_config.render(planned.settings, planned.topology, planned.services, far.host).text
         assert leader.environment["SCHEMA_REGISTRY_HOST_NAME"] == near.name
         assert f"bind :{leader.environment['SCHEMA_REGISTRY_HOST_PORT']}\n" in route
         assert int(leader.environment["SCHEMA_REGISTRY_HOST_PORT"]) not in near.ports

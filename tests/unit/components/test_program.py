@@ -5,7 +5,7 @@ from pathlib import Path
 
 from messaging.naming import LABEL_PREFIX
 
-PROJECT = Path(__file__).resolve().parents[2]
+PROJECT = Path(__file__).resolve().parents[3]
 STACK_TYPE = "pulumi:pulumi:Stack"
 DOCKER_KINDS = ("container:Container", "network:Network", "volume:Volume")
 

@@ -5,7 +5,7 @@ from contextlib import ExitStack
 
 import pulumi
 
-from components.sdk_tuning import is_mocked
+from components.runtime.sdk_tuning import is_mocked
 from messaging import engine_ping
 from messaging.docker_engine import address_of
 

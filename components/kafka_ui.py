@@ -1,0 +1,15 @@
+"""KafkaUI: the web page that shows topics, messages, consumer groups and schemas."""
+
+import pulumi
+
+from components.container import ServiceArgs
+
+
+class KafkaUI(pulumi.ComponentResource):
+    """Kafka UI or the project's console. Both read the same environment variables."""
+
+    def __init__(self, name: str, args: ServiceArgs, opts: pulumi.ResourceOptions) -> None:
+        super().__init__("messaging:index:KafkaUI", name, None, opts)
+        (blueprint,) = args.service.containers
+        args.container(f"{name}-container", blueprint, parent=self)
+        self.register_outputs({"url": args.url})

@@ -1,0 +1,40 @@
+"""LoadBalancer: HAProxy in front of the brokers, the Schema Registries and the web pages."""
+
+from collections.abc import Mapping
+
+import pulumi
+
+from components.container import ServiceArgs
+from components.dynamic.haproxy import LoadBalancerConfig
+from components.plan.haproxy_config import FILE, VERSION_PATH, Config
+from messaging import ports
+
+
+class LoadBalancer(pulumi.ComponentResource):
+    """One HAProxy on each host. It may start before its backends, and reloads its configuration in place."""
+
+    ready: list[LoadBalancerConfig]
+    """Resources that connect through the load balancer depend on these."""
+
+    def __init__(
+        self, name: str, args: ServiceArgs, configs: Mapping[str, Config], opts: pulumi.ResourceOptions
+    ) -> None:
+        """Declares the containers. ``configs`` maps each container's name to its configuration."""
+        super().__init__("messaging:index:LoadBalancer", name, None, opts)
+        self.ready = []
+        for blueprint in args.service.containers:
+            prefix, config = f"{name}{blueprint.host.suffix}", configs[blueprint.name]
+            proxy = args.container(
+                f"{prefix}-container", blueprint, parent=self, data=f"{name}-config-volume"
+            )
+            inputs = {
+                **blueprint.reference,
+                "containerId": proxy.id,
+                "path": FILE,
+                "config": config.text,
+                "version": config.version,
+                "versionUrl": f"http://127.0.0.1:{ports.STATISTICS}{VERSION_PATH}",
+            }
+            options = pulumi.ResourceOptions(parent=self)
+            self.ready.append(LoadBalancerConfig(f"{prefix}-config", inputs, options))
+        self.register_outputs({"containerName": args.service.containers[0].name})

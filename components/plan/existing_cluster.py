@@ -1,0 +1,52 @@
+"""Plans the topics in a cluster that somebody else runs, and the UI and monitoring beside it."""
+
+from dataclasses import replace
+
+from components.plan import kafka_ui, monitoring, topology
+from components.plan.platform import Platform
+from messaging.config.existing_cluster import ExistingCluster
+from messaging.config.settings import Settings
+from messaging.errors import MessagingError
+from messaging.naming import MONITORING, UI
+from messaging.streams import topics
+from messaging.streams.model import Catalogue, Topic
+
+_MAX_BROKERS = 2**15
+"""Stands for the unknown number of brokers. The cluster's identity checks the replication factors."""
+
+
+def plan(settings: Settings, existing: ExistingCluster, catalogue: Catalogue) -> Platform:
+    """Returns a platform without Kafka nodes."""
+    if settings.registry_access is None and catalogue.subjects:
+        raise MessagingError(
+            "messaging:schemaRegistry.url is missing: the registry for the schemas of "
+            "schemas/streams.yaml. Topics under `topics` there need none"
+        )
+    level = settings.level
+    promises = topics.Promises(
+        brokers=_MAX_BROKERS,
+        replication_factor=level.replication_factor,
+        min_insync_replicas=level.min_insync_replicas,
+        is_durable=level.durable,
+        has_other_topics=True,
+    )
+    streams = {
+        stream: tuple(_without_fixed_settings(topic, existing) for topic in group)
+        for stream, group in topics.plan(catalogue.entries, settings.environment, promises).items()
+    }
+    names = [topic.name for group in streams.values() for topic in group]
+    if unknown := [name for name in existing.adopted if name not in names]:
+        raise MessagingError(
+            f"messaging:kafka.adopt has topics that are not in schemas/streams.yaml: {', '.join(unknown)}. "
+            "Write their entries first, or take the names out of the list"
+        )
+    no_nodes = replace(topology.plan(settings), nodes=())
+    services = {UI: kafka_ui.service(settings, no_nodes)} if settings.ui_product else {}
+    if service := monitoring.service(settings, no_nodes, services.values(), names):
+        services[MONITORING] = service
+    return Platform(settings=settings, topology=no_nodes, nodes=(), services=services, streams=streams)
+
+
+def _without_fixed_settings(topic: Topic, existing: ExistingCluster) -> Topic:
+    config = {name: value for name, value in topic.config.items() if name not in existing.without}
+    return replace(topic, config=config)

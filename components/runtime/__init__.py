@@ -1,0 +1,1 @@
+"""Adjusts how Pulumi runs the program. Nothing here is a component."""
