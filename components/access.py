@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 import pulumi
 import pulumi_kafka as kafka
 
+from messaging import tokens
 from messaging.config.security import SCRAM
 
 if TYPE_CHECKING:
@@ -39,9 +40,7 @@ class Users(pulumi.ComponentResource):
         rules: Iterable[Rule],
     ) -> None:
         """Declares them; ``own`` are the rules of the platform's services, ``rules`` those of all others."""
-        super().__init__(
-            "messaging:index:Users", name, None, pulumi.ResourceOptions(providers=[cluster.provider])
-        )
+        super().__init__(tokens.USERS, name, None, pulumi.ResourceOptions(providers=[cluster.provider]))
         options = pulumi.ResourceOptions(parent=self, deleted_with=cluster.identity)
         made = {rule: _acl(rule, f"User:{rule.user}", options) for rule in (*own, *rules)}
         self.service_acls = [made[rule] for rule in own]
@@ -61,7 +60,7 @@ class Rights(pulumi.ComponentResource):
     """What the catalogue allows services, as ACLs. `pulumi destroy` removes them."""
 
     def __init__(self, name: str, cluster: ExistingCluster, existing: Cluster, rules: Sequence[Rule]) -> None:
-        super().__init__("messaging:index:Rights", name, None, pulumi.ResourceOptions(parent=cluster))
+        super().__init__(tokens.RIGHTS, name, None, pulumi.ResourceOptions(parent=cluster))
         inside = pulumi.ResourceOptions(parent=self, provider=cluster.provider)
         # Where a topic without rules is open, its first rule shuts out everybody else, this program, too.
         own = [

@@ -18,7 +18,7 @@ from components.plan.blueprint import Blueprint
 from components.plan.haproxy_config import OPERATORS_FILE, USERS_FILE
 from components.plan.listeners import CLIENTS_FILE, CLIENTS_TRUST_FILE, OPERATOR, SECURE
 from components.plan.platform import Platform
-from messaging import ports
+from messaging import ports, tokens
 from messaging.config.security import MTLS
 from messaging.errors import MessagingError
 from messaging.naming import LOAD_BALANCER, MONITORING, SECRETS
@@ -54,7 +54,7 @@ class Certificates(pulumi.ComponentResource):
 
     def __init__(self, name: str, planned: Platform, users: Iterable[str], hosts: DockerHosts) -> None:
         """Declares the certificates of all containers, and a login for each of ``users``."""
-        super().__init__("messaging:index:Certificates", name, None, hosts.options)
+        super().__init__(tokens.CERTIFICATES, name, None, hosts.options)
         self._providers = hosts.providers
         self._planned, self._below, self.files = planned, pulumi.ResourceOptions(parent=self), []
         self._security, self.profile = planned.settings.security, planned.settings.security.profile

@@ -12,6 +12,7 @@ import pulumi_docker as docker
 
 from components.plan.blueprint import Blueprint, arguments, label_list
 from components.plan.service import Service
+from messaging import tokens
 from messaging.config.settings import Settings
 from messaging.naming import DATA, Owner
 
@@ -62,7 +63,7 @@ class OtherService(pulumi.ComponentResource):
     """A service without a component of its own. No other resource depends on it."""
 
     def __init__(self, name: str, args: ServiceArgs, opts: pulumi.ResourceOptions) -> None:
-        super().__init__("messaging:index:Service", name, None, opts)
+        super().__init__(tokens.SERVICE, name, None, opts)
         args.all_containers(name, parent=self)
         self.register_outputs({})
 
@@ -139,4 +140,4 @@ class RetainedVolume(pulumi.ComponentResource):
     """
 
     def __init__(self, name: str, parent: pulumi.Resource) -> None:
-        super().__init__("messaging:index:RetainedVolume", name, None, pulumi.ResourceOptions(parent=parent))
+        super().__init__(tokens.RETAINED_VOLUME, name, None, pulumi.ResourceOptions(parent=parent))

@@ -19,6 +19,7 @@ from components.plan import hosts_file
 from components.plan.blueprint import label_list
 from components.plan.host_requirements import claim, images
 from components.runtime import absent_engine, sdk_tuning
+from messaging import tokens
 from messaging.config.keys import LOCAL
 from messaging.config.security import PLAIN
 from messaging.docker_engine import ssh_options
@@ -50,7 +51,7 @@ class DockerHost(pulumi.ComponentResource):
         self, name: str, planned: Platform, host: Host, depends_on: Sequence[pulumi.Resource] = ()
     ) -> None:
         tolerant = pulumi.ResourceOptions(transformations=absent_engine.transformations(host.engine))
-        super().__init__("messaging:index:DockerHost", name, None, tolerant)
+        super().__init__(tokens.DOCKER_HOST, name, None, tolerant)
         settings = planned.settings
         waiting = pulumi.ResourceOptions(parent=self, depends_on=depends_on)
         self.preflight = preflight = Preflight(f"{name}-preflight", _preflight(planned, host), waiting)
@@ -85,7 +86,7 @@ class NodeNames(pulumi.ComponentResource):
     """With all hosts of each node, for nodes that are yet to move."""
 
     def __init__(self, name: str, planned: Platform, host: Host, parent: DockerHost) -> None:
-        super().__init__("messaging:index:NodeNames", name, None, pulumi.ResourceOptions(parent=parent))
+        super().__init__(tokens.NODE_NAMES, name, None, pulumi.ResourceOptions(parent=parent))
         cluster, settings = planned.topology, planned.settings
         called = hosts_file.volume(cluster)
         kept = volume(f"{name}-volume", called, settings.owner, NAMES, parent=self, provider=parent.provider)

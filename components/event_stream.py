@@ -12,6 +12,7 @@ from components.dynamic.provider import PREVIEWING
 from components.dynamic.subject import Subject, wanted_inputs
 from components.dynamic.topics import TopicCheck
 from components.kafka_cluster import KafkaCluster
+from messaging import tokens
 from messaging.config.settings import RegistryAccess
 from messaging.naming import THROTTLES
 from messaging.streams import model
@@ -59,7 +60,7 @@ class EventStream(pulumi.ComponentResource):
         about: dict[str, Any] = {"owner": args.stream.owner, "purpose": args.stream.purpose}
         if has_fewer_queues(args.stream):
             about["queues"] = queue_classes(args.stream)
-        super().__init__("messaging:index:EventStream", name, about, opts)
+        super().__init__(tokens.EVENT_STREAM, name, about, opts)
         target = args.target
         checks = []
         if args.cluster:
@@ -123,7 +124,7 @@ class SharedTypes(pulumi.ComponentResource):
     """What a schema that references any of them depends on."""
 
     def __init__(self, name: str, types: Sequence[model.Subject], target: Target) -> None:
-        super().__init__("messaging:index:SharedTypes", name)
+        super().__init__(tokens.SHARED_TYPES, name)
         self.registered = []
         for subject in types:
             options = pulumi.ResourceOptions(
@@ -147,7 +148,7 @@ class StreamCatalogue(pulumi.ComponentResource):
     def __init__(
         self, name: str, catalogue: model.Catalogue, registry: RegistryAccess, *, is_external: bool = False
     ) -> None:
-        super().__init__("messaging:index:StreamCatalogue", name)
+        super().__init__(tokens.STREAM_CATALOGUE, name)
         streams = [entry.name for entry in catalogue.entries]
         inputs = registry.to_inputs() | {
             "streams": streams,

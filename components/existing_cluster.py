@@ -7,6 +7,7 @@ import pulumi_kafka as kafka
 
 from components.dynamic.existing import ExistingIdentity, login_inputs
 from components.plan.platform import Platform
+from messaging import tokens
 from messaging.config.existing_cluster import ExistingCluster as Cluster
 from messaging.security import aws
 from messaging.security.credentials import PasswordAccount
@@ -26,7 +27,7 @@ class ExistingCluster(pulumi.ComponentResource):
     def __init__(
         self, name: str, cluster: Cluster, plan: Platform, catalogue: Catalogue, *, after: pulumi.Resource
     ) -> None:
-        super().__init__("messaging:index:ExistingCluster", name)
+        super().__init__(tokens.EXISTING_CLUSTER, name)
         entries, environment = catalogue.entries, plan.settings.environment
         inputs = {
             "brokers": cluster.brokers,

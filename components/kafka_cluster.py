@@ -20,6 +20,7 @@ from components.dynamic.provider import FROM_SITE, PREVIEWING
 from components.plan import broker_properties
 from components.plan.blueprint import arguments, built_from
 from components.plan.listeners import OPERATOR
+from messaging import tokens
 from messaging.config.keys import COMBINED, DEDICATED, LOCAL
 from messaging.config.security import SWITCHED
 from messaging.kafka.release import kafka_release
@@ -68,7 +69,7 @@ class KafkaCluster(pulumi.ComponentResource):
     """The cluster's id and the brokers' addresses, as inputs for dynamic resources."""
 
     def __init__(self, name: str, args: KafkaClusterArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        super().__init__("messaging:index:KafkaCluster", name, None, opts)
+        super().__init__(tokens.KAFKA_CLUSTER, name, None, opts)
         nodes = _node_inputs(args)
         brokers = [node for node in nodes if node["broker"]]
         self.connection_inputs = {"clusterId": args.topology.cluster_id, "nodes": _addresses(brokers)}
@@ -154,7 +155,7 @@ class KafkaNode(pulumi.ComponentResource):
         depends_on: Sequence[pulumi.Resource],
         provider: docker.Provider | None = None,
     ) -> None:
-        super().__init__("messaging:index:KafkaNode", name, None, pulumi.ResourceOptions(parent=cluster))
+        super().__init__(tokens.KAFKA_NODE, name, None, pulumi.ResourceOptions(parent=cluster))
         own = pulumi.ResourceOptions(parent=self, depends_on=depends_on, deleted_with=cluster.identity)
         self.container = container(
             f"{name}-container",

@@ -3,13 +3,14 @@
 import pulumi
 
 from components.container import ServiceArgs
+from messaging import tokens
 
 
 class KafkaUI(pulumi.ComponentResource):
     """Kafka UI or the project's console. Both read the same environment variables."""
 
     def __init__(self, name: str, args: ServiceArgs, opts: pulumi.ResourceOptions) -> None:
-        super().__init__("messaging:index:KafkaUI", name, None, opts)
+        super().__init__(tokens.KAFKA_UI, name, None, opts)
         (blueprint,) = args.service.containers
         args.container(f"{name}-container", blueprint, parent=self)
         self.register_outputs({"url": args.url})

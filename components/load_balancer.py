@@ -7,7 +7,7 @@ import pulumi
 from components.container import ServiceArgs
 from components.dynamic.haproxy import LoadBalancerConfig
 from components.plan.haproxy_config import FILE, VERSION_PATH, Config
-from messaging import ports
+from messaging import ports, tokens
 
 
 class LoadBalancer(pulumi.ComponentResource):
@@ -20,7 +20,7 @@ class LoadBalancer(pulumi.ComponentResource):
         self, name: str, args: ServiceArgs, configs: Mapping[str, Config], opts: pulumi.ResourceOptions
     ) -> None:
         """Declares the containers. ``configs`` maps each container's name to its configuration."""
-        super().__init__("messaging:index:LoadBalancer", name, None, opts)
+        super().__init__(tokens.LOAD_BALANCER, name, None, opts)
         self.ready = []
         for blueprint in args.service.containers:
             prefix, config = f"{name}{blueprint.host.suffix}", configs[blueprint.name]

@@ -3,12 +3,13 @@
 import pulumi
 
 from components.container import ServiceArgs
+from messaging import tokens
 
 
 class Monitoring(pulumi.ComponentResource):
     """The monitoring containers. They keep their data on volumes, and no other resource depends on them."""
 
     def __init__(self, name: str, args: ServiceArgs, opts: pulumi.ResourceOptions) -> None:
-        super().__init__("messaging:index:Monitoring", name, None, opts)
+        super().__init__(tokens.MONITORING, name, None, opts)
         args.all_containers(name, parent=self)
         self.register_outputs({})

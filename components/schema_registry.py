@@ -5,6 +5,7 @@ import pulumi_docker as docker
 
 from components.container import ServiceArgs
 from components.dynamic.healthy import ContainerHealthy
+from messaging import tokens
 
 
 class SchemaRegistry(pulumi.ComponentResource):
@@ -17,7 +18,7 @@ class SchemaRegistry(pulumi.ComponentResource):
     """They answer seconds after their start; whoever registers something depends on them."""
 
     def __init__(self, name: str, args: ServiceArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        super().__init__("messaging:index:SchemaRegistry", name, None, opts)
+        super().__init__(tokens.SCHEMA_REGISTRY, name, None, opts)
         blueprints = args.service.containers
         self.containers, before = [], list(args.depends_on)
         for number, blueprint in enumerate(blueprints, start=1):

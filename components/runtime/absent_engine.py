@@ -6,7 +6,7 @@ from contextlib import ExitStack
 import pulumi
 
 from components.runtime.sdk_tuning import is_mocked
-from messaging import engine_ping
+from messaging import engine_ping, tokens
 from messaging.docker_engine import address_of
 
 _PING_SECONDS = 15
@@ -22,7 +22,7 @@ def transformations(engine: str) -> list[pulumi.ResourceTransformation]:
     inputs = {"host": _stand_in(engine)} if is_preview else {"disable_docker_daemon_check": "true"}
 
     def transform(args: pulumi.ResourceTransformationArgs) -> pulumi.ResourceTransformationResult | None:
-        if args.type_ != "pulumi:providers:docker":
+        if args.type_ != tokens.DOCKER_PROVIDER:
             return None
         return pulumi.ResourceTransformationResult({**args.props, **inputs}, args.opts)
 

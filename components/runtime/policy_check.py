@@ -21,6 +21,7 @@ from pulumi.runtime import settings
 from pulumi.runtime.proto import analyzer_pb2, analyzer_pb2_grpc
 
 from components.runtime.sdk_tuning import is_mocked
+from messaging import tokens
 from messaging.config.settings import Settings
 from messaging.documents import load_json
 from messaging.text import read_text
@@ -123,9 +124,7 @@ class _CheckingMonitor:
     def RegisterResource(self, request: Any) -> Any:  # noqa: N802 - the protocol's name
         """Checks a resource, and passes it on."""
         parent_type = request.parent.split("::")[2] if request.parent else ""
-        types = (
-            request.type if parent_type in {"", "pulumi:pulumi:Stack"} else f"{parent_type}${request.type}"
-        )
+        types = request.type if parent_type in {"", tokens.STACK} else f"{parent_type}${request.type}"
         resource = {
             "type": request.type,
             "name": request.name,
@@ -142,7 +141,7 @@ class _CheckingMonitor:
         }
         self._ask(self._pack.Analyze, analyzer_pb2.AnalyzeRequest(**resource), request.name)
         response = self._monitor.RegisterResource(request)
-        if request.type.endswith(":ExistingIdentity") and response.object.fields:
+        if request.type == tokens.EXISTING_IDENTITY and response.object.fields:
             # Its provider adds the cluster's settings to the inputs. It changes nothing in the cluster.
             resource["properties"] = response.object
             self._ask(self._pack.Analyze, analyzer_pb2.AnalyzeRequest(**resource), request.name)

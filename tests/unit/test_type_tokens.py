@@ -13,6 +13,7 @@ from pulumi.dynamic import Resource, ResourceProvider
 from pulumi.dynamic.dynamic import serialize_provider
 
 import components
+from messaging import tokens
 
 Base = TypeVar("Base")
 
@@ -96,7 +97,7 @@ def token_in_source(component):
     source = ast.parse(inspect.getsource(component))
     for node in ast.walk(source):
         if isinstance(node, ast.Call) and ast.unparse(node.func) == "super().__init__":
-            return str(ast.literal_eval(node.args[0]))
+            return getattr(tokens, node.args[0].attr)
     raise AssertionError(f"{component.__name__} does not call its base's constructor")
 
 
