@@ -2,42 +2,21 @@
 
 import json
 import os
-import re
-import socketserver
 import tempfile
-import threading
-from http.server import BaseHTTPRequestHandler
 
 import pytest
 
+from tests.fakes import docker_api
 from tests.support.engines import plain_pulumi, resources
 
-
-class EmptyEngine(BaseHTTPRequestHandler):
-    """A Docker engine that has nothing. tests/hosts/test_another_engine.py has a real one."""
-
-    def do_GET(self):
-        answers = {
-            "/_ping": "OK",
-            "/version": {"ApiVersion": "1.41"},
-            "/info": {"ID": "another"},
-            "/containers/json": [],
-            "/networks": [],
-            "/volumes": {"Volumes": []},
-        }
-        path = re.sub(r"^/v[\d.]+|\?.*", "", self.path)
-        self.send_response(200 if path in answers else 404)
-        self.end_headers()
-        self.wfile.write(json.dumps(answers.get(path, {"message": "no such object"})).encode())
-
-    def do_DELETE(self):
-        self.do_GET()
-
-    def do_POST(self):
-        self.do_GET()
-
-    def log_message(self, *_):
-        pass
+EMPTY_ENGINE = {
+    "/_ping": b"OK",
+    "/info": {"ID": "another"},
+    "/containers/json": [],
+    "/networks": [],
+    "/volumes": {"Volumes": []},
+}
+"""tests/hosts/test_another_engine.py has a real one."""
 
 
 @pytest.fixture
@@ -45,11 +24,9 @@ def elsewhere():
     """The environment of an operator with another engine."""
     with (
         tempfile.TemporaryDirectory() as folder,  # a socket's path may not be long
-        socketserver.ThreadingUnixStreamServer(f"{folder}/docker.sock", EmptyEngine) as server,
+        docker_api.serve(EMPTY_ENGINE, socket=f"{folder}/docker.sock") as address,
     ):
-        threading.Thread(target=server.serve_forever, args=(0.01,)).start()
-        yield {"DOCKER_HOST": f"unix://{folder}/docker.sock"}
-        server.shutdown()
+        yield {"DOCKER_HOST": address}
 
 
 def test_another_engine_drops_nothing_from_the_state(platform, elsewhere):

@@ -2,10 +2,7 @@
 
 import contextlib
 import datetime as dt
-import json
 import ssl
-import threading
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from ipaddress import ip_address
 
 import docker.errors
@@ -19,6 +16,7 @@ from messaging.docker_engine import WITHOUT_REGISTRY, EngineError, connected, co
 from plugins.docker.connection import Connection
 from plugins.docker.container import Container
 from plugins.provider.resource import ProviderError
+from tests.fakes import docker_api
 
 
 @pytest.mark.parametrize(
@@ -134,16 +132,6 @@ def test_the_docker_plugin_gives_the_same_advice():
     assert WITHOUT_REGISTRY in str(refused.value)
 
 
-class _Engine(BaseHTTPRequestHandler):
-    def do_GET(self):
-        self.send_response(200)
-        self.end_headers()
-        self.wfile.write(json.dumps({"ApiVersion": "1.41", "Id": "seen"}).encode())
-
-    def log_message(self, format, *args):  # noqa: A002 - the base class's name
-        return
-
-
 def certificates(folder):
     """One certificate that is its own authority, for both ends."""
     key = ec.generate_private_key(ec.SECP256R1())
@@ -176,14 +164,8 @@ def engine(tmp_path, monkeypatch):
     context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH, cafile=tmp_path / "ours" / "ca.pem")
     context.load_cert_chain(tmp_path / "ours" / "cert.pem", tmp_path / "ours" / "key.pem")
     context.verify_mode = ssl.CERT_REQUIRED
-    with ThreadingHTTPServer(("127.0.0.1", 0), _Engine) as server:
-        server.socket = context.wrap_socket(server.socket, server_side=True)
-        server.handle_error = lambda *_: None
-        thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.01})
-        thread.start()
-        yield f"tcp://127.0.0.1:{server.server_port}"
-        server.shutdown()
-        thread.join()
+    with docker_api.serve({"/containers/any/json": {"Id": "seen"}}, tls=context) as address:
+        yield address
 
 
 @pytest.mark.filterwarnings("ignore:Unverified HTTPS request")
@@ -201,7 +183,7 @@ def test_an_engine_with_certificates_answers_the_program_and_the_plugin(
 
     with connected(address) as client:
         assert client.inspect_container("any")["Id"] == "seen"
-    assert plugin.inspect("container", "any") == {"ApiVersion": "1.41", "Id": "seen"}
+    assert plugin.inspect("container", "any") == {"Id": "seen"}
     plugin.api.close()
 
 

@@ -5,9 +5,7 @@ import os
 import socket
 import subprocess
 import sys
-import threading
 from concurrent.futures import ThreadPoolExecutor
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 import pytest
@@ -18,6 +16,7 @@ from host.tunnel import Tunnel
 from messaging.docker_engine import EngineError, NoAnswerError, connected
 from plugins.docker.connection import Connection
 from plugins.provider.resource import ProviderError
+from tests.fakes import docker_api
 from tests.support import harness, ssh
 
 ASK = """
@@ -27,25 +26,6 @@ with connected() as client:
     sys.stdout.write(client.version()["ApiVersion"])
 """
 pytestmark = harness.needs("ssh", "/usr/sbin/sshd")
-
-
-class Engine(BaseHTTPRequestHandler):
-    def do_GET(self):
-        self.send_response(200)
-        self.end_headers()
-        self.wfile.write(b'{"ApiVersion": "1.41", "Id": "seen"}')
-
-    def log_message(self, format, *args):  # noqa: A002 - the base class's name
-        return
-
-
-class EngineServer(ThreadingHTTPServer):
-    address_family = socket.AF_UNIX
-    daemon_threads = True
-    request_queue_size = 50  # with fewer, SSH drops connections that come at once
-
-    def server_bind(self):
-        self.socket.bind(self.server_address)
 
 
 class SshServer:
@@ -93,15 +73,11 @@ class SshServer:
 @pytest.fixture
 def server():
     with ssh.client() as client:
-        made = SshServer(client)
-        made.start()
-        with EngineServer(str(made.engine), Engine) as engine:
-            thread = threading.Thread(target=engine.serve_forever, kwargs={"poll_interval": 0.01})
-            thread.start()
-            yield made
-            engine.shutdown()
-            thread.join()
-        made.stop()
+        sshd = SshServer(client)
+        sshd.start()
+        with docker_api.serve({"/_ping": b"OK", "/containers/any/json": {"Id": "seen"}}, socket=sshd.engine):
+            yield sshd
+        sshd.stop()
 
 
 def test_all_processes_of_a_run_share_one_login(server, monkeypatch):
@@ -140,13 +116,13 @@ def test_a_lost_connection_is_made_anew_by_the_next_request(server):
 def test_the_connection_ends_by_itself_unless_it_is_held(server, monkeypatch):
     monkeypatch.setattr(tunnel, "IDLE_SECONDS", 3)
     environment = {"DOCKER_HOST": server.address}
-    made = Tunnel.to(server.address)
+    forwarded = Tunnel.to(server.address)
 
     with context.shared(environment):
-        assert environment["DOCKER_HOST"] == f"unix://{made.local}"
+        assert environment["DOCKER_HOST"] == f"unix://{forwarded.local}"
         with pytest.raises(AssertionError):
-            harness.wait_for(lambda: not made.control.exists(), "it ends", 4)
-    harness.wait_for(lambda: not made.control.exists(), "it ends", 20)
+            harness.wait_for(lambda: not forwarded.control.exists(), "it ends", 4)
+    harness.wait_for(lambda: not forwarded.control.exists(), "it ends", 20)
 
 
 def test_forwardings_of_the_users_own_settings_are_left_to_the_user(server):
@@ -204,11 +180,11 @@ def test_an_engine_that_does_not_run_and_one_without_a_socket_are_told_apart(ser
 
 def test_a_host_that_refuses_is_told_once_to_all_who_wait(server):
     server.stop()
-    made = Tunnel.to(server.address)
+    forwarded = Tunnel.to(server.address)
 
     def reason(_):
         with pytest.raises(UnreachableError) as error:
-            made.open()
+            forwarded.open()
         return error.value
 
     with ThreadPoolExecutor(8) as pool:

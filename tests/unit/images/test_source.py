@@ -3,11 +3,8 @@
 from __future__ import annotations
 
 import gc
-import json
 import os
 import shutil
-import threading
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import TYPE_CHECKING
 
 import pytest
@@ -17,6 +14,7 @@ from host import packages
 from host.errors import HostError
 from images import cli, source
 from images.catalogue import IMAGES
+from tests.fakes import docker_api
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -25,47 +23,34 @@ PINS = yaml.safe_load(source.PINS.read_text())
 FOUND, SLOW, NO_HOST = (200, ""), (0, ""), (500, "dial tcp: lookup: no such host")
 
 
-class Engine(BaseHTTPRequestHandler):
-    """Answers for Grafana's image with the server's `answers` in turn, of which the last one stays."""
+class Engine:
+    """Answers for Grafana's image with `answers` in turn, of which the last one stays."""
 
-    def do_GET(self):
-        status, content = 200, {"ApiVersion": "1.44"}
-        if "/images/json" in self.path:
-            content = [{"RepoTags": self.server.images}, {"RepoTags": None}]
-        elif "grafana" in self.path:
-            answers = self.server.answers
-            status, message = answers.pop(0) if answers[1:] else answers[0]
-            content = {"message": message}
-        if not status:
-            self.rfile.read(1)  # until the client gives up
-            return
-        self.send_response(status)
-        self.end_headers()
-        self.wfile.write(json.dumps(content).encode())
+    def __init__(self):
+        self.answers, self.images = [NO_HOST], []
 
-    def log_message(self, *_):
-        pass
-
-
-class Server(ThreadingHTTPServer):
-    request_queue_size = 32
+    def answer(self, path):
+        if path.startswith("/images/json"):
+            return 200, [{"RepoTags": self.images}, {"RepoTags": None}]
+        if "grafana" not in path:
+            return 200, {}
+        status, message = self.answers.pop(0) if self.answers[1:] else self.answers[0]
+        return (status, {"message": message}) if status else docker_api.SILENCE
 
 
 @pytest.fixture(autouse=True)
 def engine(monkeypatch, tmp_path):
     """An engine that cannot reach one registry, on a machine that can build images."""
-    with Server(("127.0.0.1", 0), Engine) as server:
-        server.answers, server.images = [NO_HOST], []
-        threading.Thread(target=server.serve_forever, args=[0.01], daemon=True).start()
-        monkeypatch.setenv("DOCKER_HOST", f"tcp://127.0.0.1:{server.server_port}")
+    engine = Engine()
+    with docker_api.serve(engine.answer) as address:
+        monkeypatch.setenv("DOCKER_HOST", address)
         monkeypatch.setenv("DOCKER_CONFIG", str(tmp_path))
         for name in (source.VARIABLE, "DOCKER_TLS_VERIFY", "DOCKER_CERT_PATH"):
             monkeypatch.delenv(name, raising=False)
         monkeypatch.setattr(source, "_PAUSES", (0, 0, 0))
         monkeypatch.setattr(shutil, "which", lambda name, **_: name)
         monkeypatch.setattr(packages, "IMAGES", ())
-        yield server
-        server.shutdown()
+        yield engine
 
 
 @pytest.mark.parametrize(

@@ -1,52 +1,33 @@
 """Where the platform's own programs find what they log in with."""
 
-import base64
 import io
-import json
 import socket
 import tarfile
-import threading
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 
 from messaging.security import credentials
 from messaging.security.credentials import Login, NoCredentialsError
+from tests.fakes import docker_api
 
 
-class Engine(BaseHTTPRequestHandler):
-    """A Docker engine with one container, whose files say where they are."""
-
-    def do_GET(self):
-        if self.path.endswith("/version"):
-            return self.answer(200, json.dumps({"ApiVersion": "1.41"}).encode())
-        if "/containers/kafka-2/archive" not in self.path:
-            return self.answer(404, json.dumps({"message": "No such container"}).encode())
-        name = self.path.rpartition("%2F")[2]
-        archive = io.BytesIO()
-        with tarfile.open(fileobj=archive, mode="w") as files:
-            entry = tarfile.TarInfo(name)
-            entry.size = len(name)
-            files.addfile(entry, io.BytesIO(name.encode()))
-        return self.answer(200, archive.getvalue())
-
-    def answer(self, status, body):
-        self.send_response(status)
-        self.send_header("X-Docker-Container-Path-Stat", base64.b64encode(b"{}").decode())
-        self.send_header("Content-Length", str(len(body)))
-        self.end_headers()
-        self.wfile.write(body)
-
-    def log_message(self, *_):
-        pass
+def archive_of(path):
+    """Answers as an engine with one container, whose files contain their own names."""
+    if not path.startswith("/containers/kafka-2/archive"):
+        return docker_api.NOT_FOUND
+    name = path.rpartition("/")[2]
+    archive = io.BytesIO()
+    with tarfile.open(fileobj=archive, mode="w") as files:
+        entry = tarfile.TarInfo(name)
+        entry.size = len(name)
+        files.addfile(entry, io.BytesIO(name.encode()))
+    return 200, archive.getvalue()
 
 
 @pytest.fixture
 def engine():
-    with ThreadingHTTPServer(("127.0.0.1", 0), Engine) as server:
-        threading.Thread(target=server.serve_forever).start()
-        yield f"tcp://127.0.0.1:{server.server_port}"
-        server.shutdown()
+    with docker_api.serve(archive_of) as address:
+        yield address
 
 
 @pytest.fixture

@@ -1,11 +1,8 @@
 """An authority as `openssl req -x509` creates it, without a key usage, is trusted on every Python."""
 
-import json
 import socket
 import ssl
 import subprocess
-import threading
-from http.server import BaseHTTPRequestHandler, HTTPServer
 
 import pytest
 import requests
@@ -13,19 +10,10 @@ import requests
 from messaging.docker_engine import EngineError, connected
 from messaging.security.credentials import Credentials
 from messaging.security.http import session
+from tests.fakes import docker_api
 from tests.support.harness import needs
 
 pytestmark = needs("openssl")
-
-
-class Page(BaseHTTPRequestHandler):
-    def do_GET(self):
-        self.send_response(200)
-        self.end_headers()
-        self.wfile.write(json.dumps({"ApiVersion": "1.41"}).encode())
-
-    def log_message(self, *_):
-        pass
 
 
 @pytest.fixture(scope="module")
@@ -46,12 +34,8 @@ def folder(tmp_path_factory):
 def port(folder):
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(folder / "cert.pem", folder / "key.pem")
-    with HTTPServer(("127.0.0.1", 0), Page) as server:
-        server.socket = context.wrap_socket(server.socket, server_side=True)
-        server.handle_error = lambda *_: None
-        threading.Thread(target=server.serve_forever, args=[0.01], daemon=True).start()
-        yield server.server_port
-        server.shutdown()
+    with docker_api.serve({"/": {}}, tls=context) as address:
+        yield int(address.rpartition(":")[2])
 
 
 def test_a_broker_is_trusted(folder, port):

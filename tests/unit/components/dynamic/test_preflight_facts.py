@@ -1,11 +1,8 @@
 """Looking at a host: against a Docker engine's HTTP interface in memory, and real ports."""
 
-import json
 import socket
 import sys
-import threading
 from datetime import UTC, datetime, timedelta
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 
@@ -14,10 +11,10 @@ from components.plan import platform
 from components.plan.host_requirements import Port, claim
 from messaging.docker_engine import EngineError
 from messaging.streams.model import Catalogue
+from tests.fakes import docker_api
 
 ANYWHERE = "0.0.0.0"  # noqa: S104 - read, not bound
 ANSWERS = {
-    "/version": {"ApiVersion": "1.41"},
     "/info": {
         "ID": "engine-1",
         "MemTotal": 2048 * 1024 * 1024,
@@ -42,36 +39,10 @@ ANSWERS = {
 }
 
 
-class _UnixServer(ThreadingHTTPServer):
-    address_family = socket.AF_UNIX
-    daemon_threads = True
-
-    def server_bind(self):
-        self.socket.bind(self.server_address)
-
-
 @pytest.fixture
 def engine_socket(tmp_path):
-    class Handler(BaseHTTPRequestHandler):
-        def do_GET(self):
-            path = self.path.partition("?")[0]
-            path = path if path == "/version" else "/" + path.split("/", 2)[2]
-            content = ANSWERS.get(path)
-            self.send_response(404 if content is None else 200)
-            self.send_header("Content-Type", "application/json")
-            self.end_headers()
-            self.wfile.write(json.dumps(content or {"message": f"no such image {path}"}).encode())
-
-        def log_message(self, format, *args):  # noqa: A002 - the base class's name
-            return
-
-    path = tmp_path / "docker.sock"
-    with _UnixServer(str(path), Handler) as server:
-        thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.01})
-        thread.start()
-        yield f"unix://{path}"
-        server.shutdown()
-        thread.join()
+    with docker_api.serve(ANSWERS, socket=tmp_path / "docker.sock") as address:
+        yield address
 
 
 @pytest.fixture
