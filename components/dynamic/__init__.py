@@ -1,1 +1,1 @@
-"""Resources whose operations are written here. The path of each class is part of every stack's state."""
+"""Dynamic providers that wait and check. States name their modules and classes, so neither may change."""

@@ -14,15 +14,16 @@ import socket
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
+from components.dynamic import start_check
 from components.dynamic.provider import (
     FROM_SITE,
     PREVIEWING,
     DynamicResource,
     EmptyProvider,
     Refusal,
-    Wait,
     addresses,
-    tell,
+    notify,
+    notify_waiting,
     without_traceback,
 )
 from messaging.config import site
@@ -32,54 +33,52 @@ from messaging.kafka.cluster import View
 from messaging.kafka.leadership import LeaderRebalance
 from messaging.kafka.protocol import Address, NodeError, first
 from messaging.text import some
+from messaging.waiting import until
 
 TIMES_IN_A_ROW = 4
 """After a hard kill the others still count the node as in sync for a moment."""
 PAUSE_SECONDS = 0.4
 HOPELESS_SECONDS = 12.0
-WORD_SECONDS = 5.0
+PROGRESS_SECONDS = 5.0
 
 _LONGEST = 100
-"""Characters of a change that is told with both values."""
+"""Longest description of a change that still shows both values."""
 _DIGEST = re.compile(r"(@sha256:\w{8})\w+")
 _HEAP = re.compile(r"-Xms\S+ -Xmx(?P<size>\S+)")
 
 CHOSEN = "chosen"
-"""An input that tells a check whether the stack has settings of its own for Kafka. It is not kept."""
+"""A check-only input: whether the stack has Kafka settings of its own."""
 
 
 class BrokerGateProvider(EmptyProvider):
-    """Waits on create and update; there is nothing to read."""
+    """Waits on create and update; unregisters the broker on delete."""
 
-    called = "{node}"
-    ignoring = ("previous", "timeoutSeconds")
+    id_format = "{node}"
+    ignored_inputs = ("previous", "timeoutSeconds")
+    check_only = (PREVIEWING, CHOSEN, FROM_SITE)
 
-    def faults(self, olds: dict[str, Any], news: dict[str, Any]) -> Iterator[str]:
-        """Whether Kafka would start with it, and be found; says what can only change with the container."""
-        previewing, chosen = news.pop(PREVIEWING, False), news.pop(CHOSEN, False)
-        if refusal := _readvertised(olds, news, news.pop(FROM_SITE, {})):
+    def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> Iterator[str]:
+        """Check that Kafka would start and be reachable, and report the changes that need a restart."""
+        previewing, chosen = news.get(PREVIEWING, False), news.get(CHOSEN, False)
+        if refusal := _site_host_refusal(olds, news, news.get(FROM_SITE, {})):
             yield refusal
             return
         before = olds.get("settings", {})
         if olds and (changed := changes(before, news["settings"])):
-            tell(f"restarting {news['node']}: {some(changed)}")
+            notify(f"restarting {news['node']}: {some(changed)}")
         yield from _unknown_hosts(olds, news)
-        # Whether a new node starts shows as soon without asking, and with the platform's settings it does.
-        # Brokers differ in nothing that would keep one of them from starting, nor do controllers.
+        # A new node shows by itself whether it starts. One broker and one controller stand for all others.
         if (olds or (previewing and chosen)) and _is_first(news):
-            yield from _against(news, before, pull=not previewing)
+            yield from _start_refusals(news, before, pull=not previewing)
 
     def changed(self, olds: dict[str, Any], news: dict[str, Any]) -> bool:
-        """Whether the running container is another than the wanted one."""
+        """Whether the running container differs from the declared one."""
         own = next(node for node in _nodes(news) if node.name == news["node"])
         running = observe.containers({own.name: _engines(olds, news)[own.name]})[own.name]
         return super().changed(olds, news) if running is None else not own.is_built(running)
 
-    def do(self, olds: dict[str, Any], news: dict[str, Any]) -> None:
-        """Waits until the node may be stopped.
-
-        A new gate waits, too: the container may be there already, made before there were gates.
-        """
+    def apply(self, olds: dict[str, Any], news: dict[str, Any]) -> None:
+        """Wait until the node may stop; on create too, as its container may be older than its gate."""
         nodes, wanted, engines = _nodes(news), _by_name(news), _engines(olds, news)
         names = [node.name for node in nodes]
         target = next(node for node in nodes if node.name == news["node"])
@@ -88,62 +87,62 @@ class BrokerGateProvider(EmptyProvider):
 
         def ask() -> roll.Verdict:
             containers = observe.containers(engines)
-            found = observe.facts(
+            current = observe.facts(
                 observe.candidate_addresses(wanted, containers),
                 containers,
                 names,
                 cluster_id=str(news["clusterId"]),
             )
-            facts.update(found)
-            verdict = roll.decide(target, nodes, found)
+            facts.update(current)
+            verdict = roll.decide(target, nodes, current)
             if verdict.passes:
                 return verdict
-            answering = {node.id: address for node in nodes if (address := found[node.name].address)}
-            views = [fact.view for fact in found.values() if isinstance(fact.view, View)]
-            return roll.decide(target, nodes, found, behind=observe.bytes_behind(answering, views))
+            answering = {node.id: address for node in nodes if (address := current[node.name].address)}
+            views = [fact.view for fact in current.values() if isinstance(fact.view, View)]
+            return roll.decide(target, nodes, current, behind=observe.bytes_behind(answering, views))
 
         wait_until_safe(
-            ask, target.name, timeout=float(news["timeoutSeconds"]), settle=lambda: leaders.move_batch(facts)
+            ask, target.name, timeout=float(news["timeoutSeconds"]), prepare=lambda: leaders.move_batch(facts)
         )
 
     @without_traceback
     def delete(self, _id: str, _props: dict[str, Any]) -> None:
-        """Lets the cluster forget the broker, whose container is gone: new topics could be placed on it."""
+        """Unregister the removed broker, so that no new replicas are assigned to it."""
         own = next(node for node in _props["nodes"] if node["name"] == _props["node"])
         if not own["broker"]:
             return
         others = {name: address for name, address in _by_name(_props).items() if name != own["name"]}
         engines = _engines({}, _props)
-        found = observe.candidate_addresses(
+        candidates = observe.candidate_addresses(
             others, observe.containers({name: engines[name] for name in others})
         )
 
-        def forget(address: Address) -> None:
+        def unregister(address: Address) -> None:
             cluster.confirm(address, str(_props["clusterId"]))
             cluster.unregister(address, int(own["id"]))
 
         try:
-            first((place for places in found.values() for place in places), forget)
+            first((address for options in candidates.values() for address in options), unregister)
         except NodeError as error:
-            told = (
+            problem = (
                 f"the container of {own['name']} is removed, but the cluster still lists the broker: {error}"
             )
-            raise Refusal(f"{told}. Run `pulumi up` again when the cluster answers") from None
+            raise Refusal(f"{problem}. Run `pulumi up` again when the cluster answers") from None
 
 
 class BrokerGate(DynamicResource, provider=BrokerGateProvider):
-    """Stands before one node's container.
+    """Guards the replacement of one node's container.
 
-    Each of its ``nodes`` has ``id``, ``name``, ``host``, ``port``, ``broker``, ``voter``, ``cpus`` and
+    Each of ``nodes`` has ``id``, ``name``, ``host``, ``port``, ``broker``, ``voter``, ``cpus`` and
     ``wanted``, the hash of what its container is built from. ``previous`` is the id of the container that is
-    replaced before this one, ``settings`` what that is built from, so that a preview can say what changes.
+    replaced before this one. ``settings`` lets a preview show what changes.
     """
 
 
 def changes(olds: Mapping[str, str], news: Mapping[str, str]) -> list[str]:
-    """What differs between two nodes' settings, each as ``name`` with the old and the new value.
+    """List the settings that differ, each as ``name old -> new``; long values are left out.
 
-    First what people set by itself, then Kafka's own. Of a long value, the name is enough.
+    Lower-case names, such as ``heap``, come before Kafka's variables.
     """
     olds, news = _described(olds), _described(news)
     names = [name for name in sorted({*olds, *news}, key=str.swapcase) if olds.get(name) != news.get(name)]
@@ -168,8 +167,8 @@ def _is_first(props: Mapping[str, Any]) -> bool:
     )
 
 
-def _readvertised(olds: Mapping[str, Any], news: Mapping[str, Any], from_site: Mapping[str, str]) -> str:
-    """Why this machine must not give a node its own advertised host; empty if it would not."""
+def _site_host_refusal(olds: Mapping[str, Any], news: Mapping[str, Any], from_site: Mapping[str, str]) -> str:
+    """Return why this machine's site file must not change the advertised host; empty if it does not."""
     old, new = (
         next((node["host"] for node in props.get("nodes", ()) if node["name"] == news["node"]), "")
         for props in (olds, news)
@@ -180,7 +179,7 @@ def _readvertised(olds: Mapping[str, Any], news: Mapping[str, Any], from_site: M
 
 
 def _unknown_hosts(olds: Mapping[str, Any], news: Mapping[str, Any]) -> Iterator[str]:
-    """What is wrong with brokers' new names, if they could never be reached from here."""
+    """Yield a refusal for each new advertised host that this machine cannot resolve."""
     known = {node["host"] for node in olds.get("nodes", ())}
     for host in sorted({address.host for address in addresses(news).values()} - known):
         try:
@@ -193,10 +192,8 @@ def _unknown_hosts(olds: Mapping[str, Any], news: Mapping[str, Any]) -> Iterator
             )
 
 
-def _against(props: Mapping[str, Any], before: Mapping[str, str], *, pull: bool) -> list[str]:
-    """What Kafka says against a node's settings that are others than before."""
-    from components.dynamic import start_check  # most runs change nothing that Kafka would have to judge
-
+def _start_refusals(props: Mapping[str, Any], before: Mapping[str, str], *, pull: bool) -> list[str]:
+    """Return Kafka's objections to a node's changed settings."""
     wanted = props["settings"]
     environment = {name: value for name, value in wanted.items() if name.isupper()}
     changed = {name for name, value in environment.items() if before.get(name) != value}
@@ -207,65 +204,68 @@ def _against(props: Mapping[str, Any], before: Mapping[str, str], *, pull: bool)
     except (EngineError, start_check.InconclusiveError) as error:
         if pull and isinstance(error, EngineError):
             return [f"{props['node']} was not restarted: {error}"]
-        # That no engine answers has been said by who looks at the host.
+        # The preflight check has already reported an engine that does not answer.
         reason = "" if isinstance(error, NoAnswerError) else f"{error}. "
-        tell(
+        notify(
             f"{reason}These settings are not checked yet. `pulumi up` checks them before it restarts a broker"
         )
         return []
 
 
 def _nodes(props: Mapping[str, Any]) -> list[roll.Node]:
-    told = ("name", "broker", "voter", "wanted", "cpus")
-    return [roll.Node(id=int(node["id"]), **{key: node[key] for key in told}) for node in props["nodes"]]
+    keys = ("name", "broker", "voter", "wanted", "cpus")
+    return [roll.Node(id=int(node["id"]), **{key: node[key] for key in keys}) for node in props["nodes"]]
 
 
 def _engines(olds: Mapping[str, Any], news: Mapping[str, Any]) -> dict[str, tuple[str, ...]]:
     """The Docker engines on which each node may be: where it is wanted, and where it was before."""
 
-    def places(props: Mapping[str, Any]) -> dict[str, str]:
+    def by_node(props: Mapping[str, Any]) -> dict[str, str]:
         return {node["name"]: str(node.get("dockerHost", props["dockerHost"])) for node in props["nodes"]}
 
-    before = places(olds) if olds else {}
+    before = by_node(olds) if olds else {}
     return {
-        name: tuple(dict.fromkeys((place, before.get(name, place)))) for name, place in places(news).items()
+        name: tuple(dict.fromkeys((engine, before.get(name, engine))))
+        for name, engine in by_node(news).items()
     }
 
 
 def _by_name(props: Mapping[str, Any]) -> dict[str, Address]:
-    """Where the program wants the brokers."""
+    """Return the brokers' declared addresses, by name."""
     names = {int(node["id"]): str(node["name"]) for node in props["nodes"]}
     return {names[broker]: address for broker, address in addresses(props).items()}
 
 
 def wait_until_safe(
-    ask: Callable[[], roll.Verdict], name: str, *, timeout: float, settle: Callable[[], bool]
+    ask: Callable[[], roll.Verdict], name: str, *, timeout: float, prepare: Callable[[], bool]
 ) -> None:
-    """Asks until the node may be stopped several times in a row, and says meanwhile why it may not.
+    """Wait until the node may stop several times in a row, or raise a Refusal.
 
-    While it may, ``settle`` does a part of what is to be done before, and says whether there may be more.
+    While it may, ``prepare`` does one step of the preparations and returns whether more may follow.
     """
-    wait = Wait(WORD_SECONDS)
     patience = roll.Patience(seconds=timeout, hopeless_seconds=HOPELESS_SECONDS)
-    passed = 0
-    while True:
-        verdict = ask()
-        if verdict.passes:
-            passed += 1
-            # What is down already, nobody has looked at the cluster for.
-            looked = bool(verdict.progress)
-            busy = looked and settle()
-            if not busy and (passed >= TIMES_IN_A_ROW or not looked):
-                for reason in verdict.reasons:
-                    tell(f"{name}: {reason}")
-                return
-            wait.go_on(PAUSE_SECONDS)
-            continue
-        passed = 0
-        if patience.is_over(verdict, wait.seconds):
-            raise Refusal(_refusal(name, verdict, wait.seconds))
-        progress = f"; {verdict.progress[-1] / 1e6:.1f} MB to copy" if verdict.progress[-1] else ""
-        wait.go_on(PAUSE_SECONDS, f"waiting to restart {name}", "; ".join(verdict.reasons[:3]) + progress)
+    passes = 0
+
+    def is_safe(verdict: roll.Verdict) -> bool:
+        nonlocal passes
+        passes = passes + 1 if verdict.passes else 0
+        # A verdict without progress did not depend on the cluster: the node is down, or stays as it is.
+        return verdict.passes and (not verdict.progress or (not prepare() and passes >= TIMES_IN_A_ROW))
+
+    def give_up(verdict: roll.Verdict, waited: float) -> None:
+        if not verdict.passes and patience.is_over(verdict, waited):
+            raise Refusal(_refusal(name, verdict, waited))
+
+    def progress(verdict: roll.Verdict, waited: float) -> None:
+        if not verdict.passes:
+            behind = f"; {verdict.progress[-1] / 1e6:.1f} MB to copy" if verdict.progress[-1] else ""
+            notify_waiting(f"to restart {name}", waited, "; ".join(verdict.reasons[:3]) + behind)
+
+    verdict = until(
+        ask, done=is_safe, pause=PAUSE_SECONDS, give_up=give_up, progress=progress, every=PROGRESS_SECONDS
+    )
+    for reason in verdict.reasons:
+        notify(f"{name}: {reason}")
 
 
 def _refusal(name: str, verdict: roll.Verdict, waited: float) -> str:

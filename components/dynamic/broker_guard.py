@@ -1,7 +1,6 @@
-"""BrokerGuard: goes before its broker does, and does not go while the broker still holds replicas.
+"""BrokerGuard: refuses the removal of a broker that still has replicas.
 
-It depends on the broker's container, so a removal begins with it; where it fails, the run ends and the broker
-stays. Moving replicas away is left to ``messaging rebalance``.
+It depends on the broker's container, so Pulumi deletes it first. If that fails, the broker stays.
 """
 
 from collections.abc import Mapping
@@ -14,31 +13,33 @@ from messaging.text import some
 
 
 class BrokerGuardProvider(EmptyProvider):
-    """Asks the cluster when it is to be deleted."""
+    """Asks the cluster on delete."""
 
-    called = "{node}"
+    id_format = "{node}"
 
     @without_traceback
     def delete(self, _id: str, _props: dict[str, Any]) -> None:
-        """Refuses while the broker holds anything, and where nobody can tell."""
+        """Refuse if the broker has replicas, or if no broker answers."""
         try:
-            kept = why_kept({int(_props["broker"]): _props["node"]}, _props)
+            refusals = removal_refusals({int(_props["broker"]): _props["node"]}, _props)
         except NodeError as error:
             raise Refusal(
-                f"{_props['node']} was not removed, because no broker answers which replicas it has: "
+                f"{_props['node']} was not removed, because its replicas cannot be listed: "
                 f"{error}. Run `pulumi up` again when the cluster answers"
             ) from None
-        if kept:
-            raise Refusal(*kept)
+        if refusals:
+            raise Refusal(*refusals)
 
 
 class BrokerGuard(DynamicResource, provider=BrokerGuardProvider):
-    """Keeps one broker as long as it is needed. Its inputs are what it asks by when it is deleted."""
+    """Guards the removal of one broker. Its inputs say how to reach the cluster."""
 
 
-def why_kept(brokers: Mapping[int, str], props: Mapping[str, Any]) -> list[str]:
-    """Why brokers, whose names are told by their ids, have to stay; a NodeError if nobody answers."""
-    view = first(addresses(props).values(), lambda one: cluster.look(one, cluster_id=str(props["clusterId"])))
+def removal_refusals(brokers: Mapping[int, str], props: Mapping[str, Any]) -> list[str]:
+    """Return why brokers, given as names by id, must stay; raise a NodeError if no broker answers."""
+    view = first(
+        addresses(props).values(), lambda broker: cluster.look(broker, cluster_id=str(props["clusterId"]))
+    )
     held = {
         name: [partition.name for partition in view.partitions if id_ in partition.replicas]
         for id_, name in brokers.items()

@@ -1,8 +1,7 @@
-"""CatalogueCheck: the stream catalogue held against what is there, before anything is touched.
+"""CatalogueCheck: compares the stream catalogue with what is deployed, before anything changes.
 
-A resource, because only a resource's check is given the old inputs, in every preview. It refuses to
-lose a stream without consent, and schemas that the running registry would refuse, all of them at once.
-Everything else depends on it. It makes nothing itself.
+It refuses unconfirmed deletions of streams, and schemas that the registry would reject. It is a resource
+because only a resource's check gets the old inputs in every preview. All streams depend on it.
 """
 
 from __future__ import annotations
@@ -13,8 +12,8 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from components.dynamic.provider import DynamicResource, EmptyProvider, tell
-from components.dynamic.subject import opened
+from components.dynamic.provider import DynamicResource, EmptyProvider, notify
+from components.dynamic.subject import open_registry
 from messaging.avro import schema
 from messaging.avro.compatibility import LEVELS
 from messaging.registry.check import refusal, wanted_of
@@ -25,47 +24,45 @@ if TYPE_CHECKING:
     from messaging.registry.client import RegistryClient
 
 REGISTRY_MUST_ANSWER = "registryMustAnswer"
-"""An input that is not kept: somebody else runs the registry, so no update starts it."""
+"""A check-only input: the registry is external, so no update will start it."""
 
 
 class CatalogueCheckProvider(EmptyProvider):
-    """Looks in its check; the other operations only remember."""
+    """Does all its work in its check."""
 
-    called = "catalogue"
+    id_format = "catalogue"
+    check_only = (REGISTRY_MUST_ANSWER,)
 
-    def faults(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
-        """What would lose data or break consumers."""
-        wanted = {name: _digest(values) for name, values in news["subjects"].items()}
-        must_answer = bool(news.pop(REGISTRY_MUST_ANSWER, False))
+    def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
+        """Refuse what would lose data or break consumers, and replace the schemas with their digests."""
+        must_answer = bool(news.get(REGISTRY_MUST_ANSWER, False))
         refused = _refused(news, olds.get("subjects") or {}, is_first=not olds, must_answer=must_answer)
-        found = [*_losses(olds, news), *refused]
         # The schemas themselves are in the state of their subjects.
-        news["subjects"] = wanted
-        return found
+        news["subjects"] = {name: _digest(values) for name, values in news["subjects"].items()}
+        return [*_losses(olds, news), *refused]
 
 
 class CatalogueCheck(DynamicResource, provider=CatalogueCheckProvider):
-    """The catalogue as one thing: which streams there are, and what their subjects should be."""
+    """The catalogue's streams, and the declared schema of each subject."""
 
 
 def _digest(values: Mapping[str, Any]) -> str:
     # Pulumi passes the keys of a mapping in any order.
     references = [dict(sorted(reference.items())) for reference in values.get("references", ())]
     ordered = dict(sorted(values.items())) | ({"references": references} if references else {})
-    told = schema.one_line(ordered)
-    return hashlib.sha256(told.encode()).hexdigest()[:16]
+    return hashlib.sha256(schema.one_line(ordered).encode()).hexdigest()[:16]
 
 
 def _losses(olds: Mapping[str, Any], news: Mapping[str, Any]) -> list[str]:
-    """Topics that would go with their messages, though nobody has agreed to that."""
-    before, after, agreed = _queues(olds), _queues(news), {*news["deleted"]}
+    """Return a refusal for each topic that would be deleted without being listed in `deleted`."""
+    before, after, deleted = _queues(olds), _queues(news), {*news["deleted"]}
     streams = [
         f"the {'stream' if before[name] else 'topic'} {name} is no longer in the catalogue, and would be "
         f"removed with all its messages. Put it back; or to keep it outside of this stack, run `messaging "
         f"topic release {name}`; or if the messages may go, add {name} to the list `deleted` in "
         "schemas/streams.yaml. A renamed one is a new one: keep both until nobody reads the old one"
         for name in before
-        if name not in after and name not in agreed
+        if name not in after and name not in deleted
     ]
     queues = [
         f"the dead letter queue {queue} would be removed with its messages. Keep the queues of {name}; or if "
@@ -73,7 +70,7 @@ def _losses(olds: Mapping[str, Any], news: Mapping[str, Any]) -> list[str]:
         for name in before
         if name in after
         for queue in before[name]
-        if queue not in after[name] and queue not in agreed
+        if queue not in after[name] and queue not in deleted
     ]
     return streams + queues
 
@@ -97,30 +94,30 @@ def _refused(
     if not news["subjects"]:
         return []
     refusals: list[str] = []
-    silence: list[UnreachableError] = []
+    unreachable: list[UnreachableError] = []
 
     def check(registry: RegistryClient, values: Mapping[str, Any]) -> str | None:
         try:
-            if not silence:  # each subject would wait as long again
+            if not unreachable:  # each subject would wait as long again
                 return _refusal(registry, values, deployed.get(values["subject"]))
         except UnreachableError as error:
-            silence.append(error)
+            unreachable.append(error)
         except RegistryError as error:
             return f"{values['subject']}: {error}"
         return None
 
     try:
-        with opened(news) as registry, ThreadPoolExecutor(8) as pool:
+        with open_registry(news) as registry, ThreadPoolExecutor(8) as pool:
             registry.subjects()
             refusals += filter(None, pool.map(partial(check, registry), news["subjects"].values()))
     except UnreachableError as error:
-        silence.append(error)
+        unreachable.append(error)
     except RegistryError as error:
         return [str(error)]
-    if silence and (must_answer or any(isinstance(error, RateLimitError) for error in silence)):
-        refusals.append(f"the schemas could not be checked: {silence[0]}")
-    elif silence and not is_first:
-        tell(f"{silence[0]}: schemas are compared with the versions in git only")
+    if unreachable and (must_answer or any(isinstance(error, RateLimitError) for error in unreachable)):
+        refusals.append(f"the schemas could not be checked: {unreachable[0]}")
+    elif unreachable and not is_first:
+        notify(f"{unreachable[0]}: schemas are compared with the versions in git only")
     return refusals
 
 
@@ -135,7 +132,7 @@ def _refusal(registry: RegistryClient, values: Mapping[str, Any], deployed: str 
     if newest is None or schema.same(newest.text, values["schema"]):
         return None
     if deployed or registry.find(name, values["schema"]):
-        tell(
+        notify(
             f"{name}: version {newest.version} (id {newest.id}) is the newest in the registry, and not that "
             "in git. Clients use it, and it is left alone. To take it over, put it into the .avsc file; "
             f"to drop it, run `messaging schema delete {name} --version {newest.version}`"

@@ -1,8 +1,7 @@
-"""Authority and Certificate: keys that are made once, kept as secrets in the state, and renewed when due.
+"""Authority and Certificate: keys that are generated where Pulumi runs and stored as secrets in the state.
 
-Both are made where Pulumi runs. A certificate is made anew when its authority or the names that it is valid
-for are others, and when it ends soon; a preview says so from then on. An authority is never renewed: another
-one takes its place, step by step (docs/security.md).
+A certificate is renewed when its authority or its names change, or when it expires soon. An authority is
+never renewed, only replaced (docs/security.md).
 """
 
 from collections.abc import Mapping
@@ -11,67 +10,64 @@ from typing import Any
 
 import pulumi
 
-from components.dynamic.provider import DynamicResource, EmptyProvider, tell
+from components.dynamic.provider import DynamicResource, EmptyProvider, notify
 from messaging.security import certificates
 from messaging.security.certificates import Pair
 
 AUTHORITY_DAYS = 3650
 DUE_DAYS = 30
-"""A certificate is renewed by the first run in so many days before its end."""
+"""A certificate is renewed by the first update within this many days of its expiry."""
 _LAST_YEAR = 365
 
 
 class AuthorityProvider(EmptyProvider):
-    """Makes a key once."""
+    """Generates an authority once."""
 
-    called = "{commonName}"
+    id_format = "{commonName}"
 
     def changed(self, olds: dict[str, Any], _news: dict[str, Any]) -> bool:
-        """Nothing changes it; that it ends is said a year before."""
+        """Report no change, but warn from a year before the authority expires."""
         if olds.get("certificate") and (left := certificates.days_left(olds["certificate"])) < _LAST_YEAR:
-            told = f"the certificate authority {self.named(olds)} expires in {left} days"
-            tell(f"{told}. docs/security.md says how to replace it")
+            warning = f"the certificate authority {self.resource_id(olds)} expires in {left} days"
+            notify(f"{warning}. docs/security.md says how to replace it")
         return False
 
-    def do(self, _olds: dict[str, Any], news: dict[str, Any]) -> dict[str, Any]:
-        """Makes it."""
+    def apply(self, _olds: dict[str, Any], news: dict[str, Any]) -> dict[str, Any]:
+        """Generate the key and the certificate."""
         return asdict(certificates.authority(news["commonName"], AUTHORITY_DAYS))
 
 
 class Authority(DynamicResource, provider=AuthorityProvider):
-    """Signs certificates, and is trusted by whoever checks them."""
+    """A certificate authority."""
 
-    made = ("certificate", "key")
+    computed = ("certificate", "key")
     certificate: pulumi.Output[str]
     key: pulumi.Output[str]
 
 
 class CertificateProvider(EmptyProvider):
-    """Makes a key and a certificate, again and again."""
+    """Issues and renews a certificate."""
 
-    def named(self, props: Mapping[str, Any]) -> str:
-        """It is called after its holder."""
+    def resource_id(self, props: Mapping[str, Any]) -> str:
+        """Return the holder's name."""
         return str((props["names"] or [props["commonName"]])[0])
 
     def changed(self, olds: dict[str, Any], news: dict[str, Any]) -> bool:
-        """Whether a new one is due, and why."""
-        if reason := _reason(olds, news):
-            tell(f"the certificate of {self.named(olds)} is renewed: {reason}")
+        """Whether a renewal is due; prints the reason."""
+        if reason := _renewal_reason(olds, news):
+            notify(f"the certificate of {self.resource_id(olds)} is renewed: {reason}")
         return bool(reason)
 
-    def do(self, _olds: dict[str, Any], news: dict[str, Any]) -> dict[str, Any]:
-        """Makes it."""
+    def apply(self, _olds: dict[str, Any], news: dict[str, Any]) -> dict[str, Any]:
+        """Issue a certificate with a new key."""
         signer = Pair(certificate=news["signerCertificate"], key=news["signerKey"])
         return asdict(certificates.issue(signer, news["commonName"], news["names"], int(news["days"])))
 
 
 class Certificate(DynamicResource, provider=CertificateProvider):
-    """What a node or a client of the platform shows to others.
+    """The certificate of a node or a client: ``commonName`` is its principal, ``names`` are its hosts."""
 
-    ``commonName`` is whom Kafka takes its holder for, ``names`` are hosts for which it is valid.
-    """
-
-    made = ("certificate", "key")
+    computed = ("certificate", "key")
     certificate: pulumi.Output[str]
     key: pulumi.Output[str]
 
@@ -81,8 +77,8 @@ class Certificate(DynamicResource, provider=CertificateProvider):
         return pulumi.Output.concat(self.key, self.certificate)
 
 
-def _reason(olds: Mapping[str, Any], news: Mapping[str, Any]) -> str:
-    """Why a certificate does not do any more; empty if it does."""
+def _renewal_reason(olds: Mapping[str, Any], news: Mapping[str, Any]) -> str:
+    """Return why a certificate must be renewed; empty if it need not be."""
     if not olds.get("certificate"):
         return "there is none"
     if (left := certificates.days_left(olds["certificate"])) <= min(DUE_DAYS, int(news["days"]) // 3):

@@ -1,111 +1,114 @@
-"""ClusterSettings: what Kafka takes while it runs, given to all brokers and never to their containers.
+"""ClusterSettings: Kafka's cluster-wide dynamic settings, which change without a restart.
 
-So a change of these settings restarts nothing. What takes a roll instead is decided in
-:mod:`messaging.config.broker_settings`.
+Kafka keeps such a setting even if the update that set it fails, so the live values are compared, too.
 
-Kafka keeps such a setting for good as soon as it was asked, whatever becomes of the run that asked. So the
-state alone does not say what is to be done: what the brokers have is looked at as well.
-
-Its check runs when the cluster is complete and before any topic is touched. So it also refuses to replace
-topics that have more partitions than the program wants.
+The check runs before any topic changes, so it also refuses to replace topics that have more partitions than
+declared.
 """
 
 from collections.abc import Mapping
 from contextlib import suppress
+from functools import partial
+from operator import not_
 from typing import Any
 
 from components.dynamic import topics
 from components.dynamic.broker_gate import changes
-from components.dynamic.provider import DynamicResource, EmptyProvider, Refusal, Wait, addresses, tell
+from components.dynamic.provider import PREVIEWING, DynamicResource, EmptyProvider, Refusal, addresses, notify
 from components.dynamic.topics import LOOK_SECONDS
 from messaging.config.broker_settings import DYNAMIC, same
 from messaging.kafka import cluster
 from messaging.kafka.availability import is_internal
 from messaging.kafka.protocol import ANSWER_SECONDS, Address, NodeError, first
 from messaging.report import retention
+from messaging.waiting import until
 
 APPLIED_SECONDS = 15.0
 PAUSE_SECONDS = 0.1
 
 
 class ClusterSettingsProvider(EmptyProvider):
-    """Sets what is wanted and takes back all else that could be; what is set otherwise stays as it is."""
+    """Sets the declared settings, and removes other dynamic ones that a stack could have set."""
 
-    called = "settings"
-    ignoring = ("nodes", "clusterId")
+    id_format = "settings"
+    ignored_inputs = ("nodes", "clusterId")
+    check_only = (PREVIEWING, "partitions", "topicSettings", "overrides")
 
-    def faults(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
-        """What the brokers would not take or could not bear; says what changes without a roll."""
-        refused = topics.checked(news)
-        for name in ("partitions", "topicSettings", "overrides"):
-            news.pop(name, None)  # no settings of the brokers
+    def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
+        """Refuse values that the brokers reject or that are unsafe, and report the dynamic changes."""
+        refused = topics.refusals(news)
         before, wanted = olds.get("settings", {}), news["settings"]
         if olds and before != wanted:
-            _tell(before, wanted, "while the brokers run")
+            _report_changes(before, wanted, "while the brokers run")
             with suppress(NodeError):
-                address, _ = _ask(news, LOOK_SECONDS / len(news["nodes"]))
+                address, _ = _live_settings(news, LOOK_SECONDS / len(news["nodes"]))
                 refused += _objections(address, dict(wanted.items() - before.items()))
-                refused += _too_much(address, olds, news)
+                refused += _min_in_sync_refusals(address, olds, news)
         return refused
 
     def changed(self, olds: dict[str, Any], news: dict[str, Any]) -> bool:
-        """Other values, in the state or in the cluster; where the brokers are reached is no setting."""
-        strayed, before, wanted = False, olds.get("settings", {}), news["settings"]
+        """Whether the declared values differ from the state's or from the live ones."""
+        drifted, before, wanted = False, olds.get("settings", {}), news["settings"]
         with suppress(NodeError):
-            _, live = _ask(news, LOOK_SECONDS / len(news["nodes"]))
-            # What the program changes was told by the check.
-            found, meant = (
-                {name: value for name, value in one.items() if before.get(name) == wanted.get(name)}
-                for one in (_seen(live, wanted), wanted)
+            _, live = _live_settings(news, LOOK_SECONDS / len(news["nodes"]))
+            # The check has already reported the program's own changes.
+            actual, declared = (
+                {name: value for name, value in values.items() if before.get(name) == wanted.get(name)}
+                for values in (_managed(live, wanted), wanted)
             )
-            _tell(found, meant, "while the brokers run: no finished run has left it so")
-            strayed = found != meant
-        return strayed or super().changed(olds, news)
+            _report_changes(
+                actual, declared, "while the brokers run: it was changed by hand or by an interrupted update"
+            )
+            drifted = actual != declared
+        return drifted or super().changed(olds, news)
 
-    def do(self, olds: dict[str, Any], news: dict[str, Any]) -> None:
-        """Makes the brokers have what is wanted."""
+    def apply(self, olds: dict[str, Any], news: dict[str, Any]) -> None:
+        """Set the declared values, and wait until the brokers use them."""
         wanted = news["settings"]
-        address, live = _ask(news)
-        # Only what differs. Each time that Kafka is told its min.insync.replicas, it writes a record at
-        # which a node of 4.1 ends when it starts again, if a topic was made and removed since its last
-        # snapshot.
-        changed: dict[str, str | None] = dict(_missed(live, wanted))
-        changed |= dict.fromkeys({*olds.get("settings", {}), *_seen(live, wanted)} - wanted.keys())
+        address, live = _live_settings(news)
+        # Send only what differs. Setting min.insync.replicas writes a record that crashes a Kafka 4.1 node at
+        # its next start, if a topic was created and deleted since its last snapshot.
+        changed: dict[str, str | None] = dict(_unapplied(live, wanted))
+        changed |= dict.fromkeys({*olds.get("settings", {}), *_managed(live, wanted)} - wanted.keys())
         cluster.configure(address, cluster.BROKER, {cluster.WHOLE_CLUSTER: changed})
         _wait_until_applied(news)
 
 
 class ClusterSettings(DynamicResource, provider=ClusterSettingsProvider):
-    """The settings of all brokers that change while they run; ``partitions`` are those of wanted topics."""
+    """The brokers' dynamic settings; ``partitions`` has the partition count of each declared topic."""
 
 
-def _ask(props: Mapping[str, Any], timeout: float = ANSWER_SECONDS) -> tuple[Address, dict[str, str]]:
-    """The cluster's first broker that answers, and what is set for all of them; a NodeError if none does."""
+def _live_settings(
+    props: Mapping[str, Any], timeout: float = ANSWER_SECONDS
+) -> tuple[Address, dict[str, str]]:
+    """Return the first broker that answers and the cluster-wide settings; a NodeError if none answers."""
 
-    def asked(address: Address) -> tuple[Address, dict[str, str]]:
+    def read(address: Address) -> tuple[Address, dict[str, str]]:
         cluster.confirm(address, str(props["clusterId"]), timeout=timeout)
-        found = cluster.configuration(
+        settings = cluster.configuration(
             address, cluster.BROKER, [cluster.WHOLE_CLUSTER], dynamic=True, timeout=timeout
         )
-        return address, found[cluster.WHOLE_CLUSTER]
+        return address, settings[cluster.WHOLE_CLUSTER]
 
-    return first(addresses(props).values(), asked)
+    return first(addresses(props).values(), read)
 
 
 def _objections(address: Address, changed: Mapping[str, str]) -> list[str]:
-    """What Kafka says against new values, which a broker only tries out."""
+    """Return Kafka's objections to new values, without applying them."""
     if not changed or not (together := cluster.objection(address, changed)):
         return []
     # Of several faults it names one, so it is asked about each value alone.
     alone = {name: cluster.objection(address, {name: value}) for name, value in sorted(changed.items())}
-    found = [
-        f"Kafka refuses messaging:cluster.settings.{name}: {said}" for name, said in alone.items() if said
+    refusals = [
+        f"Kafka refuses messaging:cluster.settings.{name}: {reason}"
+        for name, reason in alone.items()
+        if reason
     ]
-    return found or [f"Kafka refuses {', '.join(alone)} together: {together}"]
+    return refusals or [f"Kafka refuses {', '.join(alone)} together: {together}"]
 
 
-def _seen(live: Mapping[str, str], wanted: Mapping[str, str]) -> dict[str, str]:
-    """What a program could have set, each value that is the wanted one in the program's spelling."""
+def _managed(live: Mapping[str, str], wanted: Mapping[str, str]) -> dict[str, str]:
+    """Return the live settings that a stack can set; equal values are spelled as declared."""
     return {
         name: wanted[name] if name in wanted and same(value, wanted[name]) else value
         for name, value in live.items()
@@ -113,25 +116,28 @@ def _seen(live: Mapping[str, str], wanted: Mapping[str, str]) -> dict[str, str]:
     }
 
 
-def _missed(live: Mapping[str, str], wanted: Mapping[str, str]) -> dict[str, str]:
-    """What is wanted and is not so."""
+def _unapplied(live: Mapping[str, str], wanted: Mapping[str, str]) -> dict[str, str]:
+    """Return the declared settings that differ from the live ones."""
     return {name: value for name, value in wanted.items() if name not in live or not same(live[name], value)}
 
 
-def _tell(before: Mapping[str, str], after: Mapping[str, str], how: str) -> None:
-    """Says what changes, and for itself what makes brokers keep messages for a shorter time."""
+def _report_changes(before: Mapping[str, str], after: Mapping[str, str], how: str) -> None:
+    """Print the changes, with a separate line for those that shorten retention."""
     shorter = retention.OF_BROKERS if retention.brokers_keep_less(before, after) else ()
     listed = changes(before, after)
-    grave = [one for one in listed if one.partition(" ")[0] in shorter]
-    for kind, told in ((retention.LESS, grave), ("dynamic: ", [one for one in listed if one not in grave])):
-        if told:
-            tell(f"{kind}{', '.join(told)} {how}")
+    destructive = [change for change in listed if change.partition(" ")[0] in shorter]
+    for kind, lines in (
+        (retention.LESS, destructive),
+        ("dynamic: ", [change for change in listed if change not in destructive]),
+    ):
+        if lines:
+            notify(f"{kind}{', '.join(lines)} {how}")
 
 
-def _too_much(address: Address, olds: Mapping[str, Any], news: Mapping[str, Any]) -> list[str]:
-    """Why min.insync.replicas cannot be raised: Kafka's own topics would have no copy to spare."""
+def _min_in_sync_refusals(address: Address, olds: Mapping[str, Any], news: Mapping[str, Any]) -> list[str]:
+    """Refuse to raise min.insync.replicas if Kafka's internal topics would have no spare replica."""
     before, least = (int(props["settings"].get(cluster.MIN_IN_SYNC, 0)) for props in (olds, news))
-    # Where all brokers have to be there, none is meant to be away.
+    # A stack that requires all brokers to be in sync does not expect a spare replica.
     if not before < least < len(news["nodes"]):
         return []
     short = {
@@ -150,16 +156,18 @@ def _too_much(address: Address, olds: Mapping[str, Any], news: Mapping[str, Any]
 
 
 def _wait_until_applied(props: Mapping[str, Any]) -> None:
-    """Until every broker that answers has the values; a silent one reads them when it starts."""
-    wanted, wait = props["settings"], Wait(APPLIED_SECONDS)
+    """Wait until each broker that answers uses the values; the others read them when they start."""
+
+    def unapplied(broker: str, address: Address) -> list[str]:
+        live = cluster.configuration(address, cluster.BROKER, [broker])[broker]
+        return sorted(_unapplied(live, props["settings"]))
+
     for broker, address in addresses(props).items():
-        own = [str(broker)]
         with suppress(NodeError):
-            while missed := _missed(cluster.configuration(address, cluster.BROKER, own)[own[0]], wanted):
-                if wait.seconds > APPLIED_SECONDS:
-                    raise Refusal(
-                        f"broker {broker} does not take {', '.join(sorted(missed))}. What was set for it "
-                        "alone counts more; to take that back: `kafka-configs --bootstrap-server ... --alter "
-                        f"--entity-type brokers --entity-name {broker} --delete-config NAME`"
-                    )
-                wait.go_on(PAUSE_SECONDS)
+            ask = partial(unapplied, str(broker), address)
+            if names := until(ask, done=not_, seconds=APPLIED_SECONDS, pause=PAUSE_SECONDS):
+                raise Refusal(
+                    f"broker {broker} does not take {', '.join(names)}. A setting for that broker alone "
+                    "overrides it; to remove one: `kafka-configs --bootstrap-server ... --alter "
+                    f"--entity-type brokers --entity-name {broker} --delete-config NAME`"
+                )

@@ -1,10 +1,10 @@
-"""EngineGuard: stops `pulumi destroy` on another Docker engine before anything is dropped from the state.
+"""EngineGuard: stops `pulumi destroy` on the wrong Docker engine before anything leaves the state.
 
-A destroy runs neither the program nor any check, and its preview asks no provider. But it deletes a resource
-before everything that the resource depends on. This one depends on all others, so it is the first to go.
+A destroy runs neither the program nor any check. But this resource depends on all others, so Pulumi deletes
+it first.
 
-It also knows the ids of the stack's networks, which the preflight check cannot: that runs before they exist.
-They tell the stack from one of the same name that another state has deployed on another engine.
+It also stores the ids of the stack's networks, which do not exist yet when the preflight check runs. They
+distinguish the stack from another of the same name on another engine.
 """
 
 from collections.abc import Mapping
@@ -22,14 +22,14 @@ from messaging.stack_engine import Finding, StackEngine
 class EngineGuardProvider(EmptyProvider):
     """Remembers the id of each host's engine, and compares it when it is deleted."""
 
-    called = "{project}-{stack}"
+    id_format = "{project}-{stack}"
 
-    def faults(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
-        """Refuses an engine with a namesake of the stack; the preflight check refuses an empty one."""
+    def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
+        """Refuse an engine with another stack of this name; the preflight check refuses an empty one."""
         return _namesakes(news) if olds else []
 
-    def do(self, olds: dict[str, Any], news: dict[str, Any]) -> dict[str, Any]:
-        """Notes the engines' ids; a host that does not answer keeps the one that it had."""
+    def apply(self, olds: dict[str, Any], news: dict[str, Any]) -> dict[str, Any]:
+        """Record the engines' ids; a host that does not answer keeps its previous id."""
         before = {engine.network_id: engine.id for engine in _engines(olds)} if olds else {}
         ids = [
             preflight_facts.engine(engine.address) or before.get(engine.network_id, "")
@@ -42,7 +42,7 @@ class EngineGuardProvider(EmptyProvider):
 
     @without_traceback
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        """Fails a refresh on an engine with a namesake of the stack."""
+        """Fail a refresh on an engine with another stack of this name."""
         if refusals := _namesakes(props):
             raise Refusal("; ".join(refusals))
         return ReadResult(id_, props)
@@ -68,12 +68,12 @@ def _engines(props: Mapping[str, Any]) -> list[StackEngine]:
 
 
 def _namesakes(props: Mapping[str, Any]) -> list[str]:
-    # Only addresses that mean another engine for each operator: a lost host would take long to not answer.
-    asked = [
+    # Skip fixed remote addresses: they are the same for all operators, and a lost host costs a long timeout.
+    engines = [
         engine
         for engine in _engines(props)
         if engine.network_id != UNKNOWN and not stack_engine.is_elsewhere(engine.address)
     ]
     return stack_engine.refusals(
-        {engine: Finding.NAMESAKE for engine in asked if engine.look() is Finding.NAMESAKE}
+        {engine: Finding.NAMESAKE for engine in engines if engine.look() is Finding.NAMESAKE}
     )

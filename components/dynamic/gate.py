@@ -1,12 +1,8 @@
-"""The last gate: everything that needs a running cluster waits for this resource.
+"""ClusterReady: the resource that everything waits for that needs a running cluster.
 
-It waits when it is made and whenever a broker's container is another than before: until the cluster is
-complete, then until it serves its partitions. One that stays without a leader fails the run; one below its
-minimum is waited for and then only named, because an update must be able to end a repair. What is lost is
-named at once.
-
-A gate that failed is not in the state, or is there with its old inputs, so the next run begins with it again.
-What to do about a partition is left to people.
+Whenever a broker's container changes, it waits until the cluster is complete and serves its partitions. A
+partition without a leader fails the update. One below min.insync.replicas only gets a warning after the
+timeout, so that an update can finish a repair. A failed wait is repeated by the next update.
 """
 
 import itertools
@@ -14,52 +10,59 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from typing import Any
 
-from components.dynamic.broker_guard import why_kept
-from components.dynamic.provider import DynamicResource, EmptyProvider, Refusal, Wait, addresses, tell
+from components.dynamic.broker_guard import removal_refusals
+from components.dynamic.provider import (
+    DynamicResource,
+    EmptyProvider,
+    Refusal,
+    addresses,
+    notify,
+    notify_waiting,
+)
 from messaging.kafka import cluster, observe
 from messaging.kafka.availability import Problems, missing, unserved
 from messaging.kafka.cluster import View
 from messaging.kafka.protocol import Address, NodeError
+from messaging.waiting import until
 
 TIMES_IN_A_ROW = 3
-"""A cluster that is still forming may look complete for a moment; a single node knows."""
+"""A cluster of several nodes may look complete for a moment while it forms."""
 PAUSE_SECONDS = 0.3
-WORD_SECONDS = 5.0
-"""A cluster that comes up as fast as usual is not worth a line."""
+PROGRESS_SECONDS = 5.0
 KNOWN_SECONDS = 20.0
-_KEPT = {"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1"}
+_KEEP_FOREVER = {"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1"}
 GRACE_SECONDS = 10.0
-"""Longer than an election, and than an answer that did not come: neither fails a run that was nearly over."""
+"""Longer than an election or a request's timeout, so that neither fails a nearly finished wait."""
 
 
 class ClusterReadyProvider(EmptyProvider):
-    """Waits whenever a node or container is another one; another timeout alone does not count."""
+    """Waits whenever a node or its container changes."""
 
-    ignoring = ("timeoutSeconds", "topics")
+    ignored_inputs = ("timeoutSeconds", "topics")
 
-    def faults(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
-        """Why the stack cannot lose a broker: it has replicas."""
+    def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
+        """Refuse to remove a broker that has replicas."""
         before = {int(node["id"]): node["name"] for node in olds.get("nodes", ())}
         gone = {broker: before[broker] for broker in before.keys() - addresses(news)}
         with suppress(NodeError):
-            return why_kept(gone, olds) if gone else []
+            return removal_refusals(gone, olds) if gone else []
         return []
 
-    def named(self, props: Mapping[str, Any]) -> str:
-        """It is called after its nodes."""
+    def resource_id(self, props: Mapping[str, Any]) -> str:
+        """Return the nodes' names."""
         return "-".join(str(node["name"]) for node in props["nodes"])
 
-    def do(self, _olds: dict[str, Any], news: dict[str, Any]) -> None:
+    def apply(self, _olds: dict[str, Any], news: dict[str, Any]) -> None:
         """Waits until the cluster is complete."""
         names = [str(node["name"]) for node in news["nodes"]]
         brokers, voters = addresses(news), [int(voter) for voter in news["voters"]]
-        places = {name: (address,) for name, address in zip(names, brokers.values(), strict=True)}
+        candidates = {name: (address,) for name, address in zip(names, brokers.values(), strict=True)}
         turns = itertools.count()
 
-        def lack() -> Problems:
-            facts = observe.facts(places, None, names, cluster_id=str(news["clusterId"]))
+        def find_problems() -> Problems:
+            facts = observe.facts(candidates, None, names, cluster_id=str(news["clusterId"]))
             views = [fact.view for fact in facts.values() if isinstance(fact.view, View)]
-            # Another one each time: a node that has just come back may know less than the others.
+            # Rotate through the nodes: one that has just restarted may have stale metadata.
             view = views[next(turns) % len(views)] if views else None
             quorums = {name: fact.quorum for name, fact in facts.items()}
             reasons = missing(quorums, view.broker_ids if view else brokers, brokers=brokers, voters=voters)
@@ -69,44 +72,44 @@ class ClusterReadyProvider(EmptyProvider):
                 else Problems(blocking=reasons)
             )
 
-        wait_until_complete(lack, names, timeout=float(news["timeoutSeconds"]))
+        wait_until_complete(find_problems, names, timeout=float(news["timeoutSeconds"]))
         if topics := news.get("topics"):
-            _make_known(topics, list(brokers.values()))
+            _create_topics(topics, list(brokers.values()))
 
 
 class ClusterReady(DynamicResource, provider=ClusterReadyProvider):
-    """Stands for a complete cluster: a leader, voters caught up, brokers let in, partitions served."""
+    """A complete cluster: the quorum has caught up, all brokers are registered, all partitions are served."""
 
 
-def _make_known(topics: Sequence[str], brokers: Sequence[Address]) -> None:
-    """Creates topics for one who writes to a new one before all brokers know it, and then waits for ever."""
-    wait = Wait(WORD_SECONDS)
+def _create_topics(topics: Sequence[str], brokers: Sequence[Address]) -> None:
+    """Create the registry's topics: it would hang if it wrote to one before all brokers know it."""
+
+    def are_known() -> bool:
+        views = map(cluster.look, brokers)
+        return all({partition.topic for partition in view.partitions} >= {*topics} for view in views)
+
     try:
-        cluster.create(brokers[0], topics, _KEPT)
-        while wait.seconds < KNOWN_SECONDS:
-            seen = [{partition.topic for partition in cluster.look(each).partitions} for each in brokers]
-            if all(known.issuperset(topics) for known in seen):
-                return
-            wait.go_on(PAUSE_SECONDS)
+        cluster.create(brokers[0], topics, _KEEP_FOREVER)
+        until(are_known, seconds=KNOWN_SECONDS, pause=PAUSE_SECONDS)
     except NodeError as error:
-        tell(f"warning: the Schema Registry creates its topics itself, which takes longer: {error}")
+        notify(f"warning: the Schema Registry creates its topics itself, which takes longer: {error}")
 
 
 def wait_until_complete(ask: Callable[[], Problems], containers: Sequence[str], *, timeout: float) -> None:
-    """Asks until nothing has been lacking several times in a row, and says meanwhile what is."""
-    wait = Wait(WORD_SECONDS)
-    complete, enough = 0, TIMES_IN_A_ROW if len(containers) > 1 else 1
-    while True:
-        lack = ask()
-        reasons = [*lack.blocking, *lack.temporary]
-        complete = 0 if reasons else complete + 1
-        if lack.blocking and wait.seconds > timeout + GRACE_SECONDS:
-            raise Refusal(_refusal(lack.blocking, containers, timeout))
-        if complete >= enough or (reasons and not lack.blocking and wait.seconds > timeout):
-            for left in (*lack.temporary, *lack.permanent):
-                tell(f"warning: the Kafka cluster is ready, but for {left}. `messaging health` shows them")
-            return
-        wait.go_on(PAUSE_SECONDS, "waiting for the Kafka cluster" if reasons else "", "; ".join(reasons))
+    """Wait until the cluster has no problems several times in a row, or raise a Refusal."""
+    problems = until(
+        ask,
+        done=lambda now: not now.pending,
+        times=TIMES_IN_A_ROW if len(containers) > 1 else 1,
+        pause=PAUSE_SECONDS,
+        give_up=lambda now, waited: waited > timeout + (GRACE_SECONDS if now.blocking else 0),
+        progress=lambda now, waited: notify_waiting("for the Kafka cluster", waited, "; ".join(now.pending)),
+        every=PROGRESS_SECONDS,
+    )
+    if problems.blocking:
+        raise Refusal(_refusal(problems.blocking, containers, timeout))
+    for problem in (*problems.temporary, *problems.permanent):
+        notify(f"warning: the Kafka cluster is ready, but for {problem}. `messaging health` shows them")
 
 
 def _refusal(reasons: Sequence[str], containers: Sequence[str], timeout: float) -> str:
@@ -116,6 +119,6 @@ def _refusal(reasons: Sequence[str], containers: Sequence[str], timeout: float) 
         f"the Kafka cluster was not ready within {timeout:.0f} s. Missing:{missing_lines}\n"
         f"The brokers' logs say why:{logs}\n"
         "Then run `pulumi up` again. A host that is only slow needs a longer messaging:cluster.readyTimeout. "
-        "Where data is lost for good, `messaging repair` says what, and with --accept-loss goes on without "
-        'it: docs/runbooks.md, "A partition has no leader".'
+        "If data is lost for good, `messaging repair` lists it, and continues with --accept-loss: "
+        'docs/runbooks.md, "A partition has no leader".'
     )

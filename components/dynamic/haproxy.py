@@ -1,7 +1,7 @@
-"""LoadBalancerConfig: the configuration on the load balancer's volume, in use.
+"""LoadBalancerConfig: writes HAProxy's configuration to its volume, and reloads it.
 
-A change is written beside the old one, judged by the HAProxy that is to run it, put in its place, and taken
-up by a signal: the container stays, and connections of the old configuration end in their own time.
+The running HAProxy validates the new file before it replaces the old one. The container keeps running, and
+existing connections drain.
 """
 
 from __future__ import annotations
@@ -13,62 +13,59 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
-from components.dynamic.provider import DynamicResource, EmptyProvider, Refusal, Wait
+from components.dynamic.provider import DynamicResource, EmptyProvider, Refusal
 from messaging.docker_engine import EngineError, connected, read_file
+from messaging.waiting import until
 
 if TYPE_CHECKING:
     import docker
 
 READY_SECONDS = 90.0
-"""Where no name server answers, a start takes 2 s for each port of each broker: 60 s for ten brokers."""
+"""Without a name server, a start takes 2 s for each port of each broker: 60 s for ten brokers."""
 PAUSE_SECONDS = 0.2
-LOOKS = 15
-"""So often between two signals: a process that has only just begun does not listen to them yet."""
+SIGNAL_SECONDS = 3.0
+"""Time between two signals: a process that has just started ignores them."""
 RELOAD = "kill -s USR2 1"
-"""From inside. A container that got any signal through Docker counts as stopped by a person from then on: its
-engine starts it again neither after a crash nor after a restart of its own."""
+"""Sent from inside: after any signal through Docker, the engine no longer restarts the container."""
 _NEXT = "next.cfg"
 
 
 class LoadBalancerConfigProvider(EmptyProvider):
-    """Writes and reloads. All that it does may be done again; removing it removes nothing."""
+    """Writes and reloads, idempotently. Deleting the resource changes nothing."""
 
     def changed(self, olds: dict[str, Any], news: dict[str, Any]) -> bool:
-        """Whether something else is wanted, or lies on the volume, as far as that can be seen."""
+        """Whether the inputs have changed, or the file on the volume differs from them."""
         if super().changed(olds, news):
             return True
         with suppress(EngineError), connected(news["dockerHost"]) as client:
             return read_file(client, news["container"], news["path"]) != str(news["config"])
         return False
 
-    def do(self, _olds: dict[str, Any], news: dict[str, Any]) -> None:
+    def apply(self, _olds: dict[str, Any], news: dict[str, Any]) -> None:
         """Writes the configuration and waits until it is in use."""
         with connected(news["dockerHost"]) as client:
             _write(client, news)
-            _take_up(client, news)
+            _activate(client, news)
 
 
 class LoadBalancerConfig(DynamicResource, provider=LoadBalancerConfigProvider):
-    """A configuration that the load balancer has taken up.
-
-    It does so when the ``version`` answers at ``versionUrl``, as seen from inside the container.
-    """
+    """HAProxy's configuration; it is in use when ``versionUrl`` returns ``version`` inside the container."""
 
 
 def packed(files: Mapping[str, str]) -> bytes:
-    """Files as Docker takes them, with the present time: Kafka reads again only what is newer."""
+    """Return files as a tar archive, dated now: Kafka reloads only newer files."""
     buffer = io.BytesIO()
     with tarfile.open(fileobj=buffer, mode="w") as archive:
         for name, text in files.items():
             entry = tarfile.TarInfo(name)
-            # Whoever is in the container is its process; on the host, the folder above is root's.
+            # World-readable is safe: the container has one user, and only root reaches the volume's folder.
             entry.size, entry.mode, entry.mtime = len(text.encode()), 0o444, int(time.time())
             archive.addfile(entry, io.BytesIO(text.encode()))
     return buffer.getvalue()
 
 
 def _write(client: docker.APIClient, props: Mapping[str, Any]) -> None:
-    """Puts the configuration in place, unless HAProxy does not take it."""
+    """Install the configuration, unless HAProxy rejects it."""
     name, folder = props["container"], props["path"].rpartition("/")[0]
     client.put_archive(name, folder, packed({_NEXT: props["config"]}))
     refusal = "refuses its new configuration and keeps the old one"
@@ -76,23 +73,22 @@ def _write(client: docker.APIClient, props: Mapping[str, Any]) -> None:
     _run(client, name, refusal, "mv", f"{folder}/{_NEXT}", props["path"])
 
 
-def _take_up(client: docker.APIClient, props: Mapping[str, Any]) -> None:
-    """Signals, again after a while, until the configuration's version answers.
+def _activate(client: docker.APIClient, props: Mapping[str, Any]) -> None:
+    """Signal HAProxy until it serves the new version.
 
-    Once in any case: whoever altered the text may have had that taken up under the same version, and a run
-    that put it right may have been cut off before the signal.
+    It is signalled at least once: a file that was edited by hand may be in use under the same version.
     """
-    name, wait = props["container"], Wait(READY_SECONDS)
-    while wait.seconds < READY_SECONDS:
+    name, wanted = props["container"], str(props["version"])
+
+    def reloaded() -> bool:
         reload(client, name)
-        for _ in range(LOOKS):
-            wait.go_on(PAUSE_SECONDS)
-            if _version(client, props) == props["version"]:
-                return
-    raise Refusal(
-        f"the load balancer {name} did not load its new configuration within {READY_SECONDS:.0f} s. "
-        f"Its log says why: docker logs {name} --tail 50"
-    )
+        return until(lambda: _version(client, props) == wanted, seconds=SIGNAL_SECONDS, pause=PAUSE_SECONDS)
+
+    if not until(reloaded, seconds=READY_SECONDS, pause=0):
+        raise Refusal(
+            f"the load balancer {name} did not load its new configuration within {READY_SECONDS:.0f} s. "
+            f"Its log says why: docker logs {name} --tail 50"
+        )
 
 
 def _version(client: docker.APIClient, props: Mapping[str, Any]) -> str:
@@ -109,8 +105,8 @@ def _version(client: docker.APIClient, props: Mapping[str, Any]) -> str:
 
 
 def reload(client: docker.APIClient, name: str) -> None:
-    """Has a load balancer read its configuration again, and its certificates."""
-    _run(client, name, "cannot be told to read its configuration again", "bash", "-c", RELOAD)
+    """Make a load balancer reload its configuration and certificates."""
+    _run(client, name, "cannot reload its configuration", "bash", "-c", RELOAD)
 
 
 def _run(client: docker.APIClient, name: str, refusal: str, *command: str) -> str:

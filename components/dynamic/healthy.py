@@ -1,43 +1,46 @@
-"""ContainerHealthy: stands between two containers of a kind, so that they neither start nor stop together.
+"""ContainerHealthy: waits until a container is healthy, before the next of its kind is created or replaced.
 
-It waits until the first is healthy, when that is made and whenever it has become another; only then the
-second may be made or replaced. Of two that begin at once, both would make what they share, and one would
-fail.
+So two never stop together, and never race to create what they share.
 """
 
 from typing import Any
 
-from components.dynamic.provider import DynamicResource, EmptyProvider, Refusal, Wait
+from components.dynamic.provider import DynamicResource, EmptyProvider, Refusal, notify_waiting
 from messaging.docker_engine import EngineError, connected, health
+from messaging.waiting import until
 
 READY_SECONDS = 180.0
-PAUSE_SECONDS = 0.5
-FIRST_WORD_SECONDS = 30.0
+PROGRESS_SECONDS = 30.0
 
 
 class ContainerHealthyProvider(EmptyProvider):
-    """Waits whenever the container is another one."""
+    """Waits whenever the container changes."""
 
-    def do(self, _olds: dict[str, Any], news: dict[str, Any]) -> None:
+    def apply(self, _olds: dict[str, Any], news: dict[str, Any]) -> None:
         """Waits until the container is healthy."""
-        name, wait = str(news["container"]), Wait(FIRST_WORD_SECONDS)
-        while (state := _health(name, news["dockerHost"])) != "healthy":
-            if wait.seconds > READY_SECONDS:
-                raise Refusal(
-                    f"{name} is {state} {READY_SECONDS:.0f} s after its start, so the next container "
-                    f"of its kind was not replaced. Its log says why: docker logs {name} --tail 50. "
-                    "Then run `pulumi up` again"
-                )
-            wait.go_on(PAUSE_SECONDS, f"waiting for {name}", f"it is {state}")
+        name = str(news["container"])
+        state = until(
+            lambda: _health(name, news["dockerHost"]),
+            done=lambda state: state == "healthy",
+            seconds=READY_SECONDS,
+            progress=lambda state, waited: notify_waiting(f"for {name}", waited, f"it is {state}"),
+            every=PROGRESS_SECONDS,
+        )
+        if state != "healthy":
+            raise Refusal(
+                f"{name} is {state} {READY_SECONDS:.0f} s after its start, so the next container of its kind "
+                f"was not replaced. Its log says why: docker logs {name} --tail 50. "
+                "Then run `pulumi up` again"
+            )
 
 
 class ContainerHealthy(DynamicResource, provider=ContainerHealthyProvider):
-    """Stands for a container that does its work again; one with another id is waited for anew."""
+    """A healthy container."""
 
 
 def _health(name: str, docker_host: str) -> str:
     try:
         with connected(docker_host) as client:
-            return health(client, name) or "unwatched"
+            return health(client, name) or "without a health check"
     except EngineError as error:
-        return f"not to be seen: {error}"
+        return f"unreachable ({error})"

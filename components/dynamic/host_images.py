@@ -1,47 +1,55 @@
-"""HostImages: images that were built on the operator's machine, on another Docker host without a registry."""
+"""HostImages: copies locally built images to another Docker host, without a registry."""
 
+import time
 from typing import Any
 
 from components.dynamic import preflight_facts
-from components.dynamic.provider import PREVIEWING, DynamicResource, EmptyProvider, Wait, tell
+from components.dynamic.provider import PREVIEWING, DynamicResource, EmptyProvider, notify
 from messaging.docker_engine import EngineError, connected, copy_images, has_image
 
+PROGRESS_SECONDS = 30
 _MB = 1_000_000
 
 
 class HostImagesProvider(EmptyProvider):
-    """Looks in each check what the host lacks, so a preview says whether anything is to be copied."""
+    """Finds the missing images in its check, so that a preview shows what will be copied."""
 
-    called = "{dockerHost}"
-    ignoring = ("images", "dockerHost")
+    id_format = "{dockerHost}"
+    ignored_inputs = ("images", "dockerHost")
+    check_only = (PREVIEWING,)
 
-    def faults(self, _olds: dict[str, Any], news: dict[str, Any]) -> None:
-        """None: what is nowhere, or a host that does not answer, the preflight check tells."""
-        previewing, news["missing"] = bool(news.pop(PREVIEWING, False)), []
+    def check_inputs(self, _olds: dict[str, Any], news: dict[str, Any]) -> None:
+        """Fill in ``missing``. The preflight check reports unavailable images and hosts."""
+        news["missing"] = []
         try:
             with connected(news["dockerHost"]) as client:
                 missing = [image for image in news["images"] if not has_image(client, image)]
         except EngineError:
             return
-        news["missing"] = sorted(preflight_facts.here(missing))
-        if previewing and news["missing"]:
-            tell(
+        news["missing"] = sorted(preflight_facts.available_locally(missing))
+        if news.get(PREVIEWING) and news["missing"]:
+            notify(
                 f"not on {news['dockerHost']} yet: {', '.join(news['missing'])}. `pulumi up` copies them "
                 "there from this machine's Docker engine"
             )
 
-    def do(self, _olds: dict[str, Any], news: dict[str, Any]) -> dict[str, Any]:
+    def apply(self, _olds: dict[str, Any], news: dict[str, Any]) -> dict[str, Any]:
         """Copies what is missing."""
-        images, place = news["missing"], news["dockerHost"]
+        images, engine = news["missing"], news["dockerHost"]
         if images:
             count = f"{len(images)} image{'s' if len(images) > 1 else ''}"
-            tell(f"copying {count} to {place}: {', '.join(images)}")
-            wait = Wait(30)
+            notify(f"copying {count} to {engine}: {', '.join(images)}")
+            started = reported = time.monotonic()
 
             def progress(sent: int) -> None:
-                wait.go_on(0, f"copying {count} to {place}", f"{sent // _MB} MB so far")
+                nonlocal reported
+                if time.monotonic() - reported >= PROGRESS_SECONDS:
+                    reported = time.monotonic()
+                    notify(
+                        f"copying {count} to {engine} ({reported - started:.0f} s): {sent // _MB} MB so far"
+                    )
 
-            with connected() as source, connected(place) as target:
+            with connected() as source, connected(engine) as target:
                 copy_images(source, target, images, progress)
         return {"missing": []}
 

@@ -1,4 +1,4 @@
-"""HostNames: files on a volume that say on which hosts Kafka's nodes are. Java reads them again and again."""
+"""HostNames: the hosts files that map Kafka's nodes to Docker hosts. Java rereads them while it runs."""
 
 from typing import Any
 
@@ -8,13 +8,13 @@ from messaging.docker_engine import connected
 
 
 class HostNamesProvider(EmptyProvider):
-    """Writes them; running nodes find the new ones within half a minute."""
+    """Writes the files; running nodes notice them within half a minute."""
 
-    called = "{volume}"
-    ignoring = ("image", "dockerHost")
+    id_format = "{volume}"
+    ignored_inputs = ("image", "dockerHost")
 
-    def do(self, _olds: dict[str, Any], news: dict[str, Any]) -> None:
-        """Writes them."""
+    def apply(self, _olds: dict[str, Any], news: dict[str, Any]) -> None:
+        """Write the files to the volume."""
         with connected(news["dockerHost"]) as client:
             write(client, news)
 

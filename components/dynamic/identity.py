@@ -1,20 +1,19 @@
-"""ClusterIdentity: stands for the cluster's data, so that nothing can be done to it by accident.
+"""ClusterIdentity: represents the cluster's data, and refuses changes that would lose it.
 
-It is never replaced and deletes nothing. Topics and subjects are ``deleted_with`` it, so a removal of the
-whole platform need not ask a broker that may be down. Its check sees the old inputs beside the new ones, in
-every preview, and refuses what no policy can see: a change that would lose data or that Kafka cannot follow.
-Until a broker has written something, the cluster may still become any other.
+Its check compares old and new inputs in every preview, which no policy can do. It allows anything until a
+broker has written data. Topics and subjects are ``deleted_with`` it, so destroying the platform needs no
+running broker.
 """
 
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from components.dynamic.provider import DynamicResource, EmptyProvider, tell
+from components.dynamic.provider import DynamicResource, EmptyProvider, notify
 from messaging.config.security import PLAIN, STEPS
 from messaging.docker_engine import EngineError, connected
 from messaging.kafka.release import older
 
-_AFRESH = "If the data may go: `pulumi state unprotect --all`, `pulumi destroy`, then `pulumi up`"
+_START_OVER = "If the data may go: `pulumi state unprotect --all`, `pulumi destroy`, then `pulumi up`"
 _ONLY_GROWING = (
     (
         "partitions",
@@ -26,30 +25,29 @@ _ONLY_GROWING = (
 
 
 class ClusterIdentityProvider(EmptyProvider):
-    """Remembers the facts and compares them; it asks for data only where it would refuse."""
+    """Compares old and new facts; looks for data only before it refuses."""
 
-    called = "{clusterId}"
+    id_format = "{clusterId}"
+    check_only = ("dockerHost", "otherEngines")
 
-    def faults(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
-        """Which changes the cluster's data would not survive."""
-        # Not kept: it is where to look for data.
-        engines = [str(news.pop("dockerHost", "")), *news.pop("otherEngines", ())]
-        found = list(refusals(olds, news)) if olds else []
-        return found if found and any(_holds_data(olds, engine) for engine in engines) else []
+    def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
+        """Refuse changes that the cluster's data would not survive."""
+        engines = [str(news.get("dockerHost", "")), *news.get("otherEngines", ())]
+        reasons = list(refusals(olds, news)) if olds else []
+        return reasons if reasons and any(_holds_data(olds, engine) for engine in engines) else []
 
 
 class ClusterIdentity(DynamicResource, provider=ClusterIdentityProvider):
     """The facts of a cluster that its data depends on.
 
-    ``data`` has by node its folders, each with its volume; ``imageSource`` decides which product keeps the
-    schemas, and in what form; ``overrides`` say by change, in the words of a refusal, why it is made
-    nevertheless, and stay in the state, where they can be read later.
+    ``data`` has each node's folders with their volumes. ``imageSource`` decides which product stores the
+    schemas. ``overrides`` has the reason for each allowed change, and keeps it in the state.
     """
 
 
 def _holds_data(facts: Mapping[str, Any], engine: str) -> bool:
-    """Whether any node has written something, as far as anybody can tell."""
-    volumes = {volume for places in facts["data"].values() for volume in places.values()}
+    """Whether a node has written data; True if that cannot be determined."""
+    volumes = {volume for folders in facts["data"].values() for volume in folders.values()}
     try:
         with connected(engine) as client:
             usage = client.df()
@@ -65,13 +63,13 @@ def _holds_data(facts: Mapping[str, Any], engine: str) -> bool:
 
 
 def refusals(olds: Mapping[str, Any], news: Mapping[str, Any]) -> Iterator[str]:
-    """What is forbidden about a change."""
-    yield from (f"{problem}. {_AFRESH}" for problem in _another_cluster(olds, news))
+    """Yield the reasons to refuse a change."""
+    yield from (f"{problem}. {_START_OVER}" for problem in _another_cluster(olds, news))
     for what, key, page in (
         ("security", "security.transition", "security.md"),
         ("spread", "listeners.transition", "hosts.md"),
     ):
-        before, after = (STEPS.index(one.get(what, PLAIN)) for one in (olds, news))
+        before, after = (STEPS.index(facts.get(what, PLAIN)) for facts in (olds, news))
         if abs(after - before) > 1 and len(olds["data"]) > 1:
             following = STEPS[before + (1 if after > before else -1)]
             yield (
@@ -80,24 +78,23 @@ def refusals(olds: Mapping[str, Any], news: Mapping[str, Any]) -> Iterator[str]:
                 f"`pulumi up`: docs/{page} has all steps"
             )
     old, new = olds.get("authorities"), news.get("authorities")
-    # The one that signs was trusted before, and the one that has signed is trusted still.
+    # The new signer must have been trusted before, and the old signer must still be trusted.
     if old and new and not (new[0] in old and old[0] in new):
         yield (
             f"authorities were {', '.join(old)} and would become {', '.join(new)}: applications that trust "
-            "the ones would not trust the others. Go step by step, each with `pulumi up`: "
+            "the old ones would reject the new ones. Go step by step, each with `pulumi up`: "
             f"{[old[0], new[0]]}, then {[new[0], old[0]]}, then {[new[0]]}"
         )
-    # What may be meant takes a reason.
-    for change, problem in _less(olds, news):
+    for change, problem in _overridable(olds, news):
         if reason := news["overrides"].get(change):
-            tell(f"accepted by messaging:overrides: {change}, because {reason}")
+            notify(f"accepted by messaging:overrides: {change}, because {reason}")
         else:
-            way = f"messaging:overrides: {{'{change}': {{reason: ..., approvedBy: ...}}}}"
-            yield f"{problem}. If you want this one change, allow it: {way}"
+            override = f"messaging:overrides: {{'{change}': {{reason: ..., approvedBy: ...}}}}"
+            yield f"{problem}. If you want this one change, allow it: {override}"
 
 
 def _another_cluster(olds: Mapping[str, Any], news: Mapping[str, Any]) -> Iterator[str]:
-    """What no cluster with data can become."""
+    """Yield the changes that a cluster with data can never make."""
     old, new = olds["voters"], news["voters"]
     if olds["clusterId"] != news["clusterId"]:
         yield (
@@ -105,7 +102,7 @@ def _another_cluster(olds: Mapping[str, Any], news: Mapping[str, Any]) -> Iterat
             "existing volumes belong to the old one. Change them back, or create a new stack"
         )
     # Their ports may change, as they do on the way to another security profile.
-    elif [one.rpartition(":")[0] for one in old] != [one.rpartition(":")[0] for one in new]:
+    elif [voter.rpartition(":")[0] for voter in old] != [voter.rpartition(":")[0] for voter in new]:
         yield (
             f"the controllers are {', '.join(old)} and would become {', '.join(new)}. Kafka never "
             "changes the members of a static quorum: the metadata could be lost"
@@ -116,19 +113,19 @@ def _another_cluster(olds: Mapping[str, Any], news: Mapping[str, Any]) -> Iterat
         if (after := news["brokers"].get(broker, name)) != name
     ]:
         yield (
-            f"{', '.join(changed)}: its volume is called after it, so that it would begin with an empty one. "
+            f"{', '.join(changed)}: its volume is named after it, so it would start with an empty one. "
             "A single broker's name has no number: keep one broker, or several"
         )
     old, new = olds["imageSource"], news["imageSource"]
     if old != new:
         yield (
-            f"images come from {old!r} and would come from {new!r}. The Schema Registry of the one cannot "
-            f"read the schemas that the other's has kept. Set messaging:images to source: {old}"
+            f"images come from {old!r} and would come from {new!r}. The new Schema Registry cannot "
+            f"read the schemas that the old one has stored. Set messaging:images to source: {old}"
         )
 
 
-def _less(olds: Mapping[str, Any], news: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
-    """What may be meant: the change, and what is wrong with it."""
+def _overridable(olds: Mapping[str, Any], news: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
+    """Yield the changes that an override can allow, each with its problem."""
     old, new = olds["kafkaRelease"], news["kafkaRelease"]
     if older(new, old):
         problem = (
@@ -141,5 +138,5 @@ def _less(olds: Mapping[str, Any], news: Mapping[str, Any]) -> Iterator[tuple[st
         for fact, noun, consequence in _ONLY_GROWING:
             before, after = int(olds["topics"][topic][fact]), int(news["topics"][topic][fact])
             if after < before:
-                told = f"{topic} has {before} {noun} and would have {after}: {consequence}"
-                yield f"{topic} {noun} {before} -> {after}", f"{told}. Put {before} back"
+                problem = f"{topic} has {before} {noun} and would have {after}: {consequence}"
+                yield f"{topic} {noun} {before} -> {after}", f"{problem}. Put {before} back"

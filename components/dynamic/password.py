@@ -1,4 +1,4 @@
-"""Password: a text that nobody can guess, made once and kept as a secret in the state."""
+"""Password: a random password, generated once and stored as a secret in the state."""
 
 import secrets
 from typing import Any
@@ -9,18 +9,18 @@ from components.dynamic.provider import DynamicResource, EmptyProvider
 
 
 class PasswordProvider(EmptyProvider):
-    """Makes one; another is made for another name."""
+    """Generates a password."""
 
-    called = "password"
-    ignoring = ("value",)
+    id_format = "password"
+    ignored_inputs = ("value",)
 
-    def do(self, _olds: dict[str, Any], _news: dict[str, Any]) -> dict[str, Any]:
-        """Makes it."""
+    def apply(self, _olds: dict[str, Any], _news: dict[str, Any]) -> dict[str, Any]:
+        """Generate the password."""
         return {"value": secrets.token_urlsafe(24)}
 
 
 class Password(DynamicResource, provider=PasswordProvider):
     """A generated password."""
 
-    made = ("value",)
+    computed = ("value",)
     value: pulumi.Output[str]

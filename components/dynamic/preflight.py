@@ -1,14 +1,11 @@
-"""Preflight: what a stack claims of its Docker hosts, checked in every preview before anything is made.
+"""Preflight: checks that the Docker hosts have what a stack needs, before anything is created.
 
-A preview may run where no Docker engine is, to look at a change: then it says that nothing could be checked.
-An update needs the engine.
+It is a resource because only a resource's check gets the old inputs. They distinguish the stack's own
+containers and ports from others', and a lost state from a new one. A preview without a Docker engine reports
+that it checked nothing. An update pulls missing images here, because Pulumi's own docker plugin ignores
+`docker login`.
 
-A resource, because only a resource's check is given the old inputs: they tell this stack's own containers and
-ports from a stranger's, and a state that was lost from one that never was. It makes nothing itself, but
-an update pulls the missing images here: Pulumi's own docker plugin would pull without `docker login`.
-
-Each host has one. The first host's checks all of them and has their claims among its inputs: Pulumi ends with
-the first resource that is refused, and everything that is wrong is to be said at once.
+Each host has one. The first host's checks all hosts, because Pulumi stops at the first refused resource.
 """
 
 from __future__ import annotations
@@ -28,7 +25,7 @@ from components.dynamic.provider import (
     DynamicResource,
     EmptyProvider,
     Refusal,
-    tell,
+    notify,
     without_traceback,
 )
 from components.plan import host_requirements
@@ -40,9 +37,9 @@ from messaging.kafka import protocol
 from messaging.stack_engine import Finding, StackEngine
 
 CHECKED_WITH = "checkedWith"
-"""An input of the other hosts': the host whose preflight checks theirs."""
-_LOOKED_AT = ("dockerHost", "published", "volumes", "reached", "address")
-"""What of a claim takes a container to check, on another machine."""
+"""An input of the other hosts: the host whose preflight checks them."""
+_PROBED = ("dockerHost", "published", "volumes", "reached", "address")
+"""The parts of a claim that need a probe container on a remote host."""
 _PULLS = 8
 """How many images are pulled at the same time."""
 
@@ -55,14 +52,14 @@ class _Host:
     held: Mapping[str, Any] | None
     images: list[str]
     probe: str
-    """The image that looks around there; empty if nobody does."""
+    """The image of the probe container; empty for no probe."""
 
     @classmethod
     def of(cls, claim: dict[str, Any], olds: dict[str, Any]) -> _Host:
-        """Takes from a claim what is not kept, as it says nothing of the claim."""
+        """Move the check-only inputs out of a claim."""
         images, probe = claim.pop("images", []), claim.pop("probe", "")
         held = host_requirements.held_claim(claim, olds)
-        # A preview may run where the engine is not: what is known of it stays known.
+        # A preview may run where the engine is not: keep the engine's id.
         claim["engine"] = (held or {}).get("engine", "")
         return cls(claim, held, images, probe)
 
@@ -75,52 +72,53 @@ class _Host:
     def is_changed(self) -> bool:
         """Whether the stack wants something else of it than before."""
         held = self.held or {}
-        return any(self.claim.get(key) != held.get(key) for key in _LOOKED_AT)
+        return any(self.claim.get(key) != held.get(key) for key in _PROBED)
 
-    def told(self, sentence: str) -> str:
-        """A sentence about it, which names it where there are several."""
-        return f"host {self.name}: {sentence}" if self.name else sentence
+    def prefixed(self, message: str) -> str:
+        """Prefix a message with the host's name, if there are several."""
+        return f"host {self.name}: {message}" if self.name else message
 
 
 class PreflightProvider(EmptyProvider):
-    """Looks at the hosts in its check and in a refresh; the other operations only remember the claim."""
+    """Inspects the hosts in its check and in a refresh."""
 
-    called = "{project}-{stack}"
+    id_format = "{project}-{stack}"
+    check_only = (PREVIEWING, FROM_SITE)
 
-    def faults(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
-        """What the hosts cannot give."""
-        previewing = bool(news.pop(PREVIEWING, False))
-        if refusal := _retagged(olds, news.pop(FROM_SITE, {})):
+    def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
+        """Return what the hosts lack, and fill in their engines' ids."""
+        previewing = bool(news.get(PREVIEWING, False))
+        if refusal := _retagged(olds, news.get(FROM_SITE, {})):
             return [refusal]
         hosts = [_Host.of(claim, olds) for claim in (news, *news.get("others", ()))]
         if CHECKED_WITH in news:
             news["engine"] = news["engine"] or preflight_facts.engine(news["dockerHost"])
             return []
-        # A container takes a second or two, which only some previews are worth.
+        # A probe takes a second or two, so a preview runs one only if a claim has changed.
         probes = not previewing or any(host.is_changed for host in hosts)
         with ThreadPoolExecutor(len(hosts)) as pool:
             answers = list(pool.map(lambda host: _observe(host, probes=probes, pulls=not previewing), hosts))
-        # Most others speak to Kafka, and load what they need for it while other plugins start.
+        # Most other providers talk to Kafka: import its client while other plugins start.
         threading.Thread(target=protocol.load, daemon=True).start()
         if not olds:
-            hosts = _known(hosts, answers)
-        found: list[str] = []
+            hosts = _claim_survivors(hosts, answers)
+        faults: list[str] = []
         seen: list[tuple[_Host, HostFacts]] = []
         for host, facts in zip(hosts, answers, strict=True):
             if isinstance(facts, HostFacts):
                 seen.append((host, facts))
-                found += map(host.told, _faults(host, facts, previewing=previewing))
+                faults += map(host.prefixed, _faults(host, facts, previewing=previewing))
             elif isinstance(facts, NoAnswerError) and previewing:
                 where = f"host {host.name}" if host.name else "the Docker host"
-                tell(f"{facts}. So this preview cannot check {where}")
+                notify(f"{facts}. So this preview cannot check {where}")
             elif isinstance(facts, NoAnswerError) and host.name and not host.is_changed:
-                # The others go on, and so must changes of topics. Whatever needs this one waits, or fails.
-                tell(host.told(f"{facts}. Nothing can be checked or changed there"))
+                # Changes of topics and of other hosts must still work while this host is down.
+                notify(host.prefixed(f"{facts}. Nothing can be checked or changed there"))
             else:
-                found.append(host.told(str(facts)))
+                faults.append(host.prefixed(str(facts)))
         if len(hosts) > 1:
-            found += _between(seen)
-        return found if found or previewing else _pull(seen)
+            faults += _faults_between(seen)
+        return faults if faults or previewing else _pull(seen)
 
     @without_traceback
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
@@ -147,11 +145,11 @@ def _pull(seen: list[tuple[_Host, HostFacts]]) -> list[str]:
     """Pulls what the hosts lack, and returns what could not be pulled."""
 
     def pull(host: _Host, image: str) -> str:
-        tell(host.told(f"pulling {image}"))
+        notify(host.prefixed(f"pulling {image}"))
         try:
             preflight_facts.pull(host.claim["dockerHost"], image)
         except EngineError as error:
-            return host.told(str(error))
+            return host.prefixed(str(error))
         return ""
 
     with ThreadPoolExecutor(_PULLS) as pool:
@@ -169,10 +167,10 @@ def _observe(host: _Host, *, probes: bool, pulls: bool) -> HostFacts | EngineErr
         return error
 
 
-def _known(hosts: list[_Host], answers: list[HostFacts | EngineError]) -> list[_Host]:
-    """Hosts without old inputs: the stack is new, its state is lost, or a repair replaces this very resource.
+def _claim_survivors(hosts: list[_Host], answers: list[HostFacts | EngineError]) -> list[_Host]:
+    """Without old inputs, treat what the other hosts have as the stack's own if the first host is empty.
 
-    It does so for a first host that was lost itself. Then the state does know what the others have.
+    That happens when a repair replaces this resource because the first host was lost.
     """
     used = [
         isinstance(facts, HostFacts) and host_requirements.has_any(host.claim, facts)
@@ -186,37 +184,37 @@ def _known(hosts: list[_Host], answers: list[HostFacts | EngineError]) -> list[_
 
 
 def _faults(host: _Host, facts: HostFacts, *, previewing: bool) -> list[str]:
-    """What one host cannot give; notes its engine in the claim."""
+    """Return what one host lacks, and record its engine's id in the claim."""
     claim = host.claim
-    found = host_requirements.faults(claim, host.held, facts)
+    faults = host_requirements.faults(claim, host.held, facts)
     is_new = stack_engine.is_given_up(claim["stack"]) or not claim["engine"]
     claim["engine"] = facts.engine if is_new else claim["engine"]
     if facts.unseen:
-        tell(host.told(f"cannot check its ports and its free disk space: {facts.unseen}"))
+        notify(host.prefixed(f"cannot check its ports and its free disk space: {facts.unseen}"))
     if host_requirements.was_replaced(claim, host.held, facts):
-        tell(
-            host.told(
+        notify(
+            host.prefixed(
                 "its Docker engine is not the one that it had, and has nothing of this stack. If the machine "
                 "was replaced: `messaging repair`"
             )
         )
     missing = sorted(facts.missing_images.difference(claim["localImages"]))
     if previewing and missing:
-        tell(
+        notify(
             f"not on {f'host {host.name}' if host.name else 'the Docker host'} yet: {', '.join(missing)}. "
             f"`pulumi up` pulls each. Where it cannot, {WITHOUT_REGISTRY}"
         )
-    return found
+    return faults
 
 
-def _between(seen: list[tuple[_Host, HostFacts]]) -> Iterator[str]:
-    """What is wrong between the hosts that answer."""
+def _faults_between(seen: list[tuple[_Host, HostFacts]]) -> Iterator[str]:
+    """Yield the problems between the hosts that answer: clocks and firewalls."""
     if all(host_requirements.was_replaced(host.claim, host.held, facts) for host, facts in seen):
         yield from stack_engine.refusals({StackEngine.of(host.claim): Finding.EMPTY for host, _ in seen})
     clocks = {host.name: facts.clock for host, facts in seen if facts.clock}
     refused, warned = host_requirements.clocks_apart(clocks)
     for warning in warned:
-        tell(warning)
+        notify(warning)
     yield from refused
     probing = {host.name: (host, facts) for host, facts in seen if facts.can_probe}
     if not any(host.is_changed for host, _ in probing.values()):
@@ -225,7 +223,7 @@ def _between(seen: list[tuple[_Host, HostFacts]]) -> Iterator[str]:
         host.name: preflight_probe.Reach(
             engine=host.claim["dockerHost"],
             free=tuple(port for port in facts.free if port.number in host.claim["reached"]),
-            places=tuple(
+            targets=tuple(
                 (other.claim["address"], int(port))
                 for other, others_facts in probing.values()
                 if other is not host
@@ -238,6 +236,6 @@ def _between(seen: list[tuple[_Host, HostFacts]]) -> Iterator[str]:
     try:
         filtered = preflight_probe.unanswered(reaches, next(iter(probing.values()))[0].probe)
     except EngineError as error:
-        tell(f"cannot check whether the hosts reach each other's ports: {error}")
+        notify(f"cannot check whether the hosts reach each other's ports: {error}")
     else:
         yield from host_requirements.unreached([host.claim for host, _ in seen], filtered)

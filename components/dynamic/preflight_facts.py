@@ -1,4 +1,4 @@
-"""Looks at a Docker host: what has which name, which ports are free, what memory and disk there are."""
+"""Inspects a Docker host: its objects' names, free ports, memory and disk space."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from datetime import datetime
 from typing import TYPE_CHECKING, Any
 
 from components.dynamic import preflight_probe
-from components.dynamic.provider import tell
+from components.dynamic.provider import notify
 from components.plan.host_requirements import HostFacts, Port, ports
 from messaging.docker_engine import EngineError, address_of, connected, has_image, pull_if_missing
 from messaging.stack_engine import is_elsewhere
@@ -25,16 +25,16 @@ _MIB = 1024 * 1024
 def observe(
     claim: Mapping[str, Any], images: Iterable[str] = (), *, probe: str = "", pulls: bool = False
 ) -> HostFacts:
-    """The facts of the Docker host that matter to a claim; ``images`` may be missing besides its own.
+    """Return the facts of a Docker host that a claim depends on, and which of ``images`` it lacks.
 
-    On another machine, a container of the image ``probe`` looks if that is there, or once it ``pulls`` it.
+    A remote host is inspected from a container of the image ``probe``, which is pulled only with ``pulls``.
     """
     address = address_of(claim["dockerHost"])
     is_local = address.startswith("unix://")
     with connected(claim["dockerHost"]) as client:
-        asked = time.time()
+        before = time.time()
         information = client.info()
-        answered = time.time()
+        after = time.time()
         containers = {
             # Legacy links give their targets further names, such as /other/name.
             name[1:]: container
@@ -51,32 +51,34 @@ def observe(
         if is_local and not claim.get("host"):
             probe = ""
         elif pulls and probe in missing.difference(claim["localImages"]):
-            tell(f"pulling {probe} at {address}, to look which ports are free there")
+            notify(f"pulling {probe} at {address}, to check which ports are free there")
             pull_if_missing(client, probe)
             missing.remove(probe)
         can_probe = bool(probe) and has_image(client, probe)
-        seen = preflight_probe.look(client, probe) if can_probe and not is_local else preflight_probe.UNSEEN
+        seen = (
+            preflight_probe.inspect(client, probe) if can_probe and not is_local else preflight_probe.UNSEEN
+        )
     if is_elsewhere(claim["dockerHost"]):
-        missing -= here(missing.intersection(claim["localImages"]))
+        missing -= available_locally(missing.intersection(claim["localImages"]))
     published = {
         name: tuple(
             Port(port.get("IP", ""), int(port["PublicPort"]))
-            for port in one.get("Ports") or ()
+            for port in item.get("Ports") or ()
             if port.get("PublicPort") and port.get("Type") == "tcp"
         )
-        for name, one in containers.items()
+        for name, item in containers.items()
     }
-    taken = [port for those in published.values() for port in those]
-    # A container that ends again and again has its ports now and then, and Docker lists none of them.
-    restless = {
+    taken = [port for items in published.values() for port in items]
+    # A container in a restart loop holds its ports intermittently, and Docker lists none of them.
+    restarting = {
         name
-        for name, one in containers.items()
-        if one.get("State") in {"running", "restarting"} and not one.get("Ports")
+        for name, item in containers.items()
+        if item.get("State") in {"running", "restarting"} and not item.get("Ports")
     }
     free = {
         port
         for port, name in ports(claim)
-        if name not in restless and not any(port.clashes(other) for other in taken)
+        if name not in restarting and not any(port.clashes(other) for other in taken)
     }
     data_root = str(information.get("DockerRootDir", ""))
     if is_local:
@@ -88,9 +90,9 @@ def observe(
         engine=str(information.get("ID", "")),
         address=address,
         labels={
-            (kind, name): one.get("Labels") or {}
-            for kind, those in named.items()
-            for name, one in those.items()
+            (kind, name): item.get("Labels") or {}
+            for kind, items in named.items()
+            for name, item in items.items()
         },
         published=published,
         held=frozenset(held),
@@ -99,7 +101,7 @@ def observe(
         memory_mib=int(information["MemTotal"]) // _MIB,
         data_root=data_root,
         free_disk_mib=free_disk,
-        clock=_ahead(str(information.get("SystemTime", "")), asked, answered),
+        clock=_clock_offset(str(information.get("SystemTime", "")), before, after),
         can_probe=can_probe,
         unseen=seen.problem,
     )
@@ -118,8 +120,8 @@ def pull(docker_host: str, image: str) -> None:
         pull_if_missing(client, image)
 
 
-def here(images: Iterable[str]) -> frozenset[str]:
-    """Those images that the operator's own engine has, from which other hosts get them; none without one."""
+def available_locally(images: Iterable[str]) -> frozenset[str]:
+    """Return the images that the operator's own engine has, and can copy to other hosts."""
     wanted = list(images)
     with suppress(EngineError):
         if wanted:
@@ -128,18 +130,18 @@ def here(images: Iterable[str]) -> frozenset[str]:
     return frozenset()
 
 
-def _ahead(there: str, asked: float, answered: float) -> tuple[float, float] | None:
-    """By how much a clock is ahead that showed a time between two others of this machine."""
+def _clock_offset(remote_time: str, before: float, after: float) -> tuple[float, float] | None:
+    """Return the least and the most seconds by which a remote clock is ahead of this machine's."""
     try:
-        shown = datetime.fromisoformat(there).timestamp()
+        shown = datetime.fromisoformat(remote_time).timestamp()
     except ValueError:
         return None
-    return shown - answered, shown - asked
+    return shown - after, shown - before
 
 
 def _can_bind(port: Port) -> bool:
     with socket.socket() as probe:
-        # As Docker does: a connection that is only waiting to be forgotten does not count.
+        # As Docker does: ignore connections in TIME_WAIT.
         probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         try:
             probe.bind(port)

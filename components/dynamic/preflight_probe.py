@@ -1,4 +1,4 @@
-"""Looks around on Docker hosts that are other machines, with containers that are there for a moment."""
+"""Inspects remote Docker hosts from short-lived containers."""
 
 from __future__ import annotations
 
@@ -19,9 +19,9 @@ if TYPE_CHECKING:
 _MIB = 1024 * 1024
 _LISTENING = "0A"
 """The kernel's number for a socket that waits for connections."""
-_SEE = "stat --file-system --format='%a %S' /; cat /proc/net/tcp /proc/net/tcp6 2>/dev/null"
-"""A container's own files are on the engine's disk."""
-_ASK = """\
+_INSPECT = "stat --file-system --format='%a %S' /; cat /proc/net/tcp /proc/net/tcp6 2>/dev/null"
+"""Prints the free space of the engine's disk, which holds the container's files, and the TCP sockets."""
+_CONNECT = """\
 for place; do
   {
     problem=$(LC_ALL=C timeout 2 bash -c "exec 3<>/dev/tcp/$place" 2>&1)
@@ -30,17 +30,17 @@ for place; do
 done
 wait
 """
-"""Tells which places do not answer; one that refuses a connection has answered."""
+"""Prints the targets that do not answer; a refused connection counts as an answer."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Seen:
-    """What of a host only those see who are there."""
+    """What a probe finds on a host."""
 
     listening: tuple[Port, ...] = ()
     free_disk_mib: int | None = None
     problem: str = ""
-    """Why nothing was seen."""
+    """Why the probe failed."""
 
 
 UNSEEN = Seen()
@@ -48,62 +48,62 @@ UNSEEN = Seen()
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Reach:
-    """What a host offers to others, and what it wants to reach."""
+    """The ports that a host publishes for a connectivity test, and those that it must reach."""
 
     engine: str
     free: tuple[Port, ...]
-    """Ports that nobody has yet: published meanwhile, as firewalls may treat published ones otherwise."""
-    places: tuple[tuple[str, int], ...]
+    """Unused ports; the probe publishes them, as firewalls may treat published ports differently."""
+    targets: tuple[tuple[str, int], ...]
     """Addresses and ports of other hosts."""
 
 
-def look(client: APIClient, image: str) -> Seen:
-    """What a container of an image sees on the host's own network."""
+def inspect(client: APIClient, image: str) -> Seen:
+    """Inspect the host from a container on its network."""
     import docker
 
     try:
         with _running(client, image, network_mode="host", userns_mode="host") as container:
-            return read(_execute(client, container, _SEE))
+            return read(_execute(client, container, _INSPECT))
     except (docker.errors.APIError, ValueError) as error:  # not every engine lets containers into its network
         return Seen(problem=str(error))
 
 
 def unanswered(hosts: Mapping[str, Reach], image: str) -> dict[str, list[tuple[str, int]]]:
-    """The places that do not answer, for each host, all asked at the same time."""
+    """Return the targets that each host cannot reach; all hosts are probed in parallel."""
 
     def ready(reach: Reach) -> tuple[APIClient, str]:
-        client = made.enter_context(connected(reach.engine))
+        client = stack.enter_context(connected(reach.engine))
         numbers = {port.number for port in reach.free}
         bindings: dict[int | str, Any] = {
             number: [port for port in reach.free if port.number == number] for number in numbers
         }
-        return client, made.enter_context(_running(client, image, sorted(numbers), port_bindings=bindings))
+        return client, stack.enter_context(_running(client, image, sorted(numbers), port_bindings=bindings))
 
     def ask(container: tuple[APIClient, str], reach: Reach) -> list[tuple[str, int]]:
-        places = [f"{address}/{port}" for address, port in reach.places]
-        silent = _execute(*container, _ASK, *places).split()
-        return [(address, int(port)) for address, _, port in (place.partition("/") for place in silent)]
+        targets = [f"{address}/{port}" for address, port in reach.targets]
+        silent = _execute(*container, _CONNECT, *targets).split()
+        return [(address, int(port)) for address, _, port in (target.partition("/") for target in silent)]
 
-    with ExitStack() as made, ThreadPoolExecutor(max(len(hosts), 1)) as pool:
+    with ExitStack() as stack, ThreadPoolExecutor(max(len(hosts), 1)) as pool:
         containers = list(pool.map(ready, hosts.values()))
         return dict(zip(hosts, pool.map(ask, containers, hosts.values()), strict=True))
 
 
 @contextmanager
 def _running(client: APIClient, image: str, ports: Sequence[int] = (), **options: Any) -> Iterator[str]:
-    """A container that does nothing. Should this process be killed, it ends by itself and is gone."""
+    """Run an idle container, which removes itself even if this process is killed."""
     import docker
 
     config = client.create_host_config(auto_remove=True, **options)
-    made = client.create_container(
+    container = client.create_container(
         image, ["120"], entrypoint=["sleep"], host_config=config, ports=list(ports)
     )
     try:
-        client.start(made["Id"])
-        yield made["Id"]
+        client.start(container["Id"])
+        yield container["Id"]
     finally:
         with suppress(docker.errors.NotFound):
-            client.remove_container(made["Id"], force=True, v=True)
+            client.remove_container(container["Id"], force=True, v=True)
 
 
 def _execute(client: APIClient, container: str, script: str, *arguments: str) -> str:
@@ -113,7 +113,7 @@ def _execute(client: APIClient, container: str, script: str, *arguments: str) ->
 
 
 def read(text: str) -> Seen:
-    """What a container tells: its disk's free blocks and their size, then the kernel's tables of sockets."""
+    """Parse a probe's output: free blocks and block size, then the kernel's socket tables."""
     first, *lines = text.splitlines()
     blocks, size = first.split()
     sockets = [line.split() for line in lines]
@@ -121,10 +121,10 @@ def read(text: str) -> Seen:
     return Seen(listening=tuple(map(_port, listening)), free_disk_mib=int(blocks) * int(size) // _MIB)
 
 
-def _port(place: str) -> Port:
+def _port(text: str) -> Port:
     """The kernel writes an address as numbers of four bytes, each in the processor's order."""
-    address, _, number = place.partition(":")
+    address, _, number = text.partition(":")
     words = (bytes.fromhex(address[start : start + 8]) for start in range(0, len(address), 8))
     packed = b"".join(word[::-1] if sys.byteorder == "little" else word for word in words)
-    found = ipaddress.ip_address(packed)
-    return Port(str(getattr(found, "ipv4_mapped", None) or found), int(number, 16))
+    ip = ipaddress.ip_address(packed)
+    return Port(str(getattr(ip, "ipv4_mapped", None) or ip), int(number, 16))

@@ -1,7 +1,7 @@
-"""What all dynamic providers share: progress that reaches the user, refusals without a traceback, patience.
+"""Base classes of the dynamic providers, with progress messages and errors without a traceback.
 
-A provider's class is in the state by module and name, and its instances are empty: moving or renaming one
-breaks the refresh and the removal of what it made.
+A state refers to a provider's class by module and name: moving or renaming one breaks the refresh and the
+removal of its resources.
 """
 
 import atexit
@@ -9,7 +9,6 @@ import functools
 import gc
 import pickle
 import sys
-import time
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import Any, ClassVar, ParamSpec, TypeVar
 
@@ -20,14 +19,13 @@ from messaging.errors import MessagingError
 from messaging.kafka.protocol import Address
 from messaging.security.credentials import Login
 
-# To collect what the operating system is about to take back is most of what the end of a program, and of the
-# process that serves these providers, would take; and the engine waits for both.
+# The engine waits for the program and the providers' process to exit: skip their final garbage collection.
 atexit.register(gc.freeze)
 
 PREVIEWING = "previewing"
-"""An input that tells a check whether it is for a preview. It is not kept."""
+"""A check-only input: whether the check is part of a preview."""
 FROM_SITE = "fromSite"
-"""An input that tells a check what a production stack leaves to this machine. It is not kept."""
+"""A check-only input: the values that a production stack takes from the site file."""
 _PICKLE_PROTOCOL = 4
 """The default up to Python 3.13, which the states have."""
 
@@ -44,11 +42,10 @@ Refusal.__module__ = "builtins"
 
 
 def without_traceback(method: Callable[P, R]) -> Callable[P, R]:
-    """Lets what a person can mend reach the user without a traceback.
+    """Report a MessagingError as its message alone; other exceptions keep their traceback.
 
-    The SDK's server answers every exception with its formatted traceback, and the limit of its length,
-    which is the whole process's, is the only say that a provider has in it. Every other exception keeps
-    its traceback.
+    The SDK's server sends the formatted traceback of every exception. A provider can influence that only
+    through the process-wide ``sys.tracebacklimit``.
     """
 
     @functools.wraps(method)
@@ -64,60 +61,61 @@ def without_traceback(method: Callable[P, R]) -> Callable[P, R]:
 
 
 class EmptyProvider(dynamic.ResourceProvider):
-    """A provider without any state of its own, so that what is stored of it never changes.
+    """A provider without instance state, so that its pickled form never changes.
 
-    Unless it says otherwise, it does the same when its resource is made and at each change, never replaces
-    it, and has nothing to remove.
+    By default, create and update both call :meth:`apply`, nothing is replaced, and delete does nothing.
     """
 
     serialize_as_secret_always = False
 
-    called: ClassVar[str] = "{container}"
-    """Its resource's id, made of inputs."""
-    ignoring: ClassVar[Collection[str]] = ()
+    id_format: ClassVar[str] = "{container}"
+    """Format of the resource's id, filled from its inputs."""
+    ignored_inputs: ClassVar[Collection[str]] = ()
+    """Inputs whose change causes no update."""
+    check_only: ClassVar[Collection[str]] = ()
+    """Inputs that only the check needs; they are not stored in the state."""
 
-    def named(self, props: Mapping[str, Any]) -> str:
-        """Its resource's id."""
-        return self.called.format_map(props)
+    def resource_id(self, props: Mapping[str, Any]) -> str:
+        """Return the resource's id."""
+        return self.id_format.format_map(props)
 
-    def faults(self, olds: dict[str, Any], news: dict[str, Any]) -> Iterable[str] | None:
-        """Why new inputs are refused, in previews already; the state keeps them as this leaves them."""
+    def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> Iterable[str] | None:
+        """Return the reasons to refuse ``news``, and fill in inputs that depend on what is deployed."""
 
     def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> dynamic.CheckResult:
-        """Refuses all at once."""
-        return dynamic.CheckResult(
-            news, [dynamic.CheckFailure("", fault) for fault in self.faults(_olds, news) or ()]
-        )
+        """Report all refusals at once, in a preview too."""
+        failures = [dynamic.CheckFailure("", reason) for reason in self.check_inputs(_olds, news) or ()]
+        return dynamic.CheckResult({key: news[key] for key in news if key not in self.check_only}, failures)
 
-    def do(self, olds: dict[str, Any], news: dict[str, Any]) -> dict[str, Any] | None:
-        """What it is for; nothing for one that only remembers. Returns outputs that are no inputs."""
+    def apply(self, olds: dict[str, Any], news: dict[str, Any]) -> dict[str, Any] | None:
+        """Do the work of a create or an update, and return the computed outputs."""
 
     def changed(self, olds: dict[str, Any], news: dict[str, Any]) -> bool:
-        """Whether any input is other than before; one that is not known yet is."""
+        """Whether an input has changed; an unknown one counts as changed."""
         # The SDK keeps the pickled provider among a resource's properties.
-        return any(olds.get(key) != news[key] for key in news.keys() - {"__provider", *self.ignoring})
+        return any(olds.get(key) != news[key] for key in news.keys() - {"__provider", *self.ignored_inputs})
 
     def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> dynamic.DiffResult:
-        """Whatever changes is an update."""
+        """Treat every change as an update."""
         return dynamic.DiffResult(changes=self.changed(_olds, _news), replaces=[])
 
     @without_traceback
     def create(self, props: dict[str, Any]) -> dynamic.CreateResult:
-        """Does it."""
-        return dynamic.CreateResult(self.named(props), props | (self.do({}, props) or {}))
+        """Apply the inputs."""
+        return dynamic.CreateResult(self.resource_id(props), props | (self.apply({}, props) or {}))
 
     @without_traceback
     def update(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> dynamic.UpdateResult:
-        """Does it again."""
-        return dynamic.UpdateResult(_news | (self.do(_olds, _news) or {}))
+        """Apply the new inputs."""
+        return dynamic.UpdateResult(_news | (self.apply(_olds, _news) or {}))
 
 
 class DynamicResource(dynamic.Resource):
-    """A resource that is its inputs, and what its provider makes of them."""
+    """A resource whose outputs are its inputs and what its provider computes."""
 
     provider: ClassVar[type[EmptyProvider]]
-    made: ClassVar[Sequence[str]] = ()
-    """Outputs that are no inputs, and that others read. The last one is a secret."""
+    computed: ClassVar[Sequence[str]] = ()
+    """Outputs that the provider computes for other resources. The last one is a secret."""
 
     def __init_subclass__(cls, provider: type[EmptyProvider]) -> None:
         # States know it by this name.
@@ -125,41 +123,19 @@ class DynamicResource(dynamic.Resource):
         cls.provider = provider
 
     def __init__(self, name: str, inputs: Mapping[str, Any], opts: pulumi.ResourceOptions) -> None:
-        if self.made:
-            kept = pulumi.ResourceOptions(additional_secret_outputs=[self.made[-1]])
-            opts = pulumi.ResourceOptions.merge(opts, kept)
+        if self.computed:
+            secret = pulumi.ResourceOptions(additional_secret_outputs=[self.computed[-1]])
+            opts = pulumi.ResourceOptions.merge(opts, secret)
         # The SDK stores the provider in Python's default protocol, which would differ between operators.
         default, pickle.DEFAULT_PROTOCOL = pickle.DEFAULT_PROTOCOL, _PICKLE_PROTOCOL  # type: ignore[misc]
         try:
-            super().__init__(self.provider(), name, {**inputs, **dict.fromkeys(self.made)}, opts)
+            super().__init__(self.provider(), name, {**inputs, **dict.fromkeys(self.computed)}, opts)
         finally:
             pickle.DEFAULT_PROTOCOL = default  # type: ignore[misc]
 
 
-class Wait:
-    """Time that goes by until something is there, and what the user hears of it."""
-
-    def __init__(self, between: float) -> None:
-        """Begins now; a wait that ends before so many seconds is not worth a word."""
-        self._began = time.monotonic()
-        self._next = self._between = between
-
-    @property
-    def seconds(self) -> float:
-        """How long it has been."""
-        return time.monotonic() - self._began
-
-    def go_on(self, pause: float, what: str = "", why: str = "") -> None:
-        """Pauses, after a word about what is waited for and why, if one is due."""
-        waited = self.seconds
-        if what and waited >= self._next:
-            tell(f"{what} ({waited:.0f} s): {why}")
-            self._next = waited + self._between
-        time.sleep(pause)
-
-
 def addresses(props: Mapping[str, Any]) -> dict[int, Address]:
-    """Where the brokers among a resource's ``nodes`` are, by their ids; numbers arrive as floats."""
+    """Return the addresses of the brokers in a resource's ``nodes``, by id; numbers arrive as floats."""
     return {
         int(node["id"]): Address(
             host=str(node["host"]), port=int(node["port"]), login=Login.of(node.get("login"))
@@ -169,7 +145,12 @@ def addresses(props: Mapping[str, Any]) -> dict[int, Address]:
     }
 
 
-def tell(message: str) -> None:
-    """Shows a line to the user: Pulumi passes on what a provider's process prints."""
+def notify_waiting(what: str, seconds: float, reason: str) -> None:
+    """Show what a provider is waiting for, since when, and why."""
+    notify(f"waiting {what} ({seconds:.0f} s): {reason}")
+
+
+def notify(message: str) -> None:
+    """Show a line to the user: Pulumi forwards what a provider's process prints."""
     sys.stdout.write(message + "\n")
     sys.stdout.flush()

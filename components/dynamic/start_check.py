@@ -1,7 +1,7 @@
-"""Whether Kafka starts with some settings: the image that will run says so, in a container of its own.
+"""Checks whether Kafka starts with given settings, in a temporary container of the new image.
 
-Kafka compares settings with each other and with its own defaults, which differ from line to line. So it is
-asked itself, before a running broker is touched. Its container has no network and no data, and goes at once.
+Kafka validates settings against each other and against defaults that differ between releases, so only Kafka
+itself can tell. The container has no network and no data.
 """
 
 import difflib
@@ -24,41 +24,42 @@ wait
 """
 _FAULT = re.compile(r'^Exception in thread "main" [\w.$]+: (?:requirement failed: )?(.+)', re.MULTILINE)
 _READ = re.compile(r"^Found ", re.MULTILINE)
-"""What Kafka says of its folders, which it looks at when it has read all settings."""
+"""Kafka prints this about its folders after it has accepted all settings."""
 _LISTED = re.compile(r"^setting (\S+)", re.MULTILINE)
-_SLIP = 0.955
-"""So alike are a name and a slip of the pen in it; two settings of Kafka are never."""
+_TYPO_SIMILARITY = 0.955
+"""A typo is at least this similar to the right name; two real settings never are."""
 
 
 class InconclusiveError(MessagingError):
-    """An image does not say whether Kafka starts; the message has what it says instead."""
+    """An image did not report whether Kafka starts; the message has its output."""
 
 
 def faults(
     engine: str, image: str, environment: Mapping[str, str], changed: Collection[str], *, pull: bool
 ) -> list[str]:
-    """Why Kafka would not start, and which names it does not know, each as a sentence without its full stop.
+    """Return why Kafka would not start, and which setting names are misspelled.
 
-    ``changed`` are the variables that a person may just have written; ``pull`` waits for an image that is not
-    on the host.
+    ``changed`` are the variables that differ from the deployed ones. With ``pull``, a missing image is
+    pulled.
     """
     names = [name for name in map(_setting, sorted(changed)) if name and not refusal(name)]
-    said = _answer(engine, image, {**environment, "LIST_NAMES": "yes" if names else ""}, pull=pull)
-    if fault := _FAULT.search(said):
+    output = _run(engine, image, {**environment, "LIST_NAMES": "yes" if names else ""}, pull=pull)
+    if fault := _FAULT.search(output):
         return [f"Kafka does not start with messaging:cluster.settings: {fault[1].strip().removesuffix('.')}"]
-    if not _READ.search(said):
+    if not _READ.search(output):
         raise InconclusiveError(
-            f"{image} did not report whether Kafka starts: {said.strip()[-200:] or 'no output'}"
+            f"{image} did not report whether Kafka starts: {output.strip()[-200:] or 'no output'}"
         )
-    return slips(names, _LISTED.findall(said))
+    return typos(names, _LISTED.findall(output))
 
 
-def slips(names: Collection[str], known: Collection[str]) -> list[str]:
-    """The names that are almost one of Kafka's. Others that it does not list may be a plugin's."""
+def typos(names: Collection[str], known: Collection[str]) -> list[str]:
+    """Report names that are close to one of Kafka's. Other unknown names may belong to a plugin."""
     return [
-        f"messaging:cluster.settings.{name} is no setting of Kafka. Did you mean {meant[0]}?"
+        f"messaging:cluster.settings.{name} is not a Kafka setting. Did you mean {matches[0]}?"
         for name in names
-        if name not in known and (meant := difflib.get_close_matches(name, known, n=1, cutoff=_SLIP))
+        if name not in known
+        and (matches := difflib.get_close_matches(name, known, n=1, cutoff=_TYPO_SIMILARITY))
     ]
 
 
@@ -66,13 +67,13 @@ def _setting(variable: str) -> str:
     return variable.removeprefix("KAFKA_").replace("_", ".").lower() if variable.startswith("KAFKA_") else ""
 
 
-def _answer(engine: str, image: str, environment: Mapping[str, str], *, pull: bool) -> str:
+def _run(engine: str, image: str, environment: Mapping[str, str], *, pull: bool) -> str:
     with connected(engine) as client:
         if pull:
             pull_if_missing(client, image)
         elif not has_image(client, image):
             raise EngineError(f"the image {image} is not on the Docker host yet")
-        made = client.create_container(
+        container = client.create_container(
             image=image,
             entrypoint=["bash", "-c", _SCRIPT],
             command=[],
@@ -82,8 +83,8 @@ def _answer(engine: str, image: str, environment: Mapping[str, str], *, pull: bo
             host_config=client.create_host_config(network_mode="none", mem_limit=_MEMORY),
         )
         try:
-            client.start(made)
-            client.wait(made, timeout=ANSWER_SECONDS)
-            return str(client.logs(made).decode(errors="replace"))
+            client.start(container)
+            client.wait(container, timeout=ANSWER_SECONDS)
+            return str(client.logs(container).decode(errors="replace"))
         finally:
-            client.remove_container(made, force=True, v=True)
+            client.remove_container(container, force=True, v=True)

@@ -1,8 +1,7 @@
-"""Subject: a schema that the Schema Registry must have under a name, with its compatibility level.
+"""Subject: a schema in the Schema Registry, with its compatibility level.
 
-The resource owns the versions that it registered, not the subject: a version that someone else registers is
-neither removed nor overwritten. The next preview says that it is there and leaves the decision to people.
-Whether a change is compatible is judged before anything is made, by :mod:`components.dynamic.catalogue`.
+The resource owns only the versions that it registered: others' versions are never removed or overwritten.
+:mod:`components.dynamic.catalogue` checks compatibility before anything changes.
 """
 
 from collections.abc import Callable, Mapping
@@ -12,7 +11,14 @@ from typing import Any, TypeVar
 
 from pulumi.dynamic import DiffResult, ReadResult
 
-from components.dynamic.provider import DynamicResource, EmptyProvider, Refusal, Wait, tell, without_traceback
+from components.dynamic.provider import (
+    DynamicResource,
+    EmptyProvider,
+    Refusal,
+    notify,
+    notify_waiting,
+    without_traceback,
+)
 from messaging.avro import schema as avro
 from messaging.registry.check import breaches, registered_references, wanted_of
 from messaging.registry.client import (
@@ -25,13 +31,13 @@ from messaging.registry.client import (
 )
 from messaging.security.credentials import of_registry
 from messaging.streams import model
+from messaging.waiting import until
 
 Answer = TypeVar("Answer")
 
 READY_SECONDS = 180.0
 """A registry reads all its schemas from Kafka before it answers."""
-PAUSE_SECONDS = 0.5
-FIRST_WORD_SECONDS = 20.0
+PROGRESS_SECONDS = 20.0
 _ACCESS = ("registryUrl", "registryUser", "registryPassword", "registryLogin", "registryTrust")
 """A refresh and a deletion log in with what the state has of these, so the state must follow them."""
 _COMPARED = ("compatibility", "references", *_ACCESS)
@@ -53,20 +59,20 @@ def wanted_inputs(subject: model.Subject) -> dict[str, Any]:
     return inputs
 
 
-def opened(props: Mapping[str, Any]) -> closing[RegistryClient]:
-    """The registry that a resource's properties name; closed by `with`."""
+def open_registry(props: Mapping[str, Any]) -> closing[RegistryClient]:
+    """Open a client of the registry that a resource's properties name."""
     name = props.get("registryUser")
     user = (name, props.get("registryPassword") or "") if name else None
     return closing(RegistryClient(props["registryUrl"], user=user, login=of_registry(props)))
 
 
 class SubjectProvider(EmptyProvider):
-    """Registers schemas. All that it does may be done again."""
+    """Registers schemas, idempotently."""
 
-    called = "{subject}"
+    id_format = "{subject}"
 
     def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
-        """Ignores the layout of a schema; another name is another subject."""
+        """Ignore the formatting of a schema, and replace a renamed subject."""
         renamed = _olds.get("subject") != _news["subject"]
         changed = (
             renamed
@@ -75,8 +81,8 @@ class SubjectProvider(EmptyProvider):
         )
         return DiffResult(changes=changed, replaces=["subject"] if renamed else [])
 
-    def do(self, olds: dict[str, Any], news: dict[str, Any]) -> dict[str, Any]:
-        """Waits for the registry, then makes it have the wanted schema and level."""
+    def apply(self, olds: dict[str, Any], news: dict[str, Any]) -> dict[str, Any]:
+        """Wait for the registry, then register the schema and set the level."""
         is_edited = bool(olds) and (
             not avro.same(olds["schema"], news["schema"]) or olds.get("references") != news.get("references")
         )
@@ -93,23 +99,23 @@ class SubjectProvider(EmptyProvider):
 
     @without_traceback
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
-        """Whether it is there, and at which level; what others have registered beside it is their affair."""
-        with opened(props) as registry:
+        """Read whether the subject exists, and its level; others' versions are ignored."""
+        with open_registry(props) as registry:
             if registry.latest(props["subject"]) is None:
                 return ReadResult("", {})
             return ReadResult(id_, props | {"compatibility": registry.compatibility(props["subject"])})
 
     @without_traceback
     def delete(self, _id: str, _props: dict[str, Any]) -> None:
-        """Hides the subject, unless others need it. Messages can still be read by their schema's id."""
+        """Soft-delete the subject, unless others need it. Its schemas stay readable by id."""
         try:
-            reason = wait_until_ready(lambda: _hide(_props))
+            reason = wait_until_ready(lambda: _soft_delete(_props))
         except RegistryError as error:
             if error.code != REFERENCED:
                 raise
             reason = "versions of other subjects need it to be read"
         if reason:
-            tell(f"{_props['subject']} stays in the Schema Registry: {reason}")
+            notify(f"{_props['subject']} stays in the Schema Registry: {reason}")
 
 
 class Subject(DynamicResource, provider=SubjectProvider):
@@ -120,15 +126,24 @@ class Subject(DynamicResource, provider=SubjectProvider):
 
 
 def wait_until_ready(ask: Callable[[], Answer]) -> Answer:
-    """The registry's answer, asked for until there is one; an UnreachableError if it is not in time."""
-    wait = Wait(FIRST_WORD_SECONDS)
-    while True:
+    """Retry ``ask`` while the registry is unreachable; raise the last UnreachableError after the timeout."""
+
+    def attempt() -> Answer | UnreachableError:
         try:
             return ask()
         except UnreachableError as error:
-            if wait.seconds > READY_SECONDS:
-                raise
-            wait.go_on(PAUSE_SECONDS, "waiting for the Schema Registry", str(error))
+            return error
+
+    answer = until(
+        attempt,
+        done=lambda answer: not isinstance(answer, UnreachableError),
+        seconds=READY_SECONDS,
+        progress=lambda error, waited: notify_waiting("for the Schema Registry", waited, str(error)),
+        every=PROGRESS_SECONDS,
+    )
+    if isinstance(answer, UnreachableError):
+        raise answer
+    return answer
 
 
 def _own_versions(props: Mapping[str, Any]) -> set[int]:
@@ -142,7 +157,7 @@ def _register(props: Mapping[str, Any], *, as_newest: bool) -> RegisteredSchema:
     Only an edited schema must become the newest version: any other leaves what others have registered alone.
     """
     subject, level = props["subject"], props["compatibility"]
-    with opened(props) as registry:
+    with open_registry(props) as registry:
         wanted = wanted_of(props)
         references = registered_references(registry, wanted)
         if references is None:
@@ -161,7 +176,7 @@ def _register(props: Mapping[str, Any], *, as_newest: bool) -> RegisteredSchema:
             if error.status != UNPROCESSABLE or newest is None or breaches(registry, wanted, newest):
                 raise
             # Some registries read old versions with the new one's references, and cannot where these differ.
-            # What is no schema is refused without a level, too.
+            # An invalid schema is still rejected at the level NONE.
             registry.set_compatibility(subject, "NONE")
             try:
                 version = register(subject, props["schema"], references)
@@ -172,11 +187,11 @@ def _register(props: Mapping[str, Any], *, as_newest: bool) -> RegisteredSchema:
         return version
 
 
-def _hide(props: Mapping[str, Any]) -> str:
-    """Hides the subject if all its versions are ours; else, why it stays."""
-    with opened(props) as registry:
-        foreign = sorted({*registry.versions(props["subject"])} - _own_versions(props))
-        if foreign:
-            return f"someone else registered its version {', '.join(map(str, foreign))}"
+def _soft_delete(props: Mapping[str, Any]) -> str:
+    """Soft-delete the subject if the stack owns all its versions; otherwise return why it stays."""
+    with open_registry(props) as registry:
+        others = sorted({*registry.versions(props["subject"])} - _own_versions(props))
+        if others:
+            return f"someone else registered its version {', '.join(map(str, others))}"
         registry.delete(props["subject"])
         return ""

@@ -1,8 +1,7 @@
-"""Topics that Kafka would not make or change as the program wants, found before any is touched.
+"""TopicCheck: finds topics that Kafka would not create or change as declared, before any is changed.
 
-Kafka cannot take partitions away. Once a refresh has told the state of those that were added by hand, the
-official kafka plugin deletes the topic with its messages and creates it with fewer. Settings are judged by
-the brokers themselves.
+Kafka cannot remove partitions. If a refresh has recorded partitions that were added by hand, the official
+kafka plugin deletes the topic with its messages and creates it again. The brokers validate the settings.
 """
 
 from collections.abc import Collection, Mapping
@@ -15,36 +14,28 @@ from messaging.kafka.protocol import ANSWER_SECONDS, Address, NodeError, first
 from messaging.kafka.wanted_topics import Size, WantedTopic
 
 LOOK_SECONDS = 2.0
-"""All brokers' together: no preview waits longer for a cluster that does not answer."""
+"""How long a preview waits for all brokers together."""
 
 
 class TopicCheckProvider(EmptyProvider):
-    """Compares in its check; the other operations only remember."""
+    """Does all its work in its check."""
 
-    called = "topics"
-    ignoring = ("nodes", "clusterId")
+    id_format = "topics"
+    ignored_inputs = ("nodes", "clusterId")
+    check_only = (PREVIEWING,)
 
-    def faults(self, _olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
-        """The topics that would be replaced."""
-        return checked(news)
+    def check_inputs(self, _olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
+        """Refuse topics that would be replaced or rejected."""
+        return refusals(news)
 
 
 class TopicCheck(DynamicResource, provider=TopicCheckProvider):
-    """For topics of one stream that its cluster does not know of, as in programs of one's own."""
+    """Checks the topics of a stream that is declared apart from its cluster, in a user's own program."""
 
 
-def checked(news: dict[str, Any]) -> list[str]:
-    """The refusals for new inputs, from which this takes what is in no state."""
-    patience = LOOK_SECONDS / len(news["nodes"]) if news.pop(PREVIEWING, False) else ANSWER_SECONDS
-    return refusals(news, timeout=patience)
-
-
-def refusals(props: Mapping[str, Any], *, timeout: float) -> list[str]:
-    """The topics that would lose partitions or be refused, with the way out; none where no broker answers.
-
-    ``props`` say where the brokers are, and with ``partitions`` how many each wanted topic has. The brokers
-    also judge ``topicSettings``, where there are any.
-    """
+def refusals(props: Mapping[str, Any]) -> list[str]:
+    """Refuse topics that would lose ``partitions`` or have invalid ``topicSettings``, if a broker answers."""
+    timeout = LOOK_SECONDS / len(props["nodes"]) if props.get(PREVIEWING) else ANSWER_SECONDS
 
     def present(address: Address) -> tuple[Address, dict[str, int]]:
         cluster.confirm(address, str(props["clusterId"]), timeout=timeout)
@@ -53,9 +44,9 @@ def refusals(props: Mapping[str, Any], *, timeout: float) -> list[str]:
     wanted = {topic: int(count) for topic, count in props.get("partitions", {}).items()}
     if wanted:
         with suppress(NodeError):
-            address, there = first(addresses(props).values(), present)
-            shrunk = shrinking(there, wanted, props.get("overrides", ()))
-            return shrunk + _refused(address, there, wanted, props.get("topicSettings", {}), timeout)
+            address, counts = first(addresses(props).values(), present)
+            shrunk = shrinking(counts, wanted, props.get("overrides", ()))
+            return shrunk + _refused(address, counts, wanted, props.get("topicSettings", {}), timeout)
     return []
 
 
@@ -66,22 +57,22 @@ def _refused(
     settings: Mapping[str, Mapping[str, str]],
     timeout: float,
 ) -> list[str]:
-    """What the brokers have against the topics' settings; nothing where they do not say."""
+    """Return the brokers' objections to the topics' settings; none if they do not answer."""
     wanted = {
-        # How many brokers there will be for its replicas, this run may change.
+        # One replica, because this update may change the number of brokers.
         name: WantedTopic(size=Size(partitions=partitions[name], replicas=1), settings=values)
         for name, values in settings.items()
     }
     new = {name: topic for name, topic in wanted.items() if name not in present}
     kept = {name: topic for name, topic in wanted.items() if name in present}
     with suppress(NodeError):
-        found = [
+        rejected = [
             *wanted_topics.refused_topics(address, new, timeout=timeout),
             *wanted_topics.refused_settings(address, kept, timeout=timeout),
         ]
         return [
             f"Kafka refuses the topic {name}: {reason}. Correct its stream in schemas/streams.yaml"
-            for name, reason in found
+            for name, reason in rejected
         ]
     return []
 

@@ -1,1 +1,1 @@
-"""What a stack may say: each setting with its default and its check."""
+"""A stack's configuration: each key with its default and its validation."""

@@ -1,4 +1,4 @@
-"""Kafka's own settings: which the platform decides, which change while Kafka runs, and what would harm it."""
+"""Kafka's broker settings: which are reserved, which are dynamic, and which values are unsafe."""
 
 import math
 import re
@@ -20,10 +20,10 @@ DYNAMIC = frozenset(
     transaction.partition.verification.enable
     """.split()  # noqa: SIM905 - a table reads better than thirty quoted lines
 )
-"""What Kafka takes for the whole cluster while it runs, and again when a broker starts.
+"""Settings that Kafka changes for the whole cluster without a restart.
 
-The sizes of thread pools are not here: a broker that starts takes none that is less than half or more than
-double of what it was started with, and from then on refuses every other change of its settings as well.
+Sizes of thread pools are left out: a starting broker rejects a value below half or above double of its static
+one, and then rejects every other dynamic change, too.
 """
 
 RULE = re.compile(r"[a-z][a-z0-9]*(\.[a-z0-9]{2,})+")
@@ -35,19 +35,19 @@ _OWNED = {
         r"|(advertised\.)?(listeners|host|port)(\.name)?|inter\.broker\..*|(metadata\.|cordoned\.)?log\.dirs?"
         r"|data\.dirs"
     ),
-    "what the platform promises depends on it": (
+    "the platform's durability depends on it": (
         r"min\.insync\.replicas|default\.replication\.factor|num\.partitions|auto\.create\.topics\.enable"
         r"|unclean\.leader\.election\.enable|controlled\.shutdown\.enable|(offsets\.topic|transaction\.state\.log"
         r"|share\.coordinator\.state\.topic)\.(replication\.factor|min\.isr|num\.partitions)"
     ),
     "`messaging rebalance` sets and clears it": r"(leader|follower)\.replication\.throttled\.rate",
-    "the same in milliseconds (.ms) changes while Kafka runs, and a preview says what it deletes": (
+    "use the setting in milliseconds (.ms), which needs no restart, and a preview shows what it deletes": (
         r"log\.retention\.(minutes|hours)|log\.roll\.(jitter\.)?hours"
     ),
     "the listeners are configured by messaging:security": (
         r"(ssl|sasl|authorizer|super|principal|security|password)\..*|.*\.password|delegation\.token\.secret\.key"
     ),
-    "it is none of Kafka's, and every tool that starts in a node's container would take it, too": (
+    "it is not a Kafka setting, and would affect every tool that starts in a node's container": (
         r"(.+\.)?opts|(heap|jmx|jvm|(tools\.)?log4j)\..+"
     ),
 }
@@ -61,36 +61,44 @@ LEAST = {
         (
             "max.connections max.connections.per.ip max.connections.per.ip.overrides",
             100,
-            "registries, load balancer and this program would be shut out, and could not set it back",
+            "registries, load balancer and this program would be locked out, and could not undo it",
         ),
-        ("max.connection.creation.rate", 100, "the same would be shut out"),
-        ("message.max.bytes", _MIB, "clients send so much at once, offsets and schemas among it"),
+        (
+            "max.connection.creation.rate",
+            100,
+            "registries, load balancer and this program would be locked out",
+        ),
+        (
+            "message.max.bytes",
+            _MIB,
+            "brokers would reject batches of usual size, including offsets and schemas",
+        ),
         ("socket.request.max.bytes", 2 * _MIB, "brokers would refuse what clients send"),
-        ("offsets.retention.minutes", 10_080, "consumers that were down would lose their place"),
-        ("producer.id.expiration.ms", 3_600_000, "what is sent again would be there twice"),
-        ("log.cleaner.threads num.replica.fetchers", 1, "nobody would work"),
+        ("offsets.retention.minutes", 10_080, "consumers that were down would lose their offsets"),
+        ("producer.id.expiration.ms", 3_600_000, "a producer's retries could write duplicates"),
+        ("log.cleaner.threads num.replica.fetchers", 1, "no thread would do this work"),
         ("log.cleaner.dedupe.buffer.size", 2 * _MIB, "Kafka needs more than 1 MiB for a thread"),
     )
     for name in names.split()
 }
-"""The values from which on the platform works, and why not below: narrower than what Kafka takes."""
+"""The minimum of each setting that the platform needs, and why; stricter than Kafka's own."""
 WHERE_DURABLE = {"offsets.retention.minutes", "producer.id.expiration.ms"}
-"""Those that hold only where nothing may be lost."""
+"""Minimums that apply in durable environments only."""
 
 
 def refusal(name: str) -> str | None:
-    """Why a stack's settings cannot change it; None if they can."""
+    """Return why a stack may not change a setting; None if it may."""
     return next((reason for reason, rule in _OWNED.items() if re.fullmatch(rule, name)), None)
 
 
 def fault(name: str, value: str, *, durable: bool) -> str | None:
-    """What is wrong with a value for this platform; None if nothing is."""
+    """Return why a value is unsafe for this platform; None if it is safe."""
     if name == "log.cleaner.enable" and value.lower() != "true":
         return f"is {value}: compacted topics would grow for ever"
     if name not in LEAST or (name in WHERE_DURABLE and not durable):
         return None
     least, why = LEAST[name]
-    # One has several, each behind an address.
+    # max.connections.per.ip.overrides is a list of address:number.
     for number in (_number(part.rpartition(":")[2]) for part in value.split(",")):
         if number is None:
             return f"is {shown(value)}. It must be a number"
@@ -99,9 +107,9 @@ def fault(name: str, value: str, *, durable: bool) -> str | None:
     return None
 
 
-def same(one: str, other: str) -> bool:
+def same(value: str, other: str) -> bool:
     """Whether two spellings are one value: Kafka shows what it has read, such as ``1.0E7`` for 10000000."""
-    return _value(one) == _value(other)
+    return _value(value) == _value(other)
 
 
 def _value(text: str) -> int | float | list[str]:

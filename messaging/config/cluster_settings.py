@@ -1,14 +1,13 @@
-"""Settings of the Kafka cluster: what they must not say together, found without looking at a host."""
+"""The section ``cluster``: reads it and checks its keys against each other. Pure."""
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Any
 
 from messaging import ports
 from messaging.config import broker_settings
 from messaging.config.environments import LEVELS, Level
-from messaging.config.fields import Fields
+from messaging.config.fields import Fields, Section
 from messaging.config.hosts import Host, is_loopback
 from messaging.config.keys import DEDICATED, KEYS
 
@@ -31,7 +30,7 @@ class Java:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class BrokerAddress:
-    """Where one broker is, for its clients and for the spread of replicas."""
+    """A broker's address for clients, with its host and rack."""
 
     advertised_host: str
     port: int
@@ -45,7 +44,7 @@ class Cluster:
     """Everything about the Kafka nodes that a stack may decide."""
 
     level: Level
-    """The environment's, with what the stack says otherwise."""
+    """The environment's defaults, with the stack's changes."""
     kafka: Java
     dedicated: bool
     controller: Java
@@ -55,7 +54,7 @@ class Cluster:
 
 
 def read(
-    said: Mapping[str, Any],
+    section: Section,
     config: Fields,
     overrides: Mapping[str, str],
     *,
@@ -63,57 +62,59 @@ def read(
     is_reached: bool,
     is_spread: bool = True,
 ) -> Cluster:
-    """What the section ``cluster`` says; faults are noted in the configuration.
+    """Read the section ``cluster``, and add its faults to ``config``.
 
-    ``is_reached``: others than the host itself reach published ports. ``is_spread``: brokers are on the hosts
-    that they are meant for; before, all are on the first one.
+    ``is_reached`` if other machines can reach published ports. ``is_spread`` if brokers have moved to their
+    hosts; until then, all run on the first one.
     """
-    own = {key.level: said[key.path.partition(".")[2]] for key in KEYS if key.level}
+    own = {key.level: section[key.path.partition(".")[2]] for key in KEYS if key.level}
     level = replace(LEVELS[config.environment], **own)
-    kafka = java("cluster", said, config)
-    dedicated = said["controllers"] == DEDICATED
-    _check_copies(config, level)
+    kafka = java("cluster", section, config)
+    dedicated = section["controllers"] == DEDICATED
+    _check_replicas(config, level)
     _check_quorum(config, level, overrides, dedicated=dedicated)
-    places = _places(said["nodes"], config, level, hosts, is_reached=is_reached)
+    addresses = _addresses(section["nodes"], config, level, hosts, is_reached=is_reached)
     if level.durable and len(hosts) > 1:
-        voters = round_robin(hosts, level.controllers) if dedicated else [place.host for place in places]
+        voters = (
+            round_robin(hosts, level.controllers) if dedicated else [address.host for address in addresses]
+        )
         _check_hosts(config, voters[: level.controllers])
     if not is_spread:
-        places = tuple(
-            replace(place, host=hosts[0], advertised_host=hosts[0].address)
-            if place.advertised_host == place.host.address
-            else replace(place, host=hosts[0])
-            for place in places
+        addresses = tuple(
+            replace(address, host=hosts[0], advertised_host=hosts[0].address)
+            if address.advertised_host == address.host.address
+            else replace(address, host=hosts[0])
+            for address in addresses
         )
     buffer = min(level.cleaner_buffer_mib, kafka.heap_mib - _BROKER_HEAP_MIB)
     return Cluster(
         level=replace(level, cleaner_buffer_mib=buffer),
         kafka=kafka,
         dedicated=dedicated,
-        controller=java("cluster.controllerNodes", said["controllerNodes"], config),
-        addresses=places,
-        ready_timeout_seconds=said["readyTimeout"],
-        kafka_settings=_kafka_settings(said["settings"], durable=level.durable),
+        controller=java("cluster.controllerNodes", section["controllerNodes"], config),
+        addresses=addresses,
+        ready_timeout_seconds=section["readyTimeout"],
+        kafka_settings=_kafka_settings(section["settings"], durable=level.durable),
     )
 
 
-def java(section: str, said: Mapping[str, Any], config: Fields) -> Java:
-    """The ``heap`` and ``memory`` that a section says, of which the one must fit into the other."""
-    heap, memory = said["heap"], said["memory"]
+def java(name: str, section: Section, config: Fields) -> Java:
+    """Read a section's ``heap`` and ``memory``, and check that the heap fits."""
+    heap, memory = section["heap"], section["memory"]
     least = heap + _JVM_OVERHEAD_MIB
     if memory < least:
         problem = f"is {memory}m, too little for a heap of {heap}m: Java needs {least}m"
-        config.fault(f"{section}.memory", problem)
+        config.fault(f"{name}.memory", problem)
     return Java(heap_mib=heap, memory_mib=memory)
 
 
 def round_robin(hosts: Sequence[Host], count: int) -> list[Host]:
-    """The hosts of so many nodes that are spread over all of them."""
+    """Assign ``count`` nodes to the hosts in turn."""
     return [hosts[number % len(hosts)] for number in range(count)]
 
 
 def accepted(level: Level, overrides: Mapping[str, str]) -> str:
-    """What the stack does although it would be refused, with its reason; empty if it does nothing such."""
+    """Describe the override that allows a small quorum; empty if none applies."""
     change = _QUORUM_OVERRIDE.format(level.controllers)
     if not level.durable or level.controllers >= _LEAST_DURABLE_QUORUM or change not in overrides:
         return ""
@@ -121,8 +122,8 @@ def accepted(level: Level, overrides: Mapping[str, str]) -> str:
 
 
 def _kafka_settings(fields: Fields, *, durable: bool) -> dict[str, str]:
-    """Those that are right as far as this program can say."""
-    found = {}
+    """Return the valid settings of ``cluster.settings``."""
+    valid = {}
     for name in fields.names():
         if not broker_settings.RULE.fullmatch(name):
             fields.fault(name, "is not the name of a Kafka setting, such as log.retention.ms")
@@ -131,25 +132,25 @@ def _kafka_settings(fields: Fields, *, durable: bool) -> dict[str, str]:
         elif value := fields.plain(name):
             if not (value.isprintable() and value.isascii() and value == value.strip()):
                 fields.fault(name, "has a line break, a blank at an end or a character that is not ASCII")
-            elif wrong := broker_settings.fault(name, value, durable=durable):
-                fields.fault(name, wrong)
+            elif problem := broker_settings.fault(name, value, durable=durable):
+                fields.fault(name, problem)
             else:
-                found[name] = value
-    return found
+                valid[name] = value
+    return valid
 
 
-def _check_copies(config: Fields, level: Level) -> None:
-    copies, in_sync = level.replication_factor, level.min_insync_replicas
-    if copies > level.brokers:
+def _check_replicas(config: Fields, level: Level) -> None:
+    replicas, in_sync = level.replication_factor, level.min_insync_replicas
+    if replicas > level.brokers:
         config.fault(
-            "cluster.replicationFactor", f"is {copies}, more than there are brokers ({level.brokers})"
+            "cluster.replicationFactor", f"is {replicas}, more than there are brokers ({level.brokers})"
         )
-    if in_sync > copies:
-        problem = f"is {in_sync}, but there are only {copies} replicas: nothing could ever be written"
+    if in_sync > replicas:
+        problem = f"is {in_sync}, but there are only {replicas} replicas: nothing could ever be written"
         config.fault("cluster.minInsyncReplicas", problem)
-    elif level.durable and in_sync == copies:
-        problem = f"is {in_sync} of {copies} replicas: any broker's failure would stop all writers"
-        config.fault("cluster.minInsyncReplicas", f"{problem}. At most {copies - 1} here")
+    elif level.durable and in_sync == replicas:
+        problem = f"is {in_sync} of {replicas} replicas: any broker's failure would stop all writers"
+        config.fault("cluster.minInsyncReplicas", f"{problem}. At most {replicas - 1} here")
     if level.durable and in_sync < _LEAST_DURABLE_MIN_INSYNC:
         problem = (
             f"is {in_sync}: a message would be acknowledged when a single broker has it, and "
@@ -170,8 +171,8 @@ def _check_quorum(config: Fields, level: Level, overrides: Mapping[str, str], *,
         )
     elif level.durable and count < least and not accepted(level, overrides):
         problem = (
-            f"is {count}: one disk has all that the cluster knows of its topics, and is lost with them. At "
-            f"least {least} here. A cluster that was formed so keeps its quorum; for such a one, say why: "
+            f"is {count}: losing that controller's disk would lose all topics. Use at "
+            f"least {least}. An existing cluster cannot change its quorum; to keep it, give a reason: "
             f"messaging:overrides: {{'{_QUORUM_OVERRIDE.format(count)}': {{reason: ..., approvedBy: ...}}}}"
         )
         config.fault("cluster.quorum", problem)
@@ -188,22 +189,22 @@ def _check_hosts(config: Fields, voters: Sequence[Host]) -> None:
             config.fault("hosts", problem)
 
 
-def _places(
-    said: Mapping[str, Any], config: Fields, level: Level, hosts: Sequence[Host], *, is_reached: bool
+def _addresses(
+    section: Section, config: Fields, level: Level, hosts: Sequence[Host], *, is_reached: bool
 ) -> tuple[BrokerAddress, ...]:
-    places = []
+    addresses = []
     numbers = [str(number) for number in range(1, level.brokers + 1)]
-    for name in said.keys() - set(numbers):
-        config.fault(f"cluster.nodes.{name}", f"is no broker. There are {', '.join(numbers)}")
+    for name in section.keys() - set(numbers):
+        config.fault(f"cluster.nodes.{name}", f"is not a broker. There are {', '.join(numbers)}")
     by_name = {host.name: host for host in hosts}
     for number, usual in enumerate(round_robin(hosts, level.brokers), start=1):
-        own = said.get(str(number), {})
+        own = section.get(str(number), {})
         if (chosen := own.get("host")) and chosen not in by_name:
             known = ", ".join(name for name in by_name if name) or "none"
-            config.fault(f"cluster.nodes.{number}.host", f"is {chosen}, no host of messaging:hosts ({known})")
+            config.fault(f"cluster.nodes.{number}.host", f"is {chosen}, not in messaging:hosts ({known})")
         host = by_name.get(chosen, usual)
         advertised = own.get("advertisedHost") or host.address
-        # One that is the same for all nodes is told once, where it is read.
+        # An address that all nodes share is checked once, with the hosts.
         if advertised != host.address and not is_reached and not is_loopback(advertised):
             problem = (
                 f"is {advertised}, but clients cannot reach the ports there. Set "
@@ -211,19 +212,19 @@ def _places(
                 f"this host itself, such as kafka-{number}.localhost"
             )
             config.fault(f"cluster.nodes.{number}.advertisedHost", problem)
-        place = BrokerAddress(
+        address = BrokerAddress(
             host=host,
             advertised_host=advertised,
             port=own.get("port") or ports.broker(number),
             jmx_port=own.get("jmxPort") or ports.FIRST_JMX + number - 1,
             rack=own.get("rack") or host.name or (f"rack-{number}" if level.durable else ""),
         )
-        places.append(place)
-    racks = sorted({place.rack for place in places})
+        addresses.append(address)
+    racks = sorted({address.rack for address in addresses})
     if level.durable and len(racks) < min(level.replication_factor, level.brokers):
-        problem = f"are in the racks {', '.join(racks)}, fewer than the {level.replication_factor} copies"
+        problem = f"are in the racks {', '.join(racks)}, fewer than the {level.replication_factor} replicas"
         config.fault(
             "cluster.nodes",
             f"{problem}: the failure of one rack would take several replicas of a partition",
         )
-    return tuple(places)
+    return tuple(addresses)

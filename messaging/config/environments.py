@@ -1,4 +1,4 @@
-"""The environments: what each decides for its platforms, unless a stack says otherwise."""
+"""The defaults of each environment."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Level:
-    """What an environment decides, unless the stack says otherwise."""
+    """An environment's defaults, some of which a stack can change."""
 
     suffix: str
     brokers: int
@@ -21,22 +21,20 @@ class Level:
     segment_mib: int
     """A log's segment, the smallest piece that retention removes."""
     flush_messages: int
-    """After how many messages a broker brings a log to its disk before it acknowledges the last of them; 0
-    for Kafka's own way, which leaves it to the kernel."""
+    """Messages after which a broker flushes a log before it acknowledges; 0 leaves it to the kernel."""
     cleaner_buffer_mib: int
     open_files: int
     """A broker's limit: it keeps every segment of every partition open. At most the Docker engine's own."""
     cpus: int
     """A broker's limit, from which its numbers of threads follow; 0 for none, and Kafka's own numbers."""
     jvm_options: str
-    """Of a broker's JVM beside its heap, in full: one public image never applies Kafka's own choice."""
+    """All options of a broker's JVM except the heap: one public image omits Kafka's defaults."""
     registries: int
     protect_data: bool
     durable: bool
-    """Whether one broker's failure neither stops writers nor loses messages.
+    """Whether one broker's failure neither stops producers nor loses messages.
 
-    Settings that say otherwise are refused, each broker is told a rack of its own, and a load balancer stands
-    before them.
+    If so, settings that break this are refused, each broker has its own rack, and there is a load balancer.
     """
 
 
@@ -85,7 +83,7 @@ LEVELS: Mapping[str, Level] = {
         internal_topic_partitions=12,
         rebalance_delay_ms=3000,
         segment_mib=1024,
-        # All copies are on one host: its power failure would take what only memory holds from all of them.
+        # With all replicas on one host, a power failure would lose whatever is not flushed.
         flush_messages=1,
         cleaner_buffer_mib=128,
         open_files=16_384,

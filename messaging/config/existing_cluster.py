@@ -1,4 +1,4 @@
-"""The section ``kafka``: a cluster that runs already, and how the platform's programs log in to it.
+"""The section ``kafka``: an existing cluster, and how the platform logs in to it.
 
 The program and the command line read it alike, so that commands work before the first update.
 """
@@ -6,33 +6,29 @@ The program and the command line read it alike, so that commands work before the
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
 
-from messaging.config.fields import Fields
-from messaging.config.keys import AWS_IAM, CERTIFICATE, CONSOLE, KAFKA_UI, NO_LOGIN
+from messaging.config.fields import Fields, Section
+from messaging.config.keys import AWS_IAM, CERTIFICATE, NO_LOGIN
 from messaging.security import aws
 from messaging.security.client_settings import servers
-from messaging.security.credentials import Account, Credentials, PasswordAccount, TokenAccount
+from messaging.security.credentials import Account, Credentials, PasswordAccount
 from messaging.text import read_text
 
-if TYPE_CHECKING:
-    from messaging.config.settings import Settings
-
 PASSWORD, KEY = "kafkaPassword", "kafkaKey"
-_OF_BROKERS = ("cluster", "security", "loadBalancer", "listeners")
-"""Sections about brokers, of which such a stack makes none."""
+_BROKER_SECTIONS = ("cluster", "security", "loadBalancer", "listeners")
+"""Sections that configure brokers, which such a stack does not have."""
 _ALLOWED = {"cluster": ("replicationFactor", "minInsyncReplicas")}
-"""What they say of topics in any cluster."""
-PAGE, MONITORING = "ui.product", "monitoring.enabled"
-"""The keys that ask for containers beside such a cluster."""
-_OF_CONTAINERS = {
-    "ui": (PAGE,),
+"""Their keys that apply to topics of any cluster."""
+UI_PRODUCT, MONITORING = "ui.product", "monitoring.enabled"
+"""The keys that enable containers beside an existing cluster."""
+_CONTAINER_SECTIONS = {
+    "ui": (UI_PRODUCT,),
     "monitoring": (MONITORING,),
     "receiverSecrets": (MONITORING,),
-    "docker": (PAGE, MONITORING),
-    "images": (PAGE, MONITORING),
+    "docker": (UI_PRODUCT, MONITORING),
+    "images": (UI_PRODUCT, MONITORING),
 }
-"""Sections about these containers, with the keys of which one must ask for them."""
+"""Sections that configure those containers, each with the keys that enable them."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -40,38 +36,36 @@ class ExistingCluster:
     """A Kafka cluster that somebody else runs."""
 
     brokers: str
-    """Where clients begin: ``host:port``, several with commas."""
+    """Bootstrap servers: ``host:port``, separated by commas."""
     cluster_id: str
-    """Empty if the one that is found first will do."""
+    """Empty to accept the cluster that the first update finds."""
     credentials: Credentials | None
-    """None where nobody logs in and nothing is encrypted."""
+    """None for a plaintext listener without a login."""
     adopted: tuple[str, ...]
-    """Topics that were there before the stack, and are its own from now on."""
+    """Existing topics that the stack takes over."""
     without: tuple[str, ...]
-    """Settings of topics that the service decides alone."""
+    """Topic settings that the service controls, which are never sent."""
     has_rights: bool
-    """Whether the catalogue's rights become rules there."""
+    """Whether the catalogue's ``access`` becomes ACLs."""
     principals: Mapping[str, str]
-    """What the cluster calls users, where that is not ``User:`` and their name."""
+    """Principals by user, where they differ from ``User:NAME``."""
     user: str
-    """Who the platform itself is there."""
+    """The user that the platform logs in as."""
 
     @property
     def own_principal(self) -> str:
-        """What the cluster calls the platform itself."""
+        """The platform's own principal."""
         return self.principal(self.user)
 
     def principal(self, user: str) -> str:
-        """What the cluster calls a user: a service of the catalogue, or the platform."""
+        """Return the principal of a service of the catalogue, or of the platform's user."""
         return self.principals.get(user) or f"User:{user}"
 
 
-def read(
-    given: Mapping[str, Any], config: Fields, root: Path, *, password: str, key: str
-) -> ExistingCluster | None:
-    """What the section says, with its secrets; None for a stack that has brokers of its own."""
+def read(section: Section, config: Fields, root: Path, *, password: str, key: str) -> ExistingCluster | None:
+    """Read the section and its secrets; None for a stack with brokers of its own."""
     # An invalid address has its own fault, and still means a cluster that runs already.
-    if not given["brokers"] and not config.section("kafka").has_value("brokers"):
+    if not section["brokers"] and not config.section("kafka").has_value("brokers"):
         for name in config.section("kafka").names():
             config.fault(f"kafka.{name}", "is about a cluster that runs already. Name it in kafka.brokers")
         for name in (PASSWORD, KEY):
@@ -79,26 +73,23 @@ def read(
                 config.fault(name, "is for a cluster that runs already. Name it in kafka.brokers")
         return None
     _refuse_containers(config)
-    if given["rights"] and not given["user"]:
-        problem = (
-            "is true, and nobody can be given the platform's own rights: only a login with a user can be"
-        )
-        config.fault("kafka.rights", problem)
+    if section["rights"] and not section["user"]:
+        config.fault("kafka.rights", "needs a login with kafka.user, so that the platform gets its own ACLs")
     return ExistingCluster(
-        brokers=",".join(servers(given["brokers"])),
-        cluster_id=given["clusterId"],
-        credentials=_credentials(given, config, root, password, key),
-        adopted=given["adopt"],
-        without=given["without"],
-        has_rights=given["rights"],
-        principals=given["principals"],
-        user=given["user"],
+        brokers=",".join(servers(section["brokers"])),
+        cluster_id=section["clusterId"],
+        credentials=_credentials(section, config, root, password, key),
+        adopted=section["adopt"],
+        without=section["without"],
+        has_rights=section["rights"],
+        principals=section["principals"],
+        user=section["user"],
     )
 
 
 def _refuse_containers(config: Fields) -> None:
     problem = "is about brokers of the stack's own, and kafka.brokers names others. Leave it out"
-    for section in _OF_BROKERS:
+    for section in _BROKER_SECTIONS:
         for name in config.section(section).names():
             if name not in _ALLOWED.get(section, ()):
                 config.fault(f"{section}.{name}", problem)
@@ -107,11 +98,11 @@ def _refuse_containers(config: Fields) -> None:
             config.fault(f"schemaRegistry.{name}", problem)
     if config.has("rollFirst"):
         config.fault("rollFirst", problem)
-    for section, keys in _OF_CONTAINERS.items():
+    for section, keys in _CONTAINER_SECTIONS.items():
         if not any(is_given(config, key) for key in keys):
             for name in config.section(section).names():
-                told = f"is about containers. Beside kafka.brokers, they run only with {' or '.join(keys)}"
-                config.fault(f"{section}.{name}", told)
+                problem = f"is about containers. Beside kafka.brokers, they run only with {' or '.join(keys)}"
+                config.fault(f"{section}.{name}", problem)
 
 
 def is_given(config: Fields, key: str) -> bool:
@@ -120,47 +111,29 @@ def is_given(config: Fields, key: str) -> bool:
     return config.section(section).has(name)
 
 
-def check_containers(settings: "Settings", existing: ExistingCluster, config: Fields) -> None:
-    """Tells what the web page and Prometheus would need beside such a cluster, and cannot have."""
-    page, access = settings.ui_product, settings.registry_access
-    if existing.credentials and isinstance(existing.credentials.account, TokenAccount):
-        for key, is_wanted in ((PAGE, page), (MONITORING, settings.monitoring)):
-            if is_wanted:
-                told = (
-                    f"cannot run with kafka.login {AWS_IAM}: no container gets this machine's AWS credentials"
-                )
-                config.fault(key, told)
-    if settings.monitoring and page != CONSOLE and "kafkaExporter" not in settings.images.monitoring:
-        config.fault(MONITORING, f"is true, but nothing would measure consumer lag: set {PAGE} to {CONSOLE}")
-    if page == KAFKA_UI and access and access.trust:
-        config.fault(PAGE, f"is {page}, which cannot use schemaRegistry.authority. Choose {CONSOLE}")
-
-
-def _credentials(
-    given: Mapping[str, Any], config: Fields, root: Path, password: str, key: str
-) -> Credentials | None:
-    login, user, is_encrypted = given["login"], given["user"], given["encrypted"]
+def _credentials(section: Section, config: Fields, root: Path, password: str, key: str) -> Credentials | None:
+    login, user, is_encrypted = section["login"], section["user"], section["encrypted"]
     has_certificate = login == CERTIFICATE
     has_password = login not in (NO_LOGIN, CERTIFICATE, AWS_IAM)
-    for name, value, is_needed, way in (
-        ("kafka.user", user, has_password, "Name who logs in"),
+    for name, value, is_needed, advice in (
+        ("kafka.user", user, has_password, "Name the user"),
         (PASSWORD, password, has_password, f"Set it: pulumi config set --secret messaging:{PASSWORD}"),
-        ("kafka.certificate", given["certificate"], has_certificate, "Name the file with the certificate"),
+        ("kafka.certificate", section["certificate"], has_certificate, "Name the file with the certificate"),
         (KEY, key, has_certificate, f"Set it: pulumi config set --secret messaging:{KEY} < KEY-FILE"),
     ):
         if is_needed and not value:
-            config.fault(name, f"is missing: kafka.login is {login}. {way}")
+            config.fault(name, f"is missing: kafka.login is {login}. {advice}")
         elif value and not is_needed:
             config.fault(name, f"is given, but kafka.login is {login}. Leave it out, or choose another login")
     if login in (CERTIFICATE, AWS_IAM) and not is_encrypted:
-        config.fault("kafka.encrypted", f"is false, and the login {login} takes an encrypted connection")
-    trust, certificate = (certificate_file(given[name], f"kafka.{name}", config, root) for name in _FILES)
+        config.fault("kafka.encrypted", f"is false, but the login {login} needs TLS")
+    trust, certificate = (certificate_file(section[name], f"kafka.{name}", config, root) for name in _FILES)
     if not is_encrypted and not has_password:
         return None
     account: Account | None = None
-    if login == AWS_IAM and given["brokers"]:
+    if login == AWS_IAM and section["brokers"]:
         faults: list[str] = []
-        account = aws.account(",".join(servers(given["brokers"])), faults)
+        account = aws.account(",".join(servers(section["brokers"])), faults)
         for fault in faults:
             config.fault("kafka.login", f"cannot be used: {fault}")
     elif has_password:
@@ -172,15 +145,15 @@ def _credentials(
 _FILES = ("authority", "certificate")
 
 
-def certificate_file(name: str, place: str, config: Fields, root: Path) -> str:
-    """The certificates in a file of the project, which a key names; empty if it names none."""
+def certificate_file(name: str, key_path: str, config: Fields, root: Path) -> str:
+    """Return the certificates in the project file that a key names; empty if it names none."""
     if not name:
         return ""
     try:
         text = read_text(root / name)
     except (OSError, ValueError) as error:
-        config.fault(place, f"cannot be read: {error}")
+        config.fault(key_path, f"cannot be read: {error}")
         return ""
     if "-----BEGIN CERTIFICATE-----" not in text:
-        config.fault(place, f"is {name}, which holds no certificate in PEM format")
+        config.fault(key_path, f"is {name}, which holds no certificate in PEM format")
     return text

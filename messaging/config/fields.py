@@ -1,19 +1,23 @@
-"""Checked reading of mappings that people write: configuration and the stream catalogue.
+"""Validated reading of mappings that people write: configuration and the stream catalogue.
 
-What breaks a rule becomes a :class:`Fault` with the place, what was given and what is allowed. Reading goes
-on, so that all faults of a file are told at once. How they are shown is decided by the callers.
+An invalid value becomes a :class:`Fault`, and reading continues, so that all faults of a file are reported at
+once.
 """
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
+from difflib import get_close_matches
 from typing import Any
 
 from messaging.text import LONGEST_SHOWN, shown
 
+Section = Mapping[str, Any]
+"""The values of a mapping's keys, validated and with defaults filled in."""
+
 
 @dataclass(frozen=True, slots=True)
 class Fault:
-    """One thing that a person must put right."""
+    """An invalid or missing value."""
 
     path: tuple[str, ...]
     """The keys that lead to it, from the top of the file."""
@@ -29,9 +33,9 @@ class Fields:
     def __init__(
         self, values: object, faults: list[Fault], path: tuple[str, ...] = (), *, environment: str = ""
     ) -> None:
-        """Begins to read ``values``, to which ``path`` leads; anything but a mapping or None is a fault."""
+        """Start reading ``values`` at ``path``; anything but a mapping or None is a fault."""
         self.environment = environment
-        """That whose defaults count."""
+        """The environment whose defaults apply."""
         self._faults = faults
         self._path = path
         self._known: set[str] = set()
@@ -65,24 +69,24 @@ class Fields:
         return Fields(self._values.get(key), self._faults, (*self._path, key), environment=self.environment)
 
     def value(self, key: str, default: Any, parse: Callable[[Any], Any], allowed: str, instead: Any) -> Any:
-        """What ``parse`` makes of a key's value or default; it gives None for what is not ``allowed``.
+        """Parse a key's value or default; ``parse`` returns None for what is not ``allowed``.
 
-        Without a default the key must be there. ``instead`` is what reading goes on with if it is not.
+        A key without a default is required. If it is missing or invalid, reading continues with ``instead``.
         """
-        made = None if default is None else parse(default)
-        usual = made if made is not None else instead if default is None else default
+        parsed_default = None if default is None else parse(default)
+        fallback = parsed_default if parsed_default is not None else instead if default is None else default
         is_given, given = self.has(key), self._values.get(key)
         if default is not None and (not is_given or given == default == ""):
-            return usual
-        found = parse(given) if is_given else None
-        if found is None:
+            return fallback
+        parsed = parse(given) if is_given else None
+        if parsed is None:
             problem = f"is {shown(given) if is_given else 'missing'}. It must be {allowed}"
-            example = allowed.partition("such as ")[2].partition(" or ")[0] or usual
+            example = allowed.partition("such as ")[2].partition(" or ")[0] or fallback
             self._faults.append(Fault((*self._path, key), problem, example))
-        return usual if found is None else found
+        return fallback if parsed is None else parsed
 
     def plain(self, key: str) -> str:
-        """A text, a number or a truth, in the words that properties files use; required."""
+        """Return a required string, number or boolean, spelled as in a properties file."""
 
         def parse(value: object) -> str | None:
             if isinstance(value, bool):
@@ -94,19 +98,17 @@ class Fields:
         return str(self.value(key, None, parse, "a text or a number", ""))
 
     def secret(self, key: str) -> str:
-        """A text that no message may quote; empty if it is missing."""
+        """Return a string that no message may quote; empty if it is missing."""
         value = self._values.get(key, "") if self.has(key) else ""
         if not isinstance(value, str | int):
             self.fault(key, "must be a text")
         return str(value)
 
     def done(self) -> None:
-        """Reports keys that nobody asked for, with the valid ones and the one that was probably meant."""
+        """Report unknown keys, with the valid ones and the closest match."""
         for key in self._values:
             if key in self._known:
                 continue
-            from difflib import get_close_matches  # needed after a slip alone
-
             close = get_close_matches(key[:LONGEST_SHOWN], self._known, n=1)
             meant = f"Did you mean {close[0]}? " if close else ""
             valid = ", ".join(sorted(self._known)) or "nothing"

@@ -1,4 +1,4 @@
-"""Where containers run: on which Docker engines, and how others reach what they publish. Pure."""
+"""The Docker hosts of a stack, and the addresses of their published ports. Pure."""
 
 import re
 from collections import Counter
@@ -7,13 +7,12 @@ from dataclasses import dataclass, replace
 
 from messaging import ports
 from messaging.config.environments import LEVELS
-from messaging.config.fields import Fields
+from messaging.config.fields import Fields, Section
 from messaging.config.keys import PROXY
 from messaging.config.security import DONE, Security
 
 _EVERYWHERE = "0.0.0.0"  # noqa: S104 - compared with what a stack says
-_PLAIN = "plain between hosts"
-"""The override that allows it."""
+_PLAINTEXT_OVERRIDE = "plain between hosts"
 _IPV4 = re.compile(r"\d{1,3}(\.\d{1,3}){3}", re.ASCII)
 _NAME = re.compile(r"[a-z]([a-z0-9-]{0,18}[a-z0-9])?", re.ASCII)
 _MACHINE = re.compile(r"(ssh|tcp|https?)://([^@/]*@)?(?P<machine>[^:/]+)")
@@ -30,9 +29,9 @@ class Host:
     address: str = "localhost"
     """Where clients and other hosts reach the ports that it publishes."""
     bind_address: str = "127.0.0.1"
-    """Its own address on which they are published."""
+    """The address on which it publishes them."""
     suffix: str = ""
-    """What the names of its own resources and containers end in; empty for the stack's first host."""
+    """The suffix of its resources' and containers' names; empty for the stack's first host."""
 
 
 def is_loopback(host: str) -> bool:
@@ -41,16 +40,27 @@ def is_loopback(host: str) -> bool:
     return name == "localhost" or name.endswith(".localhost") or name.startswith("127.")
 
 
-def read(
-    said: Mapping[str, Mapping[str, str]], config: Fields, *, first: str, bind_address: str
-) -> tuple[Host, ...]:
-    """The hosts of the section ``hosts``, the stack's first one before the others; none if it names none.
+def read_hosts(values: Section, config: Fields, *, site_host: str) -> tuple[Host, ...]:
+    """Read the hosts from ``hosts``, ``docker`` and ``listeners``, the stack's first host first."""
+    engine, listeners = values["docker"]["host"], values["listeners"]
+    advertised, bind = listeners["advertisedHost"], listeners["bindAddress"]
+    if named := _named_hosts(values["hosts"], config, first=engine, bind_address=bind):
+        if advertised:
+            problem = f"is {advertised}, but each host has an address of its own: hosts.N.address"
+            config.fault("listeners.advertisedHost", problem)
+        return named
+    address = advertised or site_host
+    if is_loopback(bind) and not is_loopback(address):
+        advice = "Use an address that they can reach, such as 0.0.0.0"
+        config.fault("listeners.bindAddress", f"is {bind}, so clients cannot reach {address}. {advice}")
+    return (Host(engine=engine, address=address, bind_address=bind),)
 
-    ``first`` is the engine that ``docker.host`` names, on which the stack was made.
-    """
+
+def _named_hosts(section: Section, config: Fields, *, first: str, bind_address: str) -> tuple[Host, ...]:
+    """Read the section ``hosts``; ``first`` is the engine on which the stack was created."""
     hosts = [
         _host(name, values["docker"], values["address"], bind_address, config)
-        for name, values in sorted(said.items())
+        for name, values in sorted(section.items())
     ]
     for what, given in (
         ("docker", [host.engine for host in hosts]),
@@ -77,7 +87,7 @@ def check(
     *,
     offset: int,
 ) -> None:
-    """What goes with one host alone; ``mode`` is the load balancer's, if there is one."""
+    """Check the settings that are restricted on several hosts; ``mode`` is the load balancer's, if any."""
     if mode == PROXY:
         config.fault("loadBalancer.mode", "is proxy, which needs all brokers on one host. Use bootstrap")
     if offset > ports.HIGHEST_OFFSET_OF_SEVERAL_HOSTS:
@@ -85,12 +95,12 @@ def check(
         config.fault("portOffset", f"is {offset}. On several hosts, it is at most {most}")
     if DONE not in (transition, security.step) and security.is_on:
         config.fault("listeners.transition", "must wait until security.transition is done")
-    if LEVELS[config.environment].durable and not security.is_on and _PLAIN not in overrides:
+    if LEVELS[config.environment].durable and not security.is_on and _PLAINTEXT_OVERRIDE not in overrides:
         config.fault(
             "security.profile",
             "is none, so anybody on the network between the hosts could read and write all messages. Use "
             "tls, tls+scram or mtls. If that network is closed or encrypted, allow it: "
-            f"messaging:overrides: {{'{_PLAIN}': {{reason: ..., approvedBy: ...}}}}",
+            f"messaging:overrides: {{'{_PLAINTEXT_OVERRIDE}': {{reason: ..., approvedBy: ...}}}}",
         )
 
 

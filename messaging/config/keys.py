@@ -1,7 +1,7 @@
-"""Every key that a stack may configure: its name, rule, meaning and default, each said here alone. Pure.
+"""Every key of a stack's configuration: its name, rule, meaning and default. Pure.
 
-The reader and the table in docs/configuration.md follow from it. What keys may not say together is checked
-where they are read: :mod:`messaging.config.settings` and :mod:`messaging.config.cluster_settings`.
+Validation and the table in docs/configuration.md are derived from it. Checks across keys are in
+:mod:`messaging.config.settings` and the modules of the sections.
 """
 
 from collections.abc import Mapping
@@ -100,7 +100,7 @@ KEYS = (  # a table reads better than a call a key over five lines
     Key("cluster.readyTimeout", DURATION,
         "how long `pulumi up` waits for Kafka while nothing improves", "3m"),
     Key("cluster.settings", _SETTINGS, "see [below](#settings-of-kafka)"),
-    Key("cluster.nodes.N.advertisedHost", HOST, "the same for broker N alone", follows="the one for all"),
+    Key("cluster.nodes.N.advertisedHost", HOST, "the advertised host of broker N", follows="the common one"),
     Key("cluster.nodes.N.port", whole(1024, HIGHEST_PORT),
         "broker N's port, before the offset", 0, follows="9092 and on"),
     Key("cluster.nodes.N.jmxPort", whole(1024, HIGHEST_PORT),
@@ -108,33 +108,33 @@ KEYS = (  # a table reads better than a call a key over five lines
     Key("cluster.nodes.N.host", text("a host of messaging:hosts, such as a", _WORD),
         "the host of broker N", follows="the hosts in turn"),
     Key("cluster.nodes.N.rack", text("a word, such as rack-1", r"[A-Za-z0-9][A-Za-z0-9._-]*"),
-        "the rack of broker N: what fails at the same time", follows="its host, or in prod `rack-N`"),
+        "the rack of broker N: its failure domain", follows="its host, or in prod `rack-N`"),
     Key("cluster.controllerNodes.heap", _JAVA_HEAP, "Java heap of separate controllers", "512m"),
     Key("cluster.controllerNodes.memory", _SIZE, "memory limit of their containers", "1g"),
     Key("kafka.brokers",
         text("host:port, several with commas, such as b-1.example.org:9096,b-2.example.org:9096",
              rf"{_BROKER}(,{_BROKER})*(, *)?"),
-        "a [cluster that runs already](existing-kafka.md): no broker is made"),
+        "bootstrap servers of an [existing cluster](existing-kafka.md); the stack then has no brokers"),
     Key("kafka.clusterId", text("an id", r"[\w-]+"), "the only cluster that the stack may change",
         follows="dev: the one found first; prod: required"),
-    Key("kafka.login", choice(*LOGINS), "how to log in there", NO_LOGIN),
-    Key("kafka.user", text("a name"), "who logs in; an API key where the service has those"),
-    Key("kafka.encrypted", TRUTH, "whether its listener speaks TLS", True),
+    Key("kafka.login", choice(*LOGINS), "how the platform logs in to that cluster", NO_LOGIN),
+    Key("kafka.user", text("a name"), "the user name or API key"),
+    Key("kafka.encrypted", TRUTH, "whether its listener uses TLS", True),
     Key("kafka.authority", text("a file, such as certificates/kafka-ca.pem"),
-        "who signs its certificates", follows="those that the system trusts"),
+        "the certificate authority of its brokers", follows="the system's"),
     Key("kafka.certificate", text("a file, such as certificates/platform.pem"),
-        "what the platform shows with login `certificate`"),
+        "the client certificate for the login `certificate`"),
     Key("kafka.adopt", texts("topics' names", r"[\w.-]{1,249}"),
         "topics of the catalogue that exist already and are taken over"),
     Key("kafka.without", texts("topic settings", r"[a-z]+(\.[a-z]+)+"),
-        "what the service decides alone or ignores, so it is never sent"),
+        "topic settings that the service controls or ignores; they are never sent"),
     Key("kafka.rights", TRUTH, "whether `access` in the catalogue becomes ACLs there", False),
     Key("kafka.principals.N", text("a principal, such as User:sa-123", r"[A-Za-z]+:\S+"),
-        "what the cluster calls user N: a service, or `kafka.user`", follows="`User:N`"),
+        "the principal of user N: a service, or `kafka.user`", follows="`User:N`"),
     Key("kafkaPassword", SECRET, "the password of `kafka.user`, or the API key's secret"),
     Key("kafkaKey", SECRET, "the private key of `kafka.certificate`, as PEM"),
     Key("rollFirst", text("a Kafka node, such as kafka-1", r"[a-z][a-z0-9-]*[a-z0-9]"),
-        "restarted before the others, if the change repairs it"),
+        "the node to restart first, if the change repairs it"),
     Key("loadBalancer.mode", choice(BOOTSTRAP, PROXY),
         "which traffic [passes through it](production.md#the-load-balancer)",
         {"prod": BOOTSTRAP}),
@@ -149,7 +149,7 @@ KEYS = (  # a table reads better than a call a key over five lines
         "another registry for the schemas: Confluent's, Karapace's or Apicurio's"),
     Key("schemaRegistry.user", text("a name"), "the user who logs in there"),
     Key("schemaRegistry.authority", text("a file, such as certificates/registry-ca.pem"),
-        "who signs that one's certificate, if this system does not trust it"),
+        "the certificate authority of that registry, if the system does not trust it"),
     Key("schemaRegistryPassword", SECRET, "that user's password"),
     Key("ui.product", choice(KAFKA_UI, CONSOLE), "which web page runs",
         follows="`console` with local images; none with `kafka.brokers`"),
@@ -165,11 +165,11 @@ KEYS = (  # a table reads better than a call a key over five lines
     Key("monitoring.receivers.N.kind", choice(*RECEIVERS), "how receiver N is notified", None),
     Key("monitoring.receivers.N.alerts", choice(*ALERTS),
         "which alerts it gets; `watchdog`: a call every 5 minutes while monitoring works", ALL),
-    Key("monitoring.receivers.N.to", _ADDRESS, "the recipient of the `email`"),
+    Key("monitoring.receivers.N.to", _ADDRESS, "the recipient of an `email` receiver"),
     Key("monitoring.receivers.N.from", _ADDRESS, "its sender"),
     Key("monitoring.receivers.N.server",
         text("HOST:PORT, such as mail.example.org:587", rf"[\w.-]+:{_PORT}"),
-        "the mail server, which must speak TLS"),
+        "the mail server, which must support TLS"),
     Key("monitoring.receivers.N.user", text("a name"), "the user who logs in there"),
     Key("receiverSecrets.N", SECRET, "receiver N's address, key or password"),
     Key("security.profile", choice("none", "tls", "tls+scram", "mtls"),
@@ -190,7 +190,7 @@ KEYS = (  # a table reads better than a call a key over five lines
     Key("docker.freeDisk", _SIZE, "free disk space that a new volume needs", _each("2g", "10g")),
     Key("overrides.N.reason", text("why this one change is right, such as the stream holds no data yet"),
         "allows [one refused change](policies.md#one-destructive-change), N as the message names it", None),
-    Key("overrides.N.approvedBy", text("who says so, such as Ada Lovelace"), "who approved it", None),
+    Key("overrides.N.approvedBy", text("a name, such as Ada Lovelace"), "who approved it", None),
 )
 # fmt: on
 
@@ -199,4 +199,4 @@ SECTIONS = frozenset(key.path.partition(".")[0] for key in KEYS if "." in key.pa
 
 
 TREE = rules.nested(KEYS)
-"""The same as mappings in mappings."""
+"""The keys as nested sections."""

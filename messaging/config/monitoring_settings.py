@@ -1,10 +1,9 @@
-"""What a stack says about its monitoring: how long it is kept, when an alert speaks, who is told. Pure."""
+"""The section ``monitoring``: retention of metrics, thresholds of alerts, and receivers. Pure."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Any
 
-from messaging.config.fields import Fields
+from messaging.config.fields import Fields, Section
 from messaging.config.keys import EMAIL
 from messaging.naming import INSTANCE_RULE
 
@@ -13,7 +12,7 @@ SECRETS = "receiverSecrets"
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Receiver:
-    """Somebody who is told of alerts."""
+    """A receiver of alerts."""
 
     name: str
     kind: str
@@ -21,7 +20,7 @@ class Receiver:
     email: Mapping[str, str]
     """``to``, ``from``, ``server`` and ``user``; empty for other kinds."""
     secret: str = field(repr=False)
-    """The address or key that lets us write there, or the mail server's password."""
+    """The webhook's address, the routing key or the mail server's password."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -36,38 +35,44 @@ class Monitoring:
     receivers: tuple[Receiver, ...]
 
 
-def read(said: Mapping[str, Any], secrets: Mapping[str, str], config: Fields) -> Monitoring | None:
-    """What the sections ``monitoring`` and :data:`SECRETS` say; None if monitoring is off."""
+def read(section: Section, secrets: Mapping[str, str], config: Fields) -> Monitoring | None:
+    """Read the sections ``monitoring`` and :data:`SECRETS`; None if monitoring is off."""
     receivers = tuple(
-        _receiver(name, one, secrets.get(name, ""), config) for name, one in said["receivers"].items()
+        _receiver(name, receiver, secrets.get(name, ""), config)
+        for name, receiver in section["receivers"].items()
     )
-    for name in secrets.keys() - said["receivers"].keys():
-        known = ", ".join(said["receivers"]) or "none"
+    for name in secrets.keys() - section["receivers"].keys():
+        known = ", ".join(section["receivers"]) or "none"
         config.fault(f"{SECRETS}.{name}", f"belongs to no receiver. There are: {known}")
-    if not said["enabled"]:
+    if not section["enabled"]:
         return None
     return Monitoring(
-        retention_seconds=said["retention"],
-        disk_mib=said["disk"],
-        memory_mib=said["memory"],
-        lag_seconds=said["lag"],
-        free_disk_percent=said["freeDisk"],
+        retention_seconds=section["retention"],
+        disk_mib=section["disk"],
+        memory_mib=section["memory"],
+        lag_seconds=section["lag"],
+        free_disk_percent=section["freeDisk"],
         receivers=receivers,
     )
 
 
-def _receiver(name: str, said: Mapping[str, str], secret: str, config: Fields) -> Receiver:
-    at = f"monitoring.receivers.{name}"
+def _receiver(name: str, section: Mapping[str, str], secret: str, config: Fields) -> Receiver:
+    path = f"monitoring.receivers.{name}"
     if not INSTANCE_RULE.fullmatch(name):
-        config.fault(at, "is no name for a receiver. It must be a short lower-case word, such as on-call")
-    kind, email = said["kind"], {key: said[key] for key in ("to", "from", "server", "user") if said[key]}
+        config.fault(path, "is not a valid name. It must be a short lower-case word, such as on-call")
+    kind, email = (
+        section["kind"],
+        {key: section[key] for key in ("to", "from", "server", "user") if section[key]},
+    )
     if kind != EMAIL:
         for key in email:
-            config.fault(f"{at}.{key}", f"is for {EMAIL}, not for {kind}")
+            config.fault(f"{path}.{key}", f"is for {EMAIL}, not for {kind}")
     else:
         for key in {"to", "from", "server"} - email.keys():
-            config.fault(f"{at}.{key}", f"is missing, and without it nothing is sent by {EMAIL}")
+            config.fault(f"{path}.{key}", f"is missing: an {EMAIL} receiver needs it")
     if not secret and (kind != EMAIL or "user" in email):
-        way = f"pulumi config set --secret --path 'messaging:{SECRETS}.{name}' VALUE"
-        config.fault(f"{at}.kind", f"is {kind}, which needs its address, key or password as a secret: {way}")
-    return Receiver(name=name, kind=kind, alerts=said["alerts"], email=email, secret=secret)
+        command = f"pulumi config set --secret --path 'messaging:{SECRETS}.{name}' VALUE"
+        config.fault(
+            f"{path}.kind", f"is {kind}, which needs its address, key or password as a secret: {command}"
+        )
+    return Receiver(name=name, kind=kind, alerts=section["alerts"], email=email, secret=secret)

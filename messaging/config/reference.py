@@ -12,7 +12,7 @@ _TABLE = re.compile(r"(?<=\| --- \| --- \| --- \| --- \|\n)(\| .*\n)+")
 
 
 def page(text: str) -> str:
-    """The page with its first table of four columns as it must be."""
+    """Return the page with its table of keys regenerated."""
     rows = [
         f"| `{key.path}` | {key.rule.allowed.partition(', such as')[0]} | {_default(key)} | {key.means} |\n"
         for key in KEYS

@@ -1,4 +1,4 @@
-"""What keys may be: their rules, for the reader, the documentation and editors at once. Pure."""
+"""Rules for the values of keys, shared by validation, documentation and editors. Pure."""
 
 import itertools
 import re
@@ -15,12 +15,12 @@ _LARGEST = 2**63 - 1
 
 @dataclass(frozen=True, slots=True)
 class Rule:
-    """What a key takes."""
+    """The values that a key accepts."""
 
     allowed: str
     """In words, with an example behind ``, such as``."""
     read: Callable[[Fields, str, Any], Any]
-    """The value of a key, given its default; a fault is noted if it breaks the rule."""
+    """Reads a key, given its default, and records a fault if the value is invalid."""
     schema: Mapping[str, Any]
     keys: "tuple[Key, ...]" = ()
     """Of a mapping: its keys, or those of everything in it."""
@@ -40,43 +40,43 @@ class Key:
     default: Any = ""
     """In every environment, or a mapping by those that know the key; None for one that must be there."""
     level: str = ""
-    """The field of the environment that has its default, and takes its value."""
+    """The field of ``Level`` that holds its default and receives its value."""
     follows: str = field(default="", kw_only=True)
     """Its default in words, where that follows from something else."""
 
     def default_in(self, environment: str) -> Any:
-        """What it is in an environment if the stack says nothing."""
+        """Return its default in an environment."""
         if self.level:
             return getattr(LEVELS[environment], self.level)
         return self.default.get(environment) if isinstance(self.default, Mapping) else self.default
 
 
-def _one(allowed: str, parse: Callable[[Any], Any], schema: Mapping[str, Any], instead: Any) -> Rule:
-    """A single value; ``instead`` is what reading goes on with where there is neither value nor default."""
+def _scalar(allowed: str, parse: Callable[[Any], Any], schema: Mapping[str, Any], instead: Any) -> Rule:
+    """A single value; reading continues with ``instead`` if there is neither value nor default."""
     return Rule(
         allowed, lambda fields, key, default: fields.value(key, default, parse, allowed, instead), schema
     )
 
 
-def text(says: str, rule: str = "") -> Rule:
-    """A text that matches a rule, which is said in words."""
+def text(allowed: str, rule: str = "") -> Rule:
+    """A string that matches a pattern, which ``allowed`` describes."""
     pattern = re.compile(rule or r"(?s).*\S.*", re.ASCII)
     schema = {"type": "string", "pattern": f"^({rule})$" if rule else r"\S"}
-    return _one(says, lambda value: value if _fits(pattern, value) else None, schema, "")
+    return _scalar(allowed, lambda value: value if _fits(pattern, value) else None, schema, "")
 
 
-def texts(says: str, rule: str) -> Rule:
+def texts(allowed: str, rule: str) -> Rule:
     """A list of texts, each once."""
     pattern = re.compile(rule, re.ASCII)
 
     def parse(value: Any) -> tuple[str, ...] | None:
-        found = value or []
-        right = isinstance(found, list) and all(_fits(pattern, one) for one in found)
-        return tuple(found) if right and len(set(found)) == len(found) else None
+        given = value or []
+        is_valid = isinstance(given, list) and all(_fits(pattern, item) for item in given)
+        return tuple(given) if is_valid and len(set(given)) == len(given) else None
 
     items = {"type": "string", "pattern": f"^({rule})$"}
     schema = {"type": "array", "items": items, "uniqueItems": True}
-    return _one(f"a list of {says}, each once", parse, schema, ())
+    return _scalar(f"a list of {allowed}, each once", parse, schema, ())
 
 
 def _fits(pattern: re.Pattern[str], value: object) -> bool:
@@ -86,24 +86,24 @@ def _fits(pattern: re.Pattern[str], value: object) -> bool:
 def choice(*words: str) -> Rule:
     """One of some words."""
     allowed = f"one of {', '.join(words)}"
-    return _one(allowed, lambda value: value if value in words else None, {"enum": list(words)}, words[0])
+    return _scalar(allowed, lambda value: value if value in words else None, {"enum": list(words)}, words[0])
 
 
 def whole(least: int, most: int = _LARGEST) -> Rule:
     """A whole number, which configuration gives as text."""
 
     def parse(value: Any) -> int | None:
-        said = str(int(value)) if isinstance(value, float) and value.is_integer() else str(value)
-        is_one = re.fullmatch(r"-?\d{1,19}", said, re.ASCII) and least <= int(said) <= most
-        return int(said) if is_one else None
+        digits = str(int(value)) if isinstance(value, float) and value.is_integer() else str(value)
+        is_valid = re.fullmatch(r"-?\d{1,19}", digits, re.ASCII) and least <= int(digits) <= most
+        return int(digits) if is_valid else None
 
     schema = {"type": "integer", "minimum": least, "maximum": most}
     end = f"to {most}" if most < _LARGEST else "on"
-    return _one(f"a whole number from {least} {end}", parse, schema, least)
+    return _scalar(f"a whole number from {least} {end}", parse, schema, least)
 
 
 def _measured(
-    says: str, units: Mapping[str, int], least: int = 1, words: Mapping[str, int] | None = None
+    allowed: str, units: Mapping[str, int], least: int = 1, words: Mapping[str, int] | None = None
 ) -> Rule:
     def parse(value: Any) -> int | None:
         if words and str(value) in words:
@@ -115,13 +115,13 @@ def _measured(
     measured = f"[1-9][0-9]{{0,8}}[{''.join(units)}]"
     pattern = f"^({'|'.join((measured, *words))})$" if words else f"^{measured}$"
     schema = {"type": "string", "pattern": pattern}
-    return _one(says, parse, schema, least)
+    return _scalar(allowed, parse, schema, least)
 
 
 def size(least: int = 1) -> Rule:
-    """A size in MiB, with which the process must start."""
-    says = f"a size of at least {least}m" if least > 1 else "a size"
-    return _measured(f"{says}, such as 512m or 2g", {"m": 1, "g": 1024}, least)
+    """A size in MiB, of at least ``least``."""
+    allowed = f"a size of at least {least}m" if least > 1 else "a size"
+    return _measured(f"{allowed}, such as 512m or 2g", {"m": 1, "g": 1024}, least)
 
 
 DURATION = _measured("a duration, such as 30s or 7d", DURATION_SECONDS)
@@ -131,7 +131,7 @@ RETENTION = _measured(
     "a duration or `forever`, such as 30s or 7d", DURATION_SECONDS, words={"forever": FOREVER}
 )
 """In seconds, or :data:`FOREVER`."""
-TRUTH = _one(
+TRUTH = _scalar(
     "true or false",
     lambda value: {"true": True, "false": False}.get(str(value).lower()),
     {"type": "boolean"},
@@ -149,37 +149,37 @@ def section(*keys: Key) -> Rule:
     )
 
 
-def each(one: Rule, names: str = r"(?s).+", says: str = "name") -> Rule:
+def each(rule: Rule, names: str = r"(?s).+", allowed: str = "name") -> Rule:
     """A mapping of names that the writer chooses, each with the same rule."""
 
     def read_all(fields: Fields, key: str, _: Any) -> dict[str, Any]:
         below = fields.section(key)
         for name in below.names():
             if not re.fullmatch(names, name):
-                below.fault(name, f"is no {says}")
-        return {name: one.read(below, name, None) for name in below.names()}
+                below.fault(name, f"is no {allowed}")
+        return {name: rule.read(below, name, None) for name in below.names()}
 
     schema = {
         "type": "object",
         "propertyNames": {"pattern": f"^({names})$"},
-        "additionalProperties": one.schema,
+        "additionalProperties": rule.schema,
     }
-    return Rule(f"a mapping by {says.partition('. ')[0]}", read_all, schema, one.keys, is_named=True)
+    return Rule(f"a mapping by {allowed.partition('. ')[0]}", read_all, schema, rule.keys, is_named=True)
 
 
 def nested(keys: Iterable[Key]) -> tuple[Key, ...]:
-    """A table of paths as mappings in mappings."""
-    found = []
+    """Turn a table of dotted paths into nested sections."""
+    tree = []
     for head, group in itertools.groupby(keys, lambda key: key.path.partition(".")[0]):
         below = [replace(key, path=key.path.partition(".")[2]) for key in group]
         inner = nested(below) if below[0].path else ()
         rule = each(inner[0].rule) if inner and inner[0].path == "N" else section(*inner)
-        found.append(Key(head, rule, "") if inner else replace(below[0], path=head))
-    return tuple(found)
+        tree.append(Key(head, rule, "") if inner else replace(below[0], path=head))
+    return tuple(tree)
 
 
 def read(fields: Fields, keys: Iterable[Key]) -> dict[str, Any]:
-    """The values of some keys by name. Faults are noted; what is wrong gets a value that would be right."""
+    """Return the values of keys by name; an invalid one is a fault, and is replaced by a valid one."""
     environment = fields.environment
     values = {
         key.path: key.rule.read(fields, key.path, key.default_in(environment))

@@ -1,11 +1,10 @@
-"""The section ``security``: who gets in, and how far a running cluster is on its way there."""
+"""The section ``security``: encryption, users, and the steps of a change on a running cluster."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
 
-from messaging.config.fields import Fields
+from messaging.config.fields import Fields, Section
 from messaging.security.own_users import reserved
 from messaging.text import read_text
 
@@ -13,15 +12,15 @@ NONE, TLS, SCRAM, MTLS = "none", "tls", "tls+scram", "mtls"
 PREPARE, SWITCH, DONE = "prepare", "switch", "done"
 PLAIN = "plain"
 STEPS = (PLAIN, PREPARE, SWITCH, DONE)
-"""Of a cluster that goes on working while its listeners change; one at a time, in either direction."""
+"""The steps in which a running cluster changes its listeners; one at a time, in either direction."""
 SWITCHED = (SWITCH, DONE)
-"""In which the nodes themselves, and whoever asks where the brokers are, use the secure listeners."""
+"""The steps in which the nodes and the platform's own programs use the secure listeners."""
 _LEAST_PASSWORD = 16
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class User:
-    """Somebody whose password or rights are not what the catalogue alone says."""
+    """A user with a chosen password, or with the rights of another service."""
 
     acts_as: str
     """The service of the catalogue whose rights it has."""
@@ -39,9 +38,9 @@ class Security:
     """By name: the first signs, all are trusted."""
     users: Mapping[str, User]
     given: str = field(default="", repr=False)
-    """Key and certificates that applications see, as PEM; empty for those that are made here."""
+    """The operator's own key and certificates for applications, as PEM; empty for generated ones."""
     given_trust: str = ""
-    """Whom applications trust then."""
+    """The authority that has signed them."""
 
     @property
     def is_on(self) -> bool:
@@ -50,34 +49,37 @@ class Security:
 
     @property
     def acting(self) -> dict[str, str]:
-        """By user that the stack names, the service whose rights it has."""
+        """The service whose rights each configured user has."""
         return {name: user.acts_as for name, user in self.users.items()}
 
     @property
     def has_users(self) -> bool:
-        """Whether clients say who they are, and may do only what they are allowed to."""
+        """Whether clients authenticate, and ACLs apply."""
         return self.profile in (SCRAM, MTLS)
 
 
 OPEN = Security(profile=NONE, step=PLAIN, authorities=(), users={})
 
 
-def read_security(said: Mapping[str, Any], config: Fields, root: Path, *, is_secret: bool) -> Security:
-    """What the section and its files say; ``is_secret``: it is encrypted in the stack's file."""
-    profile, step = said["profile"], said["transition"]
+def read_security(section: Section, config: Fields, root: Path, *, is_secret: bool) -> Security:
+    """Read the section and its files; ``is_secret`` if it is encrypted in the stack's file."""
+    profile, step = section["profile"], section["transition"]
     if profile == NONE and step != DONE:
-        told = "needs security.profile: tls, tls+scram or mtls"
-        config.fault("security.transition", told)
+        config.fault("security.transition", "needs security.profile: tls, tls+scram or mtls")
     given = {
-        name: _file(config, name, root / said[name]) for name in ("certificate", "authority") if said[name]
+        name: _file(config, name, root / section[name])
+        for name in ("certificate", "authority")
+        if section[name]
     }
     if len(given) == 1:
         config.fault("security", "names only one of certificate and authority, which belong together")
     return Security(
         profile=profile,
         step=PLAIN if profile == NONE else step,
-        authorities=said["authorities"] or ("first",),
-        users={name: _user(config, name, one, is_secret=is_secret) for name, one in said["users"].items()},
+        authorities=section["authorities"] or ("first",),
+        users={
+            name: _user(config, name, user, is_secret=is_secret) for name, user in section["users"].items()
+        },
         given=given.get("certificate", ""),
         given_trust=given.get("authority", ""),
     )
@@ -91,14 +93,14 @@ def _file(config: Fields, name: str, path: Path) -> str:
         return ""
 
 
-def _user(config: Fields, name: str, said: Mapping[str, str], *, is_secret: bool) -> User:
-    at, password = f"security.users.{name}", said["password"]
+def _user(config: Fields, name: str, section: Mapping[str, str], *, is_secret: bool) -> User:
+    key, password = f"security.users.{name}", section["password"]
     if reason := reserved(name):
-        config.fault(at, reason)
+        config.fault(key, reason)
     if password and not is_secret:
-        way = f"pulumi config set --secret --path 'messaging:{at}.password'"
-        config.fault(f"{at}.password", f"is not encrypted. Choose another one and run: {way}")
+        command = f"pulumi config set --secret --path 'messaging:{key}.password'"
+        config.fault(f"{key}.password", f"is not encrypted. Choose another one and run: {command}")
     elif password and len(password) < _LEAST_PASSWORD:
-        told = f"has fewer than {_LEAST_PASSWORD} characters. Leave it out for a generated one"
-        config.fault(f"{at}.password", told)
-    return User(acts_as=said["as"] or name, password=password)
+        problem = f"has fewer than {_LEAST_PASSWORD} characters. Leave it out for a generated one"
+        config.fault(f"{key}.password", problem)
+    return User(acts_as=section["as"] or name, password=password)

@@ -1,52 +1,38 @@
-"""Typed settings of one stack: its configuration, then the site's own file, then the environment's defaults.
+"""Typed settings of one stack, from its configuration, the site file and the environment's defaults.
 
-Everything that can be wrong is found here, all of it at once, before any resource exists. What the settings
-mean for containers and topics is decided by the pure modules under ``components``.
+All faults are reported at once, before any resource exists. ``components.plan`` turns the settings into
+containers.
 """
 
 import os
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
 import pulumi
-import yaml
 from pulumi.runtime.config import CONFIG, get_config_env, is_config_secret
 
 import messaging
 from messaging.config import cluster_settings, existing_cluster, hosts, keys, monitoring_settings, rules
 from messaging.config.cluster_settings import Cluster, Java, java
-from messaging.config.environments import LEVELS, Level
-from messaging.config.existing_cluster import ExistingCluster
-from messaging.config.fields import Fault, Fields
-from messaging.config.hosts import Host, is_loopback
-from messaging.config.keys import CONSOLE, KAFKA_UI, LOCAL, REGISTRY
+from messaging.config.environments import Level
+from messaging.config.existing_cluster import MONITORING, UI_PRODUCT, ExistingCluster
+from messaging.config.fields import Fields, Section
+from messaging.config.hosts import Host, is_loopback, read_hosts
+from messaging.config.keys import AWS_IAM, CONSOLE, KAFKA_UI, LOCAL, REGISTRY
 from messaging.config.monitoring_settings import SECRETS, Monitoring
-from messaging.config.rules import Key, choice
 from messaging.config.security import DONE, OPEN, PLAIN, Security, read_security
-from messaging.config.site import ADVERTISED_HOST, IMAGE_SOURCE, LOCALHOST, warning
-from messaging.documents import DocumentError, read_json, read_yaml_file
+from messaging.config.site import ADVERTISED_HOST, IMAGE_SOURCE, warning
+from messaging.config.sources import PINS_FILE, SITE_FILE, SITE_KEYS, Sources
+from messaging.documents import DocumentError, read_json
 from messaging.naming import Owner
-from messaging.security.credentials import Login
-
-SITE_FILE = ".site.yaml"
-"""What this machine decided; written by ``make``, not in git."""
-PINS_FILE = "images/registry.yaml"
-"""The public images, by role. A project without one has those of the package."""
+from messaging.security.credentials import Login, TokenAccount
 
 _UI_MIB = {CONSOLE: 128, KAFKA_UI: 512}
-"""The console takes 32 before anybody asks; Kafka UI is a JVM."""
-_PAGES = {CONSOLE: "console", KAFKA_UI: "kafkaUi", "": ""}
-"""The roles of their images."""
-_SITE = rules.nested(
-    [
-        Key("imageSource", choice(LOCAL, REGISTRY), "", REGISTRY),
-        Key("advertisedHost", keys.HOST, "", LOCALHOST),
-        *(Key(f"images.{role}", keys.IMAGE, "") for role in (*keys.ROLES, "monitoring")),
-    ]
-)
+"""An idle console takes 32 MiB; Kafka UI is a JVM."""
+_UI_ROLES = {CONSOLE: "console", KAFKA_UI: "kafkaUi", "": ""}
 _BUILT_KAFKA = "iot-platform/kafka:4."
 _PASSWORD = "schemaRegistryPassword"  # noqa: S105 - the name of the key
 
@@ -57,20 +43,20 @@ class SettingsError(pulumi.RunError):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class RegistryAccess:
-    """Where a Schema Registry is, and who asks it."""
+    """The address of a Schema Registry, and the login for it."""
 
     url: str
     """As reached from where Pulumi runs."""
     user: str | None = None
-    """For basic authentication; None where anybody may ask."""
+    """For basic authentication; None if no login is required."""
     password: str = field(default="", repr=False)
     login: Login | None = None
-    """For the stack's own, where that asks for a certificate."""
+    """For the stack's own registry, if it requires a client certificate."""
     trust: str = ""
     """Authorities that sign its certificate, beside those that this system trusts. PEM."""
 
     def to_inputs(self) -> dict[str, Any]:
-        """The access as inputs of a resource."""
+        """Return the access as inputs of a resource."""
         inputs: dict[str, Any] = {"registryUrl": self.url}
         if self.user is not None:
             inputs |= {"registryUser": self.user, "registryPassword": pulumi.Output.secret(self.password)}
@@ -88,18 +74,18 @@ class Images:
     source: str
     kafka: str
     kafka_is_chosen: bool
-    """Whether the stack names another one than a build of this project."""
+    """Whether the stack names a Kafka image that this project did not build."""
     schema_registry: str
     ui: str
     load_balancer: str
     """Empty for a platform without one."""
     monitoring: Mapping[str, str]
-    """By role; empty for a platform without it, and without those that the source does not have."""
+    """By role; empty without monitoring. Optional roles that the source lacks are left out."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class LoadBalancer:
-    """What stands before brokers and Schema Registries."""
+    """The load balancer in front of brokers and Schema Registries."""
 
     mode: str
     drain_seconds: int
@@ -133,11 +119,11 @@ class Settings:
     """The cluster that somebody else runs; None for a stack with brokers of its own."""
     other_hosts: tuple[Host, ...] = ()
     spread: str = PLAIN
-    """How far the nodes have listeners for each other on several hosts, in the steps of security."""
+    """The step of the move from one host to several, named like the steps of a security transition."""
     page_host: Host | None = None
     """Where pages and monitoring run; None for the first host."""
     from_site: Mapping[str, str] = field(default_factory=dict)
-    """What a production stack's file leaves to this machine, by key."""
+    """Values that a production stack takes from the site file, by key."""
 
     @property
     def hosts(self) -> tuple[Host, ...]:
@@ -146,39 +132,37 @@ class Settings:
 
     @property
     def level(self) -> Level:
-        """The environment's, with what the stack says otherwise."""
+        """The environment's defaults, with the stack's changes."""
         return self.cluster.level
 
 
 def load(root: Path) -> Settings:
-    """The settings of the stack that is being deployed."""
+    """Return the settings of the stack that is being deployed."""
     config = pulumi.Config()
-    reading = _Reading(_configuration(config), root)
-    secrets = {
-        key: f"messaging:{key}" for key in (_PASSWORD, existing_cluster.PASSWORD, existing_cluster.KEY)
-    }
-    for key, path in (secrets | {SECRETS: f"--path 'messaging:{SECRETS}.N'"}).items():
+    sources = Sources(_configuration(config), root, pulumi.get_stack())
+    for key in (_PASSWORD, existing_cluster.PASSWORD, existing_cluster.KEY, SECRETS):
         if config.get(key) and not is_config_secret(f"{config.name}:{key}"):
-            told = f"is not encrypted. Choose another one and run: pulumi config set --secret {path}"
-            reading.config.fault(key, told)
-    settings = reading.settings()
-    if told := cluster_settings.accepted(settings.level, settings.overrides):
-        pulumi.info(told)
+            path = f"--path 'messaging:{key}.N'" if key == SECRETS else f"messaging:{key}"
+            problem = f"is not encrypted. Choose another one and run: pulumi config set --secret {path}"
+            sources.config.fault(key, problem)
+    settings = _read(sources)
+    if override := cluster_settings.accepted(settings.level, settings.overrides):
+        pulumi.info(override)
     if os.environ.get("PULUMI_BACKEND_URL") == root.as_uri():
         # The state is in this checkout, so no other machine deploys the stack.
         settings = replace(settings, from_site={})
-    if told := warning(settings.from_site, settings.owner.stack):
-        pulumi.warn(told)
+    if message := warning(settings.from_site, settings.owner.stack):
+        pulumi.warn(message)
     return settings
 
 
 def of(values: Mapping[str, object], root: Path) -> Settings:
-    """The settings that a program gives by itself, by the keys of a stack's file."""
-    return _Reading(dict(values), root).settings()
+    """Return the settings for values that a program passes, with the keys of a stack's file."""
+    return _read(Sources(values, root, pulumi.get_stack()))
 
 
 def _configuration(config: pulumi.Config) -> dict[str, object]:
-    """The project's configuration by key, structured values decoded."""
+    """Return the project's configuration by key, with structured values decoded."""
     values: dict[str, object] = {}
     # pulumi.Config reads keys that it is asked for; unknown ones can only be found by looking at all.
     for full_name in sorted({**get_config_env(), **CONFIG.get()}):
@@ -192,211 +176,171 @@ def _configuration(config: pulumi.Config) -> dict[str, object]:
     return values
 
 
-class _Reading:
-    """One pass over the sources of settings, which collects the faults of each."""
-
-    def __init__(self, values: dict[str, object], root: Path) -> None:
-        self._stack_file = f"Pulumi.{pulumi.get_stack()}.yaml"
-        self._root = root
-        self._faults: dict[str, list[Fault]] = {self._stack_file: [], SITE_FILE: [], PINS_FILE: []}
-        flat = [name for name in values if name.partition(".")[0] in keys.SECTIONS and "." in name]
-        known = {name: value for name, value in values.items() if name not in flat}
-        environment = choice(*LEVELS).read(Fields(known, []), "environment", None)
-        self.config = Fields(known, self._faults[self._stack_file], environment=environment)
-        for name in flat:
-            told = f"is not known. To set one key inside: pulumi config set --path 'messaging:{name}' VALUE"
-            self.config.fault(name, told)
-
-    def settings(self) -> Settings:
-        config, said = self.config, rules.read(self.config, keys.TREE)
-        site = rules.read(Fields(self._document(SITE_FILE), self._faults[SITE_FILE]), _SITE)
-        existing = existing_cluster.read(
-            said["kafka"],
+def _read(sources: Sources) -> Settings:
+    """Read each section, then raise a SettingsError with all faults, if there are any."""
+    config, root = sources.config, sources.root
+    values = rules.read(config, keys.TREE)
+    site = rules.read(sources.open(SITE_FILE), SITE_KEYS)
+    password, key = values[existing_cluster.PASSWORD], values[existing_cluster.KEY]
+    existing = existing_cluster.read(values["kafka"], config, root, password=password, key=key)
+    source = values["images"]["source"] or site["imageSource"]
+    all_hosts = read_hosts(values, config, site_host=site["advertisedHost"])
+    balancer = None if existing else read_load_balancer(values["loadBalancer"])
+    overrides = read_overrides(values["overrides"])
+    monitoring = read_monitoring(values["monitoring"], values[SECRETS], config, existing)
+    is_secret = is_config_secret(f"{pulumi.get_project()}:security")
+    security = read_security(values["security"], config, root, is_secret=is_secret)
+    transition, offset = values["listeners"]["transition"], values["portOffset"]
+    if len(all_hosts) > 1:
+        hosts.check(config, security, transition, balancer.mode if balancer else "", overrides, offset=offset)
+    elif transition != DONE:
+        config.fault("listeners.transition", "needs several hosts in messaging:hosts")
+    product, ui_memory, ui_host = read_ui(values["ui"], config, all_hosts, source, existing)
+    roles = [
+        *(() if existing else ("kafka", "schemaRegistry")),
+        *([_UI_ROLES[product]] if product else ()),
+        *(["loadBalancer"] if balancer else ()),
+        *(keys.MONITORING_ROLES if monitoring else ()),
+    ]
+    images = read_images(values["images"], sources, source, site["images"], roles)
+    settings = Settings(
+        owner=Owner(project=pulumi.get_project(), stack=pulumi.get_stack(), instance=values["instance"]),
+        environment=values["environment"],
+        port_offset=offset,
+        images=_images(images, source, product, named_kafka=values["images"]["kafka"]),
+        host=all_hosts[0],
+        other_hosts=all_hosts[1:],
+        spread=transition if len(all_hosts) > 1 else PLAIN,
+        page_host=ui_host,
+        cluster=cluster_settings.read(
+            _cluster_section(values["cluster"], existing),
             config,
-            self._root,
-            password=said[existing_cluster.PASSWORD],
-            key=said[existing_cluster.KEY],
-        )
-        source, product = said["images"]["source"] or site["imageSource"], said["ui"]["product"]
-        if not (product or existing):
-            product = CONSOLE if source == LOCAL else KAFKA_UI
-        advertised = said["listeners"]["advertisedHost"] or site["advertisedHost"]
-        bind = said["listeners"]["bindAddress"]
-        several = hosts.read(said["hosts"], config, first=said["docker"]["host"], bind_address=bind)
-        if several:
-            if advertised_by_all := said["listeners"]["advertisedHost"]:
-                problem = f"is {advertised_by_all}, but each host has an address of its own: hosts.N.address"
-                config.fault("listeners.advertisedHost", problem)
-        elif is_loopback(bind) and not is_loopback(advertised):
-            told = (
-                f"is {bind}, so clients cannot reach {advertised}. Use an address that they can "
-                "reach, such as 0.0.0.0"
-            )
-            config.fault("listeners.bindAddress", told)
-        balancer = None
-        if (balanced := said["loadBalancer"]) and not existing:
-            mode, drain, memory = balanced["mode"], balanced["drain"], balanced["memory"]
-            balancer = LoadBalancer(mode=mode, drain_seconds=drain, memory_mib=memory)
-        overrides = {
-            change: f"{why['reason']} (approved by {why['approvedBy']})"
-            for change, why in said["overrides"].items()
-        }
-        cluster = said["cluster"]
-        if existing:
-            # How many brokers there are, the cluster itself says.
-            cluster = cluster | {"brokers": max(cluster["brokers"], cluster["replicationFactor"])}
-        watched = said["monitoring"]
-        if existing and not existing_cluster.is_given(config, existing_cluster.MONITORING):
-            watched = watched | {"enabled": False}
-        monitoring = monitoring_settings.read(watched, said[SECRETS], config)
-        is_secret = is_config_secret(f"{pulumi.get_project()}:security")
-        security = read_security(said["security"], config, self._root, is_secret=is_secret)
-        first, *others = several or (
-            Host(engine=said["docker"]["host"], address=advertised, bind_address=bind),
-        )
-        transition = said["listeners"]["transition"]
-        if others:
-            mode = balancer.mode if balancer else ""
-            hosts.check(config, security, transition, mode, overrides, offset=said["portOffset"])
-        elif transition != DONE:
-            config.fault("listeners.transition", "needs several hosts in messaging:hosts")
-        named = {host.name: host for host in (first, *others)}
-        if (page_host := said["ui"]["host"]) and page_host not in named:
-            config.fault("ui.host", f"is {page_host}, no host of messaging:hosts")
-        settings = Settings(
-            owner=Owner(project=pulumi.get_project(), stack=pulumi.get_stack(), instance=said["instance"]),
-            environment=said["environment"],
-            port_offset=said["portOffset"],
-            images=self._images(
-                source,
-                said["images"],
-                site["images"],
-                _PAGES[product],
-                own=() if existing else ("kafka", "schemaRegistry"),
-                balanced=balancer is not None,
-                monitored=monitoring is not None,
-            ),
-            host=first,
-            other_hosts=tuple(others),
-            spread=transition if others else PLAIN,
-            page_host=named.get(page_host),
-            cluster=cluster_settings.read(
-                cluster,
-                config,
-                overrides,
-                hosts=(first, *others),
-                is_reached=not is_loopback(first.bind_address),
-                is_spread=transition == DONE,
-            ),
-            roll_first=said["rollFirst"],
-            load_balancer=balancer,
-            schema_registry=java("schemaRegistry", said["schemaRegistry"], config),
-            registry_access=_registry_access(config, said["schemaRegistry"], said[_PASSWORD], self._root),
-            ui_product=product,
-            ui_memory_mib=said["ui"]["memory"] or _UI_MIB.get(product, 0),
-            monitoring=monitoring,
-            security=security,
-            overrides=overrides,
-            free_disk_mib=said["docker"]["freeDisk"],
-            existing=existing,
-        )
-        if settings.level.durable:
-            settings = replace(settings, from_site=_from_site(said, settings))
-        if existing:
-            existing_cluster.check_containers(settings, existing, config)
-        if wrong := {file: faults for file, faults in self._faults.items() if faults}:
-            raise SettingsError("\n\n".join(self._told(file, faults) for file, faults in wrong.items()))
-        return settings
-
-    def _images(
-        self,
-        source: str,
-        said: Mapping[str, str],
-        built: Mapping[str, str],
-        page: str,
-        *,
-        own: tuple[str, ...],
-        balanced: bool,
-        monitored: bool,
-    ) -> Images:
-        """The images of the roles that this stack has: named by the stack, else those of the source."""
-        together = dict.fromkeys(keys.BUILT_TOGETHER, built["monitoring"])
-        offered = {**together, **{role: image for role, image in built.items() if image}}
-        if source == REGISTRY:
-            pinned = self._document(PINS_FILE) or read_yaml_file(messaging.DATA / PINS_FILE)
-            pins = Fields(pinned, self._faults[PINS_FILE])
-            offered = {role: keys.IMAGE.read(pins, role, "") for role in pins.names() if role in keys.ROLES}
-        chosen = {role: said[role] or offered.get(role, "") for role in keys.ROLES}
-        needed = [*own, *([page] if page else []), *(["loadBalancer"] if balanced else [])]
-        for role in (*needed, *(keys.BUILT_TOGETHER if monitored else [])):
-            if not chosen[role]:
-                place, way = PINS_FILE, "Name one"
-                if source == LOCAL:
-                    place, way = SITE_FILE, "`MESSAGING_IMAGE_SOURCE=local messaging ready` builds all"
-                self.config.fault(f"images.{role}", f"is missing, and there is none in {place}. {way}")
-        return Images(
-            source=source,
-            kafka=chosen["kafka"],
-            kafka_is_chosen=bool(said["kafka"]) and not said["kafka"].startswith(_BUILT_KAFKA),
-            schema_registry=chosen["schemaRegistry"],
-            ui=chosen[page] if page else "",
-            load_balancer=chosen["loadBalancer"] if balanced else "",
-            monitoring={role: chosen[role] for role in keys.MONITORING_ROLES if monitored and chosen[role]},
-        )
-
-    def _document(self, file: str) -> object:
-        """What is in a file of the project; nothing if it has none."""
-        try:
-            return read_yaml_file(self._root / file) if (self._root / file).exists() else None
-        except DocumentError as error:
-            self._faults[file].append(Fault((), f"cannot be read: {error}"))
-            return None
-
-    def _told(self, file: str, faults: list[Fault]) -> str:
-        prefix = "messaging:" if file == self._stack_file else ""
-        lines = [f"{file} has {'1 fault' if len(faults) == 1 else f'{len(faults)} faults'}:"]
-        example: dict[str, Any] = {}
-        for fault in faults:
-            name = prefix + ".".join(fault.path) if fault.path else "the file"
-            lines.append(f"  - {name} {fault.problem}.")
-            if fault.example not in (None, "", ()):
-                *above, last = prefix + fault.path[0], *fault.path[1:]
-                place = example
-                for key in above:
-                    place = place.setdefault(key, {})
-                place[last] = fault.example
-        if example:
-            text = yaml.safe_dump({"config": example} if prefix else example, sort_keys=False)
-            lines += [f"For instance, in {file}:", *(f"  {line}" for line in text.splitlines())]
-        return "\n".join(lines)
+            overrides,
+            hosts=all_hosts,
+            is_reached=not is_loopback(all_hosts[0].bind_address),
+            is_spread=transition == DONE,
+        ),
+        roll_first=values["rollFirst"],
+        load_balancer=balancer,
+        schema_registry=java("schemaRegistry", values["schemaRegistry"], config),
+        registry_access=read_registry(values["schemaRegistry"], values[_PASSWORD], config, root),
+        ui_product=product,
+        ui_memory_mib=ui_memory,
+        monitoring=monitoring,
+        security=security,
+        overrides=overrides,
+        free_disk_mib=values["docker"]["freeDisk"],
+        existing=existing,
+    )
+    if settings.level.durable:
+        settings = replace(settings, from_site=_from_site(values, settings.host, source, images))
+    if existing:
+        check_containers(settings, existing, config)
+    if report := sources.report():
+        raise SettingsError(report)
+    return settings
 
 
-def _from_site(said: Mapping[str, Any], settings: Settings) -> dict[str, str]:
-    images = settings.images
-    values = {}
-    if not (said["listeners"]["advertisedHost"] or said["hosts"]):
-        values[ADVERTISED_HOST] = settings.host.address
-    own = {} if settings.existing else {"kafka": images.kafka, "schemaRegistry": images.schema_registry}
-    used = own | {_PAGES[settings.ui_product]: images.ui, "loadBalancer": images.load_balancer}
-    used = {role: image for role, image in (used | dict(images.monitoring)).items() if image}
-    if images.source == LOCAL and used:
-        values |= {} if said["images"]["source"] else {IMAGE_SOURCE: LOCAL}
-        values |= {f"images.{role}": image for role, image in used.items() if not said["images"][role]}
-    return values
+def read_load_balancer(section: Section) -> LoadBalancer | None:
+    """Read ``loadBalancer``; None in an environment that has none."""
+    if not section:
+        return None
+    return LoadBalancer(mode=section["mode"], drain_seconds=section["drain"], memory_mib=section["memory"])
 
 
-def _registry_access(
-    config: Fields, said: Mapping[str, str], password: str, root: Path
-) -> RegistryAccess | None:
-    """A registry elsewhere, with its password as the secret that it is in the configuration."""
-    url, user = said["url"], said["user"]
+def read_overrides(section: Section) -> dict[str, str]:
+    """Read ``overrides``: the reason for each allowed change."""
+    return {change: f"{why['reason']} (approved by {why['approvedBy']})" for change, why in section.items()}
+
+
+def read_monitoring(
+    section: Section, secrets: Section, config: Fields, existing: ExistingCluster | None
+) -> Monitoring | None:
+    """Read ``monitoring``, which is off by default beside an existing cluster."""
+    if existing and not existing_cluster.is_given(config, MONITORING):
+        section = {**section, "enabled": False}
+    return monitoring_settings.read(section, secrets, config)
+
+
+def read_ui(
+    section: Section, config: Fields, all_hosts: Sequence[Host], source: str, existing: ExistingCluster | None
+) -> tuple[str, int, Host | None]:
+    """Read ``ui``: the product, its memory in MiB and its host."""
+    product = section["product"] or ("" if existing else CONSOLE if source == LOCAL else KAFKA_UI)
+    host = next((host for host in all_hosts if host.name == section["host"]), None)
+    if section["host"] and not host:
+        config.fault("ui.host", f"is {section['host']}, which is not in messaging:hosts")
+    return product, section["memory"] or _UI_MIB.get(product, 0), host
+
+
+def read_images(
+    section: Section, sources: Sources, source: str, built: Section, roles: Sequence[str]
+) -> dict[str, str]:
+    """Read ``images``: for each role, the image that the stack names, or else the source's."""
+    offered = dict.fromkeys(keys.BUILT_TOGETHER, built["monitoring"])
+    offered |= {role: image for role, image in built.items() if image}
+    file, advice = SITE_FILE, "`MESSAGING_IMAGE_SOURCE=local messaging ready` builds all"
+    if source == REGISTRY:
+        file, advice = PINS_FILE, "Name one"
+        pins = sources.open(PINS_FILE, messaging.DATA / PINS_FILE)
+        offered = {role: keys.IMAGE.read(pins, role, "") for role in pins.names() if role in keys.ROLES}
+    images = {role: section[role] or offered.get(role, "") for role in roles}
+    for role, image in images.items():
+        if not image and (role in keys.BUILT_TOGETHER or role not in keys.MONITORING_ROLES):
+            sources.config.fault(f"images.{role}", f"is missing, and there is none in {file}. {advice}")
+    return {role: image for role, image in images.items() if image}
+
+
+def read_registry(section: Section, password: str, config: Fields, root: Path) -> RegistryAccess | None:
+    """Read ``schemaRegistry``: how to reach an external registry; None for the stack's own."""
+    url, user = section["url"], section["user"]
     if user and not url:
-        config.fault(
-            "schemaRegistry.user", "is given, but the stack's own registry asks nobody. Name another in url"
-        )
+        config.fault("schemaRegistry.user", "is for an external registry. Name it in schemaRegistry.url")
     if bool(user) != bool(password):
-        config.fault(
-            "schemaRegistry.user", f"and the secret {_PASSWORD} belong together, and one of them is missing"
-        )
-    trust = existing_cluster.certificate_file(said["authority"], "schemaRegistry.authority", config, root)
+        config.fault("schemaRegistry.user", f"and the secret {_PASSWORD} belong together; one is missing")
+    trust = existing_cluster.certificate_file(section["authority"], "schemaRegistry.authority", config, root)
     return RegistryAccess(url=url, user=user or None, password=password, trust=trust) if url else None
+
+
+def check_containers(settings: Settings, existing: ExistingCluster, config: Fields) -> None:
+    """Report why the web page or Prometheus cannot run beside an existing cluster."""
+    product, access = settings.ui_product, settings.registry_access
+    if existing.credentials and isinstance(existing.credentials.account, TokenAccount):
+        problem = f"cannot run with kafka.login {AWS_IAM}: no container gets this machine's AWS credentials"
+        for key, is_enabled in ((UI_PRODUCT, product), (MONITORING, settings.monitoring)):
+            if is_enabled:
+                config.fault(key, problem)
+    if settings.monitoring and product != CONSOLE and "kafkaExporter" not in settings.images.monitoring:
+        problem = f"is true, but nothing would measure consumer lag: set {UI_PRODUCT} to {CONSOLE}"
+        config.fault(MONITORING, problem)
+    if product == KAFKA_UI and access and access.trust:
+        config.fault(UI_PRODUCT, f"is {product}, which cannot use schemaRegistry.authority. Choose {CONSOLE}")
+
+
+def _cluster_section(section: Section, existing: ExistingCluster | None) -> Section:
+    """Assume that an existing cluster has enough brokers for the replicas: it checks that itself."""
+    brokers = max(section["brokers"], section["replicationFactor"])
+    return {**section, "brokers": brokers} if existing else section
+
+
+def _images(images: Mapping[str, str], source: str, product: str, *, named_kafka: str) -> Images:
+    return Images(
+        source=source,
+        kafka=images.get("kafka", ""),
+        kafka_is_chosen=bool(named_kafka) and not named_kafka.startswith(_BUILT_KAFKA),
+        schema_registry=images.get("schemaRegistry", ""),
+        ui=images.get(_UI_ROLES[product], ""),
+        load_balancer=images.get("loadBalancer", ""),
+        monitoring={role: images[role] for role in keys.MONITORING_ROLES if role in images},
+    )
+
+
+def _from_site(values: Section, host: Host, source: str, images: Mapping[str, str]) -> dict[str, str]:
+    """Return the values that come from the site file instead of the stack's, by key."""
+    taken = {}
+    if not (values["listeners"]["advertisedHost"] or values["hosts"]):
+        taken[ADVERTISED_HOST] = host.address
+    if source == LOCAL and images:
+        taken |= {} if values["images"]["source"] else {IMAGE_SOURCE: LOCAL}
+        taken |= {f"images.{role}": image for role, image in images.items() if not values["images"][role]}
+    return taken

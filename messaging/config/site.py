@@ -12,7 +12,7 @@ LOCALHOST = "localhost"
 
 
 def warning(values: Mapping[str, str], stack: str) -> str:
-    """Asks to move the site's values, by key, to the stack's file; empty if all of them are defaults."""
+    """Advise moving the site's values to the stack's file; empty if all of them are defaults."""
     own = {key: value for key, value in values.items() if (key, value) != (ADVERTISED_HOST, LOCALHOST)}
     if not own:
         return ""
@@ -34,7 +34,7 @@ def deployed_images(values: Mapping[str, str], images: Collection[str]) -> dict[
 
 
 def refusal(values: Mapping[str, str], deployed: Mapping[str, str], stack: str) -> str:
-    """Says that this machine's ``values`` are not the ``deployed`` ones, and how to choose."""
+    """Explain that this machine's ``values`` differ from the ``deployed`` ones, and how to choose."""
     here = {key: values[key] for key in deployed}
     return (
         f"Pulumi.{stack}.yaml leaves {', '.join(deployed)} to .site.yaml, and this machine has other values "

@@ -158,7 +158,12 @@ class Problems:
     temporary: tuple[str, ...] = ()
     """Problems that the cluster solves by itself; it serves less until then."""
     permanent: tuple[str, ...] = ()
-    """Problems that do not pass."""
+    """Problems that waiting does not solve."""
+
+    @property
+    def pending(self) -> tuple[str, ...]:
+        """The problems that are worth waiting for."""
+        return self.blocking + self.temporary
 
 
 def unserved(partitions: Iterable[Partition], *, brokers: Collection[int]) -> Problems:

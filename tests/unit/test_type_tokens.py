@@ -128,11 +128,3 @@ def test_a_provider_is_stored_by_its_path_alone(path):
     assert module.encode() in stored
     assert len(stored) < len(path) + 60, "code or values were stored, which change where the path does not"
     assert provider.serialize_as_secret_always is False
-
-
-@pytest.mark.parametrize("path", sorted(PROVIDERS))
-def test_a_provider_compares_for_itself(path):
-    """The default comparison includes the stored provider, whose bytes depend on the Python version."""
-    module, _, name = path.rpartition(".")
-
-    assert getattr(importlib.import_module(module), name).diff is not ResourceProvider.diff

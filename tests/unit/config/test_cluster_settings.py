@@ -37,7 +37,7 @@ def read(
 def test_production_does_not_leave_its_metadata_to_one_controller(cluster: dict[str, Any]) -> None:
     _, told = read("prod", **cluster)
 
-    assert "is 1: one disk has all that the cluster knows" in told["quorum"]
+    assert "Use at least 3" in told["quorum"]
     assert "At least 3 here" in told["quorum"]
     assert "messaging:overrides: {'quorum 1': {reason: ..., approvedBy: ...}}" in told["quorum"]
 

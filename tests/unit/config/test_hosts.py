@@ -112,7 +112,7 @@ def test_a_single_host_needs_no_name(load):
         ({"hosts": {**THREE, "c": {"docker": "ssh://ops@kafka-c"}}}, "hosts.c.address"),
         ({"hosts": {**THREE, "c": THREE["a"]}}, "two hosts with docker: ssh://ops@10.0.0.1"),
         ({"docker": {"host": "ssh://ops@10.0.0.9"}}, "none of messaging:hosts"),
-        ({"cluster": {"nodes": {"1": {"host": "z"}}}}, "no host of messaging:hosts (a, b, c)"),
+        ({"cluster": {"nodes": {"1": {"host": "z"}}}}, "not in messaging:hosts (a, b, c)"),
         ({"ui": {"host": "z"}}, "ui.host"),
         ({"loadBalancer": {"mode": "proxy"}}, "needs all brokers on one host"),
         ({"portOffset": 40_000}, "at most 36000"),

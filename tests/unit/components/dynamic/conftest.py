@@ -2,7 +2,7 @@
 
 import pytest
 
-from components.dynamic import provider
+from messaging import waiting
 from messaging.kafka import cluster
 from tests.fakes.broker_settings import Brokers
 
@@ -22,7 +22,7 @@ class Time:
 @pytest.fixture(autouse=True)
 def clock(monkeypatch):
     made = Time()
-    monkeypatch.setattr(provider, "time", made)
+    monkeypatch.setattr(waiting, "time", made)
     return made
 
 

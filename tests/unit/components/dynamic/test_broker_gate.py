@@ -13,8 +13,8 @@ GO = Verdict(passes=True, progress=(0, 0, 0, 0, 0))
 WAIT = Verdict(passes=False, reasons=("orders-0 is at its minimum",), progress=(0, 0, 0, 1, 3_000_000))
 
 
-def wait(answers, timeout=60, settle=lambda: False):
-    broker_gate.wait_until_safe(lambda: next(answers), "kafka-2", timeout=timeout, settle=settle)
+def wait(answers, timeout=60, prepare=lambda: False):
+    broker_gate.wait_until_safe(lambda: next(answers), "kafka-2", timeout=timeout, prepare=prepare)
 
 
 def forever(verdict):
@@ -39,7 +39,7 @@ def test_leaders_go_back_while_it_is_safe_and_the_node_is_not_stopped_before_the
             asked.append(verdict)
             yield verdict
 
-    wait(answers(), settle=lambda: next(batches, False))
+    wait(answers(), prepare=lambda: next(batches, False))
 
     assert next(batches, None) is None, "every batch was moved"
     assert asked.count(GO) == broker_gate.TIMES_IN_A_ROW + 3, "and none while it was not safe"

@@ -101,7 +101,7 @@ def test_a_signal_that_cannot_be_sent_is_told(monkeypatch, used):
     engine = Docker(file=used, used=used)
     engine.deaf = True
 
-    with pytest.raises(Refusal, match="the load balancer lb cannot be told to read its configuration"):
+    with pytest.raises(Refusal, match="the load balancer lb cannot reload"):
         taken_up(engine, monkeypatch)
 
 

@@ -50,7 +50,7 @@ def topics(partitions, replicas):
         ({"voters": ["1@kafka-1:9093"]}, ("3@kafka-3:9093", "would become 1@kafka-1:9093")),
         (
             {"brokers": {"1": "kafka"}},
-            ("broker 1 is kafka-1 and would become kafka: its volume is called after it",),
+            ("broker 1 is kafka-1 and would become kafka",),
         ),
         ({"imageSource": "registry"}, ("'local'", "'registry'", "source: local")),
         (

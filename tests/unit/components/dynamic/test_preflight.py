@@ -203,7 +203,7 @@ def test_ports_that_hosts_do_not_reach_are_refused(monkeypatch, several):
     free = frozenset({Port("10.0.0.2", 9093)})
     on_hosts(monkeypatch, **dict.fromkeys("abc", replace(ROOMY, can_probe=True, free=free)))
     monkeypatch.setattr(
-        preflight_probe, "unanswered", lambda reaches, _: {"a": list(reaches["a"].places)[:1]}
+        preflight_probe, "unanswered", lambda reaches, _: {"a": list(reaches["a"].targets)[:1]}
     )
 
     (failure,) = checked(several).failures

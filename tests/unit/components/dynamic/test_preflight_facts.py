@@ -100,7 +100,7 @@ def elsewhere(monkeypatch, seen=None):
     """The engine counts as one on another machine, where a container sees this."""
     monkeypatch.setattr(preflight_facts, "address_of", lambda _: "ssh://ops@10.0.0.1")
     asked = []
-    monkeypatch.setattr(preflight_probe, "look", lambda _client, image: asked.append(image) or seen)
+    monkeypatch.setattr(preflight_probe, "inspect", lambda _client, image: asked.append(image) or seen)
     return asked
 
 
@@ -142,7 +142,7 @@ def test_an_update_pulls_the_image_with_which_it_looks(wanted, monkeypatch, caps
 def test_images_that_an_update_copies_are_not_missing(wanted, monkeypatch):
     elsewhere(monkeypatch)
     monkeypatch.setattr(preflight_facts, "is_elsewhere", bool)
-    monkeypatch.setattr(preflight_facts, "here", lambda images: images & {"i/console:1"})
+    monkeypatch.setattr(preflight_facts, "available_locally", lambda images: images & {"i/console:1"})
 
     assert preflight_facts.observe(wanted).missing_images == {"i/registry:1"}
 

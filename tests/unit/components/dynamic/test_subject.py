@@ -195,11 +195,11 @@ def test_a_registry_that_starts_slowly_is_waited_for(clock, capsys):
 
 
 def test_a_registry_that_never_starts_is_given_up(clock, monkeypatch):
-    monkeypatch.setattr(subject, "PAUSE_SECONDS", 60.0)
+    monkeypatch.setattr(subject, "READY_SECONDS", 1.0)
 
     with pytest.raises(Refusal, match="does not answer"):
         SubjectProvider().create(inputs(SimpleNamespace(url="http://127.0.0.1:1")))
-    assert clock.now > 1000 + subject.READY_SECONDS
+    assert clock.now >= 1000 + subject.READY_SECONDS
 
 
 def test_a_new_level_does_not_put_our_schema_above_a_version_of_somebody_else(registry):

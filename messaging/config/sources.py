@@ -1,0 +1,74 @@
+"""The files that settings come from, and the faults found in each."""
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+import yaml
+
+from messaging.config import keys, rules
+from messaging.config.environments import LEVELS
+from messaging.config.fields import Fault, Fields
+from messaging.config.rules import Key, choice
+from messaging.config.site import LOCALHOST
+from messaging.documents import DocumentError, read_yaml_file
+
+SITE_FILE = ".site.yaml"
+"""Defaults of this machine; written by ``make``, not in git."""
+PINS_FILE = "images/registry.yaml"
+"""The public images, by role. A project without this file uses the package's."""
+
+SITE_KEYS = rules.nested(
+    [
+        Key("imageSource", choice(keys.LOCAL, keys.REGISTRY), "", keys.REGISTRY),
+        Key("advertisedHost", keys.HOST, "", LOCALHOST),
+        *(Key(f"images.{role}", keys.IMAGE, "") for role in (*keys.ROLES, "monitoring")),
+    ]
+)
+
+
+class Sources:
+    """A stack's configuration and the files of its project. Collects the faults of each."""
+
+    def __init__(self, values: Mapping[str, object], root: Path, stack: str) -> None:
+        self.root = root
+        self._stack_file = f"Pulumi.{stack}.yaml"
+        self._faults: dict[str, list[Fault]] = {self._stack_file: [], SITE_FILE: [], PINS_FILE: []}
+        flat = [name for name in values if name.partition(".")[0] in keys.SECTIONS and "." in name]
+        known = {name: value for name, value in values.items() if name not in flat}
+        environment = choice(*LEVELS).read(Fields(known, []), "environment", None)
+        self.config = Fields(known, self._faults[self._stack_file], environment=environment)
+        for name in flat:
+            command = f"pulumi config set --path 'messaging:{name}' VALUE"
+            self.config.fault(name, f"is not known. To set one key inside: {command}")
+
+    def open(self, file: str, fallback: Path | None = None) -> Fields:
+        """Return the keys of a project file, or those of ``fallback`` if it is missing or empty."""
+        document = None
+        try:
+            document = read_yaml_file(self.root / file) if (self.root / file).exists() else None
+        except DocumentError as error:
+            self._faults[file].append(Fault((), f"cannot be read: {error}"))
+        return Fields(read_yaml_file(fallback) if fallback and not document else document, self._faults[file])
+
+    def report(self) -> str:
+        """Describe all faults, file by file; empty if there are none."""
+        return "\n\n".join(self._describe(file, faults) for file, faults in self._faults.items() if faults)
+
+    def _describe(self, file: str, faults: list[Fault]) -> str:
+        prefix = "messaging:" if file == self._stack_file else ""
+        lines = [f"{file} has {'1 fault' if len(faults) == 1 else f'{len(faults)} faults'}:"]
+        example: dict[str, Any] = {}
+        for fault in faults:
+            name = prefix + ".".join(fault.path) if fault.path else "the file"
+            lines.append(f"  - {name} {fault.problem}.")
+            if fault.example not in (None, "", ()):
+                *parents, last = prefix + fault.path[0], *fault.path[1:]
+                section = example
+                for key in parents:
+                    section = section.setdefault(key, {})
+                section[last] = fault.example
+        if example:
+            text = yaml.safe_dump({"config": example} if prefix else example, sort_keys=False)
+            lines += [f"For instance, in {file}:", *(f"  {line}" for line in text.splitlines())]
+        return "\n".join(lines)
