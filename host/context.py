@@ -6,11 +6,15 @@ selects contexts; :mod:`host.tunnel` connects to other machines.
 
 from __future__ import annotations
 
+import hashlib
 import json
 import os
 from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
+
+from host.daemon import Daemon
+from host.tunnel import Tunnel
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, MutableMapping
@@ -55,8 +59,6 @@ def follow(environment: MutableMapping[str, str]) -> None:
         if own := _user_engine(environment):
             environment["DOCKER_HOST"] = f"unix://{own}"
         return
-    import hashlib  # loaded late, as few users have contexts
-
     key = hashlib.sha256(name.encode()).hexdigest()
     endpoints = _read(client / "contexts" / "meta" / key / "meta.json").get("Endpoints")
     engine = endpoints.get("docker") if isinstance(endpoints, dict) else None
@@ -75,8 +77,6 @@ def _user_engine(environment: Mapping[str, str]) -> Path | None:
     """The socket of the user's own engine; None if there is none, or if the system's can be used."""
     if os.access(SOCKET.removeprefix("unix://"), os.W_OK):
         return None
-    from host.daemon import Daemon  # needed by few
-
     sockets = (Path(environment[name], path) for name, path in _USER_SOCKETS if environment.get(name))
     return next((socket for socket in sockets if Daemon(socket=socket).answers()), None)
 
@@ -87,13 +87,11 @@ def shared(environment: MutableMapping[str, str]) -> Iterator[None]:
 
     By itself it would log in for each request, and ask questions at the terminal.
     """
-    place = environment.get("DOCKER_HOST", "")
-    if not place.startswith(SSH):
+    url = environment.get("DOCKER_HOST", "")
+    if not url.startswith(SSH):
         yield
         return
-    from host.tunnel import Tunnel
-
-    tunnel = Tunnel.to(place)
+    tunnel = Tunnel.to(url)
     with tunnel.held():
         environment["DOCKER_HOST"] = f"unix://{tunnel.local}"
         yield
@@ -121,14 +119,12 @@ def connect(configured: str = "", *, seconds: int) -> APIClient:
     from docker.errors import DockerException
     from docker.utils import kwargs_from_env
 
-    place = address(configured)
+    url = address(configured)
     tunnel = None
-    if place.startswith(SSH):
-        from host.tunnel import Tunnel  # needed by few
-
-        tunnel = Tunnel.to(place)
+    if url.startswith(SSH):
+        tunnel = Tunnel.to(url)
         tunnel.open()
-        place = f"unix://{tunnel.local}"
+        url = f"unix://{tunnel.local}"
 
     class Client(APIClient):
         def send(self, request: Any, **options: Any) -> Any:
@@ -144,8 +140,8 @@ def connect(configured: str = "", *, seconds: int) -> APIClient:
             return super().merge_environment_settings(url, proxies, stream, verify, cert)
 
     # Certificates are only for engines on other machines, whatever the environment says.
-    known = {} if place.startswith("unix://") else os.environ
-    client = Client(version=NEWEST_API, timeout=seconds, **kwargs_from_env({**known, "DOCKER_HOST": place}))
+    known = {} if url.startswith("unix://") else os.environ
+    client = Client(version=NEWEST_API, timeout=seconds, **kwargs_from_env({**known, "DOCKER_HOST": url}))
     if client.base_url.startswith("https://") and client.verify:
         _accept_plain_authorities(client)
     try:
@@ -169,7 +165,7 @@ def _api_version(engine: Mapping[str, Any]) -> str:
 def _accept_plain_authorities(client: APIClient) -> None:
     """Verifies the engine's certificate as ``docker`` does.
 
-    From 3.13 on, Python would refuse an authority without a key usage, which Docker's manual creates.
+    From 3.13 on, Python would refuse an CA without a key usage, which Docker's manual creates.
     """
     import ssl
 

@@ -23,7 +23,7 @@ STOP_TIMEOUT = 120.0
 CGROUPS = Path("/sys/fs/cgroup")
 _OURS = "com.iotplatform.messaging.started-by=host"
 _SHARES = ("cpu/{}/cpu.shares", 4 * 1024), ("{}/cpu.weight", 4 * 100)
-"""Of all containers together, in either version of control groups: as much as four other processes."""
+"""CPU weight of all containers together, for cgroups v1 and v2: that of four other processes."""
 
 
 @dataclass(kw_only=True)
@@ -61,7 +61,7 @@ class Daemon:
                 'docker "$USER"`, then log in again), or set DOCKER_HOST to an engine of your own.'
             )
         if os.geteuid() != 0 or shutil.which(self.command) is None:
-            reason = "starting one takes root" if os.geteuid() else f"`{self.command}` is not installed"
+            reason = "starting one requires root" if os.geteuid() else f"`{self.command}` is not installed"
             raise HostError(
                 f"No Docker engine answers at {self.socket}, and {reason}. Install or start one: Docker "
                 "Desktop, `colima start`, `sudo systemctl start docker` or `systemctl --user start "
@@ -84,7 +84,9 @@ class Daemon:
             return
         pid = int(self.pid_file.read_text())
         if _OURS not in command:
-            raise HostError(f"dockerd with pid {pid} goes on: it was not started by `python3 -m host docker`")
+            raise HostError(
+                f"dockerd with pid {pid} was not stopped: it was not started by `python3 -m host docker`"
+            )
         os.kill(pid, signal.SIGTERM)
         deadline = time.monotonic() + STOP_TIMEOUT
         while self._running():
@@ -126,8 +128,8 @@ def share_processors(group: str, root: Path = CGROUPS) -> None:
 
     Without it, all of them together get as much as any one process outside, and brokers miss their deadlines.
     """
-    for place, share in _SHARES:
-        file = root / place.format(group)
+    for template, share in _SHARES:
+        file = root / template.format(group)
         if file.parent.parent.joinpath("cgroup.procs").exists():
             with suppress(OSError):  # a machine that does not allow this runs its containers all the same
                 file.parent.mkdir(exist_ok=True)

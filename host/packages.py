@@ -1,7 +1,7 @@
 """Lists the Debian packages that the platform and its tests need, and installs the missing ones.
 
-It installs only as root, on Debian or Ubuntu, and without ``DOCKER_HOST``: who uses a Docker engine elsewhere
-has prepared the machine. :mod:`host.daemon` starts Docker.
+It installs only as root, on Debian or Ubuntu, and without ``DOCKER_HOST``: a user who chose an engine
+manages the machine. :mod:`host.daemon` starts Docker.
 """
 
 import os
@@ -70,7 +70,7 @@ IMAGES: tuple[Need, ...] = (
 NODE_CLIENT: tuple[Need, ...] = (
     Need(package="nodejs", command="node", why="clients in JavaScript"),
     Need(package="npm", command="npm", why="those clients' packages"),
-    Need(package="g++", command="g++", why="librdkafka for Node.js, where its download is out of reach"),
+    Need(package="g++", command="g++", why="librdkafka for Node.js, where its download is unreachable"),
     Need(package="libssl-dev", file="/usr/include/openssl/ssl.h", why="TLS and SCRAM in librdkafka"),
     Need(package="libzstd-dev", file="/usr/include/zstd.h", why="compression in librdkafka"),
     Need(package="zlib1g-dev", file="/usr/include/zlib.h", why="compression in librdkafka"),
@@ -79,13 +79,15 @@ NODE_CLIENT: tuple[Need, ...] = (
 
 TESTS: tuple[Need, ...] = (
     *NODE_CLIENT,
-    Need(package="chromium", command="chromium", why="the console seen in a browser"),
+    Need(package="chromium", command="chromium", why="the console's browser tests"),
     Need(package="git", command="git", why="the tests on a fresh clone"),
-    Need(package="maven", command="mvn", why="fetches Java's Avro, the referee of schemas"),
+    Need(package="maven", command="mvn", why="fetches Java's Avro, to compare with"),
     Need(
-        package="openjdk-17-jdk-headless | default-jdk-headless", command="javac", why="compiles that referee"
+        package="openjdk-17-jdk-headless | default-jdk-headless",
+        command="javac",
+        why="compiles that comparison",
     ),
-    Need(package="kcat", command="kcat", why="the settings for that client"),
+    Need(package="kcat", command="kcat", why="the test of its client settings"),
     Need(package="wget", command="wget", why="the health check of images without bash"),
     Need(package="curl", command="curl", why="the commands of the documentation"),
     Need(package="e2fsprogs", command="mkfs.ext4", why="the too-small-disk test's filesystem"),
@@ -97,7 +99,7 @@ TESTS: tuple[Need, ...] = (
 """Additional packages for ``make test``."""
 
 BENCHMARKS: tuple[Need, ...] = (
-    Need(package="docker-compose", command="docker-compose", why="what the platform is measured against"),
+    Need(package="docker-compose", command="docker-compose", why="the benchmarks' baseline"),
 )
 """Additional packages for the benchmarks."""
 

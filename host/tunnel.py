@@ -42,20 +42,20 @@ _NOBODY = {
     "Could not resolve hostname": "there is no such host. Check its name in the address, or in ~/.ssh/config",
     "Connection refused": "it refuses the connection. Check the port, and that its SSH server runs",
 }
-"""What OpenSSH says where nobody answers, and what that means."""
+"""OpenSSH's errors for an unreachable host, each with advice."""
 _REFUSALS = {
     "REMOTE HOST IDENTIFICATION HAS CHANGED": "its SSH host key is not the known one. Only if the machine "
-    "was installed anew, remove the old key with `ssh-keygen -R HOST`",
+    "was reinstalled, remove the old key with `ssh-keygen -R HOST`",
     "Host key verification failed": "its SSH host key is unknown. Run `{login}` once, compare the "
     "fingerprint and accept it",
     "Permission denied": "it accepts none of your SSH keys. Load the right one with `ssh-add`, or name it in "
     "~/.ssh/config, until `{login}` asks nothing",
 }
-"""The same where a person has to decide or to give rights."""
+"""OpenSSH's errors about host keys and logins, each with advice."""
 
 
 def ssh_options(address: str) -> list[str]:
-    """With these, a program that runs ``ssh`` itself shares the connection; the same for every user."""
+    """Options with which another program's ``ssh`` shares the connection; the same for every user."""
     return ["-oBatchMode=yes", f"-oControlPath=~/{FOLDER}/{_name(address)}"]
 
 
@@ -80,11 +80,11 @@ class Tunnel:
     @classmethod
     @cache
     def to(cls, address: str) -> Tunnel:
-        """The one to the engine at ``ssh://[USER@]HOST[:PORT][/SOCKET]``, not opened yet."""
+        """The tunnel to the engine at ``ssh://[USER@]HOST[:PORT][/SOCKET]``, not opened yet."""
         match = _ADDRESS.fullmatch(address)
         if match is None:
             raise HostError(
-                f"{address} is no address of a Docker engine: it must be like ssh://ops@10.0.0.1 or "
+                f"{address} is not the address of a Docker engine: it must be like ssh://ops@10.0.0.1 or "
                 "ssh://ops@10.0.0.1:2222/run/user/1000/docker.sock, without a password"
             )
         return cls(
@@ -101,12 +101,12 @@ class Tunnel:
         return self.control.with_suffix(".docker")
 
     def open(self) -> None:
-        """Makes sure that it is open, for a minute at least."""
+        """Opens the tunnel if needed; it stays open for at least a minute."""
         if self._is_open():
             return
-        asked = time.monotonic()
+        requested_at = time.monotonic()
         with self._attempt:
-            if self._failed and self._failed[0] > asked:
+            if self._failed and self._failed[0] > requested_at:
                 raise self._failed[1]  # others waited for the same answer
             try:
                 self._open_once()
@@ -116,7 +116,7 @@ class Tunnel:
 
     @contextmanager
     def held(self) -> Iterator[None]:
-        """Opens it, and keeps it open however long nobody asks for anything."""
+        """Opens the tunnel, and keeps it open within the block, even while idle."""
         self.open()
         with socket.socket(socket.AF_UNIX) as connection:
             connection.connect(str(self.control))
@@ -127,7 +127,7 @@ class Tunnel:
         self._ssh("-Oexit")
 
     def _is_open(self) -> bool:
-        """Whether SSH's process answers; being asked, it stays for another minute."""
+        """Whether SSH's process answers. The check resets its idle timer."""
         with socket.socket(socket.AF_UNIX) as connection:
             try:
                 connection.connect(str(self.control))
@@ -147,7 +147,7 @@ class Tunnel:
             fcntl.flock(lock, fcntl.LOCK_EX)
             if self._is_open():
                 return
-            self.local.unlink(missing_ok=True)  # OpenSSH leaves it, and it means that all is ready
+            self.local.unlink(missing_ok=True)  # OpenSSH leaves it, and it would signal an open tunnel
             self._connect()
             try:
                 self._forward()
@@ -190,7 +190,7 @@ class Tunnel:
             raise kind(f"no SSH connection to {self.host}: {advice.format(login=login)} ({reason})")
 
     def _forward(self) -> None:
-        """Leads the socket here to the one there; an error says why no engine answers at it."""
+        """Forwards the local socket to the remote one; raises an error if no engine answers there."""
         self._ssh("-Oforward", f"-L{self.local}:{self.remote}")
         if Daemon(socket=self.local).answers():
             return
@@ -216,7 +216,7 @@ class Tunnel:
         return [*port, f"{self.user}@{self.host}" if self.user else self.host]
 
     def _ssh(self, *options: str, command: str = "") -> int:
-        """Runs ``ssh`` on the connection that is open; its exit code."""
+        """Runs ``ssh`` on the open connection and returns its exit code."""
         # Without the user's settings, which would add forwardings, and never by a connection of its own.
         words = ["ssh", "-Fnone", "-oProxyCommand=false", f"-S{self.control}", *options, self.host]
         done = subprocess.run(

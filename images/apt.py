@@ -31,8 +31,8 @@ def sources(suite: str) -> dict[str, str]:
     hosts other than Debian, these are mmdebstrap's defaults.
     """
     lists: dict[str, str] = defaultdict(str)
-    for place, names in _offered(suite).items():
-        file, _, number = place.rpartition(":")
+    for location, names in _offered(suite).items():
+        file, _, number = location.rpartition(":")
         if any(names.values()):
             pieces = re.split(r"(\s+)", _entry(Path(file), int(number)))
             lists[f"host{Path(file).suffix}"] += "".join(names.get(piece, piece) for piece in pieces) + "\n\n"
@@ -64,9 +64,9 @@ def _entry(file: Path, number: int) -> str:
 
 
 def _offered(suite: str) -> dict[str, dict[str, str]]:
-    """By entry: the names of its parts in the sources, and their names for the other release.
+    """Maps the suites of each source entry to those of the other release.
 
-    A part that does not count has an empty name.
+    A suite to leave out maps to an empty name.
     """
     host = platform.freedesktop_os_release()
     if host["ID"] != "debian":

@@ -37,7 +37,7 @@ def missing(images: Iterable[Image], present: Container[str]) -> list[Image]:
 
 def build(images: Iterable[Image]) -> None:
     """Builds missing images and those that they need; finished ones stay after a failure."""
-    with alone():
+    with build_lock():
         todo = missing(images, daemon.present())
         for number, image in enumerate(todo, start=1):
             log = Log(LOGS / f"{image.role}.log")
@@ -88,7 +88,7 @@ def _assemble(image: Image, work: Path, log: Log) -> None:
 
 
 @contextmanager
-def alone() -> Iterator[None]:
+def build_lock() -> Iterator[None]:
     """Holds the lock for building and removing images; waits for another build of this checkout."""
     LOGS.mkdir(parents=True, exist_ok=True)
     with (LOGS / "lock").open("w") as lock:

@@ -10,7 +10,7 @@ import typer
 from host import context, packages
 from host.errors import HostError
 from images import daemon, downloads, source
-from images.build import LOGS, alone, missing, say
+from images.build import LOGS, build_lock, missing, say
 from images.build import build as build_images
 from images.catalogue import CHECKOUT, IMAGES, LABEL, PROJECT, ROOT
 from images.steps import Log
@@ -23,7 +23,7 @@ app = typer.Typer(
 )
 Source = Annotated[
     str | None,
-    typer.Option("--source", metavar="SOURCE", help="local, registry, or auto to decide anew."),
+    typer.Option("--source", metavar="SOURCE", help="local, registry, or auto to decide again."),
 ]
 
 
@@ -47,11 +47,11 @@ def build(
     *,
     chosen: Source = None,
 ) -> None:
-    """Builds what has changed, or chooses the public images; notes either in .site.yaml."""
-    where, reason = source.decide(chosen, source.noted())
-    typer.echo(f"images {where}: {reason}")
+    """Builds what has changed, or chooses the public images; records the result in .site.yaml."""
+    origin, reason = source.decide(chosen, source.read_site())
+    typer.echo(f"images {origin}: {reason}")
     images: dict[str, str] = {}
-    if where == source.LOCAL:
+    if origin == source.LOCAL:
         if unknown := set(roles or ()) - IMAGES.keys():
             raise HostError(f"No such image: {', '.join(sorted(unknown))}. There are: {', '.join(IMAGES)}")
         wanted = [IMAGES[role] for role in roles or IMAGES]
@@ -66,7 +66,7 @@ def build(
             packages.install(packages.IMAGES)
             build_images(wanted)
         images = {key: image.reference for image in wanted if (key := image.site_key)}
-    source.note(where, images)
+    source.write_site(origin, images)
 
 
 @app.command("list")
@@ -80,9 +80,9 @@ def list_images() -> None:
 
 @app.command()
 def check() -> None:
-    """Says what does not fit together: images and .site.yaml. Changes nothing; exit code 1 if any."""
+    """Checks that all images are built and named in .site.yaml. Changes nothing; exit code 1 if not."""
     faults = []
-    site = source.noted()
+    site = source.read_site()
     if source.decide(None, site)[0] == source.LOCAL:
         present = daemon.present()
         for image in IMAGES.values():
@@ -98,13 +98,13 @@ def check() -> None:
 
 @app.command()
 def prune(
-    *, everyones: Annotated[bool, typer.Option("--all", help="Those of other checkouts, too.")] = False
+    *, all_checkouts: Annotated[bool, typer.Option("--all", help="Those of other checkouts, too.")] = False
 ) -> None:
     """Removes images of this checkout's earlier builds that no container uses and no stack names."""
     stacks = "".join(path.read_text(errors="replace") for path in PROJECT.glob("Pulumi*.yaml"))
-    named = {image.reference for image in IMAGES.values()} | {*source.noted()["images"].values()}
-    label = f"{LABEL}.inputs" if everyones else f"{LABEL}.checkout={CHECKOUT}"
-    with alone():
+    named = {image.reference for image in IMAGES.values()} | {*source.read_site()["images"].values()}
+    label = f"{LABEL}.inputs" if all_checkouts else f"{LABEL}.checkout={CHECKOUT}"
+    with build_lock():
         for reference in daemon.present(label):
             if reference in named or reference in stacks:
                 continue
@@ -118,8 +118,8 @@ def prune(
 
 @app.command("source")
 def show_source(*, chosen: Source = None) -> None:
-    """Says where images come from and why: one line that begins with local or registry."""
-    typer.echo(": ".join(source.decide(chosen, source.noted())))
+    """Prints where images come from and why: one line that begins with local or registry."""
+    typer.echo(": ".join(source.decide(chosen, source.read_site())))
 
 
 @app.command()

@@ -84,7 +84,7 @@ def ask(*words: str, environment: Mapping[str, str] | None = None) -> str:
             ["docker", *words], capture_output=True, text=True, check=False, env=environment
         )
     except FileNotFoundError:
-        raise HostError("`docker` is not installed: `python3 -m host packages images` brings it") from None
+        raise HostError("`docker` is not installed: `python3 -m host packages images` installs it") from None
     if done.returncode:
         raise HostError(f"`docker {' '.join(words[:2])}` failed: {done.stderr.strip()}")
     return done.stdout

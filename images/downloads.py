@@ -28,7 +28,7 @@ def artifacts(image: Image, *, target: Path, repository: Path, log: Log) -> None
     checksums = _checksums(target)
     if differing := sorted(name for name in checksums | locked if checksums.get(name) != locked.get(name)):
         raise HostError(
-            f"What Maven brought differs from {image.role}/{LIST}: {', '.join(differing)}. After a change of "
+            f"Maven's downloads differ from {image.role}/{LIST}: {', '.join(differing)}. After a change of "
             f"pom.xml run `python -m images lock`, else remove {repository}: a download may be damaged."
         )
 

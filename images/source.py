@@ -86,7 +86,7 @@ def decide(choice: str | None, site: Mapping[str, Any]) -> tuple[str, str]:
 def check_tools() -> None:
     """Raises a HostError unless this machine has the tools that build images, or can install them."""
     if shutil.which("apt-get") is None:
-        raise HostError("Building images takes Debian or Ubuntu.")
+        raise HostError("Building images requires Debian or Ubuntu.")
     packages.check(packages.IMAGES)
 
 
@@ -137,8 +137,8 @@ def _why_unreachable(reference: str) -> str:
     return f"{reference}: {reason}"
 
 
-def noted(path: Path = SITE) -> dict[str, Any]:
-    """The content of the file, with its images, if any."""
+def read_site(path: Path = SITE) -> dict[str, Any]:
+    """Reads ``.site.yaml``; the result always has the key ``images``."""
     try:
         content: Any = (read_yaml_file(path) if path.exists() else None) or {}
         images = content.get("images") or {}
@@ -149,11 +149,11 @@ def noted(path: Path = SITE) -> dict[str, Any]:
         ) from None
 
 
-def note(where: str, images: Mapping[str, str], path: Path = SITE) -> None:
+def write_site(origin: str, images: Mapping[str, str], path: Path = SITE) -> None:
     """Writes the source of images to the file; other keys stay."""
-    content = noted(path)
+    content = read_site(path)
     images = {**content.pop("images"), **images}
-    content["imageSource"] = where
-    if where == LOCAL and images:
+    content["imageSource"] = origin
+    if origin == LOCAL and images:
         content["images"] = images
     path.write_text(_HEADER + yaml.safe_dump(content, sort_keys=False))

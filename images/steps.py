@@ -24,7 +24,7 @@ class Log:
         """Runs a command to its end."""
         if shutil.which(command[0]) is None:
             raise HostError(
-                f"`{command[0]}` is not installed: `python3 -m host packages images` brings it, or says how"
+                f"`{command[0]}` is not installed: `python3 -m host packages images` installs it, or says how"
             )
         started = time.monotonic()
         with self.path.open("a") as log:

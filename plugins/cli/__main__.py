@@ -19,4 +19,4 @@ try:
 except find.NoCliError as error:
     sys.exit(f"error: {error}")
 except KeyboardInterrupt:
-    sys.exit("interrupted: the next run goes on from here")
+    sys.exit("interrupted: the next run resumes from here")

@@ -16,7 +16,7 @@ from messaging import backends
 from messaging.documents import read_yaml_strings
 from messaging.stack_files import PROJECT_FILE, configuration, file_name, short_name
 from messaging.text import LimitError
-from plugins.cli import engine, find, passphrase
+from plugins.cli import engine, find, passphrase, provide
 from plugins.cli.request import read
 from plugins.cli.routing import Router
 
@@ -27,11 +27,7 @@ def main() -> NoReturn:
     """Replaces this process with the CLI, with the same arguments."""
     context.follow(os.environ)
     try:
-        cli = find.chosen(os.environ)
-        if cli is None:
-            from plugins.cli import provide  # needed once for each checkout
-
-            cli = provide.provide(os.environ)
+        cli = find.chosen(os.environ) or provide.provide(os.environ)
         set_defaults(cli, sys.argv[1:], os.environ)
         engine.refuse_another(cli, sys.argv[1:], os.environ)
         os.execv(cli, ["pulumi", *sys.argv[1:]])  # noqa: S606 - replaces this process on purpose
@@ -53,24 +49,26 @@ def set_defaults(cli: Path, arguments: Sequence[str], environment: MutableMappin
     environment.setdefault("GOGC", "400")
 
     settings = read_yaml_strings(project / PROJECT_FILE)
-    places = backends.find(project, settings, environment)
-    backend, stack = Router(places=places, folder=project, cli=cli, environment=environment).route(request)
-    if (places.is_default and not request.logs_in) or backend != places.chosen:
+    available = backends.find(project, settings, environment)
+    backend, stack = Router(available=available, folder=project, cli=cli, environment=environment).route(
+        request
+    )
+    if (available.is_default and not request.logs_in) or backend != available.chosen:
         environment["PULUMI_BACKEND_URL"] = backend
     stack_file = read_yaml_strings(project / file_name(stack))
-    kind = configuration(settings, stack_file).get("environment") if stack else None
-    levels = project / "policies" / f"{kind}.json"
+    stack_environment = configuration(settings, stack_file).get("environment") if stack else None
+    levels = project / "policies" / f"{stack_environment}.json"
     own_pack = (levels.parent / "PulumiPolicy.yaml").is_file()
     if own_pack and _PACK not in environment and "--policy-pack" not in " ".join(arguments):
         environment[_PACK] = str(levels.parent)
         # without levels of its own, an environment gets the pack's defaults: all mandatory
         if levels.is_file():
             environment.setdefault(_LEVELS, str(levels))
-    if kind == "dev":
+    if stack_environment == "dev":
         passphrase.for_development(str(stack_file.get("encryptionsalt", "")), environment)
     elif not passphrase.is_used(stack_file, request.secrets_provider, backend):
         passphrase.drop_empty(environment)
-    elif kind is not None:
+    elif stack_environment is not None:
         passphrase.refuse_empty(short_name(stack), environment)
     _use_stand_ins(backends.home(environment), environment)
 

@@ -1,7 +1,7 @@
-"""Refuses a Pulumi command on another Docker engine where the program's own resources cannot.
+"""Refuses Pulumi commands that would run against the wrong Docker engine.
 
-They refuse in a preview, or as the first deletion. That misses a refresh without a preview, which saves each
-answer whatever the others are; commands for single targets; and a stack that has no guard yet.
+The program checks the engine in a preview, and before the first deletion. This module covers the rest: a
+refresh without a preview, commands with targets, and a stack that has no `EngineGuard` yet.
 """
 
 import json
@@ -10,12 +10,11 @@ import subprocess
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
+from messaging import stack_engine, tokens
+from messaging.stack_engine import StackEngine
 from plugins.cli import find, request
-
-if TYPE_CHECKING:
-    from messaging.stack_engine import StackEngine
 
 _DROPPING = frozenset({"destroy", "down", "dn", "refresh"})
 _UPDATING = frozenset({"up", "update"})
@@ -25,22 +24,19 @@ _WITH_VALUE = frozenset(
     {"--stack", "-s", "--cwd", "-C", "--color", "--verbose", "-v", "--tracing", "--profiling"}
 )
 """Flags whose value may stand before the command."""
-_PREFLIGHT = "pulumi-python:dynamic/messaging:Preflight"
-_GUARD = "pulumi-python:dynamic/messaging:EngineGuard"
-_NETWORK = "docker:index/network:Network"
 
 
 def refuse_another(cli: Path | str, arguments: Sequence[str], environment: Mapping[str, str]) -> None:
-    """Raises an error if the command could drop from the state what is on another engine.
+    """Raises an error if the command could drop resources of another engine from the state.
 
     Where the state cannot be read or an engine does not answer, the CLI itself reports that.
     """
     if not may_drop(arguments, environment):
         return
-    asked = request.read([re.sub(r"^-[yfr]+s", "-s", word) for word in arguments], environment)
-    stack = [f"--stack={asked.stack}"] if asked.stack else []
+    parsed = request.read([re.sub(r"^-[yfr]+s", "-s", word) for word in arguments], environment)
+    stack = [f"--stack={parsed.stack}"] if parsed.stack else []
     export = subprocess.run(
-        [cli, "stack", "export", "--non-interactive", *stack, f"--cwd={asked.folder}"],
+        [cli, "stack", "export", "--non-interactive", *stack, f"--cwd={parsed.folder}"],
         stdin=subprocess.DEVNULL,
         capture_output=True,
         env=environment,
@@ -48,8 +44,6 @@ def refuse_another(cli: Path | str, arguments: Sequence[str], environment: Mappi
     )
     if export.returncode:
         return
-    from messaging import stack_engine  # loaded late: most commands do not need it
-
     resources = (json.loads(export.stdout).get("deployment") or {}).get("resources") or ()
     if refusals := stack_engine.check(list(engines_in(resources)), must_answer=False):
         raise find.NoCliError(f"nothing was changed: {'; '.join(refusals)}")
@@ -74,18 +68,18 @@ def may_drop(arguments: Sequence[str], environment: Mapping[str, str]) -> bool:
     return command in _DROPPING or (command in _UPDATING and is_unchecked)
 
 
-def engines_in(resources: Sequence[Mapping[str, Any]]) -> Iterator["StackEngine"]:
+def engines_in(resources: Sequence[Mapping[str, Any]]) -> Iterator[StackEngine]:
     """The engines on which a state has deployed something."""
-    from messaging.stack_engine import StackEngine
-
     current = [resource for resource in resources if not resource.get("delete")]
-    guard = next((resource.get("outputs") or {} for resource in current if resource["type"] == _GUARD), {})
+    guard = next(
+        (resource.get("outputs") or {} for resource in current if resource["type"] == tokens.ENGINE_GUARD), {}
+    )
     names = [host["host"] for host in guard.get("hosts", ())]
     machines = dict(zip(names, guard.get("machines", ()), strict=False))
-    for preflight in (resource for resource in current if resource["type"] == _PREFLIGHT):
-        beside = {one["type"]: one for one in current if one.get("parent") == preflight.get("parent")}
-        provider = beside.get("pulumi:providers:docker", {})
-        if not any(one.get("provider", "").startswith(f"{provider.get('urn')}::") for one in current):
+    for preflight in (resource for resource in current if resource["type"] == tokens.PREFLIGHT):
+        siblings = {item["type"]: item for item in current if item.get("parent") == preflight.get("parent")}
+        provider = siblings.get(tokens.DOCKER_PROVIDER, {})
+        if not any(item.get("provider", "").startswith(f"{provider.get('urn')}::") for item in current):
             continue
         engine = StackEngine.of(preflight["inputs"])
         # Earlier releases stored the environment's address, and the plugin uses that one.
@@ -93,6 +87,6 @@ def engines_in(resources: Sequence[Mapping[str, Any]]) -> Iterator["StackEngine"
         yield replace(
             engine,
             address=address,
-            network_id=beside.get(_NETWORK, {}).get("id", ""),
+            network_id=siblings.get(tokens.NETWORK, {}).get("id", ""),
             machine=machines.get(engine.host, ""),
         )

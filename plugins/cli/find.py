@@ -30,7 +30,7 @@ def chosen(environment: Mapping[str, str]) -> Path | None:
     if choice == "auto":
         return DECIDED.resolve() if DECIDED.exists() else None
     if choice == "embedded":
-        return brought(environment)
+        return own_cli(environment)
     if choice != "cli":
         raise NoCliError(f"{CHOICE} is {choice!r}; allowed are auto, cli and embedded")
     if cli := on_path(environment):
@@ -47,7 +47,7 @@ def on_path(environment: Mapping[str, str]) -> Path | None:
     return None
 
 
-def brought(environment: Mapping[str, str]) -> Path | None:
+def own_cli(environment: Mapping[str, str]) -> Path | None:
     """The CLI that the project has downloaded or built."""
     return next((file for file in (downloaded(), built(environment)) if file.is_file()), None)
 

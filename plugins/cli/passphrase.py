@@ -13,12 +13,12 @@ from plugins.cli import find
 
 _PASSPHRASE, _PASSPHRASE_FILE = "PULUMI_CONFIG_PASSPHRASE", "PULUMI_CONFIG_PASSPHRASE_FILE"
 _ROUNDS = 1_000_000
-"""Of PBKDF2, with which Pulumi derives a key from a passphrase."""
+"""PBKDF2 iterations with which Pulumi derives a key from a passphrase."""
 
 
-def is_used(stack_file: Mapping[str, Any], asked: str, backend: str) -> bool:
-    """Whether a passphrase encrypts a stack's secrets; `asked` is the provider that the command names."""
-    provider = asked or stack_file.get("secretsprovider") or "default"
+def is_used(stack_file: Mapping[str, Any], requested: str, backend: str) -> bool:
+    """Whether a passphrase encrypts a stack's secrets; `requested` is the provider that the command names."""
+    provider = requested or stack_file.get("secretsprovider") or "default"
     if provider == "default":
         return "encryptionsalt" in stack_file or not backend.startswith(CLOUD)
     return provider == "passphrase"
@@ -26,7 +26,7 @@ def is_used(stack_file: Mapping[str, Any], asked: str, backend: str) -> bool:
 
 def for_development(salt: str, environment: MutableMapping[str, str]) -> None:
     """Sets the empty passphrase, unless one is given and the stack may need it."""
-    if _given(environment) is None or (environment.get(_PASSPHRASE) != "" and _is_of_empty(salt)):
+    if _given(environment) is None or (environment.get(_PASSPHRASE) != "" and _matches_empty(salt)):
         environment[_PASSPHRASE] = ""
 
 
@@ -34,7 +34,7 @@ def refuse_empty(stack: str, environment: Mapping[str, str]) -> None:
     """Raises an error if the given passphrase is empty."""
     if _given(environment) == "":
         raise find.NoCliError(
-            f"the passphrase for the stack {stack} is empty: who has its files could read its secrets. "
+            f"the passphrase for the stack {stack} is empty: anyone with its files can read its secrets. "
             f"Choose one, and set {_PASSPHRASE} or {_PASSPHRASE_FILE} to it"
         )
 
@@ -55,7 +55,7 @@ def _given(environment: Mapping[str, str]) -> str | None:
     return file
 
 
-def _is_of_empty(salt: str) -> bool:
+def _matches_empty(salt: str) -> bool:
     """Whether the empty passphrase opens the test message in a stack's `encryptionsalt`."""
     from cryptography.exceptions import InvalidTag  # loaded late: few commands get here
     from cryptography.hazmat.primitives.ciphers.aead import AESGCM

@@ -1,4 +1,4 @@
-"""What a ``pulumi`` command is asked to do, as far as its defaults depend on that."""
+"""Parses the parts of a ``pulumi`` command line on which the project's defaults depend."""
 
 import argparse
 from collections.abc import Mapping, Sequence
@@ -18,14 +18,14 @@ class Request:
     stack: str
     """The stack that arguments or environment name; empty for the selected one."""
     secrets_provider: str
-    """The one that it asks for; empty if it names none."""
+    """The value of ``--secrets-provider``, if any."""
     must_create: bool
     may_create: bool
     selects: bool
     lists: bool
     logs_in: bool
     is_about_backends: bool
-    """Whether it means the chosen backend, wherever the selected stack is."""
+    """Whether the command applies to the chosen backend, even if the selected stack is in another."""
 
 
 def read(arguments: Sequence[str], environment: Mapping[str, str]) -> Request:

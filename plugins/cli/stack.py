@@ -30,13 +30,13 @@ def main(stack: str, *words: str) -> None:
 
 
 def _select(stack: str) -> subprocess.CompletedProcess[str]:
-    """Pulumi asks nothing here, as its output is no terminal."""
+    """Selects or creates the stack. Pulumi does not prompt here, as its output is not a terminal."""
     command = [_PULUMI, "stack", "select", "--create", stack]
     return subprocess.run(command, capture_output=True, text=True, check=False)
 
 
 def _ask(stack: str) -> str:
-    """Asks for the passphrase that the stack's file has been given, or twice for a new one."""
+    """Asks for the stack's existing passphrase, or twice for a new one."""
     file = Path(f"Pulumi.{stack.rpartition('/')[2]}.yaml")
     if file.is_file() and "encryptionsalt" in read_yaml_strings(file):
         return getpass(f"Enter the passphrase of the stack {stack}: ")

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, ClassVar
 
 from host import context
 from host.errors import HostError
+from messaging.text import root_cause
 from plugins.provider.resource import ProviderError, Resource
 
 if TYPE_CHECKING:
@@ -22,10 +23,10 @@ if TYPE_CHECKING:
     from plugins.provider.values import Values
 
 # Time limit of a response; stopping a container adds its grace period.
-_ANSWER_SECONDS = 120
+_RESPONSE_SECONDS = 120
 # The API of Docker 23.0. Older engines can deadlock when several containers leave a network at the
 # same time.
-_LEAVES_TOGETHER = "1.42"
+_PARALLEL_REMOVAL_API = "1.42"
 _REMOVAL_SECONDS = 30
 
 
@@ -37,60 +38,59 @@ class Missing(Refused):
     """The object does not exist."""
 
 
-class InTheWay(Refused):
-    """Another object is in the way: a name is taken, a resource in use, or a removal in progress."""
+class Conflict(Refused):
+    """A name is taken, a resource is in use, or a removal is in progress."""
 
 
 class Connection:
     """One Docker engine.
 
-    A preview needs no more of it than the answer to a ping. The client library takes longer to import than
-    everything else here, so it is loaded when it connects.
+    A preview only pings it. The client library is slow to import, so it is loaded on first use.
     """
 
     def __init__(self) -> None:
         self.config: Values = {}
-        self._departure = threading.Lock()
+        self._removal_lock = threading.Lock()
 
     @cached_property
     def api(self) -> APIClient:
-        """The engine's API, to be used within `saying`. If the engine is silent, the next use tries again."""
-        return context.connect(self.config.get("host", ""), seconds=_ANSWER_SECONDS)
+        """The engine's API, for use within `translate_errors`. After a failure, the next use reconnects."""
+        return context.connect(self.config.get("host", ""), seconds=_RESPONSE_SECONDS)
 
-    def leaving(self) -> AbstractContextManager[object]:
+    def removal_lock(self) -> AbstractContextManager[object]:
         """Held while a container stops and is removed; old engines need one removal after another."""
         from docker.utils import version_lt
 
-        return self._departure if version_lt(self.api.api_version, _LEAVES_TOGETHER) else nullcontext()
+        return (
+            self._removal_lock if version_lt(self.api.api_version, _PARALLEL_REMOVAL_API) else nullcontext()
+        )
 
     def inspect(self, kind: str, name: str) -> dict[str, Any] | None:
         """Docker's description of a ``container``, ``network``, ``volume`` or ``image``; None without one."""
         try:
-            with self.saying(f"cannot look at {kind} {name}"):
+            with self.translate_errors(f"cannot inspect {kind} {name}"):
                 details: dict[str, Any] = getattr(self.api, f"inspect_{kind}")(name)
         except Missing:
             return None
         return details
 
     @contextmanager
-    def saying(self, problem: str) -> Iterator[None]:
+    def translate_errors(self, problem: str) -> Iterator[None]:
         """Turns Docker's errors into messages that begin with the failed action."""
         from docker.errors import APIError, DockerException
         from requests import RequestException
-
-        from messaging.text import root_cause
 
         try:
             yield
         except HostError as error:
             raise ProviderError(f"{problem}: {error}") from None
         except APIError as error:
-            kind = {404: Missing, 409: InTheWay}.get(error.status_code or 0, Refused)
+            kind = {404: Missing, 409: Conflict}.get(error.status_code or 0, Refused)
             raise kind(f"{problem}: {str(error.explanation or error).strip()}") from None
         except (DockerException, RequestException) as error:
-            place = context.address(self.config.get("host", ""))
+            address = context.address(self.config.get("host", ""))
             raise ProviderError(
-                f"{problem}: no Docker engine answers at {place} ({root_cause(error)}): start it, or set "
+                f"{problem}: no Docker engine answers at {address} ({root_cause(error)}): start it, or set "
                 "DOCKER_HOST"
             ) from None
 
@@ -116,13 +116,13 @@ class DockerResource(Resource[Connection]):
 
         def removed() -> bool:
             try:
-                with self.system.saying(f"cannot remove {self.kind} {name}"):
+                with self.system.translate_errors(f"cannot remove {self.kind} {name}"):
                     getattr(self.system.api, f"remove_{self.kind}")(identifier)
             except Missing:
                 return True
             except Refused as error:
                 # Docker uses one of two codes for a network with connected containers.
-                if not isinstance(error, InTheWay) and "endpoints" not in str(error):
+                if not isinstance(error, Conflict) and "endpoints" not in str(error):
                     raise
                 return False
             return True

@@ -7,9 +7,9 @@ import io
 from typing import Any
 
 from messaging.docker_engine import first_error
-from plugins.docker.connection import DockerResource, InTheWay, Missing, Refused
+from plugins.docker.connection import Conflict, DockerResource, Missing, Refused
 from plugins.docker.container_form import create_body, for_podman, limits, outputs
-from plugins.docker.labels import left_over
+from plugins.docker.labels import find_leftover
 from plugins.provider.resource import Call, ProviderError, Unfinished
 from plugins.provider.values import Values
 
@@ -27,13 +27,13 @@ class Container(DockerResource):
         name, image = inputs["name"], inputs["image"]
         if self.system.inspect("image", image) is None:
             self._pull(image)
-        left = left_over(self.system, self.kind, inputs)
+        left = find_leftover(self.system, self.kind, inputs)
         if left is None:
-            with self.system.saying(f"cannot create container {name}"):
+            with self.system.translate_errors(f"cannot create container {name}"):
                 create: Any = self.system.api.create_container_from_config
                 needs_podman_form = inputs.get("tmpfs") and "BuildahVersion" in self.system.api.info()
                 left = create(create_body(for_podman(inputs) if needs_podman_form else inputs), name)
-        return left["Id"], self._bring_up(left["Id"], inputs)
+        return left["Id"], self._connect_and_start(left["Id"], inputs)
 
     def describe(self, details: dict[str, Any], known: Values) -> Values:
         """Describes it as the official provider does."""
@@ -42,20 +42,20 @@ class Container(DockerResource):
     def update(self, identifier: str, olds: Values, news: Values, call: Call) -> Values:  # noqa: ARG002
         """Changes limits, starts a stopped container, and finishes what an earlier run left undone."""
         if _LIMITS & self.diff(olds, news).keys():
-            with self.system.saying(f"cannot change the limits of container {news['name']}"):
+            with self.system.translate_errors(f"cannot change the limits of container {news['name']}"):
                 self.system.api.update_container(identifier, **limits(news))
-        return self._bring_up(identifier, news)
+        return self._connect_and_start(identifier, news)
 
     def delete(self, identifier: str, outputs: Values, call: Call) -> None:
         """Stops it with the grace period in the state, removes it, and waits until it is gone."""
         name = outputs.get("name", identifier[:12])
         try:
-            with self.system.saying(f"cannot remove container {name}"), self.system.leaving():
+            with self.system.translate_errors(f"cannot remove container {name}"), self.system.removal_lock():
                 self.system.api.stop(identifier, timeout=outputs.get("destroyGraceSeconds", 0))
                 self.system.api.remove_container(identifier, v=True, force=True)
         except Missing:
             return
-        except InTheWay:
+        except Conflict:
             pass  # it is already being removed
         call.wait_for(
             lambda: self.system.inspect("container", identifier) is None,
@@ -65,7 +65,7 @@ class Container(DockerResource):
 
     def _pull(self, image: str) -> None:
         try:
-            with self.system.saying(f"cannot pull image {image}"):
+            with self.system.translate_errors(f"cannot pull image {image}"):
                 progress = self.system.api.pull(image, stream=True, decode=True)
                 reason = first_error(progress)
         except Refused as error:
@@ -77,8 +77,8 @@ class Container(DockerResource):
                 "`MESSAGING_IMAGE_SOURCE=local messaging ready`"
             )
 
-    def _bring_up(self, identifier: str, inputs: Values) -> Values:
-        """Completes every step between creation and the declared state that is still missing."""
+    def _connect_and_start(self, identifier: str, inputs: Values) -> Values:
+        """Connects it, uploads its files and starts it, skipping the steps that are done."""
         name = inputs["name"]
         details = self.system.inspect("container", identifier)
         if details is None:
@@ -93,10 +93,10 @@ class Container(DockerResource):
 
                     files = [(upload["file"].lstrip("/"), upload["content"]) for upload in uploads]
                     packed = create_archive("/", files=(), fileobj=io.BytesIO(), extra_files=files)
-                    with self.system.saying(f"cannot put files into container {name}"):
+                    with self.system.translate_errors(f"cannot put files into container {name}"):
                         self.system.api.put_archive(identifier, "/", packed)
             if not details["State"]["Running"]:
-                with self.system.saying(f"cannot start container {name}"):
+                with self.system.translate_errors(f"cannot start container {name}"):
                     self.system.api.start(identifier)
         except ProviderError as error:
             raise Unfinished(str(error), identifier, outputs(details, inputs)) from None
@@ -106,7 +106,7 @@ class Container(DockerResource):
         """Moves it from Docker's default network, on which it was created, to its own networks."""
         networks = {network["name"] for network in inputs.get("networksAdvanced", ())}
         connected = details["NetworkSettings"]["Networks"].keys()
-        with self.system.saying(f"cannot connect container {inputs['name']} to its networks"):
+        with self.system.translate_errors(f"cannot connect container {inputs['name']} to its networks"):
             if networks and "bridge" in connected - networks:
                 self.system.api.disconnect_container_from_network(details["Id"], "bridge")
             for network in networks - connected:

@@ -1,4 +1,4 @@
-"""Containers in Docker's requests and responses, and as the official provider keeps them. Pure.
+"""Translates containers between Docker's API and the official provider's state. Pure.
 
 Creating and reading use the same function, so that a refresh shows no change. Most properties of a container
 cannot change and are copied from the known ones: Docker does not separate its variables from the image's, and
@@ -78,7 +78,7 @@ def create_body(inputs: Values) -> dict[str, Any]:
             "Tmpfs": inputs.get("tmpfs"),
             "Memory": inputs.get("memory", 0) * MEBIBYTE,
             "MemorySwap": inputs.get("memorySwap", 0) * MEBIBYTE,
-            "NanoCpus": _billionths(inputs),
+            "NanoCpus": _nano_cpus(inputs),
             "LogConfig": {"Type": inputs.get("logDriver", ""), "Config": inputs.get("logOpts", {})},
             "RestartPolicy": {"Name": inputs["restart"]},
             "Ulimits": [
@@ -122,14 +122,14 @@ def outputs(details: dict[str, Any], known: Values) -> Values:
         "logDriver": host["LogConfig"]["Type"],
         "shmSize": host.get("ShmSize", 0) // MEBIBYTE,
         "exitCode": state["ExitCode"],
-        # A stopped container that must run is shown as one that need not, so that the next update starts it.
+        # A stopped container is reported with mustRun false, so that the next update starts it.
         "mustRun": known.get("mustRun", True) and state["Running"],
         "memory": host["Memory"] // MEBIBYTE,
         **_networks(details["NetworkSettings"]),
     }
     if "memorySwap" in known:  # otherwise Docker chooses
         result["memorySwap"] = host["MemorySwap"] // MEBIBYTE
-    if host["NanoCpus"] != _billionths(known):
+    if host["NanoCpus"] != _nano_cpus(known):
         result["cpus"] = str(host["NanoCpus"] / 10**9)
     return result
 
@@ -155,11 +155,11 @@ def _nanoseconds(duration: str) -> int:
     """Parses a duration such as ``1m30s`` or ``500ms``."""
     parts = re.findall(r"(\d+)(ms|s|m|h)", duration)
     if "".join(map("".join, parts)) != duration:
-        raise ProviderError(f"'{duration}' is no duration; write it like 10s, 1m30s or 500ms")
+        raise ProviderError(f"'{duration}' is not a duration; write it like 10s, 1m30s or 500ms")
     return sum(int(number) * _NANOSECONDS[unit] for number, unit in parts)
 
 
-def _billionths(values: Values) -> int:
+def _nano_cpus(values: Values) -> int:
     """A container's CPU limit in Docker's unit; 0 for none."""
     return round(float(values.get("cpus") or 0) * 10**9)
 

@@ -1,4 +1,4 @@
-"""Labels: a list of pairs in Pulumi, an object in Docker, and the mark of a stack's own objects."""
+"""Converts labels between Pulumi and Docker, and recognizes a stack's own objects by them."""
 
 from typing import Any
 
@@ -19,7 +19,7 @@ def from_docker(details: dict[str, Any], known: Values) -> Values:
     return {"labels": kept} if kept or "labels" in known else {}
 
 
-def left_over(system: Connection, kind: str, inputs: Values) -> dict[str, Any] | None:
+def find_leftover(system: Connection, kind: str, inputs: Values) -> dict[str, Any] | None:
     """An object of this stack with the resource's name, which an interrupted run did not record.
 
     The program labels everything that it creates with its project, its stack, and a hash of its definition.

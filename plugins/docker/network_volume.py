@@ -4,7 +4,7 @@ from abc import abstractmethod
 from typing import Any
 
 from plugins.docker.connection import DockerResource
-from plugins.docker.labels import from_docker, left_over, to_docker
+from plugins.docker.labels import find_leftover, from_docker, to_docker
 from plugins.provider.resource import Call
 from plugins.provider.values import Values
 
@@ -13,7 +13,7 @@ _IPAM = {"subnet": "Subnet", "ipRange": "IPRange", "gateway": "Gateway", "auxAdd
 
 class _Named(DockerResource):
     @abstractmethod
-    def make(self, name: str, inputs: Values) -> Any:
+    def request_creation(self, name: str, inputs: Values) -> Any:
         """Creates it in Docker and returns its description."""
 
     def create(self, inputs: Values, call: Call) -> tuple[str, Values]:  # noqa: ARG002 - nothing to wait for
@@ -22,10 +22,10 @@ class _Named(DockerResource):
         Docker itself would return any volume of that name, with its data.
         """
         name = inputs["name"]
-        details = left_over(self.system, self.kind, inputs)
+        details = find_leftover(self.system, self.kind, inputs)
         if details is None:
-            with self.system.saying(f"cannot create {self.kind} {name}"):
-                details = self.make(name, inputs)
+            with self.system.translate_errors(f"cannot create {self.kind} {name}"):
+                details = self.request_creation(name, inputs)
         return str(details.get("Id", name)), self.describe(details, inputs)
 
 
@@ -34,7 +34,7 @@ class Network(_Named):
 
     kind = "network"
 
-    def make(self, name: str, inputs: Values) -> Any:
+    def request_creation(self, name: str, inputs: Values) -> Any:
         """Creates it."""
         api, driver, labels = self.system.api, inputs.get("driver"), to_docker(inputs)
         return api.inspect_network(
@@ -64,11 +64,11 @@ class Volume(_Named):
 
     kind = "volume"
 
-    def make(self, name: str, inputs: Values) -> Any:
+    def request_creation(self, name: str, inputs: Values) -> Any:
         """Creates it."""
         return self.system.api.create_volume(name, labels=to_docker(inputs))
 
     def describe(self, details: dict[str, Any], known: Values) -> Values:
         """Describes it as the official provider does."""
-        place = {"name": details["Name"], "driver": details["Driver"], "mountpoint": details["Mountpoint"]}
-        return place | from_docker(details, known)
+        outputs = {"name": details["Name"], "driver": details["Driver"], "mountpoint": details["Mountpoint"]}
+        return outputs | from_docker(details, known)

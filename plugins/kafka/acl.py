@@ -17,7 +17,7 @@ _ID = (
 )
 """The parts of an id, in the official provider's order."""
 _OPEN = "SECURITY_DISABLED"
-"""Brokers without an authorizer: they ignore ACLs, and cannot delete any."""
+"""The error of brokers without an authorizer, which ignore ACLs, and cannot delete any."""
 
 
 class Acl(Entry):
@@ -27,20 +27,20 @@ class Acl(Entry):
         """All its properties."""
         return "|".join(inputs[part] for part in _ID)
 
-    def tell(self, olds: Values, news: Values) -> None:  # noqa: ARG002 - every change takes a new rule
-        """Creates the ACL; an existing one is the same."""
+    def request_change(self, olds: Values, news: Values) -> None:  # noqa: ARG002 - every change replaces the ACL
+        """Creates the ACL; does nothing if it exists."""
         from confluent_kafka.admin import AclBinding  # not needed by previews
 
         rule = AclBinding(*_arguments(news))
         self.system.ask(f"cannot create the rule {self.identify(news)}", "create_acls", [rule])
 
-    def read(self, identifier: str, known: Values) -> Values | None:  # noqa: ARG002 - its id says it all
+    def read(self, identifier: str, known: Values) -> Values | None:  # noqa: ARG002 - the id is enough
         """Looks for exactly this ACL."""
         rule = dict(zip(_ID, identifier.split("|"), strict=True))
         rules = self.system.ask("cannot look for a rule", "describe_acls", _filter(rule), unless=_OPEN)
         return rule if rules else None
 
-    def withdraw(self, identifier: str, outputs: Values) -> None:
+    def request_deletion(self, identifier: str, outputs: Values) -> None:
         """Deletes it."""
         problem = f"cannot remove the rule {identifier}"
         self.system.ask(problem, "delete_acls", [_filter(outputs)], unless=_OPEN)

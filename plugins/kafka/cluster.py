@@ -9,13 +9,15 @@ from abc import abstractmethod
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
+from messaging.kafka.protocol import AccessError, Address, NodeError, enter
+from messaging.security import aws
+from messaging.security.credentials import Credentials, PasswordAccount
 from plugins.provider.resource import ProviderError, Resource, Unfinished
 
 if TYPE_CHECKING:
     from confluent_kafka.admin import AdminClient
 
-    from messaging.kafka.protocol import Address
-    from messaging.security.credentials import Account, Credentials
+    from messaging.security.credentials import Account
     from plugins.provider.resource import Call
     from plugins.provider.values import Values
 
@@ -25,7 +27,7 @@ SECONDS = 120
 # The program has waited for the cluster before its first topic; an unavailable cluster should be reported
 # soon.
 CONNECT_SECONDS = 10
-_SILENT_SECONDS = 60
+_RETRY_SECONDS = 60
 """How long a cluster that did not answer is not asked again: a refresh reads every topic."""
 _POLL_SECONDS = 0.05
 _MECHANISMS = {"plain": "PLAIN", "scram-sha256": "SCRAM-SHA-256", "scram-sha512": "SCRAM-SHA-512"}
@@ -37,7 +39,7 @@ _ELECTING = (
     "NOT_LEADER_FOR_PARTITION",
     "LEADER_NOT_AVAILABLE",
 )
-"""What brokers answer while a partition gets another leader."""
+"""Errors during a leader election."""
 _ELECTION_SECONDS = 30
 _MOVED = "_DESTROY_BROKER"
 """The client closed the connection of a request after it had learned the brokers' addresses."""
@@ -50,7 +52,7 @@ class Cluster:
         self.config: Values = {}
         self._client: AdminClient | None = None
         self._last_error = ""
-        self._silence, self._silent_until = "", 0.0
+        self._unreachable, self._retry_at = "", 0.0
         """Why the cluster could not be reached, and until when it is not asked again."""
         self._lock = threading.Lock()
 
@@ -65,8 +67,6 @@ class Cluster:
         account, is_encrypted = self._account(), self.config.get("tlsEnabled", True)
         if not is_encrypted and account is None:
             return None
-        from messaging.security.credentials import Credentials  # not needed by previews
-
         trust, key, certificate = (
             self.config.get(name) or "" for name in ("caCert", "clientKey", "clientCert")
         )
@@ -78,8 +78,6 @@ class Cluster:
         user = self.config.get("saslUsername")
         if not user:
             return None
-        from messaging.security.credentials import PasswordAccount  # not needed by previews
-
         mechanism = self.config.get("saslMechanism") or "plain"
         if mechanism not in _MECHANISMS:
             mechanisms = ", ".join((*_MECHANISMS, _AWS_IAM))
@@ -89,8 +87,6 @@ class Cluster:
 
     def _aws_account(self) -> Account:
         """This machine's AWS credentials, in the region of the brokers' names or the environment."""
-        from messaging.security import aws  # not needed by previews
-
         faults: list[str] = []
         if account := aws.account(self.servers, faults):
             return account
@@ -99,23 +95,21 @@ class Cluster:
     @property
     def addresses(self) -> list[Address]:
         """The address of each bootstrap server."""
-        from messaging.kafka.protocol import Address  # not needed by previews
-
-        places = [server.rpartition(":") for server in self.config["bootstrapServers"]]
-        return [Address(host=host.strip("[]"), port=int(port), login=self.login) for host, _, port in places]
+        parts = [server.rpartition(":") for server in self.config["bootstrapServers"]]
+        return [Address(host=host.strip("[]"), port=int(port), login=self.login) for host, _, port in parts]
 
     @property
     def admin(self) -> AdminClient:
         """The admin client."""
         with self._lock:
             if self._client is None:
-                if time.monotonic() < self._silent_until:
-                    raise ProviderError(self._silence)
+                if time.monotonic() < self._retry_at:
+                    raise ProviderError(self._unreachable)
                 try:
                     self._client = self._connect()
                 except ProviderError as error:
-                    self._silence = str(error)
-                    self._silent_until = time.monotonic() + _SILENT_SECONDS
+                    self._unreachable = str(error)
+                    self._retry_at = time.monotonic() + _RETRY_SECONDS
                     raise
             return self._client
 
@@ -127,66 +121,64 @@ class Cluster:
         quiet.addHandler(logging.NullHandler())
         quiet.propagate = False
         if self.login and self.login.account:
-            self._enter()  # the library would retry, and some clusters then lock the user
-        settings = {"bootstrap.servers": self.servers, "client.id": CLIENT_ID, "error_cb": self._remember}
+            self._check_login()  # the library would retry, and some clusters then lock the user
+        settings = {"bootstrap.servers": self.servers, "client.id": CLIENT_ID, "error_cb": self._record_error}
         client = AdminClient(settings | {"logger": quiet} | (self.login.librdkafka() if self.login else {}))
         try:
             client.list_topics(timeout=CONNECT_SECONDS)
         except KafkaException as error:
             client.poll(0)
-            self._enter()
-            raise ProviderError(_silence(self.servers, self._last_error or error.args[0].str())) from None
+            self._check_login()
+            raise ProviderError(_unreachable(self.servers, self._last_error or error.args[0].str())) from None
         return client
 
-    def _enter(self) -> None:
-        """Returns if a broker accepts this client; else fails with the reason, which the library hides."""
-        from messaging.kafka.protocol import AccessError, NodeError, enter
-
+    def _check_login(self) -> None:
+        """Logs in to a broker, or raises an error with the reason, which the library hides."""
         reasons = []
         for address in self.addresses:
             try:
                 enter(address)
             except AccessError as error:
-                raise ProviderError(f"Kafka does not let this program in: {error}") from None
+                raise ProviderError(f"Kafka refused the login: {error}") from None
             except NodeError as error:
                 reasons.append(str(error))
             else:
                 return
-        raise ProviderError(_silence(self.servers, "; ".join(reasons)))
+        raise ProviderError(_unreachable(self.servers, "; ".join(reasons)))
 
-    def _remember(self, error: Any) -> None:
+    def _record_error(self, error: Any) -> None:
         """Keeps the library's errors about connections, as "all brokers are down" says less."""
         if error.name() != "_ALL_BROKERS_DOWN":
             self._last_error = error.str().partition(" (after ")[0]
 
     def ask(self, problem: str, request: str, *arguments: Any, unless: str = "") -> Any:
-        """The result of an admin request, or several by their keys.
+        """Sends an admin request and returns its result, or several by their keys.
 
         ``problem`` begins the message if Kafka refuses. For the error named ``unless``, the result is None.
         """
         from confluent_kafka import KafkaException
 
         end = time.monotonic() + _ELECTION_SECONDS
-        has_moved = False
+        has_reconnected = False
         while True:
             try:
                 answers = getattr(self.admin, request)(*arguments, request_timeout=SECONDS)
                 if isinstance(answers, dict):
-                    return {about: answer.result() for about, answer in answers.items()}
+                    return {key: answer.result() for key, answer in answers.items()}
                 return answers.result()
             except KafkaException as error:
-                code, words = error.args[0].name(), error.args[0].str()
+                code, reason = error.args[0].name(), error.args[0].str()
                 if code == unless:
                     return None
-                if code == _MOVED and not has_moved:
-                    has_moved = True
+                if code == _MOVED and not has_reconnected:
+                    has_reconnected = True
                 elif code in _ELECTING and time.monotonic() < end:
                     time.sleep(_POLL_SECONDS)
                 else:
-                    raise ProviderError(f"{problem}: {words}") from None
+                    raise ProviderError(f"{problem}: {reason}") from None
 
 
-def _silence(servers: str, reason: str) -> str:
+def _unreachable(servers: str, reason: str) -> str:
     return (
         f"no Kafka broker answers at {servers} ({reason}): are the brokers running "
         "(`docker ps`), and are address and certificates those of their listener?"
@@ -201,14 +193,14 @@ class Entry(Resource[Cluster]):
         """Its id, as the official provider writes it."""
 
     @abstractmethod
-    def tell(self, olds: Values, news: Values) -> None:
+    def request_change(self, olds: Values, news: Values) -> None:
         """Requests its creation or change; ``olds`` is empty if it is new."""
 
     @abstractmethod
-    def withdraw(self, identifier: str, outputs: Values) -> None:
+    def request_deletion(self, identifier: str, outputs: Values) -> None:
         """Requests its deletion; a missing object is no error."""
 
-    def is_shown(self, identifier: str, inputs: Values) -> bool:
+    def is_applied(self, identifier: str, inputs: Values) -> bool:
         """Whether the cluster shows the declared state."""
         state = self.read(identifier, inputs)
         return state is not None and not self.diff(state, inputs)
@@ -220,11 +212,11 @@ class Entry(Resource[Cluster]):
 
     def update(self, identifier: str, olds: Values, news: Values, call: Call) -> Values:
         """Changes it, and waits until the cluster shows the change."""
-        self.tell(olds, news)
-        otherwise = f"{identifier} is not shown as it was told: see the brokers' logs"
+        self.request_change(olds, news)
+        otherwise = f"{identifier} does not show the change yet: see the brokers' logs"
         try:
             call.wait_for(
-                lambda: self.is_shown(identifier, news), otherwise, seconds=SECONDS, every=_POLL_SECONDS
+                lambda: self.is_applied(identifier, news), otherwise, seconds=SECONDS, every=_POLL_SECONDS
             )
         except ProviderError as error:
             raise Unfinished(str(error), identifier, news) from None
@@ -232,7 +224,7 @@ class Entry(Resource[Cluster]):
 
     def delete(self, identifier: str, outputs: Values, call: Call) -> None:
         """Deletes it, and waits until the cluster no longer shows it."""
-        self.withdraw(identifier, outputs)
+        self.request_deletion(identifier, outputs)
         call.wait_for(
             lambda: self.read(identifier, outputs) is None,
             f"{identifier} is still there: see the brokers' logs",

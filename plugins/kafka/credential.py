@@ -15,7 +15,7 @@ class UserScramCredential(Entry):
         """User and mechanism."""
         return f"{inputs['username']}|{inputs['scramMechanism']}"
 
-    def tell(self, olds: Values, news: Values) -> None:  # noqa: ARG002 - a password is set, old or new
+    def request_change(self, olds: Values, news: Values) -> None:  # noqa: ARG002 - a password is set, old or new
         """Sets the password, whether or not the user had one."""
         from confluent_kafka.admin import ScramCredentialInfo, UserScramCredentialUpsertion
 
@@ -33,7 +33,7 @@ class UserScramCredential(Entry):
                 return known | facts
         return None
 
-    def withdraw(self, identifier: str, outputs: Values) -> None:  # noqa: ARG002 - its id says it all
+    def request_deletion(self, identifier: str, outputs: Values) -> None:  # noqa: ARG002 - the id is enough
         """Deletes the credential."""
         from confluent_kafka.admin import UserScramCredentialDeletion
 

@@ -3,12 +3,13 @@
 from collections.abc import Mapping
 from typing import Any
 
+from messaging.kafka.protocol import NodeError, call, error_name, first
 from plugins.kafka.cluster import CONNECT_SECONDS, Entry
 from plugins.provider.resource import ProviderError
 from plugins.provider.values import Values
 
 _DEFAULT = "entity-default"
-"""Used in ids instead of a name, for a quota that applies to all without their own."""
+"""Used in ids instead of a name, for a quota of all users or clients that have none of their own."""
 _EXACT, _UNNAMED = 0, 1
 
 
@@ -22,7 +23,7 @@ class Quota(Entry):
         """The user or client that it applies to."""
         return f"{inputs.get('entityName') or _DEFAULT}|{inputs['entityType']}"
 
-    def tell(self, olds: Values, news: Values) -> None:  # noqa: ARG002 - every change takes a new quota
+    def request_change(self, olds: Values, news: Values) -> None:  # noqa: ARG002 - every change replaces it
         """Sets the limits."""
         self._alter(self.identify(news), news["config"])
 
@@ -37,7 +38,7 @@ class Quota(Entry):
         entity = {"entityType": kind} | ({"entityName": name} if name else {})
         return known | entity | {"config": config} if config else None
 
-    def withdraw(self, identifier: str, outputs: Values) -> None:
+    def request_deletion(self, identifier: str, outputs: Values) -> None:
         """Removes the limits of this quota."""
         self._alter(identifier, dict.fromkeys(outputs["config"]))
 
@@ -50,14 +51,8 @@ class Quota(Entry):
 
     def _ask(self, identifier: str, request: str, **fields: Any) -> Any:
         """The answer of the first broker that responds: all accept these requests."""
-        from messaging.kafka.protocol import Address, NodeError, call, error_name, first
-
         problem = f"cannot look up or change the quota {identifier}"
-        places = [server.rpartition(":") for server in self.system.config["bootstrapServers"]]
-        brokers = [
-            Address(host=host.strip("[]"), port=int(port), login=self.system.login)
-            for host, _, port in places
-        ]
+        brokers = self.system.addresses
         try:
             answer = first(
                 brokers, lambda broker: call(broker, request, version=1, timeout=CONNECT_SECONDS, **fields)

@@ -30,13 +30,13 @@ class Topic(Entry):
         return [("replicationFactor", reason)]
 
     def diff(self, olds: Values, news: Values, ignored: Collection[str] = ()) -> dict[str, bool]:
-        """The differences. A topic cannot lose partitions: that takes a new topic."""
+        """Returns the differences. Fewer partitions replace the topic."""
         changes = super().diff(olds, news, ignored)
         return changes | ({"partitions": True} if "partitions" in changes and _shrinks(olds, news) else {})
 
-    def refusal(self, asked: Values, olds: Values, news: Values) -> str:
+    def refusal(self, declared: Values, olds: Values, news: Values) -> str:
         """Protects a topic that got partitions by hand: only the program's own change may replace it."""
-        if not _shrinks(olds, news) or asked.get("partitions") != news["partitions"]:
+        if not _shrinks(olds, news) or declared.get("partitions") != news["partitions"]:
             return ""
         name, has = news["name"], olds["partitions"]
         return (
@@ -49,7 +49,7 @@ class Topic(Entry):
         """Its name."""
         return str(inputs["name"])
 
-    def tell(self, olds: Values, news: Values) -> None:
+    def request_change(self, olds: Values, news: Values) -> None:
         """Creates the topic or takes over one of an interrupted run; otherwise changes what differs."""
         from confluent_kafka.admin import NewPartitions, NewTopic  # not needed by previews
 
@@ -65,7 +65,7 @@ class Topic(Entry):
             return
         topic = NewTopic(name, partitions, news["replicationFactor"], config=news.get("config", {}))
         if not self.system.ask(f"cannot create topic {name}", "create_topics", [topic], unless=_PRESENT):
-            # Kafka does not show a topic's owner. Taking over one that never had a message harms nobody.
+            # Kafka does not show a topic's owner. It is safe to adopt one that never had a message.
             existing = self.read(name, news)
             if not existing or self.diff(existing, news) or self._has_messages(name, partitions):
                 raise ProviderError(
@@ -74,7 +74,7 @@ class Topic(Entry):
                     f"needs its messages, `messaging topic delete {name}`"
                 )
 
-    def is_shown(self, identifier: str, inputs: Values) -> bool:
+    def is_applied(self, identifier: str, inputs: Values) -> bool:
         """Whether all partitions have a leader and its settings apply; other settings do not matter."""
         partitions = self._describe(identifier) or ()
         if len(partitions) != inputs["partitions"] or None in (partition.leader for partition in partitions):
@@ -106,7 +106,7 @@ class Topic(Entry):
         }
         return outputs | ({"config": config} if config or "config" in known else {})
 
-    def withdraw(self, identifier: str, outputs: Values) -> None:  # noqa: ARG002 - its id is its name
+    def request_deletion(self, identifier: str, outputs: Values) -> None:  # noqa: ARG002 - its id is its name
         """Deletes the topic."""
         self.system.ask(f"cannot remove topic {identifier}", "delete_topics", [identifier], unless=_ABSENT)
 

@@ -36,8 +36,8 @@ def _differs(schema: Property, old: Any, new: Any) -> bool:
     if "items" not in schema:
         return bool(old != new)
     left = list(old)
-    for place, item in enumerate(new):
-        candidates = left if schema["type"] == "set" else old[place : place + 1]
+    for index, item in enumerate(new):
+        candidates = left if schema["type"] == "set" else old[index : index + 1]
         same = next((had for had in candidates if not _differs(schema["items"], had, item)), None)
         if same is None:
             return True

@@ -1,16 +1,16 @@
-"""The interface of a resource, and the circumstances of a call.
+"""The interface of a resource, and the context of a call.
 
 `service` translates Pulumi's protocol to these terms; the plugins implement them.
 """
 
 import json
 import threading
-import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Collection, Iterable, Sequence
 from pathlib import Path
 from typing import Any, Generic, NamedTuple, TypeVar
 
+from messaging.waiting import until
 from plugins.provider.check import Failure
 from plugins.provider.diff import diff
 from plugins.provider.schema import ResourceType, Schema
@@ -34,7 +34,7 @@ class Unfinished(ProviderError):
 
 
 class Call(NamedTuple):
-    """The circumstances of a call."""
+    """The cancellation and the time limit of a call from the engine."""
 
     cancelled: threading.Event
     """Set when the user cancels the run."""
@@ -50,12 +50,9 @@ class Call(NamedTuple):
         ``seconds``.
         """
         seconds = self.seconds or seconds
-        deadline = time.monotonic() + seconds
-        while not condition():
-            if time.monotonic() >= deadline:
-                raise ProviderError(f"after {seconds:g} s {otherwise}")
-            if self.cancelled.wait(every):
-                raise ProviderError(f"cancelled while {otherwise}")
+        if not until(condition, seconds=seconds, pause=every, give_up=lambda *_: self.cancelled.is_set()):
+            when = "cancelled while" if self.cancelled.is_set() else f"after {seconds:g} s"
+            raise ProviderError(f"{when} {otherwise}")
 
 
 class Resource(ABC, Generic[System]):
@@ -65,15 +62,15 @@ class Resource(ABC, Generic[System]):
         self.type = type_
         self.system = system
 
-    def check(self, olds: Values, news: Values) -> Iterable[Failure]:  # noqa: ARG002 - for those with rules
+    def check(self, olds: Values, news: Values) -> Iterable[Failure]:  # noqa: ARG002 - for subclasses
         """Reports faults that the schema cannot express; ``olds`` is empty for a new resource."""
         return ()
 
     def diff(self, olds: Values, news: Values, ignored: Collection[str] = ()) -> dict[str, bool]:
-        """Differences between the state's outputs and new inputs, each with whether it takes a new one."""
+        """Differences between the state's outputs and new inputs, each with whether it replaces it."""
         return diff(self.type["properties"], olds, news, ignored)
 
-    def refusal(self, asked: Values, olds: Values, news: Values) -> str:  # noqa: ARG002 - for those with rules
+    def refusal(self, declared: Values, olds: Values, news: Values) -> str:  # noqa: ARG002 - for subclasses
         """Why the resource must not be changed, given its last declared inputs; empty if it may."""
         return ""
 
@@ -86,7 +83,7 @@ class Resource(ABC, Generic[System]):
         """Returns its present outputs, or None if it is gone; ``known`` has the last outputs, if any."""
 
     def update(self, identifier: str, olds: Values, news: Values, call: Call) -> Values:  # noqa: ARG002
-        """Changes it in place and returns its outputs; not called where every change takes a new one."""
+        """Changes it in place and returns its outputs; not called if every change replaces it."""
         return olds | news
 
     @abstractmethod

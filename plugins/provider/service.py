@@ -25,7 +25,7 @@ _META = "__meta"
 _OF_THE_ENGINE = {"version", "pluginDownloadURL"}
 
 
-def _answered(method: Callable[[Any, Any], Any]) -> Callable[[Any, Any, grpc.ServicerContext], Any]:
+def _rpc(method: Callable[[Any, Any], Any]) -> Callable[[Any, Any, grpc.ServicerContext], Any]:
     """Turns exceptions into errors for the engine."""
 
     @wraps(method)
@@ -34,17 +34,17 @@ def _answered(method: Callable[[Any, Any], Any]) -> Callable[[Any, Any, grpc.Ser
             return method(self, request)
         except ProviderError as error:
             if isinstance(error, Unfinished):
-                context.set_trailing_metadata((("grpc-status-details-bin", _half_done(error)),))
+                context.set_trailing_metadata((("grpc-status-details-bin", _partial_state(error)),))
             context.abort(grpc.StatusCode.UNKNOWN, str(error))
         except Exception as error:  # noqa: BLE001 - whatever it is; its own words may hold a secret
             traceback.print_exc()
-            fault = f"a fault in this plugin ({type(error).__name__}): --debug shows where"
+            fault = f"a bug in this plugin ({type(error).__name__}): --debug shows where"
             context.abort(grpc.StatusCode.INTERNAL, fault)
 
     return answer
 
 
-def _half_done(error: Unfinished) -> bytes:
+def _partial_state(error: Unfinished) -> bytes:
     """Describes a resource that exists, but not as declared.
 
     Inputs are left out: the engine has them, and knows which are secret.
@@ -74,19 +74,19 @@ class Service(provider_pb2_grpc.ResourceProviderServicer):
 
     # --- the plugin ---
 
-    @_answered
+    @_rpc
     def Handshake(self, _request: Any) -> Any:
         """Says that this provider understands only plain values."""
         return provider_pb2.ProviderHandshakeResponse()
 
-    @_answered
+    @_rpc
     def GetPluginInfo(self, _request: Any) -> Any:
         """Reports the version of the package's SDK, which engines compare."""
         from importlib.metadata import version  # requested once
 
         return plugin_pb2.PluginInfo(version=version(f"pulumi_{self._package.schema['package']}"))
 
-    @_answered
+    @_rpc
     def Cancel(self, _request: Any) -> Empty:
         """Ends waiting calls; changes in progress are completed."""
         self._cancelled.set()
@@ -94,7 +94,7 @@ class Service(provider_pb2_grpc.ResourceProviderServicer):
 
     # --- the provider's configuration ---
 
-    @_answered
+    @_rpc
     def CheckConfig(self, request: Any) -> Any:
         """Checks the configuration, and spells lists like the official providers.
 
@@ -107,7 +107,7 @@ class Service(provider_pb2_grpc.ResourceProviderServicer):
                 field.string_value = json.dumps(config[name], separators=(",", ":"), ensure_ascii=False)
         return _checked(request.news, check(self._package.schema["provider"], config, noun))
 
-    @_answered
+    @_rpc
     def Configure(self, request: Any) -> Any:
         """Takes the configuration."""
         self._package.configure(self._config(request.args))
@@ -127,7 +127,7 @@ class Service(provider_pb2_grpc.ResourceProviderServicer):
 
     # --- resources ---
 
-    @_answered
+    @_rpc
     def Check(self, request: Any) -> Any:
         """Checks inputs and adds defaults."""
         resource = self._resource(request.urn)
@@ -138,17 +138,17 @@ class Service(provider_pb2_grpc.ResourceProviderServicer):
         inputs = completed(resource.type["properties"], news)
         return _checked(to_struct(inputs), resource.check(olds, inputs))
 
-    @_answered
+    @_rpc
     def Diff(self, request: Any) -> Any:
         """Compares outputs in the state with new inputs."""
         resource = self._resource(request.urn)
         olds, news = from_struct(request.olds), from_struct(request.news)
-        asked = from_struct(request.old_inputs)
-        if request.urn in self._planned and (refusal := resource.refusal(asked, olds, news)):
+        declared = from_struct(request.old_inputs)
+        if request.urn in self._planned and (refusal := resource.refusal(declared, olds, news)):
             raise ProviderError(refusal)
         return _difference(resource.diff(olds, news, request.ignoreChanges))
 
-    @_answered
+    @_rpc
     def Create(self, request: Any) -> Any:
         """Creates a resource; a preview returns the known outputs."""
         resource = self._resource(request.urn)
@@ -156,9 +156,9 @@ class Service(provider_pb2_grpc.ResourceProviderServicer):
         if request.preview:
             return provider_pb2.CreateResponse(properties=to_struct(inputs))
         identifier, outputs = resource.create(inputs, self._call(request))
-        return provider_pb2.CreateResponse(id=identifier, properties=_kept(resource, outputs))
+        return provider_pb2.CreateResponse(id=identifier, properties=_stored_outputs(resource, outputs))
 
-    @_answered
+    @_rpc
     def Read(self, request: Any) -> Any:
         """Reads a resource from the state or by its id; the response has no id if it does not exist."""
         resource = self._resource(request.urn)
@@ -167,14 +167,14 @@ class Service(provider_pb2_grpc.ResourceProviderServicer):
         if outputs is None:
             return provider_pb2.ReadResponse()
         if known:
-            inputs = _seen(resource, from_struct(request.inputs), outputs)
+            inputs = _refreshed_inputs(resource, from_struct(request.inputs), outputs)
         else:
             inputs = {name: outputs[name] for name in resource.type["properties"] if name in outputs}
         return provider_pb2.ReadResponse(
-            id=request.id, properties=_kept(resource, outputs), inputs=to_struct(inputs)
+            id=request.id, properties=_stored_outputs(resource, outputs), inputs=to_struct(inputs)
         )
 
-    @_answered
+    @_rpc
     def Update(self, request: Any) -> Any:
         """Changes a resource in place; a preview returns the known outputs."""
         resource = self._resource(request.urn)
@@ -182,9 +182,9 @@ class Service(provider_pb2_grpc.ResourceProviderServicer):
         if request.preview:
             return provider_pb2.UpdateResponse(properties=to_struct(news))
         outputs = resource.update(request.id, olds, news, self._call(request))
-        return provider_pb2.UpdateResponse(properties=_kept(resource, outputs))
+        return provider_pb2.UpdateResponse(properties=_stored_outputs(resource, outputs))
 
-    @_answered
+    @_rpc
     def Delete(self, request: Any) -> Empty:
         """Deletes a resource."""
         known = from_struct(request.properties)
@@ -218,7 +218,7 @@ def _difference(changes: dict[str, bool]) -> Any:
     )
 
 
-def _seen(resource: Resource[Any], inputs: Values, outputs: Values) -> Values:
+def _refreshed_inputs(resource: Resource[Any], inputs: Values, outputs: Values) -> Values:
     """Updates inputs to the values that were read; equivalent ones keep the program's spelling.
 
     Values that only a replacement could restore stay as well: the next run then knows that nobody declared
@@ -230,7 +230,7 @@ def _seen(resource: Resource[Any], inputs: Values, outputs: Values) -> Values:
     return seen | {name: outputs[name] for name in changed & inputs.keys() & outputs.keys()}
 
 
-def _kept(resource: Resource[Any], outputs: Values) -> Struct:
+def _stored_outputs(resource: Resource[Any], outputs: Values) -> Struct:
     """Outputs in the official provider's layout, with its version."""
     if not (version := resource.type["version"]):
         return to_struct(outputs)

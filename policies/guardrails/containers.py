@@ -1,4 +1,4 @@
-"""Containers start again, stop in time, say how they are, and keep to themselves."""
+"""Policies for containers: images, limits, restarts, health checks, isolation, ports and secrets."""
 
 import re
 from collections.abc import Collection, Iterable
@@ -44,7 +44,7 @@ def _image_pinned(container: Resource) -> Iterable[str]:
     image = container.props["image"]
     tag = image.rpartition("/")[2].partition(":")[2]
     if tag in {"", "latest"} and "sha256:" not in image:
-        yield f"{container} runs {image}, which is another image tomorrow."
+        yield f"{container} runs {image}, which has no fixed tag."
 
 
 @about("image-digest", CONTAINER, fix="Append @sha256:... to the reference in messaging:images.")
@@ -72,7 +72,7 @@ def _grace(container: Resource, seconds: int) -> Iterable[str]:
         if (number(value) or 0) < seconds:
             yield f"{container} has {key} {value or 'not set'}; at least {seconds} s are allowed."
     if container.is_node and container.props.get("stopSignal") not in {None, "", "SIGTERM"}:
-        yield f"{container} is stopped by {container.props['stopSignal']}; SIGTERM hands over what it leads."
+        yield f"{container} is stopped by {container.props['stopSignal']}; a clean shutdown needs SIGTERM."
 
 
 @about("memory-limit", CONTAINER, fix="Set memory and memory_swap; the same value means no swap.")
@@ -93,7 +93,13 @@ def _restart(container: Resource) -> Iterable[str]:
             yield f"{container} has {key} {str(not default).lower()}."
 
 
-@about("health-check", CONTAINER, fix="Give it tests that can fail, and soon.", minutes=10, startMinutes=60)
+@about(
+    "health-check",
+    CONTAINER,
+    fix="Add a health check that detects failures quickly.",
+    minutes=10,
+    startMinutes=60,
+)
 def _health(container: Resource, minutes: int, startMinutes: int) -> Iterable[str]:  # noqa: N803 - as the levels say
     """A container has a health check that notices failures soon."""
     check = container.props.get("healthcheck") or {}
@@ -117,7 +123,7 @@ def _seconds(duration: str | None) -> float:
     return sum(float(amount) * _SECONDS[unit] for amount, unit in parts)
 
 
-@about("no-privileged-container", CONTAINER, fix="Take it out.")
+@about("no-privileged-container", CONTAINER, fix="Remove it.")
 def _privileged(container: Resource) -> Iterable[str]:
     """A container has no privileges on its host."""
     if container.props.get("privileged"):
@@ -129,7 +135,7 @@ def _privileged(container: Resource) -> Iterable[str]:
             yield f"{container} has the security option {option}."
 
 
-@about("no-host-namespace", CONTAINER, fix="Take it out; publish the ports that are needed.")
+@about("no-host-namespace", CONTAINER, fix="Remove it; publish the ports that are needed.")
 def _host_namespaces(container: Resource) -> Iterable[str]:
     """A container shares no namespace with its host."""
     for key in ("networkMode", "pidMode", "ipcMode", "usernsMode"):
@@ -137,13 +143,13 @@ def _host_namespaces(container: Resource) -> Iterable[str]:
             yield f"{container} has {key} host."
 
 
-@about("no-docker-socket", CONTAINER, fix="Take the mount out; what needs the engine runs on the host.")
+@about("no-docker-socket", CONTAINER, fix="Remove the mount; run Docker clients on the host.")
 def _docker_socket(container: Resource) -> Iterable[str]:
     """No container has access to the Docker engine."""
     mounted = [entry.get("hostPath") for entry in container.items("volumes")]
-    for place in [*mounted, *(entry.get("source") for entry in container.items("mounts"))]:
-        if _SOCKETS.search(place or ""):
-            yield f"{container} mounts {place}; whoever holds an engine's socket is root on the host."
+    for location in [*mounted, *(entry.get("source") for entry in container.items("mounts"))]:
+        if _SOCKETS.search(location or ""):
+            yield f"{container} mounts {location}; an engine's socket gives root access to the host."
 
 
 @about("ports-on-loopback", CONTAINER, fix="Bind it to 127.0.0.1, or list it as secured.", secured=[])
@@ -177,7 +183,7 @@ def _secured_ports(container: Resource) -> list[str]:
     return [port for name, port in _LISTENER.findall(listeners) if protocols.get(name, name) in _SECURED]
 
 
-@about("external-tls", CONTAINER, fix="Set messaging:security.profile, or put a TLS proxy before it.")
+@about("external-tls", CONTAINER, fix="Set messaging:security.profile, or put a TLS proxy in front.")
 def _external_tls(container: Resource) -> Iterable[str]:
     """Clients outside the Docker network speak TLS."""
     protocol = _protocols(container).get("EXTERNAL", "SSL")
@@ -188,13 +194,13 @@ def _external_tls(container: Resource) -> Iterable[str]:
 @about("no-secret-in-sight", CONTAINER, NETWORK, VOLUME, fix="Upload it as a file, and name that file.")
 def _no_secret(container: Resource) -> Iterable[str]:
     """A container has no secrets in its environment, commands, options or labels."""
-    for place, text in _texts(container):
+    for location, text in _texts(container):
         if _SECRET.search(text):
-            yield f"{container} has a secret in {place}, where everybody sees it who may look at it."
+            yield f"{container} has a secret in {location}, where `docker inspect` shows it."
 
 
 def _texts(container: Resource) -> Iterable[tuple[str, str]]:
-    """Everything that `docker inspect` shows, as NAME=VALUE, each with its place."""
+    """Everything that `docker inspect` shows, as NAME=VALUE, each with its location."""
     yield from ((entry.partition("=")[0], entry) for entry in container.items("envs"))
     named: dict[str, Any] = container.labels
     for options in ("driverOpts", "options", "logOpts"):
@@ -202,5 +208,5 @@ def _texts(container: Resource) -> Iterable[tuple[str, str]]:
     yield from ((name, f"{name}={value}") for name, value in named.items())
     words = {key: container.items(key) for key in ("command", "entrypoints")}
     words["healthcheck"] = (container.props.get("healthcheck") or {}).get("tests") or []
-    for place, line in words.items():
-        yield f"its {place}", re.sub(r"(\s--?[\w-]+)\s+", r"\1=", " ".join(line))
+    for location, line in words.items():
+        yield f"its {location}", re.sub(r"(\s--?[\w-]+)\s+", r"\1=", " ".join(line))

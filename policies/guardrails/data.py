@@ -1,4 +1,4 @@
-"""Data stays: streams are complete, data is protected and on volumes, and nodes change one by one."""
+"""Policies that keep data: complete streams, protection, volumes, and rolling changes of nodes."""
 
 from collections.abc import Iterable
 
@@ -91,11 +91,13 @@ def _owner(stream: Resource) -> Iterable[str]:
             yield f"The stream {stream.name} states no {key}."
 
 
-@about("data-protected", TOPIC, VOLUME, NETWORK, SUBJECT, fix="Make it with protect=True.", rebuilt=_REBUILT)
+@about(
+    "data-protected", TOPIC, VOLUME, NETWORK, SUBJECT, fix="Create it with protect=True.", rebuilt=_REBUILT
+)
 def _protected(resource: Resource, rebuilt: list[str]) -> Iterable[str]:
     """Topics, volumes, networks and schemas are protected against deletion."""
     if not resource.source.opts.protect and not any(f"{component}$" in resource.urn for component in rebuilt):
-        yield f"{resource} is not protected, so that a change may delete or replace it."
+        yield f"{resource} is not protected, so a change may delete or replace it."
 
 
 @about("data-on-volume", fix="Mount a docker.Volume of its own there.")
@@ -126,21 +128,23 @@ def _mounts(container: Resource) -> dict[str, str]:
     return sources | dict.fromkeys(container.props.get("tmpfs") or {}, "")
 
 
-@about("nodes-one-by-one", fix="Name the node before in depends_on.")
+@about("nodes-one-by-one", fix="Name the previous node in depends_on.")
 def _one_by_one(resources: list[Resource]) -> Findings:
     """Kafka nodes are changed one after another."""
     known: dict[str, frozenset[str]] = {}
     containers = nodes(resources)
-    for place, node in enumerate(containers):
-        for other in containers[place + 1 :]:
-            if node.urn not in _before(other.source, known) and other.urn not in _before(node.source, known):
+    for index, node in enumerate(containers):
+        for other in containers[index + 1 :]:
+            if node.urn not in _dependencies(other.source, known) and other.urn not in _dependencies(
+                node.source, known
+            ):
                 yield other, f"{other} and {node.name} do not wait for each other: both may stop."
 
 
-def _before(node: PolicyResource, known: dict[str, frozenset[str]]) -> frozenset[str]:
+def _dependencies(node: PolicyResource, known: dict[str, frozenset[str]]) -> frozenset[str]:
     """The URNs of all direct and indirect dependencies of a resource."""
     if node.urn not in known:
-        chains = ({near.urn} | _before(near, known) for near in node.dependencies)
+        chains = ({near.urn} | _dependencies(near, known) for near in node.dependencies)
         known[node.urn] = frozenset().union(*chains)
     return known[node.urn]
 

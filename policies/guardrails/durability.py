@@ -1,4 +1,4 @@
-"""What was acknowledged is not lost: replicas, in-sync replicas, elections, retention, Kafka's own topics."""
+"""Policies for durability: replicas, in-sync replicas, elections, retention, and internal topics."""
 
 from collections.abc import Iterable
 
@@ -26,7 +26,7 @@ def _concerned(resource: Resource) -> bool:
 
 
 def _at_least(resource: Resource, least: int, *names: str) -> Iterable[str]:
-    """Settings that are too small or missing; common settings of all brokers need not be complete."""
+    """Reports settings that are too small or missing; common settings of all brokers need not be complete."""
     for name in names if _concerned(resource) else ():
         value = resource.settings.get(name)
         if (number(value) or 0) < least and (value is not None or resource.type != BROKER_SETTINGS):
@@ -34,7 +34,7 @@ def _at_least(resource: Resource, least: int, *names: str) -> Iterable[str]:
 
 
 def _is_off(resource: Resource, name: str) -> Iterable[str]:
-    """Whether a setting is not off; a node must set it, others may leave it out."""
+    """Reports a setting that is not off; a node must set it, others may leave it out."""
     value = resource.settings.get(name, "not set" if resource.type == CONTAINER else "false")
     if _concerned(resource) and str(value).lower() != "false":
         yield f"{resource} has {name} {value}; only false is allowed."
@@ -68,7 +68,7 @@ def _broker_min_isr(resource: Resource, minimum: int) -> Iterable[str]:
     return _at_least(resource, minimum, _ISR)
 
 
-@about("topic-replication", TOPIC, fix="Raise it, or lower min.insync.replicas if that may be.", spare=1)
+@about("topic-replication", TOPIC, fix="Raise it, or lower min.insync.replicas if allowed.", spare=1)
 def _topic_replication(topic: Resource, spare: int) -> Iterable[str]:
     """A topic has more replicas than a write needs."""
     replicas, least = number(topic.props.get("replicationFactor")), _enough(topic, spare)
@@ -121,7 +121,7 @@ def _internal_topics(resource: Resource, minimum: int, spare: int) -> Iterable[s
 @about(
     "topic-retention",
     *(TOPIC, EXISTING_CLUSTER, CONTAINER, BROKER_SETTINGS),
-    fix="Raise it, and limit no size.",
+    fix="Raise it, and set no size limit.",
     hours=24,
 )
 def _retention(resource: Resource, hours: int) -> Iterable[str]:
@@ -138,7 +138,7 @@ def _retention(resource: Resource, hours: int) -> Iterable[str]:
         yield f"{described(resource, 'retention.ms')}; at least {hours} hours are allowed."
     by_size = "retention.bytes" if is_topic else "log.retention.bytes"
     if settings.get(by_size, "-1") != "-1":
-        yield f"{resource} has {by_size} {settings[by_size]}; only -1 is allowed, as it deletes young ones."
+        yield f"{resource} has {by_size} {settings[by_size]}; only -1 is allowed: a limit deletes early."
 
 
 def _is_short(kept: int | None, hours: int) -> bool:

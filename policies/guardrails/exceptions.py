@@ -37,12 +37,12 @@ class Exceptions:
         )
 
     def notes(self, urns: Iterable[str]) -> Iterable[str]:
-        """Remarks about the exceptions of a stack with these resources."""
+        """Describes each exception that applies to these resources, or has expired."""
         stacks = {_stack(urn) for urn in urns}
         for grant in (grant for grant in self.granted if grant["stack"] in stacks):
             exception = f"{grant['resource']} is excepted from {grant['policy']} until {grant['until']}"
             if self._is_over(grant):
-                yield f"{exception}, which is over; take it out of policies/exceptions.json."
+                yield f"{exception}, which has expired; remove it from policies/exceptions.json."
             else:
                 yield f"{exception}: {grant['reason']} (approved by {grant['approvedBy']})."
 

@@ -39,7 +39,7 @@ class Resource:
     def __str__(self) -> str:
         """Its kind and its name in Docker, Kafka or the registry."""
         if self.type == BROKER_SETTINGS:
-            return "What all brokers are told"
+            return "The cluster-wide broker configuration"
         kind = "node" if self.is_node else KINDS[self.type]
         return f"The {kind} {self.props.get('name') or self.props.get('subject') or self.name}"
 

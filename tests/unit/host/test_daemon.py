@@ -136,7 +136,7 @@ def test_a_daemon_that_someone_else_started_is_never_stopped(
         assert theirs.stdout is not None
         theirs.stdout.readline()
 
-        with pytest.raises(HostError, match=rf"{theirs.pid} goes on: it was not started by"):
+        with pytest.raises(HostError, match=rf"{theirs.pid} was not stopped: it was not started by"):
             engine.stop()
 
         assert theirs.poll() is None

@@ -104,8 +104,8 @@ def test_nothing_is_chosen_where_images_can_be_neither_pulled_nor_built(without_
 
 def test_images_that_are_built_already_need_no_tools(engine, without_tools, monkeypatch):
     noted = []
-    monkeypatch.setattr(source, "noted", dict)
-    monkeypatch.setattr(source, "note", lambda where, _: noted.append(where))
+    monkeypatch.setattr(source, "read_site", dict)
+    monkeypatch.setattr(source, "write_site", lambda where, _: noted.append(where))
     with pytest.raises(HostError, match="must be built"):
         cli.build(chosen="local")
 
@@ -168,12 +168,12 @@ def test_a_decision_is_noted_beside_what_others_wrote(tmp_path: Path) -> None:
     others = {"advertisedHost": "kafka.example.org"}
     path.write_text(yaml.safe_dump(others | {"images": {"kafka": "old:1", "console": "c:1"}}))
 
-    source.note("local", {"kafka": "new:2"}, path)
+    source.write_site("local", {"kafka": "new:2"}, path)
 
     images = {"kafka": "new:2", "console": "c:1"}
     assert yaml.safe_load(path.read_text()) == others | {"imageSource": "local", "images": images}
 
-    source.note("registry", {}, path)
+    source.write_site("registry", {}, path)
     assert yaml.safe_load(path.read_text()) == others | {"imageSource": "registry"}
 
 
@@ -183,4 +183,4 @@ def test_a_damaged_site_file_is_named(tmp_path: Path, content: bytes) -> None:
     path.write_bytes(content)
 
     with pytest.raises(HostError, match=str(path)):
-        source.noted(path)
+        source.read_site(path)

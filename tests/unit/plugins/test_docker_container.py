@@ -26,7 +26,7 @@ def test_times_and_processors_are_told_in_docker_s_units() -> None:
 
     assert (body["Healthcheck"]["Interval"], body["Healthcheck"]["Timeout"]) == (500 * 10**6, 90 * 10**9)
     assert body["HostConfig"]["NanoCpus"] == 10 * 10**9
-    with pytest.raises(ProviderError, match="'10' is no duration"):
+    with pytest.raises(ProviderError, match="'10' is not a duration"):
         create_body(INPUTS | {"healthcheck": health | {"interval": "10"}})
 
 

@@ -187,7 +187,7 @@ def test_faults_of_people_and_of_the_plugin_are_told_apart(
     assert not capsys.readouterr().err
 
     package.thing.error = KeyError("odd")
-    with pytest.raises(Answered, match=r"a fault in this plugin \(KeyError\)"):
+    with pytest.raises(Answered, match=r"a bug in this plugin \(KeyError\)"):
         create(package, name="it")
     assert "Traceback" in capsys.readouterr().err
 

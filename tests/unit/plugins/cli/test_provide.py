@@ -193,7 +193,7 @@ def test_one_failed_answer_of_the_download_server_starts_no_build(machine, monke
 
 def test_without_any_go_and_index_it_says_so(machine, monkeypatch):
     (machine / "bin" / "go").unlink()
-    monkeypatch.setattr(provide, "PLACES_OF_GO", ())
+    monkeypatch.setattr(provide, "GO_PATHS", ())
     monkeypatch.setenv("PIP_NO_INDEX", "1")
     monkeypatch.delenv("PIP_FIND_LINKS", raising=False)
 
