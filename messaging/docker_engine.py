@@ -1,4 +1,4 @@
-"""Connects to a Docker engine and says in words that help why one cannot be used."""
+"""Connects to a Docker engine, and explains why one cannot be used."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager, suppress
 from typing import TYPE_CHECKING, Any
 
-from host import context
+from host import context, tunnel
 from host.errors import HostError, UnreachableError
 from messaging.errors import MessagingError
 from messaging.text import root_cause, root_error
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     import docker
 
 ANSWER_SECONDS = 90
-"""Longer than a broker's grace: the engine answers a stop only when the container has stopped."""
+"""Longer than a broker's stop timeout: the engine answers a stop only when the container has stopped."""
 _CHUNK = 1024 * 1024
 _CHECK_SECONDS = 5
 WITHOUT_REGISTRY = (
@@ -34,17 +34,16 @@ class EngineError(MessagingError):
 
 
 class NoAnswerError(EngineError):
-    """Nothing is there that could be asked."""
+    """No engine answers at the address."""
 
 
 @contextmanager
 def connected(configured: str = "") -> Iterator[docker.APIClient]:
-    """A client of the engine at an address, else of the environment's, whose certificates it uses anyway.
+    """Open a client of the engine at an address, or else of the one that the environment names.
 
-    Where the engine does not answer, or refuses what is done inside, that is an EngineError.
+    Certificates always come from the environment. Docker's errors inside the block become an EngineError.
     """
-    # Imported here: whoever asks no engine does not wait for them. Each whole: of two threads that import a
-    # package and a module of it at the same time, one would fail.
+    # Both load slowly. Import the whole packages: threads that import a package and its module can deadlock.
     import docker
     import requests
 
@@ -82,17 +81,15 @@ def connected(configured: str = "") -> Iterator[docker.APIClient]:
 
 
 def ssh_options(configured: str = "") -> list[str] | None:
-    """With these, Pulumi's own docker plugin shares the SSH connection; None for an engine without SSH."""
+    """Return the options with which Pulumi's docker plugin shares the SSH connection; None without SSH."""
     address = address_of(configured)
     if not address.startswith(context.SSH):
         return None
-    from host import tunnel  # needed by few
-
     return tunnel.ssh_options(address)
 
 
 def has_image(client: docker.APIClient, image: str) -> bool:
-    """Whether the engine has an image, so that nobody must pull it."""
+    """Whether the engine has an image."""
     import docker
 
     try:
@@ -103,7 +100,7 @@ def has_image(client: docker.APIClient, image: str) -> bool:
 
 
 def pull_if_missing(client: docker.APIClient, image: str) -> None:
-    """Waits until the engine has an image; an EngineError says what to do where it cannot be pulled."""
+    """Pull an image unless the engine has it; an EngineError says what to do if that fails."""
     import docker
 
     if has_image(client, image):

@@ -40,7 +40,7 @@ TOPIC_RULE = re.compile(rf"(?!\.{{1,2}}$)[A-Za-z0-9._-]{{1,{LONGEST_TOPIC}}}")
 """Kafka's rule for names of topics."""
 
 THROTTLES = ("follower.replication.throttled.replicas", "leader.replication.throttled.replicas")
-"""Topic settings that belong to whoever reassigns partitions: a stack leaves them alone."""
+"""Topic settings that a partition reassignment sets; a stack leaves them alone."""
 
 SERVICE_RULE = re.compile(r"[a-z][a-z0-9-]{0,62}")
 """Rule for names of services, which are also their users' names."""

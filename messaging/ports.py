@@ -14,7 +14,7 @@ FIRST_VOTER = 29_292
 """The same for the quorum. Controllers that are not brokers follow after the last possible broker."""
 MOST_BROKERS = 30
 HIGHEST_OFFSET_OF_SEVERAL_HOSTS = 36_000
-"""Above it, the encrypted ports of the quorum would have no number."""
+"""With a higher offset, the quorum's encrypted ports would exceed 65,535."""
 BETWEEN_HOSTS = 8_481
 """On several hosts, load balancers and Prometheus reach services of other hosts here."""
 OTHER_REGISTRY = 8_482

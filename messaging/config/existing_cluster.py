@@ -64,13 +64,13 @@ class ExistingCluster:
 
 def read(section: Section, config: Fields, root: Path, *, password: str, key: str) -> ExistingCluster | None:
     """Read the section and its secrets; None for a stack with brokers of its own."""
-    # An invalid address has its own fault, and still means a cluster that runs already.
+    # An invalid address has its own fault, and still means an existing cluster.
     if not section["brokers"] and not config.section("kafka").has_value("brokers"):
         for name in config.section("kafka").names():
-            config.fault(f"kafka.{name}", "is about a cluster that runs already. Name it in kafka.brokers")
+            config.fault(f"kafka.{name}", "is for an existing cluster. Name it in kafka.brokers")
         for name in (PASSWORD, KEY):
             if config.has(name):
-                config.fault(name, "is for a cluster that runs already. Name it in kafka.brokers")
+                config.fault(name, "is for an existing cluster. Name it in kafka.brokers")
         return None
     _refuse_containers(config)
     if section["rights"] and not section["user"]:
@@ -88,7 +88,7 @@ def read(section: Section, config: Fields, root: Path, *, password: str, key: st
 
 
 def _refuse_containers(config: Fields) -> None:
-    problem = "is about brokers of the stack's own, and kafka.brokers names others. Leave it out"
+    problem = "configures the stack's own brokers, but kafka.brokers names an existing cluster. Remove it"
     for section in _BROKER_SECTIONS:
         for name in config.section(section).names():
             if name not in _ALLOWED.get(section, ()):

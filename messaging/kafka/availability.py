@@ -130,7 +130,7 @@ def missing(
     brokers: Collection[int],
     voters: Collection[int],
 ) -> tuple[str, ...]:
-    """Why the cluster is not complete yet, as sentences without a full stop.
+    """Return why the cluster is not complete yet, as sentences without a full stop.
 
     ``quorums`` has each node's view of the controllers, or the reason why there is none.
     """
@@ -145,7 +145,7 @@ def missing(
         elif quorum.behind:
             reasons.append(f"{node}: behind the leader: controller {', '.join(map(str, quorum.behind))}")
     if absent := sorted(set(brokers) - set(registered)):
-        reasons.append(f"not registered or not yet let in as broker: {', '.join(map(str, absent))}")
+        reasons.append(f"brokers that are unregistered or fenced: {', '.join(map(str, absent))}")
     return tuple(reasons)
 
 
@@ -167,7 +167,7 @@ class Problems:
 
 
 def unserved(partitions: Iterable[Partition], *, brokers: Collection[int]) -> Problems:
-    """Partitions that a complete cluster of these brokers does not serve."""
+    """Return the problems of the partitions that these brokers do not serve."""
     leaderless: list[str] = []
     below: list[str] = []
     lost: list[str] = []

@@ -24,7 +24,7 @@ COPIES = "default.replication.factor"
 _UNKNOWN_TOPIC, _TOPIC_EXISTS, _NOT_REGISTERED = 3, 36, 102
 _INVALID = (40, 42)
 """Kafka reports a wrong setting as an invalid config or as an invalid request."""
-_SET_WHILE_IT_RAN = {TOPIC: (1,), BROKER: (2, 3)}
+_DYNAMIC_SOURCES = {TOPIC: (1,), BROKER: (2, 3)}
 _SET, _DELETE = 0, 1
 _UPGRADE = 1
 _ANY_NAMED = 2
@@ -61,7 +61,7 @@ class Features:
 
 
 def look(address: Address, *, cluster_id: str = "") -> View:
-    """Brokers and partitions as a node sees them; the node must belong to `cluster_id`, if one is given."""
+    """Return brokers and partitions as a node sees them; it must belong to `cluster_id`, if given."""
     answer = _metadata(address, None, cluster_id, ANSWER_SECONDS)
     topics = {topic.name: topic.partitions for topic in answer.topics if not topic.error_code}
     # A topic that was deleted in the meantime has none.
@@ -100,7 +100,7 @@ def quorum(address: Address) -> Quorum:
 
 
 def confirm(address: Address, cluster_id: str, *, timeout: float = ANSWER_SECONDS) -> None:
-    """Returns if a node of the cluster answers; of any cluster if no id is given."""
+    """Raise a NodeError unless a node of this cluster answers; any cluster will do without an id."""
     _metadata(address, [], cluster_id, timeout)
 
 
@@ -134,9 +134,9 @@ def configuration(
     dynamic: bool = False,
     timeout: float = ANSWER_SECONDS,
 ) -> dict[str, dict[str, str]]:
-    """Settings of topics, brokers or the :data:`WHOLE_CLUSTER` by name; unknown names are left out.
+    """Return settings of topics, brokers or the :data:`WHOLE_CLUSTER` by name, without unknown names.
 
-    Only the broker itself knows its own settings. ``dynamic`` leaves out what was not set while Kafka ran.
+    Only a broker itself knows its own settings. ``dynamic`` leaves out static settings and defaults.
     """
     resources = [(kind, name, keys) for name in sorted(names)]
     if not resources:
@@ -145,11 +145,11 @@ def configuration(
     settings = {}
     for result in call(address, "DescribeConfigs", **fields, version=4, timeout=timeout).results:
         if result.error_code != _UNKNOWN_TOPIC:
-            _raise(address, "did not say its configuration", result)
+            _raise(address, "cannot describe its configuration", result)
             settings[result.resource_name] = {
                 entry.name: entry.value
                 for entry in result.configs
-                if entry.value is not None and (not dynamic or entry.config_source in _SET_WHILE_IT_RAN[kind])
+                if entry.value is not None and (not dynamic or entry.config_source in _DYNAMIC_SOURCES[kind])
             }
     return settings
 
@@ -184,7 +184,7 @@ def limited_clients(address: Address, *, timeout: float = ANSWER_SECONDS) -> set
     answer = call(
         address, "DescribeClientQuotas", components=of_clients, strict=True, version=0, timeout=timeout
     )
-    _raise(address, "did not say which quotas there are", answer)
+    _raise(address, "cannot list the quotas", answer)
     return {part.entity_name for entry in answer.entries or () for part in entry.entity}
 
 
@@ -205,7 +205,7 @@ def features(address: Address) -> Features:
     answer = call(
         address, "ApiVersions", client_software_name="messaging", client_software_version="1", version=4
     )
-    _raise(address, "did not say its features", answer)
+    _raise(address, "cannot list its features", answer)
     return Features(
         supported={feature.name: feature.max_version for feature in answer.supported_features},
         finalized={feature.name: feature.max_version_level for feature in answer.finalized_features},
@@ -223,9 +223,9 @@ def finalize(address: Address, levels: Mapping[str, int], *, dry_run: bool) -> N
 
 
 def moving(address: Address) -> dict[tuple[str, int], tuple[int, ...]]:
-    """Partitions whose replicas are being moved, with their target brokers."""
+    """Return the partitions that are being reassigned, with their target brokers."""
     answer = call(address, "ListPartitionReassignments", timeout_ms=5000, topics=None, version=0, timeout=10)
-    _raise(address, "did not say what is being moved", answer)
+    _raise(address, "cannot list the partition reassignments", answer)
     return {
         (topic.name, partition.partition_index): tuple(
             broker for broker in partition.replicas if broker not in partition.removing_replicas
@@ -236,7 +236,7 @@ def moving(address: Address) -> dict[tuple[str, int], tuple[int, ...]]:
 
 
 def move(address: Address, brokers: Mapping[tuple[str, int], tuple[int, ...]]) -> None:
-    """Starts to move partitions to other brokers, preferred leaders first; the controllers do the rest."""
+    """Start reassigning partitions to these brokers, the preferred leader first."""
     topics = _by_topic({key: (key[1], list(replicas)) for key, replicas in brokers.items()})
     fields = {"timeout_ms": 20_000, "topics": topics}
     answer = call(address, "AlterPartitionReassignments", **fields, version=0, timeout=25)
@@ -297,7 +297,7 @@ def unregister(address: Address, broker: int) -> None:
     """Removes a stopped broker from the cluster; an unknown broker is no error."""
     answer = ask(address, _Unregister(broker), _Unregistered)
     if answer.error_code != _NOT_REGISTERED:
-        _raise(address, f"refuses to forget broker {broker}", answer)
+        _raise(address, f"refuses to unregister broker {broker}", answer)
 
 
 def _raise(address: Address, problem: str, result: Any) -> None:

@@ -26,40 +26,40 @@ class LeaderRebalance:
         self._tried: set[tuple[str, int]] = set()
 
     def move_batch(self, facts: Mapping[str, Fact]) -> bool:
-        """Moves the next few leaders; returns whether it did, as there may be more.
+        """Move the next few leaders, and return whether any moved.
 
-        It ends if a node refuses or does not answer: leaders that stay where they are do no harm.
+        Errors end the rebalance: a leader that stays where it is does no harm.
         """
         answers = ((fact.address, fact.view) for fact in facts.values())
         views = [(address, view) for address, view in answers if address and isinstance(view, View)]
         if not views:
             return False
         address, view = views[0]
-        homes = {self._ids[name] for name, fact in facts.items() if fact.answers} - {self._leaving}
+        eligible = {self._ids[name] for name, fact in facts.items() if fact.answers} - {self._leaving}
         untried = [
             partition
-            for partition in misplaced_leaders(view.partitions, homes)
+            for partition in misplaced_leaders(view.partitions, eligible)
             if partition not in self._tried
         ]
-        away = untried[:AT_ONCE]
-        self._tried.update(away)
+        batch = untried[:AT_ONCE]
+        self._tried.update(batch)
         with suppress(NodeError):
-            if away:
-                elect(address, away)
+            if batch:
+                elect(address, batch)
                 return True
         return False
 
 
-def misplaced_leaders(partitions: Iterable[Partition], homes: Collection[int]) -> list[tuple[str, int]]:
+def misplaced_leaders(partitions: Iterable[Partition], eligible: Collection[int]) -> list[tuple[str, int]]:
     """Partitions that are not led by their preferred replica, although it could lead them.
 
-    ``homes`` are the brokers that may become leaders: they answer, and do not stop next.
+    ``eligible`` are the brokers that may become leaders: they answer, and do not stop next.
     """
     return [
         (partition.topic, partition.number)
         for partition in partitions
         if partition.replicas
-        and partition.leader != (home := partition.replicas[0])
-        and home in homes
-        and home in partition.in_sync
+        and partition.leader != (preferred := partition.replicas[0])
+        and preferred in eligible
+        and preferred in partition.in_sync
     ]

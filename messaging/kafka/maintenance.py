@@ -1,7 +1,7 @@
-"""Whether nodes can be stopped together for longer, and whether they are back: decided from live facts. Pure.
+"""Decides whether nodes can be stopped together for maintenance, and whether they have recovered. Pure.
 
-A node that is only replaced is back within seconds. While a host is under maintenance, partitions without a
-spare replica would be unavailable all the time, so they count here.
+Unlike in a rolling restart, partitions without a spare replica block the stop: they would be unavailable
+throughout.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -14,7 +14,7 @@ from messaging.kafka.roll import Fact, Node, Verdict
 from messaging.text import some
 
 _LEAST_QUORUM = 3
-"""Controllers of which one may be missing."""
+"""The smallest quorum that survives the loss of one controller."""
 _NEVER = -1
 _ANOTHER = "another"
 """Not the hash of any container."""
@@ -25,12 +25,12 @@ def may_stop(
 ) -> Verdict:
     """Whether clients and the quorum can do without all of these nodes.
 
-    ``behind`` are bytes that replicas out of sync have still to fetch, as far as anybody knows.
+    ``behind`` is the number of bytes that replicas out of sync still have to fetch, as far as known.
     """
     verdicts = []
     for target in [node for node in nodes if node.name in names and facts[node.name].runs]:
         verdicts.append(_may_stop(target, nodes, facts, behind))
-        # Whether the next one may be stopped, too, is asked as if this one was stopped already.
+        # Judge the next node as if this one had already stopped.
         nodes = [node for node in nodes if node != target]
         facts = {node.name: _without(target.id, facts[node.name]) for node in nodes}
     refusals = [verdict for verdict in verdicts if not verdict.passes]
@@ -43,7 +43,7 @@ def may_stop(
 
 
 def _may_stop(target: Node, nodes: Sequence[Node], facts: Mapping[str, Fact], behind: int) -> Verdict:
-    # Of a container that is as wanted, it would say that nobody stops it.
+    # `decide` passes an up-to-date container unchecked, because no update stops it.
     verdict = roll.decide(replace(target, wanted=_ANOTHER), nodes, facts, behind=behind)
     views = [fact.view for fact in facts.values() if isinstance(fact.view, View)]
     single = {name for view in views for name in availability.interrupted(view.partitions, target.id)}
@@ -62,7 +62,7 @@ def _may_stop(target: Node, nodes: Sequence[Node], facts: Mapping[str, Fact], be
 
 
 def _without(node: int, fact: Fact) -> Fact:
-    """What a node would say if another one was stopped."""
+    """Return a node's facts as they would be with another node stopped."""
     view, quorum = fact.view, fact.quorum
     if isinstance(view, View):
         partitions = tuple(
@@ -78,28 +78,36 @@ def _without(node: int, fact: Fact) -> Fact:
 def are_back(
     names: Collection[str], nodes: Sequence[Node], facts: Mapping[str, Fact], *, behind: int = 0
 ) -> Verdict:
-    """Whether these nodes have again all that they had to miss; ``behind`` are bytes that they lack."""
-    own = [node for node in nodes if node.name in names]
-    brokers = {node.id for node in own if node.broker}
+    """Whether these nodes have caught up; ``behind`` is the number of bytes that they still lack."""
+    restarted = [node for node in nodes if node.name in names]
+    brokers = {node.id for node in restarted if node.broker}
     silent = [
-        f"{node.name} does not answer yet" for node in own if node.broker and not facts[node.name].answers
+        f"{node.name} does not answer yet"
+        for node in restarted
+        if node.broker and not facts[node.name].answers
     ]
     views = [fact.view for fact in facts.values() if isinstance(fact.view, View)]
-    late = {
+    out_of_sync = {
         partition.name
         for view in views
         for partition in view.partitions
         if not brokers.isdisjoint(partition.missing)
     }
     quorums = [fact.quorum for fact in facts.values() if isinstance(fact.quorum, Quorum)]
-    voters = {node.id for node in own if node.voter}.intersection(*(quorum.behind for quorum in quorums[:1]))
+    voters = {node.id for node in restarted if node.voter}.intersection(
+        *(quorum.behind for quorum in quorums[:1])
+    )
     reasons = [
         *silent,
-        *([f"{len(late)} partitions are not in sync yet: {some(sorted(late))}"] if late else []),
+        *(
+            [f"{len(out_of_sync)} partitions are not in sync yet: {some(sorted(out_of_sync))}"]
+            if out_of_sync
+            else []
+        ),
         *(f"controller {voter} is behind the leader" for voter in sorted(voters)),
     ]
     return Verdict(
         passes=bool(views) and not reasons,
         reasons=tuple(reasons),
-        progress=(len(silent), len(voters), len(late), behind),
+        progress=(len(silent), len(voters), len(out_of_sync), behind),
     )

@@ -8,6 +8,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
+from messaging.docker_engine import EngineError, address_of, connected
 from messaging.kafka import cluster
 from messaging.kafka.availability import Quorum
 from messaging.kafka.cluster import View
@@ -27,25 +28,25 @@ def facts(
     *,
     cluster_id: str = "",
 ) -> dict[str, Fact]:
-    """What each node reports about the cluster; all are asked at the same time.
+    """Ask all nodes in parallel what they know about the cluster.
 
-    If a broker may have several addresses, the first counts at which a node of this cluster answers.
+    Of a broker's addresses, the first at which a node of this cluster answers is used.
     """
     with ThreadPoolExecutor(max(len(addresses), 1)) as pool:
-        responses = pool.map(lambda places: _ask(places, cluster_id), addresses.values())
+        responses = pool.map(lambda candidates: _ask(candidates, cluster_id), addresses.values())
         answers = dict(zip(addresses, responses, strict=True))
     unasked = (None, "it has no listener for clients", "it has no listener for clients")
     facts = {}
     for name in names:
         address, view, quorum = answers.get(name, unasked)
-        own = containers[name] if containers else None
-        facts[name] = Fact(container=own, view=view, quorum=quorum, address=address)
+        state = containers[name] if containers else None
+        facts[name] = Fact(container=state, view=view, quorum=quorum, address=address)
     return facts
 
 
-def _ask(places: Sequence[Address], cluster_id: str) -> tuple[Address | None, View | str, Quorum | str]:
+def _ask(candidates: Sequence[Address], cluster_id: str) -> tuple[Address | None, View | str, Quorum | str]:
     reasons = []
-    for address in places:
+    for address in candidates:
         try:
             view = cluster.look(address, cluster_id=cluster_id)
         except NodeError as error:
@@ -55,35 +56,40 @@ def _ask(places: Sequence[Address], cluster_id: str) -> tuple[Address | None, Vi
             return address, view, cluster.quorum(address)
         except NodeError as error:
             return address, view, str(error)
-    why = "; ".join(reasons) or "another node has the address where it is to listen"
-    return None, why, why
+    reason = "; ".join(reasons) or "another node uses its declared address"
+    return None, reason, reason
 
 
 def candidate_addresses(
     wanted: Mapping[str, Address], containers: Mapping[str, Container | None] | None
 ) -> dict[str, tuple[Address, ...]]:
-    """Possible addresses of each broker, the most likely one first.
+    """Return the possible addresses of each broker, the most likely one first.
 
-    A running container still uses the address that it was created with, which may differ from the program's.
-    A load balancer before it may have changed already: then its address on the Docker network counts.
+    A running container still uses the address that it was created with, which may differ from the declared
+    one. If the load balancer in front of it has already changed, only its address on the Docker network
+    works.
     """
     if containers is None:
         return {name: (address,) for name, address in wanted.items()}
-    held = {own.advertised: name for name, own in containers.items() if own and own.advertised and own.runs}
+    in_use = {
+        state.advertised: name
+        for name, state in containers.items()
+        if state and state.advertised and state.runs
+    }
     addresses: dict[str, tuple[Address, ...]] = {}
     for name, address in wanted.items():
-        if (own := containers[name]) is None:
+        if (state := containers[name]) is None:
             addresses[name] = (address,)
             continue
         # Another broker may use that address now, and would answer instead.
-        free = address if held.get(address, name) == name else None
-        tried = (own.advertised, free, own.inside) if own.runs else (free,)
-        addresses[name] = tuple(dict.fromkeys(address for address in tried if address))
+        free = address if in_use.get(address, name) == name else None
+        candidates = (state.advertised, free, state.inside) if state.runs else (free,)
+        addresses[name] = tuple(dict.fromkeys(address for address in candidates if address))
     return addresses
 
 
 def advertised(details: Mapping[str, Any]) -> dict[str, Address]:
-    """The address that a broker's container advertises, by the listener's name; empty for other nodes."""
+    """Return the addresses that a broker's container advertises, by listener; empty for other nodes."""
     variables = dict(entry.partition("=")[::2] for entry in details["Config"].get("Env") or ())
     listeners = _ADVERTISED.findall(variables.get("KAFKA_ADVERTISED_LISTENERS", ""))
     return {name: Address(host=host, port=int(port)) for name, host, port in listeners}
@@ -95,25 +101,22 @@ def containers(engines: Mapping[str, Sequence[str]]) -> dict[str, Container | No
     A node that is being moved may be on both hosts: then the running container counts.
     """
     names: dict[str, list[str]] = defaultdict(list)
-    for name, places in engines.items():
-        for place in dict.fromkeys(places):
-            names[place].append(name)
+    for name, addresses in engines.items():
+        for engine in dict.fromkeys(addresses):
+            names[engine].append(name)
     with ThreadPoolExecutor(max(len(names), 1)) as pool:
         answers = dict(zip(names, pool.map(_on_engine, names, names.values()), strict=True))
     states: dict[str, Container | None] = {}
-    for name, places in engines.items():
-        asked = [answers[place] for place in places]
-        there = [known[name] for known in asked if known is not None and known[name].state != MISSING]
-        missing = None if None in asked else Container(state=MISSING, built_from="")
-        states[name] = next((state for state in there if state.runs), there[0] if there else missing)
+    for name, addresses in engines.items():
+        responses = [answers[engine] for engine in addresses]
+        present = [known[name] for known in responses if known is not None and known[name].state != MISSING]
+        missing = None if None in responses else Container(state=MISSING, built_from="")
+        states[name] = next((state for state in present if state.runs), present[0] if present else missing)
     return states | prefer_operator_listener({name: state for name, state in states.items() if state})
 
 
 def _on_engine(docker_host: str, names: Iterable[str]) -> dict[str, Container] | None:
-    # Imported here: most updates restart nothing, and the client loads slowly.
-    import docker
-
-    from messaging.docker_engine import EngineError, address_of, connected
+    import docker  # loads slowly, and most updates restart nothing
 
     is_local = address_of(docker_host).startswith("unix://")
     states = {}
@@ -132,7 +135,7 @@ def _on_engine(docker_host: str, names: Iterable[str]) -> dict[str, Container] |
 
 
 def prefer_operator_listener(containers: dict[str, Container]) -> dict[str, Container]:
-    """Uses the operators' listener if all brokers have it: it advertises only brokers that have it."""
+    """Use the operators' listener once all brokers have it: its metadata lists only those that do."""
     brokers = [container for container in containers.values() if container.advertised and container.runs]
     if not all(broker.operators for broker in brokers):
         return containers
@@ -150,7 +153,7 @@ def container(details: Mapping[str, Any], docker_host: str = "", *, is_local: bo
         login = Login(docker_host=docker_host, container=details["Name"].removeprefix("/"))
         operators = replace(operators, login=login)
     networks = (details.get("NetworkSettings") or {}).get("Networks") or {}
-    numbers = [network["IPAddress"] for network in networks.values() if network.get("IPAddress")]
+    ips = [network["IPAddress"] for network in networks.values() if network.get("IPAddress")]
     client = listeners.get("CLIENT")
     return Container(
         state=str(details["State"]["Status"]),
@@ -158,7 +161,7 @@ def container(details: Mapping[str, Any], docker_host: str = "", *, is_local: bo
         cpus=details["HostConfig"].get("NanoCpus", 0) / _NANO,
         advertised=listeners.get("EXTERNAL", operators),
         operators=operators,
-        inside=Address(host=numbers[0], port=client.port) if client and numbers and is_local else None,
+        inside=Address(host=ips[0], port=client.port) if client and ips and is_local else None,
     )
 
 

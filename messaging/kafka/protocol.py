@@ -63,10 +63,7 @@ class Address:
 
 
 def load() -> None:
-    """Loads kafka-python, which takes a while.
-
-    All of it at once: threads that each begin with a part of it wait for each other, and Python refuses one.
-    """
+    """Import kafka-python, all at once: threads that each import a part of it can deadlock."""
     importlib.import_module("kafka")
 
 
@@ -90,21 +87,21 @@ def ask(address: Address, request: Any, response: Any, *, timeout: float = ANSWE
 
 
 def enter(address: Address, *, timeout: float = ANSWER_SECONDS) -> None:
-    """Returns if the node accepts this client; otherwise the :class:`NodeError` says what to change."""
+    """Raise a :class:`NodeError` that says what to change, unless the node accepts this client."""
     load()
     from kafka.protocol.metadata import MetadataRequest, MetadataResponse
 
     login = address.login.credentials() if address.login else None
     try:
         with closing(Connection(address, timeout)) as connection:
-            _ = connection.offered  # which a node says without a login
+            _ = connection.offered  # ApiVersions needs no login
             try:
                 connection.ask(MetadataRequest(topics=[], version=4), MetadataResponse)
             except ClosedError:
                 if login and login.account:
                     raise
                 settings = "security.protocol, sasl.mechanism, sasl.username and sasl.password"
-                raise AccessError(f"{address} serves nobody without a login: set {settings}") from None
+                raise AccessError(f"{address} requires a login: set {settings}") from None
     except ClosedError as error:
         if login and login.is_encrypted:
             protocol = "SASL_PLAINTEXT" if login.account else "PLAINTEXT"
@@ -155,11 +152,11 @@ class Connection:
             self._opened = opened.pop_all()
 
     def close(self) -> None:
-        """Closes it."""
+        """Close the connection."""
         self._opened.close()
 
     def ask(self, request: Any, response: Any) -> Any:
-        """As :func:`ask`."""
+        """Send a request in the newest usable version, and return the response."""
         version = versions.choose(request, self.offered)
         if version is None:  # the node would close the connection
             offered, usable = self.offered.get(request.API_KEY), versions.usable(request)
@@ -179,8 +176,8 @@ class Connection:
             self._socket.sendall(request.encode(header=True, framed=True))
             head = self._receive(4)
             if head.startswith(_TLS_ALERT):
-                way_out = "set security.protocol to SSL or SASL_SSL"
-                raise AccessError(f"{self._address} takes encrypted connections only: {way_out}")
+                advice = "set security.protocol to SSL or SASL_SSL"
+                raise AccessError(f"{self._address} accepts only encrypted connections: {advice}")
             (length,) = struct.unpack(">i", head)
             content = self._receive(length) if 0 < length <= _LARGEST_ANSWER else b""
             answer = response.decode(content, version=request.version, header=True)
@@ -204,8 +201,8 @@ class Connection:
         answer = self.ask(handshake, sasl.SaslHandshakeResponse)
         if answer.error_code:
             offered = " or ".join(answer.mechanisms)
-            way_out = f"set sasl.mechanism to {offered}" if offered else "leave out the settings of sasl"
-            raise AccessError(f"{self._address} has no login by {mechanism}: {way_out}")
+            advice = f"set sasl.mechanism to {offered}" if offered else "leave out the settings of sasl"
+            raise AccessError(f"{self._address} does not support the mechanism {mechanism}: {advice}")
         exchange = get_sasl_mechanism(mechanism)(sasl_mechanism=mechanism, **account.kafka_python())
         while not exchange.is_done():
             request = sasl.SaslAuthenticateRequest(auth_bytes=exchange.auth_bytes(), version=1)
@@ -231,16 +228,16 @@ class Connection:
         try:
             yield
         except ssl.SSLCertVerificationError as error:  # a ValueError, too
-            way_out = (
+            advice = (
                 "use an address that it names"
                 if error.verify_code in _OTHER_HOST
                 else "name the authority that signed it, in ssl.ca.location"
             )
             raise AccessError(
-                f"{self._address} shows a certificate that is not trusted: {way_out} ({error.verify_message})"
+                f"{self._address} shows a certificate that is not trusted: {advice} ({error.verify_message})"
             ) from None
         except (ValueError, IndexError, struct.error):
-            raise NodeError(f"{self._address} answers, but not as Kafka does") from None
+            raise NodeError(f"{self._address} does not answer in Kafka's protocol") from None
         except (ConnectionResetError, ssl.SSLEOFError):
             # Docker accepts connections to a published port before Kafka listens.
             raise ClosedError(f"{self._address} does not answer yet: it closed the connection") from None
@@ -256,14 +253,14 @@ def _refused_handshake(address: Address, error: ssl.SSLError) -> NodeError:
     """Why the TLS handshake failed, from the alert that the node sent."""
     reason = str(error.reason or error)
     if "ALERT" not in reason:
-        return NodeError(f"{address} takes no encrypted connections: set security.protocol ({reason})")
-    way_out = "set one that it trusts, in ssl.certificate.location and ssl.key.location"
+        return NodeError(f"{address} does not accept encrypted connections: set security.protocol ({reason})")
+    advice = "set one that it trusts, in ssl.certificate.location and ssl.key.location"
     words = reason.lower().replace("_", " ")
-    return AccessError(f"{address} does not take this client's certificate: {way_out} ({words})")
+    return AccessError(f"{address} rejects this client's certificate: {advice} ({words})")
 
 
 def first(addresses: Iterable[Address], ask: Callable[[Address], Answer]) -> Answer:
-    """The first node's answer that is no error; a :class:`NodeError` with all reasons if there is none."""
+    """Return the first node's successful answer; otherwise raise a :class:`NodeError` with all reasons."""
     errors = []
     for address in addresses:
         try:

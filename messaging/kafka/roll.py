@@ -139,11 +139,11 @@ def _safe(target: Node, nodes: Sequence[Node], facts: Mapping[str, Fact], behind
         if node.broker and fact.runs and not fact.answers
     ]
     unknown = [
-        f"{node.name} has not joined the cluster yet, according to {', '.join(blind)}"
+        f"{node.name} has not joined the cluster yet, according to {', '.join(unaware)}"
         for node, fact in others
         if node.broker
         and fact.answers
-        and (blind := [name for name, view in views.items() if node.id not in view.broker_ids])
+        and (unaware := [name for name, view in views.items() if node.id not in view.broker_ids])
     ]
     quorums = _quorum_obstacles(facts.values(), target.id) if target.voter else []
     in_danger: dict[str, str] = {}
@@ -153,7 +153,7 @@ def _safe(target: Node, nodes: Sequence[Node], facts: Mapping[str, Fact], behind
     if len(in_danger) > SHOWN:
         reasons.append(f"so are {len(in_danger) - SHOWN} partitions more")
     if not views:
-        reasons.append("no node answers how the partitions are")
+        reasons.append("no node reports the state of the partitions")
     progress = (len(silent) + len(not_back), len(unknown), len(quorums), len(in_danger), behind)
     if not reasons:
         return Verdict(passes=True, reasons=_interrupted(target, views.values()), progress=progress)
@@ -170,7 +170,7 @@ def _safe(target: Node, nodes: Sequence[Node], facts: Mapping[str, Fact], behind
 def _quorum_obstacles(facts: Iterable[Fact], voter: int) -> list[str]:
     quorums = [fact.quorum for fact in facts if not isinstance(fact.quorum, str)]
     reasons = {availability.quorum_obstacle(quorum, voter) for quorum in quorums}
-    return sorted(filter(None, reasons)) if quorums else ["no node answers how the controllers are"]
+    return sorted(filter(None, reasons)) if quorums else ["no node reports the state of the controllers"]
 
 
 def _interrupted(target: Node, views: Iterable[View]) -> tuple[str, ...]:
@@ -187,12 +187,12 @@ def _advice(down: Sequence[tuple[Node, Fact]]) -> str:
                 f"config set messaging:rollFirst {node.name}`, then `pulumi up`"
             )
     names = [node.name for node, _ in down]
-    way = "`messaging repair` starts them"
-    return f"{', '.join(names)}: {way}; `docker logs {names[0]}` says why it ended" if names else ""
+    advice = "`messaging repair` starts them"
+    return f"{', '.join(names)}: {advice}; `docker logs {names[0]}` says why it ended" if names else ""
 
 
 class Patience:
-    """Waits while the cluster recovers."""
+    """A timeout that restarts whenever the cluster makes progress."""
 
     def __init__(self, *, seconds: float, hopeless_seconds: float) -> None:
         """How long to wait without progress; the second value applies if an operator must act."""

@@ -11,7 +11,7 @@ _SET = 0
 _OF_TOPIC = 1
 _MILLISECONDS = {"log.retention.hours": 3_600_000, "log.retention.minutes": 60_000}
 _UNJUDGED = (7, 41)
-"""The node had no time or no controller: the update will get the answer."""
+"""REQUEST_TIMED_OUT and NOT_CONTROLLER say nothing about the topic."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -50,13 +50,13 @@ def find(address: Address, topics: Iterable[str], *, timeout: float = ANSWER_SEC
     """The cluster of a node, with the size of existing topics."""
     fields = {"topics": sorted(topics), "allow_auto_topic_creation": False, "version": 7}
     answer = call(address, "Metadata", **fields, timeout=timeout)
-    places = {
+    brokers = {
         broker.node_id: Address(host=broker.host, port=broker.port, login=address.login)
         for broker in answer.brokers
     }
     return Found(
         cluster_id=answer.cluster_id or "",
-        controller=places.get(answer.controller_id, address),
+        controller=brokers.get(answer.controller_id, address),
         topics={
             topic.name: Size(
                 partitions=len(topic.partitions),

@@ -1,1 +1,1 @@
-"""Who is who on the platform: certificates, users, and what each of them may do."""
+"""Certificates, users and logins, for the platform's own programs and for clients."""

@@ -1,4 +1,4 @@
-"""Logins to Amazon MSK by IAM: AWS's own library signs a token with whatever credentials this machine has."""
+"""IAM logins to Amazon MSK: AWS's library signs a token with this machine's credentials."""
 
 import os
 import re
@@ -8,19 +8,19 @@ from importlib import import_module
 from messaging.security.credentials import TokenAccount
 
 MECHANISM = "AWS_MSK_IAM"
-"""What Java's clients call it. Brokers also take the tokens, which every client can show."""
+"""The Java client's name of the login. Other clients send the same token by OAUTHBEARER."""
 LIBRARY = "aws-msk-iam-sasl-signer-python"
 _REGION = re.compile(r"\.kafka(?:-serverless)?\.([a-z0-9-]+)\.amazonaws\.com")
 
 
 def region_of(brokers: str) -> str:
-    """The region of a cluster, by its brokers' names or the environment; empty if neither says it."""
-    found = _REGION.search(brokers)
-    return found[1] if found else os.environ.get("AWS_REGION") or os.environ.get("AWS_DEFAULT_REGION") or ""
+    """Return a cluster's region, from its brokers' names or the environment; empty if unknown."""
+    match = _REGION.search(brokers)
+    return match[1] if match else os.environ.get("AWS_REGION") or os.environ.get("AWS_DEFAULT_REGION") or ""
 
 
 def account(brokers: str, faults: list[str]) -> TokenAccount | None:
-    """The user that this machine is to AWS; None where something is missing, which is then a fault."""
+    """Return this machine's AWS identity; None, with a fault, if the region or the library is missing."""
     region = region_of(brokers)
     if not region:
         faults.append(f"sasl.mechanism is {MECHANISM}, and the brokers' names have no region: set AWS_REGION")
@@ -34,7 +34,7 @@ def account(brokers: str, faults: list[str]) -> TokenAccount | None:
 
 
 def _in_seconds(signer: Callable[[str], tuple[str, int]], region: str) -> Callable[[], tuple[str, float]]:
-    """The signer tells the end of a token in milliseconds."""
+    """Convert the expiry of the signer's tokens from milliseconds to seconds."""
 
     def token() -> tuple[str, float]:
         text, end = signer(region)

@@ -1,7 +1,7 @@
-"""Certificates: authorities, what they sign, and whether a person's own ones can be used. Pure.
+"""Generates certificates, and validates those that an operator provides. Pure.
 
-All of it is PEM text. Keys are elliptic and unencrypted PKCS#8, the one form that Kafka reads without a
-password; whoever keeps them keeps them as secrets.
+Everything is PEM text. Keys are unencrypted PKCS#8 elliptic-curve keys, which Kafka reads without a password,
+so callers must store them as secrets.
 """
 
 import datetime as dt
@@ -21,7 +21,7 @@ from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 from messaging.security.credentials import load
 
 _SKEW = dt.timedelta(hours=1)
-"""Clocks of the hosts may differ by so much."""
+"""The tolerated difference between the hosts' clocks."""
 _PEM = serialization.Encoding.PEM
 
 
@@ -39,71 +39,71 @@ class Pair:
 
 
 def authority(name: str, days: int) -> Pair:
-    """A new authority that trusts nobody above it."""
+    """Generate a self-signed authority."""
     unused = "digital_signature content_commitment key_encipherment data_encipherment key_agreement"
     others = dict.fromkeys((*unused.split(), "encipher_only", "decipher_only"), False)
     usage = x509.KeyUsage(key_cert_sign=True, crl_sign=True, **others)
-    return _made(name, days, None, {x509.BasicConstraints(ca=True, path_length=0): True, usage: True})
+    return _generate(name, days, None, {x509.BasicConstraints(ca=True, path_length=0): True, usage: True})
 
 
 def issue(signer: Pair, common_name: str, names: Sequence[str], days: int) -> Pair:
-    """A certificate for a server and a client at once, valid for hosts of these names and addresses."""
+    """Issue a server and client certificate for these host names and addresses."""
     usage = x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH, ExtendedKeyUsageOID.CLIENT_AUTH])
     hosts = x509.SubjectAlternativeName([_general(name) for name in names or (common_name,)])
     extensions = {x509.BasicConstraints(ca=False, path_length=None): True, usage: False, hosts: False}
-    return _made(common_name, days, signer, extensions)
+    return _generate(common_name, days, signer, extensions)
 
 
-def _made(
+def _generate(
     common_name: str, days: int, signer: Pair | None, extensions: Mapping[x509.ExtensionType, bool]
 ) -> Pair:
-    """A new key with its certificate, signed by itself if by nobody else; critical extensions are True."""
+    """Generate a key and its certificate, self-signed without a signer; True marks a critical extension."""
     key = ec.generate_private_key(ec.SECP256R1())
-    own = key.public_key()
+    public_key = key.public_key()
     signing: Any = key
     issuer = subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, common_name)])
-    known: x509.ExtensionType = x509.SubjectKeyIdentifier.from_public_key(own)
+    identifier: x509.ExtensionType = x509.SubjectKeyIdentifier.from_public_key(public_key)
     if signer:
-        above = x509.load_pem_x509_certificate(signer.certificate.encode())
-        signing, issuer = serialization.load_pem_private_key(signer.key.encode(), None), above.subject
-        known = x509.AuthorityKeyIdentifier.from_issuer_public_key(signing.public_key())
+        parent = x509.load_pem_x509_certificate(signer.certificate.encode())
+        signing, issuer = serialization.load_pem_private_key(signer.key.encode(), None), parent.subject
+        identifier = x509.AuthorityKeyIdentifier.from_issuer_public_key(signing.public_key())
     now = dt.datetime.now(dt.UTC)
     ends, number = now + dt.timedelta(days=days), x509.random_serial_number()
-    builder = x509.CertificateBuilder(issuer, subject, own, number, now - _SKEW, ends)
-    for extension, is_critical in {**extensions, known: False}.items():
+    builder = x509.CertificateBuilder(issuer, subject, public_key, number, now - _SKEW, ends)
+    for extension, is_critical in {**extensions, identifier: False}.items():
         builder = builder.add_extension(extension, is_critical)
-    kept = key.private_bytes(_PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption())
-    made = builder.sign(signing, hashes.SHA256())
-    return Pair(certificate=made.public_bytes(_PEM).decode(), key=kept.decode())
+    private_key = key.private_bytes(_PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption())
+    certificate = builder.sign(signing, hashes.SHA256())
+    return Pair(certificate=certificate.public_bytes(_PEM).decode(), key=private_key.decode())
 
 
 def is_signed_by(certificate: str, signer: str) -> bool:
     """Whether an authority signed a certificate."""
-    found, above = (x509.load_pem_x509_certificate(one.encode()) for one in (certificate, signer))
+    child, parent = (x509.load_pem_x509_certificate(pem.encode()) for pem in (certificate, signer))
     try:
-        found.verify_directly_issued_by(above)
+        child.verify_directly_issued_by(parent)
     except (ValueError, TypeError, InvalidSignature):
         return False
     return True
 
 
 def shown(text: str) -> bytes:
-    """What a server with these certificates shows first, as it is sent."""
+    """Return the first certificate of a text in DER, as a server sends it."""
     return x509.load_pem_x509_certificates(text.encode())[0].public_bytes(serialization.Encoding.DER)
 
 
 def expires(text: str) -> dt.datetime:
-    """Until when the first certificate of a text is valid."""
+    """Return when the first certificate of a text expires."""
     return x509.load_pem_x509_certificates(text.encode())[0].not_valid_after_utc
 
 
 def days_left(text: str) -> int:
-    """Whole days from now until then."""
+    """Return the whole days until the first certificate of a text expires."""
     return (expires(text) - dt.datetime.now(dt.UTC)).days
 
 
 def ends(texts: Mapping[str, str]) -> str:
-    """When certificates end, by whose they are, as Prometheus reads it."""
+    """Return the expiry of certificates, by holder, as Prometheus metrics."""
     lines = [
         f'messaging_certificate_end_seconds{{holder="{name}"}} {expires(text).timestamp():.0f}'
         for name, text in sorted(texts.items())
@@ -112,9 +112,9 @@ def ends(texts: Mapping[str, str]) -> str:
 
 
 def faults(text: str, authorities: str, names: Sequence[str]) -> Iterator[str]:
-    """Why clients of these hosts would refuse a person's own key and certificates, or Kafka would.
+    """Yield why Kafka, or clients of these host names, would reject an operator's key and certificates.
 
-    ``text`` has the key, the certificate and those between it and the ``authorities``, whom clients trust.
+    ``text`` has the key, the certificate and its intermediates; ``authorities`` are what clients trust.
     """
     if "BEGIN PRIVATE KEY" not in text:
         yield (
@@ -132,12 +132,12 @@ def faults(text: str, authorities: str, names: Sequence[str]) -> Iterator[str]:
         return
     for name in names:
         to_client, to_server = ssl.MemoryBIO(), ssl.MemoryBIO()
-        here = client.wrap_bio(to_client, to_server, server_hostname=name)
-        there = server.wrap_bio(to_server, to_client, server_side=True)
+        client_side = client.wrap_bio(to_client, to_server, server_hostname=name)
+        server_side = server.wrap_bio(to_server, to_client, server_side=True)
         try:
-            for one in (here, there, here):
+            for side in (client_side, server_side, client_side):
                 with suppress(ssl.SSLWantReadError):
-                    one.do_handshake()
+                    side.do_handshake()
         except ssl.SSLCertVerificationError as error:
             yield f"is refused by clients of {name}: {error.verify_message}"
 

@@ -1,6 +1,6 @@
-"""Settings of Kafka clients as people have them: by librdkafka's names or Java's, from files and variables.
+"""Reads Kafka client settings, by librdkafka's or Java's names, from files, options and variables.
 
-What they say becomes an :class:`Access`: where a cluster and its registry are, and how to log in there.
+The result is an :class:`Access`: the addresses of a cluster and its registry, with the logins.
 """
 
 import re
@@ -22,17 +22,17 @@ CONNECTION = (
 """The settings that the platform's own clients also read from the environment."""
 PROTOCOLS = ("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL")
 REGISTRY = "schema.registry."
-"""How a setting begins that is about the registry."""
+"""The prefix of the registry's settings."""
 
 _SECRET = re.compile(r"password|secret|jaas|user\.info|key\.pem|keystore\.key")
-_SAME = {
+_ALIASES = {
     "sasl.mechanisms": "sasl.mechanism",
     "ssl.truststore.certificates": "ssl.ca.pem",
     "ssl.keystore.certificate.chain": "ssl.certificate.pem",
     "ssl.keystore.key": "ssl.key.pem",
     "basic.auth.user.info": f"{REGISTRY}basic.auth.user.info",
 }
-"""Other names, most of them Java's, of what is read here."""
+"""Aliases of settings, most of them Java's."""
 _JAVA = re.compile(r"(?m)^[ \t\f]*(sasl\.jaas|ssl\.(truststore|keystore\.(type|key|certificate)))")
 _ESCAPE = re.compile(r"\\(u[0-9A-Fa-f]{4}|.)", re.DOTALL)
 _OPTION = re.compile(r"""\b(\w++)\s*+=\s*+("(?:[^"\\]|\\.)*+"|'(?:[^'\\]|\\.)*+'|[^\s;]+)""")
@@ -40,7 +40,7 @@ _OLD_STORE = b"\xfe\xed\xfe\xed"
 
 
 class ClientSettingsError(MessagingError):
-    """The settings do not say how to log in; the message has everything that is wrong with them."""
+    """The settings are invalid; the message lists every fault."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -55,29 +55,29 @@ class Access:
 
 
 def parse(text: str) -> dict[str, str]:
-    """The settings in a file, as kcat's `-F` takes it or as Java's properties."""
+    """Parse a file in the format of kcat's `-F` or of Java's properties."""
     is_java = bool(_JAVA.search(text))
     if is_java:
         text = re.sub(r"(?<!\\)((?:\\\\)*+)\\\r?\n[ \t]*", r"\1", text)
-    found = {}
+    settings = {}
     for line in text.splitlines():
         name, _, value = line.strip().partition("=")
         if name and name[0] not in "#!":
-            found[name.strip()] = _ESCAPE.sub(_unescaped, value.strip()) if is_java else value.strip()
-    return _named(found)
+            settings[name.strip()] = _ESCAPE.sub(_unescaped, value.strip()) if is_java else value.strip()
+    return _named(settings)
 
 
 def options(texts: Sequence[str]) -> dict[str, str]:
-    """The settings in a command's arguments, NAME=VALUE; none of them may be a secret."""
-    found = dict(text.partition("=")[::2] for text in texts)
-    faults = [f"{name}: give it a value, as in {name}=..." for name, value in found.items() if not value]
+    """Parse a command's NAME=VALUE arguments; secrets are refused."""
+    given = dict(text.partition("=")[::2] for text in texts)
+    faults = [f"{name}: give it a value, as in {name}=..." for name, value in given.items() if not value]
     faults += [
         f"{name} is a secret, and everybody on this machine sees a command's arguments: set it as a KAFKA_ "
         "variable, or write it into a file for --client-config"
-        for name in found
+        for name in given
         if _SECRET.search(name)
     ]
-    named = _named(found)
+    named = _named(given)
     known = ", ".join(name for name in CONNECTION if not _SECRET.search(name))
     faults += [
         f"{name} is no setting of a connection. There are: {known}"
@@ -90,7 +90,7 @@ def options(texts: Sequence[str]) -> dict[str, str]:
 
 
 def in_environment(variables: Mapping[str, str]) -> dict[str, str]:
-    """What the variables say that the platform's clients read, too."""
+    """Return the settings in the environment variables that the platform's clients read."""
     known = {f"KAFKA_{name.replace('.', '_').upper()}": name for name in CONNECTION}
     known |= {
         "SCHEMA_REGISTRY_URL": f"{REGISTRY}url",
@@ -105,8 +105,8 @@ def in_environment(variables: Mapping[str, str]) -> dict[str, str]:
 
 
 def joined(given: Mapping[str, str], environment: Mapping[str, str]) -> dict[str, str]:
-    """Both, of which what is given counts more. Variables that are about other brokers count for nothing."""
-    named = [set(servers(one.get("bootstrap.servers", ""))) for one in (given, environment)]
+    """Merge settings over the environment's; variables for another cluster are ignored."""
+    named = [set(servers(settings.get("bootstrap.servers", ""))) for settings in (given, environment)]
     if all(named) and not named[0] & named[1]:
         return dict(given)
     subjects = set(map(_subject, given))
@@ -118,7 +118,7 @@ def joined(given: Mapping[str, str], environment: Mapping[str, str]) -> dict[str
 
 
 def access(settings: Mapping[str, str]) -> Access:
-    """What the settings mean; a :class:`ClientSettingsError` with all their faults."""
+    """Interpret the settings; raise a :class:`ClientSettingsError` with all their faults."""
     faults: list[str] = []
     brokers = ",".join(servers(settings.get("bootstrap.servers", "")))
     if not brokers:
@@ -130,7 +130,7 @@ def access(settings: Mapping[str, str]) -> Access:
     ]
     login = _login(settings, faults)
     of_registry = {
-        name.removeprefix(REGISTRY): one for name, one in settings.items() if name.startswith(REGISTRY)
+        name.removeprefix(REGISTRY): value for name, value in settings.items() if name.startswith(REGISTRY)
     }
     registry, user = _registry(of_registry, faults)
     own = {name: value for name, value in of_registry.items() if name.startswith("ssl.")}
@@ -147,12 +147,12 @@ def access(settings: Mapping[str, str]) -> Access:
 
 
 def login(settings: Mapping[str, str]) -> Credentials | None:
-    """How they log in to brokers; a :class:`ClientSettingsError` with all their faults."""
+    """Return the login for the brokers; raise a :class:`ClientSettingsError` with all faults."""
     faults: list[str] = []
-    found = _login(_named(settings), faults)
+    credentials = _login(_named(settings), faults)
     if faults:
         raise ClientSettingsError("\n".join(faults))
-    return found
+    return credentials
 
 
 def _login(settings: Mapping[str, str], faults: list[str]) -> Credentials | None:
@@ -182,27 +182,27 @@ def _account(settings: Mapping[str, str], faults: list[str]) -> Account | None:
         faults.append("sasl.username is missing: who logs in")
     password = settings.get("sasl.password", "")
     if not password:
-        way_out = "set KAFKA_SASL_PASSWORD, or write it into a file for --client-config"
-        faults.append(f"sasl.password is missing: {way_out}")
+        advice = "set KAFKA_SASL_PASSWORD, or write it into a file for --client-config"
+        faults.append(f"sasl.password is missing: {advice}")
     return PasswordAccount(mechanism=mechanism, user=user, password=password)
 
 
 def _registry(settings: Mapping[str, str], faults: list[str]) -> tuple[str, tuple[str, str] | None]:
-    """Its address, and its user with the password; people also write them into the address."""
+    """Return the registry's URL, and its user and password, which may be part of the URL."""
     address = settings.get("url", "")
-    found = urlsplit(address)
-    if address and (found.scheme not in ("http", "https") or not found.hostname):
+    url = urlsplit(address)
+    if address and (url.scheme not in ("http", "https") or not url.hostname):
         shown = address.rpartition("@")[2]
         faults.append(f"the registry's address is {shown!r}: it looks like https://registry.example.org")
     user, _, password = settings.get("basic.auth.user.info", "").partition(":")
-    if not user and found.username:
-        user, password = unquote(found.username), unquote(found.password or "")
-    clean = found._replace(netloc=found.netloc.rpartition("@")[2]).geturl()
+    if not user and url.username:
+        user, password = unquote(url.username), unquote(url.password or "")
+    clean = url._replace(netloc=url.netloc.rpartition("@")[2]).geturl()
     return clean, (user, password) if user else None
 
 
 def _certificates(settings: Mapping[str, str], faults: list[str]) -> tuple[str, str]:
-    """Whom a client trusts, and its own key with the certificate."""
+    """Return the trusted authorities, and the client's key with its certificate."""
     trust = _text("ssl.ca", settings, faults)
     pair = "\n".join(_text(name, settings, faults) for name in ("ssl.key", "ssl.certificate"))
     for name in ("ssl.truststore", "ssl.keystore"):
@@ -213,7 +213,7 @@ def _certificates(settings: Mapping[str, str], faults: list[str]) -> tuple[str, 
     if "ENCRYPTED" in pair:
         pair = _decrypted(pair, settings.get("ssl.key.password", ""), faults)
     # librdkafka needs the key first; tools write other lines between the blocks.
-    blocks = [found[0] for kind in ("[A-Z ]*PRIVATE KEY", "CERTIFICATE") for found in _blocks(kind, pair)]
+    blocks = [match[0] for kind in ("[A-Z ]*PRIVATE KEY", "CERTIFICATE") for match in _blocks(kind, pair)]
     pair = "".join(f"{block}\n" for block in blocks)
     try:
         Credentials(trust=trust, pair=pair).context()
@@ -260,18 +260,18 @@ def _store(name: str, file: str, data: bytes, password: str, faults: list[str]) 
         faults.append(f"{name} is {file}, a store that only Java reads. Change it: {change}")
         return ""
     try:
-        found = pkcs12.load_pkcs12(data, password.encode() or None)
+        store = pkcs12.load_pkcs12(data, password.encode() or None)
     except ValueError:
         faults.append(f"{name} is {file}, which cannot be opened: is its password right?")
         return ""
     pem = serialization.Encoding.PEM
     form = serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
-    key = found.key.private_bytes(pem, *form) if found.key else b""
-    certificates = [found.cert] if found.cert else []
-    shown = [
-        certificate.certificate.public_bytes(pem) for certificate in (*certificates, *found.additional_certs)
+    key = store.key.private_bytes(pem, *form) if store.key else b""
+    certificates = [store.cert] if store.cert else []
+    chain = [
+        certificate.certificate.public_bytes(pem) for certificate in (*certificates, *store.additional_certs)
     ]
-    return b"".join([key, *shown]).decode()
+    return b"".join([key, *chain]).decode()
 
 
 def _decrypted(pair: str, password: str, faults: list[str]) -> str:
@@ -279,23 +279,25 @@ def _decrypted(pair: str, password: str, faults: list[str]) -> str:
 
     key, begin, certificate = pair.partition("-----BEGIN CERTIFICATE-----")
     try:
-        found = serialization.load_pem_private_key(key.encode(), password.encode() or None)
+        private_key = serialization.load_pem_private_key(key.encode(), password.encode() or None)
     except (TypeError, ValueError):
         faults.append("the client's key is encrypted, and ssl.key.password does not open it")
         return ""
     form = serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
-    return found.private_bytes(serialization.Encoding.PEM, *form).decode() + begin + certificate
+    return private_key.private_bytes(serialization.Encoding.PEM, *form).decode() + begin + certificate
 
 
 def _named(settings: Mapping[str, str]) -> dict[str, str]:
-    """The settings by the names that are read here."""
-    found = {_SAME.get(name, name): value for name, value in settings.items()}
-    for name in [name for name in found if name.startswith(f"{REGISTRY}ssl.")]:
-        found[REGISTRY + _SAME.get(name.removeprefix(REGISTRY), name.removeprefix(REGISTRY))] = found[name]
-    options = dict(_options(found.pop("sasl.jaas.config", "")))
+    """Return the settings under their librdkafka names."""
+    renamed = {_ALIASES.get(name, name): value for name, value in settings.items()}
+    for name in [name for name in renamed if name.startswith(f"{REGISTRY}ssl.")]:
+        renamed[REGISTRY + _ALIASES.get(name.removeprefix(REGISTRY), name.removeprefix(REGISTRY))] = renamed[
+            name
+        ]
+    options = dict(_options(renamed.pop("sasl.jaas.config", "")))
     return {
         f"sasl.{name}": value for name, value in options.items() if name in {"username", "password"}
-    } | found
+    } | renamed
 
 
 def _options(login_module: str) -> Iterator[tuple[str, str]]:
@@ -304,19 +306,19 @@ def _options(login_module: str) -> Iterator[tuple[str, str]]:
         yield name, _ESCAPE.sub(_unescaped, value[1:-1]) if quoted else value
 
 
-def _unescaped(found: re.Match[str]) -> str:
-    code = found[1]
+def _unescaped(match: re.Match[str]) -> str:
+    code = match[1]
     if len(code) > 1:
         return chr(int(code[1:], 16))
     return {"n": "\n", "t": "\t", "r": "\r", "f": "\f"}.get(code, code)
 
 
 def servers(text: str) -> list[str]:
-    """Each with its port; Kafka's own is what librdkafka takes where none is named."""
-    found = [one.strip().rpartition("://")[2] for one in text.split(",") if one.strip()]
-    return [one if ":" in one.rpartition("]")[2] else f"{one}:9092" for one in found]
+    """Split bootstrap servers, and add the default port 9092 where it is missing."""
+    addresses = [server.strip().rpartition("://")[2] for server in text.split(",") if server.strip()]
+    return [server if ":" in server.rpartition("]")[2] else f"{server}:9092" for server in addresses]
 
 
 def _subject(name: str) -> str:
-    """What a setting is about, whether it names a file or has the text itself."""
+    """Return a setting's name without ``.pem`` or ``.location``, which are alternatives."""
     return re.sub(r"\.(pem|location)$", "", name)

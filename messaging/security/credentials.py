@@ -1,8 +1,7 @@
-"""How the platform's own programs log in to Kafka and its registry: with a certificate, or as a user.
+"""Logins to Kafka and the Schema Registry, with a certificate or as a user.
 
-Each node of the platform has a certificate for that on its volume of secrets: whoever may ask the Docker
-engine for it could do anything with the node anyway. Nothing of it is written to a disk here, where the
-system has files in memory.
+The platform's own programs read their certificate from a node's volume: access to the Docker engine already
+gives full control of the node. Keys are not written to disk if the system has a file system in memory.
 """
 
 from __future__ import annotations
@@ -23,12 +22,12 @@ from messaging.errors import MessagingError
 from messaging.text import read_text
 
 FOLDER = "/etc/kafka/secrets"
-"""Where a node finds its files. None of the images' own."""
+"""The folder of a node's secret files; no image uses it for anything else."""
 OWN_FILE, OWN_TRUST_FILE = "own.pem", "own-ca.pem"
-"""With which the platform's containers and programs know each other."""
+"""The certificate and the authority that the platform's containers and programs use among each other."""
 
 MECHANISMS = ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512")
-"""How users log in who have a password, by SASL's names."""
+"""The SASL mechanisms that use a password."""
 
 _MEMORY = Path("/dev/shm")  # noqa: S108 - private folders are made there
 _SILENT_SECONDS = 2.0
@@ -37,15 +36,15 @@ _PEM = ("ssl.ca.pem", "ssl.key.pem", "ssl.certificate.pem")
 
 
 class NoCredentialsError(MessagingError):
-    """There is nothing to log in with; the message says where it was looked for."""
+    """The credentials cannot be read; the message says from where."""
 
 
 class Account(Protocol):
-    """A user of Kafka who logs in by SASL, whatever proves who it is."""
+    """A Kafka user who logs in by SASL."""
 
     @property
     def mechanism(self) -> str:
-        """SASL's name of how it logs in, such as SCRAM-SHA-512."""
+        """The SASL mechanism, such as SCRAM-SHA-512."""
 
     @property
     def user(self) -> str:
@@ -79,11 +78,11 @@ class PasswordAccount:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class TokenAccount:
-    """A user who shows a token that ends soon, and gets another one for each login."""
+    """A user who logs in with short-lived tokens."""
 
     user: str
     token: Callable[[], tuple[str, float]] = field(repr=False)
-    """Gives one, and when it ends, in seconds since 1970."""
+    """Returns a new token and its expiry, in seconds since 1970."""
     mechanism: str = "OAUTHBEARER"
 
     def librdkafka(self) -> dict[str, Any]:
@@ -100,23 +99,23 @@ class TokenAccount:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Credentials:
-    """What a client shows a broker or a page, and whom it trusts. PEM texts."""
+    """A client's certificate, account and trusted authorities. Certificates are PEM text."""
 
     trust: str = ""
     """The authorities that sign servers' certificates; empty for those that this system trusts."""
     pair: str = field(default="", repr=False)
-    """A key with its certificate; empty for somebody who shows none."""
+    """A key with its certificate; empty without a client certificate."""
     account: Account | None = None
     is_encrypted: bool = True
     trusts_system: bool = False
-    """Whether it also trusts those that this system trusts, where it names others."""
+    """Whether the system's authorities are trusted in addition to ``trust``."""
 
     def credentials(self) -> Credentials:
-        """As :class:`Files` and :class:`Login` have them."""
+        """Return itself, so that it can be used like :class:`Files` and :class:`Login`."""
         return self
 
     def context(self) -> ssl.SSLContext:
-        """For Python's own sockets."""
+        """Return a TLS context for Python's sockets."""
         context = ssl.create_default_context(cadata=self.trust or None)
         verify_alike(context)
         if self.trust and self.trusts_system:
@@ -139,7 +138,7 @@ class Credentials:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Files:
-    """An application's own, which it has in files."""
+    """An application's credentials, as paths of files."""
 
     trust: str
     certificate: str = ""
@@ -148,7 +147,7 @@ class Files:
     """As in :class:`Credentials`."""
 
     def credentials(self) -> Credentials:
-        """As they are now; a NoCredentialsError if a file cannot be read."""
+        """Read the files; raise a NoCredentialsError if one cannot be read."""
         try:
             trust, *pair = (
                 read_text(Path(name)) if name else "" for name in (self.trust, self.key, self.certificate)
@@ -170,26 +169,26 @@ class Login:
     container: str
 
     @staticmethod
-    def of(found: Mapping[str, Any] | None) -> Login | None:
-        """One that a resource has among its properties; None if it has none."""
-        return Login(found["dockerHost"], found["container"]) if found else None
+    def of(props: Mapping[str, Any] | None) -> Login | None:
+        """Return the login in a resource's properties; None if there is none."""
+        return Login(props["dockerHost"], props["container"]) if props else None
 
     @property
     def inputs(self) -> dict[str, str]:
-        """The same as a resource's property."""
+        """The login as a resource's input."""
         return {"dockerHost": self.docker_host, "container": self.container}
 
     def credentials(self) -> Credentials:
-        """As they are now; a NoCredentialsError if there are none, or the Docker engine does not say."""
+        """Read the credentials from the node, once; raise a NoCredentialsError if that fails."""
         return _of_node(self)
 
     def context(self) -> ssl.SSLContext:
-        """The same for Python's own sockets."""
+        """Return a TLS context for Python's sockets."""
         return self.credentials().context()
 
 
 def of_registry(props: Mapping[str, Any]) -> Credentials | Login | None:
-    """With what a registry is asked that a resource's properties name; None where nothing is needed."""
+    """Return the credentials for the registry in a resource's properties; None if it needs none."""
     if trust := props.get("registryTrust"):
         return Credentials(trust=trust, trusts_system=True)
     return Login.of(props.get("registryLogin"))
@@ -205,7 +204,7 @@ def verify_alike(context: ssl.SSLContext) -> None:
 
 
 def load(context: ssl.SSLContext, pair: str) -> None:
-    """Has Python show a certificate. It reads only files: one is there for a moment, in memory if it can."""
+    """Load a key and its certificate through a temporary file, in memory if possible."""
     with tempfile.TemporaryDirectory(dir=_MEMORY if os.access(_MEMORY, os.W_OK) else None) as folder:
         file = Path(folder) / "pem"
         file.write_text(pair, encoding="ascii")
@@ -215,12 +214,12 @@ def load(context: ssl.SSLContext, pair: str) -> None:
 @functools.cache
 def _of_node(login: Login) -> Credentials:
     engines, containers = login.docker_host.split(","), login.container.split(",")
-    places = [Login(engine, container) for engine, container in zip(engines, containers, strict=True)]
-    return _read(places[0]) if len(places) == 1 else _soonest(places)
+    nodes = [Login(engine, container) for engine, container in zip(engines, containers, strict=True)]
+    return _read(nodes[0]) if len(nodes) == 1 else _first_to_answer(nodes)
 
 
 def _read(login: Login) -> Credentials:
-    # Imported here: where the console and applications run, there is nothing of Docker.
+    # Imported here: the client package and the console's image do not have this module.
     from messaging.docker_engine import EngineError, connected, read_file
 
     try:
@@ -233,18 +232,18 @@ def _read(login: Login) -> Credentials:
     return Credentials(trust=trust, pair=pair)
 
 
-def _soonest(places: Sequence[Login]) -> Credentials:
-    """Asks the first host, and after a short silence the next one, too: a lost host costs a long timeout."""
+def _first_to_answer(nodes: Sequence[Login]) -> Credentials:
+    """Ask the first host, and the next one too after a short silence: a lost host costs a long timeout."""
     answers: Queue[Credentials | Exception] = Queue()
 
-    def ask(place: Login) -> None:
+    def ask(node: Login) -> None:
         try:
-            answers.put(_read(place))
+            answers.put(_read(node))
         except Exception as error:  # noqa: BLE001 - the caller raises it
             answers.put(error)
 
-    untried, errors = list(places), list[Exception]()
-    while len(errors) < len(places):
+    untried, errors = list(nodes), list[Exception]()
+    while len(errors) < len(nodes):
         if untried:
             # A daemon: unlike with a thread pool, the process ends without waiting for a lost host.
             Thread(target=ask, args=[untried.pop(0)], daemon=True).start()

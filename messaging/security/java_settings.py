@@ -1,4 +1,4 @@
-"""Settings of Kafka's clients by the names that Java's know, from those of librdkafka."""
+"""Translates librdkafka's client settings to Java's."""
 
 from collections.abc import Mapping
 
@@ -8,25 +8,25 @@ _NAMES = {
     "ssl.key.pem": "ssl.keystore.key",
 }
 _LOGIN_MODULES = {"PLAIN": "plain.PlainLoginModule"}
-"""Java's classes for logins by a password; all others are SCRAM's."""
+"""Java's login modules by mechanism; all other mechanisms use SCRAM's."""
 
 
 def java(settings: Mapping[str, str | int | bool]) -> dict[str, str]:
-    """The same settings for Java's clients."""
-    found = {
+    """Return the same settings for Java's clients."""
+    properties = {
         _NAMES.get(name, name): str(value).lower() if isinstance(value, bool) else str(value)
         for name, value in settings.items()
     }
-    found |= {f"ssl.{name.split('.')[1]}.type": "PEM" for name in _NAMES.values() if name in found}
-    if "sasl.username" in found:
-        account = {name: escaped(found.pop(f"sasl.{name}"), '"') for name in ("username", "password")}
-        module = _LOGIN_MODULES.get(found["sasl.mechanism"], "scram.ScramLoginModule")
-        given = " ".join(f'{name}="{value}"' for name, value in account.items())
-        found["sasl.jaas.config"] = f"org.apache.kafka.common.security.{module} required {given};"
-    return found
+    properties |= {f"ssl.{name.split('.')[1]}.type": "PEM" for name in _NAMES.values() if name in properties}
+    if "sasl.username" in properties:
+        account = {name: escaped(properties.pop(f"sasl.{name}"), '"') for name in ("username", "password")}
+        module = _LOGIN_MODULES.get(properties["sasl.mechanism"], "scram.ScramLoginModule")
+        options = " ".join(f'{name}="{value}"' for name, value in account.items())
+        properties["sasl.jaas.config"] = f"org.apache.kafka.common.security.{module} required {options};"
+    return properties
 
 
 def escaped(text: str, quote: str = "") -> str:
-    """As Java reads it in a file of properties, or within quotes if one is named."""
+    """Escape text for a Java properties file, or for a string within ``quote``."""
     text = text.replace("\\", "\\\\").replace("\n", "\\n")
     return text.replace(quote, f"\\{quote}") if quote else text

@@ -1,15 +1,15 @@
 """The platform's own users of Kafka. Pure."""
 
 NODE, BALANCER, REGISTRY, UI = "kafka-node", "kafka-lb", "schema-registry", "kafka-ui"
-"""The platform's own users. All nodes are one, a super user, whichever joins."""
+"""All nodes share one user, a super user."""
 OPERATOR = "operator"
-"""Who opens the platform's pages in a browser."""
+"""The user of the platform's web pages."""
 NOBODY = "anonymous"
 RESERVED = (NODE, BALANCER, REGISTRY, UI, OPERATOR, NOBODY)
 
 
 def reserved(user: str) -> str:
-    """Why nobody else may be called so; empty if somebody may."""
+    """Return why a user may not have this name; empty if it may."""
     if user.casefold() not in RESERVED:
         return ""
     return f"is {user}, whose rights are the platform's own. Any name but {', '.join(RESERVED)}"

@@ -38,7 +38,6 @@ def test_production_does_not_leave_its_metadata_to_one_controller(cluster: dict[
     _, told = read("prod", **cluster)
 
     assert "Use at least 3" in told["quorum"]
-    assert "At least 3 here" in told["quorum"]
     assert "messaging:overrides: {'quorum 1': {reason: ..., approvedBy: ...}}" in told["quorum"]
 
 

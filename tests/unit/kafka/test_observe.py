@@ -106,7 +106,7 @@ def test_a_node_that_stopped_is_not_asked_where_another_one_listens_now(monkeypa
     found = observe.facts(places, running, places)
 
     assert places["kafka-2"] == ()
-    assert found["kafka-2"].view == "another node has the address where it is to listen"
+    assert found["kafka-2"].view == "another node uses its declared address"
 
 
 @pytest.mark.parametrize("containers", [None, {"kafka-1": Container(state="missing", built_from="")}])

@@ -89,8 +89,8 @@ def test_leader_and_voters_are_read(node):
         (answer(partition_error=3), "UnknownTopicOrPartition"),
         (b"", "closed the connection"),
         (answer()[:20], "closed the connection"),
-        (b"HTTP/1.1 400 Bad Request\r\n\r\n", "not as Kafka does"),
-        (b"\0\0\0\x05abcde", "not as Kafka does"),
+        (b"HTTP/1.1 400 Bad Request\r\n\r\n", "Kafka's protocol"),
+        (b"\0\0\0\x05abcde", "Kafka's protocol"),
     ],
     ids=["refused", "unknown", "silent", "cut off", "http", "garbage"],
 )

@@ -32,7 +32,7 @@ def quorum(*, leader=1, **caught_up):
         ({"kafka-1": quorum(v1=0, v2=0)}, {1, 2, 3}, ["[1, 2] instead of [1, 2, 3]"]),
         ({"kafka-1": quorum(v1=0, v2=0, v3=0, v4=0)}, {1, 2, 3}, ["instead of"]),
         ({"kafka-1": quorum(v1=0, v2=2_000, v3=0)}, {1, 2, 3}, ["controller 2"]),
-        ({"kafka-1": quorum()}, {1, 3}, ["broker: 2"]),
+        ({"kafka-1": quorum()}, {1, 3}, ["fenced: 2"]),
     ],
     ids=[
         "complete",
