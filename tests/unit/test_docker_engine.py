@@ -7,7 +7,6 @@ from ipaddress import ip_address
 
 import docker.errors
 import pytest
-import requests
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
@@ -17,6 +16,7 @@ from plugins.docker.connection import Connection
 from plugins.docker.container import Container
 from plugins.provider.resource import ProviderError
 from tests.fakes import docker_api
+from tests.fakes.docker_images import DISK_FULL, WithoutImages
 
 
 @pytest.mark.parametrize(
@@ -40,33 +40,15 @@ def test_what_is_no_address_is_told_with_the_way_out(monkeypatch, address, words
 
 
 REFUSED = docker.errors.APIError("500 Server Error", explanation="registry.example: connection refused")
-FULL = [{"status": "Downloading"}, {"error": "no space left on device"}]
 DETAILED = [{"status": "Downloading"}, {"errorDetail": {"message": "no space left on device"}}]
 
 
-class Registry:
-    """A Docker engine without images, and what a pull brings."""
-
-    def __init__(self, answer):
-        self.answer = answer
-
-    def inspect_image(self, _):
-        answer = requests.Response()
-        answer.status_code = 404
-        raise docker.errors.ImageNotFound("no such image", response=answer)
-
-    def pull(self, _image, **_):
-        if isinstance(self.answer, Exception):
-            raise self.answer
-        return iter(self.answer)
-
-
 @pytest.mark.parametrize(
-    ("answer", "reason"), [(REFUSED, "connection refused"), (FULL, "no space"), (DETAILED, "no space")]
+    ("answer", "reason"), [(REFUSED, "connection refused"), (DISK_FULL, "no space"), (DETAILED, "no space")]
 )
 def test_an_image_that_cannot_be_pulled_is_named_with_the_reason_and_the_way_out(answer, reason):
     with pytest.raises(EngineError) as refused:
-        pull_if_missing(Registry(answer), "example/kafka:1")
+        pull_if_missing(WithoutImages(answer), "example/kafka:1")
 
     for words in ("example/kafka:1", reason, "docker load", "MESSAGING_IMAGE_SOURCE=local messaging ready"):
         assert words in str(refused.value)
@@ -96,7 +78,7 @@ class Source:
         return Archive()
 
 
-class Target(Registry):
+class Target(WithoutImages):
     """An engine that has got images, unless it answers something else."""
 
     def load_image(self, chunks):
@@ -116,7 +98,7 @@ def test_images_are_copied_all_in_one():
     assert (target.got, progress) == (b"onetwo", [3, 6])
 
 
-@pytest.mark.parametrize("answer", [FULL, DETAILED, [{"message": "no space left on device"}]])
+@pytest.mark.parametrize("answer", [DISK_FULL, DETAILED, [{"message": "no space left on device"}]])
 def test_an_engine_that_takes_no_images_is_told_with_the_reason(answer):
     with pytest.raises(EngineError, match=r"i/kafka:1: no space left on device\. Check the free disk"):
         copy_images(Source(), Target(answer), ["i/kafka:1"])
@@ -124,7 +106,7 @@ def test_an_engine_that_takes_no_images_is_told_with_the_reason(answer):
 
 def test_the_docker_plugin_gives_the_same_advice():
     plugin = Connection()
-    plugin.api = Registry(FULL)
+    plugin.api = WithoutImages(DISK_FULL)
 
     with pytest.raises(ProviderError, match="no space left on device") as refused:
         Container(None, plugin).create({"name": "kafka", "image": "example/kafka:1"}, None)

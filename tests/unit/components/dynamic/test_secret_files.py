@@ -2,26 +2,16 @@
 
 from contextlib import nullcontext
 
-import docker.errors
 import pytest
 
 from components.dynamic import secret_files
 from components.dynamic.provider import Refusal
 from components.dynamic.secret_files import SecretFilesProvider
-
-
-class Engine:
-    """An engine without images, whose disk is full."""
-
-    def inspect_image(self, _):
-        raise docker.errors.ImageNotFound("no such image")
-
-    def pull(self, _image, **_):
-        return iter([{"status": "Downloading"}, {"error": "no space left on device"}])
+from tests.fakes.docker_images import DISK_FULL, WithoutImages
 
 
 def test_the_first_to_pull_an_image_names_it_with_the_reason_and_the_way_out(monkeypatch):
-    monkeypatch.setattr(secret_files, "connected", lambda _: nullcontext(Engine()))
+    monkeypatch.setattr(secret_files, "connected", lambda _: nullcontext(WithoutImages(DISK_FULL)))
     inputs = {"container": "kafka-1", "volume": "kafka-1-secrets", "image": "example/kafka:1", "files": {}}
 
     with pytest.raises(Refusal, match="no space left on device") as refused:
