@@ -58,6 +58,11 @@ def some(names: Sequence[str], *, shown: int = SHOWN) -> str:
     return f"{', '.join(names[:shown])}{more}"
 
 
+def counted(count: int, noun: str) -> str:
+    """The number with its noun."""
+    return f"{count} {noun}" if count == 1 else f"{count} {noun}s"
+
+
 def shown(value: object) -> str:
     """A value as a message quotes it: short, and on one line."""
     text = ""

@@ -1,8 +1,8 @@
-"""``messaging stop --host`` and ``start --host``: one Docker host goes, and comes back, unnoticed."""
+"""Stops and starts a stack, or one of its Docker hosts without interrupting clients."""
 
 import logging
-import time
 from collections.abc import Callable
+from operator import attrgetter
 
 from messaging.errors import CommandError
 from messaging.kafka import maintenance, observe
@@ -11,89 +11,106 @@ from messaging.kafka.leadership import LeaderRebalance
 from messaging.kafka.roll import Fact, Node, Patience, Verdict
 from messaging.naming import BROKER, CONTROLLER
 from messaging.stack import state as states
-from messaging.stack.containers import StackOnHost
+from messaging.stack.containers import StackContainers, unanswered
 from messaging.stack.state import State
+from messaging.waiting import until
 
 log = logging.getLogger(__name__)
 
 TIMES_IN_A_ROW = 4
 """After a hard kill the others still count a node as in sync for a moment."""
 PAUSE_SECONDS = 0.4
-NEXT_WORD_SECONDS = 5.0
 PATIENCE_SECONDS = 60.0
-"""For so long nothing may get better."""
+"""How long to wait without any progress."""
 HOPELESS_SECONDS = 12.0
-"""The same where a person must act."""
-
-_Decision = Callable[..., Verdict]
+"""How long to wait if only a person can help."""
 
 
-def stop_host(stack: StackOnHost, host: str) -> list[str]:
-    """Stops what runs on a host once clients and the quorum can do without it; the containers' names."""
-    stack.confirm()
-    names = _kafka_on(stack, host)
-    refusal = f"host {host} was not stopped: its nodes are needed"
-    _wait(stack, names, maintenance.may_stop, f"waiting to stop host {host}", refusal)
-    return stack.stop(host)
-
-
-def start_host(stack: StackOnHost, host: str) -> list[str]:
-    """Starts what a host has; once its brokers are in sync and lead again, the containers' names."""
-    names = _kafka_on(stack, host)
-    running = {name for name, status in stack.states().items() if status == "running"}
-    if names and running.isdisjoint(stack.nodes().ids):
+def require_containers(containers: StackContainers, host: str) -> None:
+    """Raises an error if a host is named that cannot be reached, or if there are no containers."""
+    if host and host in containers.silent:
+        raise CommandError(*unanswered({host: containers.silent[host]}))
+    if host and host not in containers.engines:
+        names = ", ".join(filter(None, (*containers.engines, *containers.silent)))
+        choices = f"There are: {names}" if names else "The stack has a single one: leave --host out"
+        raise CommandError(f"there is no host {host}. {choices}")
+    if not containers.states(host):
         raise CommandError(
-            "all Kafka nodes are stopped, and one host alone cannot start. Start all: "
-            f"`messaging start --stack {stack.stack}`"
+            f"there are no containers here: `pulumi up --stack {containers.stack}` creates them"
         )
-    started = stack.start(host)
-    refusal = f"host {host} runs, but is not in sync"
-    _wait(stack, names, maintenance.are_back, f"waiting for host {host}", refusal)
-    _bring_leaders_home(stack)
-    return started
 
 
-def _kafka_on(stack: StackOnHost, host: str) -> set[str]:
+def stop(containers: StackContainers, host: str = "") -> list[str]:
+    """Stops containers and returns their names. A `host` is stopped once the cluster can do without it."""
+    if host:
+        containers.confirm()
+        refusal = f"host {host} was not stopped: its nodes are needed"
+        _wait(containers, host, maintenance.may_stop, f"waiting to stop host {host}", refusal)
+    return containers.stop(host)
+
+
+def start(containers: StackContainers, host: str = "") -> list[str]:
+    """Starts containers and returns their names. For a `host`, waits until its brokers are in sync."""
+    if host and _kafka_on(containers, host):
+        running = {name for name, status in containers.states().items() if status == "running"}
+        if running.isdisjoint(containers.nodes().ids):
+            raise CommandError(
+                "all Kafka nodes are stopped, and one host alone cannot start. Start all: "
+                f"`messaging start --stack {containers.stack}`"
+            )
+    statuses = containers.states(host)
+    containers.start(statuses)
+    if host:
+        refusal = f"host {host} runs, but is not in sync"
+        _wait(containers, host, maintenance.are_back, f"waiting for host {host}", refusal)
+        _rebalance_leaders(containers)
+    return [name for name, status in statuses.items() if status != "running"]
+
+
+def _kafka_on(containers: StackContainers, host: str) -> set[str]:
     return {
         item.name
-        for item in stack.items()
+        for item in containers.items()
         if item.kind == "container" and item.host == host and item.role in {BROKER, CONTROLLER}
     }
 
 
-def _wait(stack: StackOnHost, names: set[str], decide: _Decision, waiting: str, refusal: str) -> None:
-    """Until the decision about these nodes passes several times in a row; an error if nothing gets better."""
-    state = states.read(stack.stack)
+def _wait(
+    containers: StackContainers, host: str, decide: Callable[..., Verdict], waiting: str, refusal: str
+) -> None:
+    """Waits until the verdict on a host's nodes passes; raises an error if there is no progress."""
+    if not (names := _kafka_on(containers, host)):
+        return
+    state = states.read(containers.stack)
     patience = Patience(seconds=PATIENCE_SECONDS, hopeless_seconds=HOPELESS_SECONDS)
-    began = last_note = time.monotonic()
-    passed = 0 if names else TIMES_IN_A_ROW
-    while passed < TIMES_IN_A_ROW:
-        nodes, facts = _look(stack, state)
-        verdict = decide(names, nodes, facts, behind=_behind(nodes, facts))
-        passed = passed + 1 if verdict.passes else 0
-        now = time.monotonic()
-        if not verdict.passes and patience.is_over(verdict, now - began):
-            reasons = "".join(f"\n  - {reason}" for reason in verdict.reasons)
-            raise CommandError(f"{refusal}. After {now - began:.0f} s:{reasons}")
-        if not verdict.passes and now - last_note > NEXT_WORD_SECONDS:
-            last_note = now
-            log.info("%s (%.0f s): %s", waiting, now - began, "; ".join(verdict.reasons[:3]))
-        time.sleep(PAUSE_SECONDS)
+
+    def ask() -> Verdict:
+        nodes, facts = _look(containers, state)
+        return decide(names, nodes, facts, behind=_behind(nodes, facts))
+
+    def refuse(verdict: Verdict, waited: float) -> None:
+        if patience.is_over(verdict, waited):
+            raise CommandError("\n  - ".join((f"{refusal}. After {waited:.0f} s:", *verdict.reasons)))
+
+    def report(verdict: Verdict, waited: float) -> None:
+        log.info("%s (%.0f s): %s", waiting, waited, "; ".join(verdict.reasons[:3]))
+
+    passes = attrgetter("passes")
+    until(
+        ask, pause=PAUSE_SECONDS, done=passes, times=TIMES_IN_A_ROW, give_up=refuse, progress=report, every=5
+    )
 
 
-def _bring_leaders_home(stack: StackOnHost) -> None:
+def _rebalance_leaders(containers: StackContainers) -> None:
     """Moves leaders back to their preferred brokers; else the next host to stop could lead half of them."""
-    state = states.read(stack.stack)
-    nodes, facts = _look(stack, state)
-    leaders = LeaderRebalance({node.name: node.id for node in nodes})
-    while leaders.move_batch(facts):
-        time.sleep(PAUSE_SECONDS)
-        _, facts = _look(stack, state)
+    state = states.read(containers.stack)
+    leaders = LeaderRebalance({node.name: node.id for node in _look(containers, state)[0]})
+    until(lambda: not leaders.move_batch(_look(containers, state)[1]), pause=PAUSE_SECONDS)
 
 
-def _look(stack: StackOnHost, state: State) -> tuple[list[Node], dict[str, Fact]]:
-    """All Kafka nodes that the state knows, and how they are."""
-    declared, nodes, unknown = state.declared, stack.nodes(), stack.unknown_nodes(state)
+def _look(containers: StackContainers, state: State) -> tuple[list[Node], dict[str, Fact]]:
+    """Returns the Kafka nodes in the state, and their status."""
+    declared, nodes, unknown = state.declared, containers.nodes(), containers.unknown_nodes(state)
     ids = {name: broker for broker, name in declared.brokers.items()} | dict(nodes.ids)
     facts = nodes.facts(declared.nodes - nodes.ids.keys() - unknown.keys(), unknown)
     return [
@@ -110,7 +127,7 @@ def _look(stack: StackOnHost, state: State) -> tuple[list[Node], dict[str, Fact]
 
 
 def _behind(nodes: list[Node], facts: dict[str, Fact]) -> int:
-    """Bytes that replicas out of sync have still to fetch, as far as anybody knows."""
+    """Estimates the bytes that out-of-sync replicas still have to fetch."""
     addresses = {node.id: address for node in nodes if (address := facts[node.name].address)}
     return observe.bytes_behind(
         addresses, [fact.view for fact in facts.values() if isinstance(fact.view, View)]

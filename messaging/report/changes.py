@@ -21,6 +21,7 @@ from messaging.report.preview import (
     Step,
     Violation,
 )
+from messaging.text import counted
 
 _DYNAMIC = "pulumi-python:dynamic/messaging:"
 TOPIC, SUBJECT = "kafka:index/topic:Topic", f"{_DYNAMIC}Subject"
@@ -236,11 +237,6 @@ class Case:
             return f"⚠️ {', '.join(grave)}"
         real = len(kinds) - kinds.count(Kind.CHECK)
         return f"✅ {counted(real, 'change')}" if real else "✅ no change"
-
-
-def counted(count: int, noun: str) -> str:
-    """The number with its noun."""
-    return f"{count} {noun}" if count == 1 else f"{count} {noun}s"
 
 
 def differences(old: Any, new: Any, path: str = "") -> Iterator[tuple[str, Any, Any]]:

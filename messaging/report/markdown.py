@@ -11,8 +11,9 @@ from collections.abc import Sequence
 from os.path import commonprefix
 from typing import Any
 
-from messaging.report.changes import SUBJECT, Case, Change, Kind, counted, differences
+from messaging.report.changes import SUBJECT, Case, Change, Kind, differences
 from messaging.report.preview import CREATE, DELETE, Message, Preview, Step, Violation, top
+from messaging.text import counted
 
 _MOST, _MOST_OF_CHANGES, _MOST_ROWS = 4_500, 16_000, 60
 """Limits of characters for each part, and of rows in a table."""

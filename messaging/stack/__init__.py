@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
     from messaging.naming import Owner
     from messaging.stack.connection import Connection, Platform
-    from messaging.stack.containers import StackOnHost
+    from messaging.stack.containers import StackContainers
     from messaging.stack.state import State
 
 
@@ -91,7 +91,7 @@ class Stack:
         return connection.connect()
 
     @contextmanager
-    def containers(self, *, partly: bool = False) -> Iterator[StackOnHost]:
+    def containers(self, *, partly: bool = False) -> Iterator[StackContainers]:
         """Connect to the stack's Docker hosts. All must answer, unless the caller can work `partly`."""
         from messaging.stack import containers, engines
 
@@ -104,4 +104,4 @@ class Stack:
         with engines.connected_to(engines.engines_of(self.name)) as (connected, silent):
             if silent and not partly:
                 raise CommandError("; ".join(containers.unanswered(silent)))
-            yield containers.StackOnHost(connected, owner, silent, self.name)
+            yield containers.StackContainers(connected, owner, silent, self.name)

@@ -1,20 +1,17 @@
-"""What a stack has on its Docker hosts, found by its labels: all is stopped, started and removed in order.
+"""Finds a stack's Docker objects by their labels, and stops, starts and removes them in order.
 
-Two checkouts of the project give the same labels. Nothing is stopped or started that this one's state does
-not know.
+Two checkouts of the project use the same labels, so containers are changed only if this state knows them.
 """
 
 import logging
-import time
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
 from messaging import naming
-from messaging.cli.output import options
 from messaging.docker_engine import health
 from messaging.errors import CommandError
 from messaging.kafka import cluster, observe
@@ -22,9 +19,9 @@ from messaging.kafka.cluster import View
 from messaging.kafka.protocol import Address, NodeError, first
 from messaging.kafka.roll import MISSING, Container, Fact
 from messaging.stack import state as states
-from messaging.stack.engines import Engine, connected_to, engines_of
-from messaging.stack.project import owner_of, runs_elsewhere
+from messaging.stack.engines import Engine
 from messaging.stack.state import Item, State
+from messaging.waiting import until
 
 log = logging.getLogger(__name__)
 
@@ -34,16 +31,18 @@ START_ORDER = (
     (naming.LOAD_BALANCER,),
     (naming.UI, naming.MONITORING),
 )
-"""Groups of roles; each needs those before it. Kafka's nodes are one: a quorum forms only together. The load
-balancer looks for all of its servers' names before it starts, which takes long for one that nobody knows yet.
-"""
+"""Groups of roles; each needs those before it. Kafka's nodes start together, to form a quorum. The load
+balancer resolves its backends' names when it starts, which is slow for a backend that does not run."""
 _ROLES = tuple(role for group in START_ORDER for role in group)
-"""The order within groups, too; stopping goes the other way round."""
+"""All roles in the order of starting; they stop in reverse."""
+KAFKA_ROLES = (naming.BROKER, naming.CONTROLLER)
 HEALTHY_SECONDS = 180.0
-PAUSE_SECONDS = 0.5
 _RUNNING = "running"
 GRACE_SECONDS = 60
-"""For a container that does not say itself how long it may take to stop."""
+"""For containers without a stop timeout."""
+
+LogLine = tuple[str, str, str]
+"""Time, container and text."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -55,8 +54,8 @@ class KafkaNodes:
 
     @property
     def addresses(self) -> dict[str, Address]:
-        """Where clients on the host find the brokers."""
-        return {name: one.advertised for name, one in self.containers.items() if one.advertised}
+        """The advertised address of each broker."""
+        return {name: node.advertised for name, node in self.containers.items() if node.advertised}
 
     @property
     def brokers(self) -> dict[str, int]:
@@ -64,10 +63,7 @@ class KafkaNodes:
         return {name: self.ids[name] for name in self.addresses}
 
     def facts(self, missing: Iterable[str] = (), unknown: Mapping[str, str] | None = None) -> dict[str, Fact]:
-        """What the nodes say now; those that are missing have no container.
-
-        Of nodes that are ``unknown``, nobody can say more than why they are.
-        """
+        """Asks the nodes for their status; `unknown` says why some of them cannot be asked."""
         gone = {name: Container(state=MISSING, built_from="") for name in missing}
         containers = {**self.containers, **gone}
         addresses = {name: (address,) for name, address in self.addresses.items()}
@@ -77,43 +73,25 @@ class KafkaNodes:
         }
 
     def anyone(self) -> Address:
-        """A broker that answers; an error if there is none."""
+        """Returns a broker that answers; raises a NodeError if there is none."""
         return self.look()[0]
 
     def look(self) -> tuple[Address, View]:
-        """A broker that answers, and how it sees the cluster; a NodeError if there is none."""
+        """Returns a broker that answers, and its view of the cluster; or raises a NodeError."""
         return first(self.addresses.values(), lambda address: (address, cluster.look(address)))
 
     def leads(self) -> dict[str, int]:
-        """How many partitions each broker leads."""
+        """Counts the partitions that each broker leads."""
         led = Counter(partition.leader for partition in self.look()[1].partitions)
         return {name: led[broker] for name, broker in self.brokers.items()}
 
 
-@contextmanager
-def on_host(*, partly: bool = False) -> Iterator["StackOnHost"]:
-    """The stack that the command is about, on its Docker hosts; an error if its brokers run elsewhere.
-
-    It is an error, too, if a host does not answer, unless the command can do its work ``partly``.
-    """
-    owner = owner_of(options.stack)
-    if runs_elsewhere(options.stack):
-        raise CommandError(
-            f"the brokers of the stack {options.stack} are run by somebody else (messaging:kafka.brokers). "
-            "Who runs them does this; here, `messaging health` shows how they are"
-        )
-    with connected_to(engines_of(options.stack)) as (engines, silent):
-        if silent and not partly:
-            raise CommandError("; ".join(unanswered(silent)))
-        yield StackOnHost(engines, owner, silent, options.stack)
-
-
 def unanswered(silent: Mapping[str, str]) -> list[str]:
-    """Which hosts do not answer, and why, as sentences without a full stop."""
+    """Describes each host that does not answer."""
     return [f"the Docker host {host} does not answer: {why}" for host, why in silent.items()]
 
 
-class StackOnHost:
+class StackContainers:
     """The objects of one stack on its Docker hosts."""
 
     def __init__(
@@ -124,17 +102,17 @@ class StackOnHost:
         stack: str = "",
     ) -> None:
         self.engines = {engine.host: engine for engine in engines}
-        """Those that answer, by host."""
+        """The engines that answer, by host."""
         self.owner = owner
         self.stack = stack or owner.stack
         """The name by which Pulumi finds the stack: it may include organization and project."""
         self.silent = silent or {}
-        """Hosts whose engines do not answer, and why. What is there is unknown."""
-        self._is_known = False
-        self._places: dict[str, Engine] = {}
+        """Hosts whose engines do not answer, and why."""
+        self._is_confirmed = False
+        self._engine_of: dict[str, Engine] = {}
 
     def items(self) -> list[Item]:
-        """Everything that carries the stack's labels."""
+        """Lists all objects that carry the stack's labels."""
         return sorted(item for engine in self.engines.values() for item in self._items(engine))
 
     def _items(self, engine: Engine) -> Iterator[Item]:
@@ -152,28 +130,28 @@ class StackOnHost:
             role = details["Labels"].get(naming.ROLE_LABEL, "")
             yield Item(kind=kind, name=name, role=role, id=details.get("Id", ""), host=engine.host)
             # A node that moves may be on two hosts: then the one that runs counts.
-            if kind == "container" and (name not in self._places or details.get("State") == _RUNNING):
-                self._places[name] = engine
+            if kind == "container" and (name not in self._engine_of or details.get("State") == _RUNNING):
+                self._engine_of[name] = engine
 
     def engine(self, container: str) -> Engine:
-        """The engine that has a container: no two of a stack have the same name."""
+        """Returns the engine that has a container; names are unique in a stack."""
         if len(self.engines) == 1:
             return next(iter(self.engines.values()))
-        if container not in self._places:
+        if container not in self._engine_of:
             self.items()
-        return self._places[container]
+        return self._engine_of[container]
 
     def run(self, container: str, command: Sequence[str], variables: Any = None) -> str:
-        """What a command prints that runs in a container."""
+        """Runs a command in a container, and returns its output."""
         client = self.engine(container).client
         started = client.exec_create(container, command, environment=variables)
         return str(client.exec_start(started["Id"]).decode(errors="replace"))
 
     def nodes(self, *, broker: bool = True) -> KafkaNodes:
-        """Kafka's nodes, running or not; an error if there is no broker and must be."""
-        names = _ordered(self.items(), (naming.BROKER, naming.CONTROLLER))
+        """Returns Kafka's nodes, running or not; raises an error if a `broker` is required and missing."""
+        names = _ordered(self.items(), KAFKA_ROLES)
         details = {name: self._details(name) for name in names}
-        ids = {name: int(_variables(found)["KAFKA_NODE_ID"]) for name, found in details.items()}
+        ids = {name: int(_variables(details[name])["KAFKA_NODE_ID"]) for name in names}
         containers = {
             name: observe.container(details[name], self.engine(name).address)
             for name in sorted(names, key=ids.__getitem__)
@@ -185,19 +163,17 @@ class StackOnHost:
         return nodes
 
     def unknown_nodes(self, state: State) -> dict[str, str]:
-        """Kafka's nodes on hosts that do not answer, and why nobody knows how they are."""
+        """Returns Kafka's nodes on hosts that do not answer, each with that reason."""
         return {
             item.name: f"its Docker host {item.host} does not answer"
             for item in state.objects
-            if item.kind == "container"
-            and item.role in {naming.BROKER, naming.CONTROLLER}
-            and item.host in self.silent
+            if item.kind == "container" and item.role in KAFKA_ROLES and item.host in self.silent
         }
 
     def confirm(self, state: states.State | None = None) -> None:
-        """Makes sure, once, that this checkout made what is there: its state must know of it."""
+        """Raises an error unless this checkout's state knows the containers. Checks only once."""
         stack = self.stack
-        items = [] if self._is_known else self.items()
+        items = [] if self._is_confirmed else self.items()
         names = [item.name for item in items if item.kind == "container"]
         if names and not (state or states.read(stack)).made({item.id for item in items if item.id}):
             raise CommandError(
@@ -206,43 +182,37 @@ class StackOnHost:
                 f"messaging:instance NAME --stack {stack}`. If their state was lost, restore it, or "
                 f"stop them: `docker stop {' '.join(names)}`"
             )
-        self._is_known = True
+        self._is_confirmed = True
 
     def stop(self, host: str = "") -> list[str]:
-        """Stops the running containers, those that others need last; their names. Of one host, if named."""
+        """Stops the running containers of the stack, or of one host, and returns their names."""
         self.confirm()
         return self._stop([item for item in self.items() if host in {"", item.host}])
 
-    def start(self, host: str = "") -> list[str]:
-        """Starts the containers, each group when the one before is healthy; those that did not run."""
-        before = self.states(host)
-        self.wake(before)
-        return [name for name, status in before.items() if status != _RUNNING]
-
     def restart(self, names: Collection[str]) -> None:
-        """Stops containers and starts them again, so that they forget what they only remember."""
+        """Restarts containers, which clears what they hold in memory."""
         self.confirm()
         self._stop([item for item in self.items() if item.name in names])
-        self.wake(names)
+        self.start(names)
 
     def states(self, host: str = "") -> dict[str, str]:
-        """What each of the stack's containers is, in Docker's words, by name, in the order of starting."""
+        """Returns Docker's status of each container, in the order of starting."""
         items = [item for item in self.items() if host in {"", item.host}]
-        names = _ordered(items, (*_ROLES, *_unknown(items)))
-        return {name: str(self._state(name)["Status"]) for name in names}
+        names = _ordered(items, (*_ROLES, *_other_roles(items)))
+        return {name: str(self._details(name)["State"]["Status"]) for name in names}
 
     def is_stopped(self) -> bool:
         """Whether all of the stack's containers have ended, as `messaging stop` leaves them."""
         return {*self.states().values()} == {"exited"}
 
-    def wake(self, names: Collection[str], *, wait: bool = True) -> None:
+    def start(self, names: Collection[str], *, wait: bool = True) -> None:
         """Starts containers that were stopped or paused, group after group; `wait` until each is healthy."""
         self.confirm()
         items = self.items()
-        for roles in (*START_ORDER, _unknown(items)):
+        for roles in (*START_ORDER, _other_roles(items)):
             group = [name for name in _ordered(items, roles) if name in names]
             for name in group:
-                state = self._state(name)
+                state = self._details(name)["State"]
                 if state["Status"] == _RUNNING:
                     continue
                 log.info("starting %s", name)
@@ -255,12 +225,27 @@ class StackOnHost:
 
     def wait_for(self, names: Sequence[str]) -> None:
         """Waits until containers are healthy."""
-        end = time.monotonic() + HEALTHY_SECONDS
-        while others := {name: how for name in names if (how := self._health(name)) != "healthy"}:
-            if time.monotonic() > end:
-                listed = [f"\n  {one} is {how}: docker logs {one} --tail 50" for one, how in others.items()]
-                raise CommandError(f"not healthy after {HEALTHY_SECONDS:.0f} s:{''.join(listed)}")
-            time.sleep(PAUSE_SECONDS)
+
+        def unhealthy() -> dict[str, str]:
+            return {name: status for name in names if (status := self._health(name)) != "healthy"}
+
+        if late := until(unhealthy, seconds=HEALTHY_SECONDS, done=lambda statuses: not statuses):
+            lines = [f"\n  {name} is {status}: docker logs {name} --tail 50" for name, status in late.items()]
+            raise CommandError(f"not healthy after {HEALTHY_SECONDS:.0f} s:{''.join(lines)}")
+
+    def logs(self, names: Sequence[str], *, since: int, follow: bool) -> dict[str, Iterator[LogLine]]:
+        """Returns the log of each named container, or of all Kafka nodes."""
+        roles = {item.name: item.role for item in self.items() if item.kind == "container"}
+        if unknown := sorted(set(names) - roles.keys()):
+            raise CommandError(f"there is no container {', '.join(unknown)}. There are: {', '.join(roles)}")
+
+        def lines(name: str) -> Iterator[LogLine]:
+            client = self.engine(name).client
+            for line in client.logs(name, stream=True, follow=follow, timestamps=True, since=since):
+                time, _, text = line.decode(errors="replace").rstrip("\n").partition(" ")
+                yield time, name, text
+
+        return {name: lines(name) for name in names or [name for name in roles if roles[name] in KAFKA_ROLES]}
 
     def remove(self, items: Sequence[Item]) -> None:
         """Removes objects: all containers gracefully, then what they used, volumes with their data."""
@@ -275,22 +260,22 @@ class StackOnHost:
                 client.remove_volume(item.name)
 
     def _stop(self, items: Sequence[Item]) -> list[str]:
-        """Stops what runs of these, one role after another, each with its own grace; their names."""
+        """Stops the running containers among these, role by role, and returns their names."""
         stopped: list[str] = []
-        for role in (*_unknown(items), *reversed(_ROLES)):
+        for role in (*_other_roles(items), *reversed(_ROLES)):
             details = {name: self._details(name) for name in _ordered(items, [role])}
             voters = [
                 name
-                for name, found in details.items()
-                if role == naming.BROKER and "controller" in _variables(found)["KAFKA_PROCESS_ROLES"]
+                for name in details
+                if role == naming.BROKER and "controller" in _variables(details[name])["KAFKA_PROCESS_ROLES"]
             ]
-            running = [name for name, found in details.items() if found["State"]["Running"]]
+            running = [name for name in details if details[name]["State"]["Running"]]
             quorum = [name for name in running if name in voters]
             if len(quorum) > 1:
-                with suppress(CommandError, NodeError):  # then nobody says who leads
+                with suppress(CommandError, NodeError):  # without an answer, the order stays
                     leads = self.nodes().leads()
                     quorum.sort(key=lambda name: -leads.get(name, 0))
-            # What is no voter needs the quorum, and the quorum does not need it.
+            # Brokers without a vote stop first: they need the quorum.
             others = [name for name in running if name not in voters]
             for batch in (others, *batches(quorum, voters=len(voters))):
                 for name in batch:
@@ -303,29 +288,21 @@ class StackOnHost:
         return stopped
 
     def _details(self, name: str) -> Mapping[str, Any]:
-        found: Mapping[str, Any] = self.engine(name).client.inspect_container(name)
-        return found
-
-    def _state(self, name: str) -> Mapping[str, Any]:
-        found: Mapping[str, Any] = self._details(name)["State"]
-        return found
+        return dict(self.engine(name).client.inspect_container(name))
 
     def _health(self, name: str) -> str:
-        state = self._state(name)
+        state = self._details(name)["State"]
         if not state["Running"]:
             return f"ended with exit code {state['ExitCode']}"
         return health(self.engine(name).client, name) or "healthy"
 
 
 def batches(running: Sequence[str], *, voters: int) -> list[Sequence[str]]:
-    """Which members of a quorum are stopped together: one by one while the others are one, then the rest.
+    """Groups the voters for stopping: one at a time while a quorum remains, then the rest together.
 
-    A broker that is left without a quorum waits in vain to be let go, is killed when its grace is over, and
-    must read its logs again at the next start. Therefore the last ones go at once. That does not do for all:
-    of three, those that lead nothing are gone a second later, and the one that leads most partitions may need
-    longer to hand them over. Stopped first, it leaves something to lead to each of the others, which then
-    need about the same time: two or three of their heartbeats, while a broker that was let go needs about a
-    second to end.
+    A broker without a quorum cannot shut down cleanly: it is killed, and must recover its logs. So the last
+    voters stop together. The caller puts the broker that leads most partitions first, because its handover
+    takes longest; the rest then need about the same time.
     """
     spare = max(len(running) - (voters // 2 + 1), 0)
     return [*([name] for name in running[:spare]), *([running[spare:]] if running else [])]
@@ -335,7 +312,7 @@ def _variables(details: Mapping[str, Any]) -> dict[str, str]:
     return dict(entry.partition("=")[::2] for entry in details["Config"]["Env"] or ())
 
 
-def _unknown(items: Iterable[Item]) -> list[str]:
+def _other_roles(items: Iterable[Item]) -> list[str]:
     """Roles that another release of the platform has: they start last, and stop first."""
     return sorted({item.role for item in items} - set(_ROLES))
 

@@ -4,7 +4,7 @@ from messaging.kafka import cluster
 from messaging.kafka.availability import NO_BROKER, Partition, Quorum
 from messaging.kafka.cluster import Broker, View
 from messaging.kafka.protocol import Address, NodeError
-from messaging.stack.containers import StackOnHost
+from messaging.stack.containers import StackContainers
 from tests.fakes.pulumi_cli import CONTAINER, DYNAMIC, TOPIC, VOLUME, docker, resource
 
 
@@ -35,7 +35,7 @@ class Kafka:
         self.partitions = {}
         self.brokers = brokers
         self.answers = True
-        monkeypatch.setattr(StackOnHost, "nodes", lambda *_, **__: self)
+        monkeypatch.setattr(StackContainers, "nodes", lambda *_, **__: self)
         monkeypatch.setattr(cluster, "elect", lambda _, which, unclean: self._elect(which))
         monkeypatch.setattr(cluster, "eligible", lambda *_: {})
         quorum = Quorum(leader_id=brokers[0], voters=dict.fromkeys(brokers, 0))

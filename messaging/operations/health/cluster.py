@@ -1,4 +1,4 @@
-"""How a Kafka cluster is, put together from what its nodes say: what is wrong, and how bad it is. Pure."""
+"""Judges the health of a Kafka cluster by its nodes' answers. Pure."""
 
 import enum
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
@@ -12,22 +12,22 @@ from messaging.kafka.cluster import METADATA_VERSION, Features, View
 from messaging.kafka.release import unfinished
 from messaging.kafka.roll import Fact
 from messaging.stack.declared import NOTHING, SCHEMAS_TOPIC, Declared
-from messaging.text import some
+from messaging.text import counted, some
 
 
 class Status(enum.IntEnum):
-    """How bad it is."""
+    """The severity of a problem."""
 
     HEALTHY = 0
     DEGRADED = 1
-    """Everything is served, with less in reserve than there should be."""
+    """Everything is available, but with reduced redundancy."""
     CRITICAL = 2
-    """Something is not served."""
+    """Something is unavailable."""
 
 
 @dataclass(frozen=True, slots=True)
 class Problem:
-    """One thing that is not as it should be."""
+    """A fault and its severity."""
 
     status: Status
     text: str
@@ -35,13 +35,13 @@ class Problem:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Schemas:
-    """What the Schema Registry said."""
+    """The Schema Registry's answer."""
 
     subjects: frozenset[str] = frozenset()
-    silence: str = ""
+    error: str = ""
     """Why there is no answer; empty if there is one."""
-    keepers: tuple[str, ...] = ()
-    """Names of the containers of registries that keep their subjects in this cluster."""
+    containers: Sequence[str] = ()
+    """The registries that store their subjects in this cluster."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -50,6 +50,8 @@ class Report:
 
     problems: tuple[Problem, ...]
     facts: Mapping[str, Any]
+    summary: Sequence[str]
+    """The facts as lines for people."""
 
     @property
     def status(self) -> Status:
@@ -57,7 +59,7 @@ class Report:
         return max((problem.status for problem in self.problems), default=Status.HEALTHY)
 
     def plain(self) -> dict[str, Any]:
-        """For machines."""
+        """Returns the report for JSON."""
         problems = [
             {"status": problem.status.name.lower(), "text": problem.text} for problem in self.problems
         ]
@@ -76,16 +78,16 @@ def judge(
     schemas: Schemas | None = None,
     is_own: bool = True,
 ) -> Report:
-    """The report of a cluster, by what its nodes say, each under its name, and what the stack declares.
+    """Compares the nodes' answers with what the stack declares.
 
-    ``released`` are levels of the features of the brokers' release, ``moving`` partitions on their way. Of a
-    cluster that is not the stack's own, only what its clients notice is judged.
+    `released` has the feature levels of the brokers' release, `moving` the partitions that are being
+    reassigned. An existing cluster is judged only by what its clients notice.
     """
     views = {name: fact.view for name, fact in facts.items() if isinstance(fact.view, View)}
     quorums = [fact.quorum for fact in facts.values() if isinstance(fact.quorum, Quorum)]
-    quorum = next((one for one in quorums if one.leader_id != NO_LEADER), None)
+    quorum = next((answer for answer in quorums if answer.leader_id != NO_LEADER), None)
     leader = quorum.leader_id if quorum else None
-    # The leader of the controllers is the first to know; the others hear of it.
+    # The active controller has the newest view.
     first = min(views, key=lambda name: brokers.get(name) != leader, default="")
     view = views.get(first)
     partitions = view.partitions if view else ()
@@ -95,49 +97,47 @@ def judge(
         "atMinInSync": [partition for partition in partitions if partition.is_at_min],
         "underReplicated": [partition for partition in partitions if partition.missing],
     }
-    # What nobody can say counts as there.
+    # Without an answer, nothing is reported as missing.
     topics = (
         {partition.topic for partition in partitions} if view else {*declared.wanted_topics, SCHEMAS_TOPIC}
     )
-    subjects = schemas.subjects if schemas and not schemas.silence else declared.wanted_subjects
+    subjects = schemas.subjects if schemas and not schemas.error else declared.wanted_subjects
     problems = [
         *(_nodes(facts, brokers, view) if is_own else _silent(facts)),
-        *(
-            []
-            if quorum or not is_own
-            else [_critical("the controllers have no leader: nothing can be changed")]
-        ),
-        *(
-            _degraded(f"controller {voter} is behind the leader")
-            for voter in (quorum.behind if quorum else ())
-        ),
+        *(_controllers(quorum) if quorum or is_own else ()),
         *_listed(_critical, kinds["offline"], "without a leader"),
         *_listed(_critical, kinds["underMinInSync"], "below min ISR: acks=all is refused"),
         *_listed(_degraded, kinds["atMinInSync"], "at min ISR: no broker with them may stop"),
         *(_few(partitions, len(brokers), stack) if is_own else ()),
         *_listed(_degraded, kinds["underReplicated"], "with replicas out of sync"),
-        *([_degraded(f"{len(moving)} partitions are being moved")] if moving else []),
+        *([_degraded(f"moving {counted(len(moving), 'partition')} to other brokers")] if moving else []),
         *_upgrade(unfinished(features, released or {}), stack),
         *(_registry(schemas, topics) if schemas else ()),
-        *_absent("topics", declared.topics.keys(), declared.wanted_topics, topics),
-        *_absent("subjects", declared.subjects, declared.wanted_subjects, subjects),
+        *_absent("topic", declared.topics.keys(), declared.wanted_topics, topics),
+        *_absent("subject", declared.subjects, declared.wanted_subjects, subjects),
     ]
+    nodes, summary = [], []
+    for name, fact in facts.items():
+        broker = brokers.get(name)
+        state = fact.container.state if fact.container else "unknown" if is_own else None
+        nodes.append({"name": name, "broker": broker, "container": state, "answers": fact.answers})
+        role = (
+            "" if broker is None else f", broker {broker}{', active controller' if broker == leader else ''}"
+        )
+        summary.append(f"{name}: {state or ('answers' if fact.answers else 'does not answer')}{role}")
+    if any(fact.answers for fact in facts.values()):
+        summary.append(
+            f"{counted(len(partitions), 'partition')}, {len(kinds['underReplicated'])} under-replicated"
+        )
     return Report(
+        summary=summary,
         problems=tuple(sorted(problems, key=lambda problem: -problem.status)),
         facts={
-            "nodes": [
-                {
-                    "name": name,
-                    "broker": brokers.get(name),
-                    "container": fact.container.state if fact.container else None,
-                    "answers": fact.answers,
-                }
-                for name, fact in facts.items()
-            ],
+            "nodes": nodes,
             "quorumLeader": leader,
             "partitions": {
                 "total": len(partitions),
-                **{kind: [one.name for one in found] for kind, found in kinds.items()},
+                **{kind: [partition.name for partition in kinds[kind]] for kind in kinds},
                 "moving": list(moving),
             },
             "missing": {
@@ -156,6 +156,12 @@ _critical = partial(Problem, Status.CRITICAL)
 _degraded = partial(Problem, Status.DEGRADED)
 
 
+def _controllers(quorum: Quorum | None) -> list[Problem]:
+    if not quorum:
+        return [_critical("the controllers have no leader: nothing can be changed")]
+    return [_degraded(f"controller {voter} is behind the leader") for voter in quorum.behind]
+
+
 def _nodes(facts: Mapping[str, Fact], brokers: Mapping[str, int], view: View | None) -> Iterator[Problem]:
     if not view:
         yield _critical("no broker answers")
@@ -171,7 +177,7 @@ def _nodes(facts: Mapping[str, Fact], brokers: Mapping[str, int], view: View | N
 
 
 def _silent(facts: Mapping[str, Fact]) -> Iterator[Problem]:
-    """Brokers of somebody else that do not answer."""
+    """Reports the brokers of an existing cluster that do not answer."""
     if not any(fact.answers for fact in facts.values()):
         yield _critical("no broker answers")
     for name, fact in facts.items():
@@ -180,48 +186,51 @@ def _silent(facts: Mapping[str, Fact]) -> Iterator[Problem]:
 
 
 def _few(partitions: Iterable[Partition], brokers: int, stack: str) -> Iterator[Problem]:
-    """Partitions that can do without none of their brokers, and how that is mended."""
+    """Reports partitions with fewer replicas than their min.insync.replicas."""
     few = [partition for partition in partitions if len(partition.replicas) < partition.min_in_sync]
-    least = max((one.min_in_sync for one in few), default=0)
-    way = (
+    least = max((partition.min_in_sync for partition in few), default=0)
+    advice = (
         f"`messaging rebalance --stack {stack} --copies {min(least + 1, brokers)} --execute` gives them more"
     )
     if least > brokers:
         fewer = f"--set min.insync.replicas={brokers}"
-        way = f"`messaging topic config {few[0].topic} --stack {stack} {fewer}` asks for fewer"
+        advice = f"`messaging topic config {few[0].topic} --stack {stack} {fewer}` asks for fewer"
     what = "with fewer replicas than min ISR: each of them is needed"
-    yield from (_degraded(f"{one.text}. {way}") for one in _listed(_degraded, few, what))
+    yield from (_degraded(f"{problem.text}. {advice}") for problem in _listed(_degraded, few, what))
 
 
 def _upgrade(levels: Mapping[str, tuple[int, int]], stack: str) -> Iterator[Problem]:
     if levels:
-        told = ", ".join(f"{name} is {now} and could be {then}" for name, (now, then) in levels.items())
-        way = f"`messaging upgrade-metadata --stack {stack}`"
-        yield _degraded(f"the upgrade is not finished: {told}. Finish it: {way}")
+        text = ", ".join(f"{name} is {now} and could be {then}" for name, (now, then) in levels.items())
+        advice = f"`messaging upgrade-metadata --stack {stack}`"
+        yield _degraded(f"the upgrade is not finished: {text}. Finish it: {advice}")
 
 
 def _registry(schemas: Schemas, topics: Collection[str]) -> Iterator[Problem]:
-    if schemas.silence:
-        yield _critical(f"no schema can be had: {schemas.silence}")
-    elif schemas.keepers and SCHEMAS_TOPIC not in topics:
-        told = f"the topic {SCHEMAS_TOPIC} is missing: the registry answers from memory and takes nothing new"
-        yield _critical(f"{told}. `docker restart {' '.join(schemas.keepers)}` first")
+    if schemas.error:
+        yield _critical(f"schemas are unavailable: {schemas.error}")
+    elif schemas.containers and SCHEMAS_TOPIC not in topics:
+        text = (
+            f"the topic {SCHEMAS_TOPIC} is missing: the registry answers from memory and accepts no schemas"
+        )
+        yield _critical(f"{text}. `docker restart {' '.join(schemas.containers)}` first")
 
 
 def _absent(
-    kind: str, made: AbstractSet[str], wanted: AbstractSet[str], there: AbstractSet[str]
+    kind: str, created: AbstractSet[str], wanted: AbstractSet[str], present: AbstractSet[str]
 ) -> Iterator[Problem]:
-    """What the stack has made and is not there, and what it was to make and has not."""
-    if lost := sorted(made - there):
-        way = "`pulumi refresh`, then `pulumi up`, makes them again, without messages"
-        yield _critical(f"{len(lost)} {kind} of the stack ({some(lost)}) are missing: {way}")
-    if unmade := sorted(wanted - there - made):
-        way = "`pulumi up` makes them"
-        yield _degraded(f"{len(unmade)} {kind} of the stack ({some(unmade)}) are not made: {way}")
+    """Reports topics or subjects that are missing, or that were never created."""
+    if lost := sorted(created - present):
+        advice = "`pulumi refresh`, then `pulumi up`, creates them again, without messages"
+        yield _critical(f"missing: {counted(len(lost), kind)} of the stack ({some(lost)}). {advice}")
+    if pending := sorted(wanted - present - created):
+        advice = "`pulumi up` creates them"
+        yield _degraded(
+            f"not created: {counted(len(pending), kind)} of the stack ({some(pending)}). {advice}"
+        )
 
 
 def _listed(kind: Callable[[str], Problem], partitions: Sequence[Partition], what: str) -> Iterator[Problem]:
     if partitions:
-        yield kind(
-            f"{len(partitions)} partitions {what}: {some([partition.name for partition in partitions])}"
-        )
+        names = [partition.name for partition in partitions]
+        yield kind(f"{counted(len(names), 'partition')} {what}: {some(names)}")

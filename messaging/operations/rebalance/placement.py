@@ -1,4 +1,4 @@
-"""Which brokers each partition should be on: even, spread over racks, with as few moves as possible. Pure."""
+"""Places replicas evenly on brokers and racks, with as few moves as possible. Pure."""
 
 import math
 from collections import Counter
@@ -12,18 +12,18 @@ from messaging.kafka.cluster import Broker
 Key = tuple[str, int]
 
 _APART = 2
-"""Brokers that are only one apart are even."""
-_PLATFORMS_OWN = {
+"""Brokers whose counts differ by less than this are balanced."""
+_INTERNAL = {
     *("__consumer_offsets", "__transaction_state", "__share_group_state", "__remote_log_metadata"),
     *("_schemas", "_schemas-snapshots", "_schemas-events"),
     "_messaging-replays",
 }
-"""What Kafka, the Schema Registry's images and the command line make for themselves."""
+"""Topics that Kafka, the Schema Registry and the command line create for themselves."""
 
 
-def is_platforms_own(topic: str) -> bool:
-    """Whether the platform cannot do without it; others may make topics that begin with ``_``, too."""
-    return topic in _PLATFORMS_OWN
+def is_internal(topic: str) -> bool:
+    """Whether the platform itself needs a topic. Users' topics may begin with ``_``, too."""
+    return topic in _INTERNAL
 
 
 class PlacementError(MessagingError):
@@ -41,7 +41,7 @@ class Move:
 
     @property
     def name(self) -> str:
-        """As Kafka's logs write it."""
+        """The partition's name in Kafka's logs."""
         return f"{self.topic}-{self.number}"
 
     @property
@@ -58,15 +58,13 @@ def plan(
     copies: int = 0,
     grows: Callable[[str], bool] = lambda _: True,
 ) -> list[Move]:
-    """The moves that are needed so that brokers ``without`` partitions hold none, and all others as many.
+    """Returns the moves that empty the brokers in `without`, and balance the others.
 
-    A partition of a topic that ``grows`` gets so many ``copies``, as far as there are brokers, and keeps
-    what it has above that.
+    Each topic that `grows` gets at least `copies` replicas, if there are enough brokers.
     """
-    if strangers := loads(partition.replicas for partition in partitions).keys() - {
-        one.id for one in brokers
-    }:
-        listed = ", ".join(map(str, sorted(strangers)))
+    holders = {broker for partition in partitions for broker in partition.replicas}
+    if offline := holders - {broker.id for broker in brokers}:
+        listed = ", ".join(map(str, sorted(offline)))
         raise PlacementError(f"the brokers {listed} hold replicas and do not serve: `messaging repair` first")
     left = [broker for broker in brokers if broker.id not in without]
     if short := [partition.name for partition in sorted(partitions) if len(partition.replicas) > len(left)]:
@@ -84,12 +82,12 @@ def plan(
 
 
 def loads(replicas: Iterable[Sequence[int]]) -> Counter[int]:
-    """How many replicas each broker has."""
+    """Counts the replicas of each broker."""
     return Counter(broker for replica in replicas for broker in replica)
 
 
 class _Placing:
-    """Replicas on brokers, moved one at a time."""
+    """Moves replicas between brokers, one at a time."""
 
     def __init__(self, brokers: Sequence[Broker], replicas: Iterable[Sequence[int]]) -> None:
         self._racks = {broker.id: broker.rack or f"broker {broker.id}" for broker in brokers}
@@ -106,43 +104,43 @@ class _Placing:
                 chosen = self._best(replicas)
                 replicas.append(chosen)
                 self._load[chosen] += 1
-        # Racks first: what is even already would be moved again for them.
+        # Racks first: spreading over them later would undo the balance.
         for apart in (math.inf, _APART):
             while sum(self._improve(replicas, apart) for replicas in after.values()):
                 pass
         leaders = Counter(replicas[0] for replicas in after.values() if replicas)
-        # What one partition gives may let an earlier one give, too: until nothing is two apart any more.
+        # Changing one leader can allow another change, so repeat until there is none.
         while sum(_lead(replicas, leaders) for replicas in after.values()):
             pass
         return after
 
-    def _move(self, replicas: list[int], giver: int, taker: int) -> None:
-        replicas[replicas.index(giver)] = taker
-        self._load[giver] -= 1
-        self._load[taker] += 1
+    def _move(self, replicas: list[int], source: int, target: int) -> None:
+        replicas[replicas.index(source)] = target
+        self._load[source] -= 1
+        self._load[target] += 1
 
     def _best(self, replicas: Sequence[int]) -> int:
-        """Who takes one more: the broker whose rack has none yet, then the one with the least."""
+        """Chooses a broker for a new replica: first by an unused rack, then by the fewest replicas."""
         taken = {self._racks.get(broker) for broker in replicas}
         free = [broker for broker in self._racks if broker not in replicas]
         return min(free, key=lambda broker: (self._racks[broker] in taken, self._load[broker], broker))
 
     def _improve(self, replicas: list[int], apart: float) -> bool:
-        """Moves one replica to a rack without any, or to a broker that has so many less; whether it did."""
+        """Moves a replica to an unused rack, or to a broker with `apart` fewer; returns whether it did."""
         free = sorted(self._racks.keys() - set(replicas), key=lambda broker: (self._load[broker], broker))
-        # The preferred leader gives last.
-        for giver in sorted(replicas, key=lambda one: (-self._load[one], -replicas.index(one))):
-            others = {self._racks[broker] for broker in replicas if broker != giver}
-            for taker in free:
-                racks = (self._racks[taker] not in others) - (self._racks[giver] not in others)
-                if racks > 0 or (racks == 0 and self._load[giver] - self._load[taker] >= apart):
-                    self._move(replicas, giver, taker)
+        # The preferred leader is moved last.
+        for source in sorted(replicas, key=lambda broker: (-self._load[broker], -replicas.index(broker))):
+            others = {self._racks[broker] for broker in replicas if broker != source}
+            for target in free:
+                racks = (self._racks[target] not in others) - (self._racks[source] not in others)
+                if racks > 0 or (racks == 0 and self._load[source] - self._load[target] >= apart):
+                    self._move(replicas, source, target)
                     return True
         return False
 
 
 def _lead(replicas: list[int], leaders: Counter[int]) -> bool:
-    """Prefers another of a partition's brokers as leader if that one leads two less; whether it did."""
+    """Makes a replica the preferred leader if its broker leads two fewer; returns whether it did."""
     first = replicas[0]
     other = min(replicas, key=lambda broker: (leaders[broker], replicas.index(broker)))
     if leaders[first] - leaders[other] < _APART:

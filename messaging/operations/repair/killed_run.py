@@ -7,37 +7,20 @@ container's data is on its volumes.
 
 import json
 import tempfile
-from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Collection, Mapping
 from typing import Any
 
+from messaging import tokens
+from messaging.operations.repair.plan import CleanUp
 from messaging.stack import pulumi_cli
 from messaging.stack.state import Item
 from messaging.stack.state_hosts import by_provider, host_of
 
-_TOPIC = "kafka:index/topic:Topic"
-_REMOVED = {"docker:index/container:Container": "container", "docker:index/network:Network": "network"}
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class Leftovers:
-    """Existing objects that a killed update was creating."""
-
-    topics: Sequence[str] = ()
-    objects: Sequence[Item] = ()
-    """Containers and networks."""
-
-    @property
-    def steps(self) -> list[str]:
-        """The steps of a repair, as text."""
-        removed = [f"remove the {item.kind} {item.name}, which a killed run left" for item in self.objects]
-        return removed + [
-            f"add the topic {name}, which a killed run left, to the state" for name in self.topics
-        ]
+_REMOVED = {tokens.CONTAINER: "container", tokens.NETWORK: "network"}
 
 
 def unfinished(deployment: Mapping[str, Any]) -> list[Mapping[str, Any]]:
-    """The resources that an update was creating when it was killed, and that no later one has created."""
+    """Returns the resources that a killed update was creating, and that no later update has created."""
     created = {resource["urn"] for resource in deployment.get("resources") or ()}
     operations = deployment.get("pending_operations") or ()
     return [
@@ -47,26 +30,26 @@ def unfinished(deployment: Mapping[str, Any]) -> list[Mapping[str, Any]]:
     ]
 
 
-def leftovers(deployment: Mapping[str, Any], items: Collection[Item], topics: Collection[str]) -> Leftovers:
-    """The unfinished resources that exist, among the stack's Docker objects and the cluster's topics."""
+def leftovers(deployment: Mapping[str, Any], items: Collection[Item], topics: Collection[str]) -> CleanUp:
+    """Finds the unfinished resources among the stack's Docker objects and the cluster's topics."""
     providers = by_provider(deployment.get("resources") or ())
     names = [
         (resource["type"], str(resource["inputs"].get("name")), host_of(resource, providers))
         for resource in unfinished(deployment)
     ]
     removed = {(_REMOVED[token], name, host) for token, name, host in names if token in _REMOVED}
-    return Leftovers(
-        topics=sorted({name for token, name, _ in names if token == _TOPIC}.intersection(topics)),
-        objects=[item for item in items if item.key in removed],
+    return CleanUp(
+        topics=sorted({name for token, name, _ in names if token == tokens.TOPIC}.intersection(topics)),
+        items=[item for item in items if item.key in removed],
     )
 
 
 def with_topics(deployment: Mapping[str, Any], topics: Collection[str]) -> dict[str, Any]:
-    """The state with these unfinished topics, as if the update had completed them."""
+    """Returns the state with these unfinished topics, as if the update had completed them."""
     added = [
         {**resource, "id": resource["inputs"]["name"], "outputs": _outputs(resource["inputs"])}
         for resource in unfinished(deployment)
-        if resource["type"] == _TOPIC and resource["inputs"]["name"] in topics
+        if resource["type"] == tokens.TOPIC and resource["inputs"]["name"] in topics
     ]
     urns = {resource["urn"] for resource in added}
     pending = deployment.get("pending_operations") or ()
@@ -82,7 +65,7 @@ def _outputs(inputs: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def add_topics(stack: str, topics: Collection[str]) -> None:
-    """Adds unfinished topics to the state, and refreshes them."""
+    """Adds unfinished topics to the state."""
     exported = json.loads(pulumi_cli.ask("stack", "export", "--stack", stack))
     exported["deployment"] = with_topics(exported["deployment"], topics)
     with tempfile.NamedTemporaryFile("w", suffix=".json") as file:

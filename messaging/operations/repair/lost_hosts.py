@@ -1,7 +1,6 @@
-"""What a repair has to know of machines and disks that are lost: what begins anew there, and when it may."""
+"""Detects hosts that were replaced by empty machines, and what a repair must do about them."""
 
-import time
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Sequence
 from contextlib import suppress
 
 from messaging import stack_engine
@@ -9,74 +8,60 @@ from messaging.errors import CommandError
 from messaging.kafka import cluster
 from messaging.kafka.availability import NO_LEADER
 from messaging.kafka.protocol import NodeError
-from messaging.naming import data_volume
-from messaging.stack.containers import HEALTHY_SECONDS, PAUSE_SECONDS, StackOnHost
+from messaging.stack.containers import HEALTHY_SECONDS, StackContainers
 from messaging.stack.state import Item, State
 from messaging.stack.state_hosts import KnownHost
 from messaging.stack_engine import Finding, StackEngine
+from messaging.waiting import until
 
 
-def refuse_another_engine(host: StackOnHost, state: State) -> None:
-    """Raises an error if the state has the stack on other Docker engines than those that answer."""
-    replaced_in(host, state, host.items())
-
-
-def replaced_in(host: StackOnHost, state: State, items: Collection[Item]) -> list[KnownHost]:
-    """Hosts that are other machines than before; an error unless they can be taken for replaced ones."""
+def replaced_hosts(containers: StackContainers, state: State, items: Collection[Item]) -> list[KnownHost]:
+    """Returns the hosts that are now empty machines; raises an error for any other change of engine."""
     findings = {}
-    for name in sorted(state.hosts.keys() & host.engines.keys()):
+    for name in sorted(state.hosts.keys() & containers.engines.keys()):
         stored = (item.id for item in state.objects if item.host == name and item.kind == "network")
         engine = StackEngine(
-            owner=host.owner,
+            owner=containers.owner,
             host=name,
-            address=host.engines[name].address,
+            address=containers.engines[name].address,
             id=state.hosts[name].engine,
             network_id=next(stored, ""),
         )
-        there = [item for item in items if item.host == name]
+        objects = [item for item in items if item.host == name]
         findings[engine] = engine.judge(
-            str(host.engines[name].client.info().get("ID", "")),
-            [item.id for item in there if item.kind == "network"],
-            has_objects=bool(there),
+            str(containers.engines[name].client.info().get("ID", "")),
+            [item.id for item in objects if item.kind == "network"],
+            has_objects=bool(objects),
         )
     if refusals := stack_engine.refusals(findings):
         raise CommandError(f"nothing was changed: {'; '.join(refusals)}")
     return [state.hosts[engine.host] for engine, finding in findings.items() if finding is Finding.EMPTY]
 
 
-def done_again(
-    host: StackOnHost, state: State, gone: Iterable[Item], replaced: Iterable[KnownHost]
+def work_to_redo(
+    containers: StackContainers, state: State, missing: Iterable[Item], replaced: Iterable[KnownHost]
 ) -> list[str]:
-    """URNs of what Pulumi takes for done, though it was on volumes or machines that are gone."""
+    """Returns the URNs of resources whose work was on missing volumes or replaced hosts."""
     volumes = {
-        (host.engines[item.host].address, item.name)
-        for item in gone
-        if item.kind == "volume" and item.host in host.engines
+        (containers.engines[item.host].address, item.name)
+        for item in missing
+        if item.kind == "volume" and item.host in containers.engines
     }
-    files = {urn for urn, place in state.files.items() if place in volumes}
+    files = {urn for urn, volume in state.files.items() if volume in volumes}
     return sorted(files.union(*(known.prepared_by for known in replaced)))
 
 
-def wait_for_quorum(host: StackOnHost, state: State, gone: Iterable[Item]) -> None:
-    """Waits until most controllers have everything, if one of the others is to begin with an empty disk.
+def wait_for_quorum(containers: StackContainers, survivors: Sequence[str], majority: int) -> None:
+    """Waits until a majority of the controllers has all metadata."""
 
-    Its vote could otherwise make one the leader that lacks what was agreed.
-    """
-    missing = {item.name for item in gone}
-    voters = state.declared.voters
-    able = {voter for voter in voters if missing.isdisjoint({voter, data_volume(voter)})}
-    is_emptied = any(data_volume(voter) in missing for voter in voters)
-    if not (is_emptied and state.declared.complete and len(able) > len(voters) // 2):
-        return
-    end = time.monotonic() + HEALTHY_SECONDS
-    while True:
+    def is_caught_up() -> bool:
         with suppress(NodeError):
-            quorum = cluster.quorum(host.nodes(broker=False).look()[0])
-            if quorum.leader_id != NO_LEADER and len(quorum.voters) - len(quorum.behind) > len(voters) // 2:
-                return
-        if time.monotonic() > end:
-            raise CommandError(
-                f"nothing was made again: {', '.join(sorted(able))} must have all metadata before another "
-                "controller begins with an empty disk. `messaging health` says what is wrong"
-            )
-        time.sleep(PAUSE_SECONDS)
+            quorum = cluster.quorum(containers.nodes(broker=False).look()[0])
+            return quorum.leader_id != NO_LEADER and len(quorum.voters) - len(quorum.behind) >= majority
+        return False
+
+    if not until(is_caught_up, seconds=HEALTHY_SECONDS):
+        raise CommandError(
+            f"nothing was created: {', '.join(survivors)} must have all metadata before another controller "
+            "starts with an empty disk. `messaging health` says what is wrong"
+        )

@@ -1,11 +1,12 @@
 """What the command line reads of a project: how it and its stacks are called."""
 
 from contextlib import nullcontext
+from pathlib import Path
 
 import pytest
 
 from messaging.errors import CommandError
-from messaging.stack import containers, engines
+from messaging.stack import Stack, engines
 from messaging.stack.project import engine_of, owner_of, runs_elsewhere
 from messaging.stack.state_file import find_project
 
@@ -42,7 +43,7 @@ def test_commands_ask_the_docker_engine_that_the_stack_is_on(project, monkeypatc
     monkeypatch.setattr(containers.options, "stack", "dev")
     for config in ("messaging:docker: { host: 'tcp://10.0.0.7:2375' }", "messaging:environment: dev"):
         (project.folder / "Pulumi.dev.yaml").write_text(f"config:\n  {config}\n")
-        with containers.on_host():
+        with Stack(Path.cwd(), "dev").containers():
             pass
 
     assert asked == ["tcp://10.0.0.7:2375", ""]
@@ -68,5 +69,5 @@ def test_labels_and_files_have_the_last_part_of_a_full_name_and_pulumi_gets_all_
     monkeypatch.setattr(engines, "connected", lambda _: nullcontext())
     monkeypatch.setattr(containers.options, "stack", "team/messaging/dev")
 
-    with containers.on_host() as host:
+    with Stack(Path.cwd(), "dev").containers() as host:
         assert (host.owner.stack, host.stack) == ("dev", "team/messaging/dev")

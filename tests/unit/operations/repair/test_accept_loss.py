@@ -4,17 +4,15 @@ import time
 
 import pytest
 
-from messaging.cli import repair as repairs
-from messaging.cli.repair import mend as mend_stack
 from messaging.errors import CommandError
-from messaging.stack.containers import StackOnHost
-from messaging.stack.declared import Loss
-from messaging.stack.engines import Engine
-from tests.fakes.docker_containers import OWNER
+from messaging.operations.repair import run
+from messaging.operations.repair.loss import Loss
+from messaging.operations.repair.plan import RecreateLostData, WaitForQuorum
 from tests.fakes.lost_kafka import Kafka, state_of
 from tests.fakes.pulumi_cli import CONTAINER, DYNAMIC, TOPIC, VOLUME, resource, step
+from tests.support.repairs import containers_on, names, repair
 
-THINGS = "1 topics (readings) and 1 subjects (readings-value)"
+THINGS = "1 topic (readings) and 1 subject (readings-value)"
 
 
 @pytest.fixture
@@ -40,19 +38,10 @@ def pair(host, pulumi, monkeypatch):
     return kafka
 
 
-def mend(host):
+def restore_broker(host):
     """The pair's second broker is back, with a volume that was made anew."""
     host.have("kafka-2", "broker")
     host.volume_names = ["kafka-1-data", "kafka-2-data"]
-
-
-def on_host(engine):
-    return StackOnHost([Engine(client=engine)], OWNER)
-
-
-def repair(engine, **options):
-    wanted = {"dry_run": False, "accept_loss": False} | options
-    return mend_stack(on_host(engine), **wanted)
 
 
 def test_a_loss_is_told_and_nothing_is_done_without_consent(host, pulumi):
@@ -71,10 +60,9 @@ def test_with_consent_what_is_lost_is_made_again_by_a_fresh_registry(host, pulum
     done = repair(host, accept_loss=True)
 
     assert done == planned
-    assert done[-2:] == [
-        "restart schema-registry-dev, which answers from memory",
-        f"bring back without what is lost: {THINGS}",
-    ]
+    assert done[-1] == RecreateLostData(
+        ["schema-registry-dev"], ("urn:readings", "urn:readings-value"), ["readings"], ("readings-value",)
+    )
     assert [call for call, *_ in host.calls] == ["stop", "start"]
     assert pulumi.commands[2:] == [
         "refresh --yes --skip-preview --target urn:kafka-dev --target urn:kafka-dev-data --stack dev",
@@ -93,11 +81,13 @@ def test_where_others_have_a_copy_a_lost_volume_is_made_again_unasked(host, pulu
     for topic in ("readings", "_schemas"):
         kafka.have(topic, 1, 2, 3, in_sync=(1, 2, 3))
 
-    assert repair(host) == ["make the container kafka-2 again", "make the volume kafka-2-data again"]
+    quorum, recreate = repair(host)
+    assert quorum == WaitForQuorum(["kafka-1", "kafka-3"], majority=2)
+    assert names(recreate) == ["kafka-2", "kafka-2-data"]
     assert pulumi.verbs == ["preview", "refresh", "up"]
 
     kafka.have("by-hand", 2, in_sync=(2,))
-    with pytest.raises(CommandError, match=r"kafka-2-data had the only copy of 1 topics \(by-hand\)"):
+    with pytest.raises(CommandError, match=r"kafka-2-data had the only copy of 1 topic \(by-hand\)"):
         repair(host)
 
     kafka.answers = False
@@ -113,7 +103,7 @@ def test_with_consent_kafka_goes_on_without_what_is_lost(host, pulumi, pair):
     assert pair.calls == []
     pulumi.will_say()
 
-    assert "2 topics (half, readings)" in repair(host, accept_loss=True)[-1]
+    assert repair(host, accept_loss=True)[-1].topics == ["half", "readings"]
     assert pair.calls == [("elect", {("half", 0)})]
     assert pulumi.verbs[1:] == ["preview", "refresh", "up", "refresh", "up"]
 
@@ -123,9 +113,9 @@ def test_what_may_be_on_its_way_is_not_led_by_what_is_left(host, pair, monkeypat
     pair.have("late", 1, 2)
     pair.have("stays", 1)
     pair.have("comes", 1)
-    monkeypatch.setattr(repairs, "LOOK_SECONDS", 0.05)
+    monkeypatch.setattr(run, "POLL_SECONDS", 0.05)
 
-    with repairs._given_up(on_host(host), Loss()):
+    with run._electing(containers_on(host), Loss()):
         pair.have("comes", 1, in_sync=(1,))
         deadline = time.monotonic() + 10
         while not pair.calls and time.monotonic() < deadline:
@@ -135,20 +125,20 @@ def test_what_may_be_on_its_way_is_not_led_by_what_is_left(host, pair, monkeypat
 
 
 def test_an_interrupted_repair_goes_on_though_no_volume_is_missing_any_more(host, pulumi, pair):
-    mend(host)
+    restore_broker(host)
     pair.brokers = (1, 2)
 
-    with pytest.raises(CommandError, match=r"2 partitions of 2 topics \(_schemas, readings\) have no leader"):
+    with pytest.raises(CommandError, match=r"no leader for 2 partitions of 2 topics \(_schemas, readings\)"):
         repair(host)
 
-    assert repair(host, accept_loss=True)[-1].endswith("is lost: 1 topics (readings)")
+    assert repair(host, accept_loss=True)[-1].topics == ["readings"]
     assert pair.calls == [("elect", {("readings", 0), ("_schemas", 0)})]
     assert pulumi.verbs == ["preview", "up", "refresh", "up"]
     assert ("start", "schema-registry-dev") in host.calls
 
 
 def test_a_topic_that_a_killed_run_has_not_created_yet_is_no_loss(host, pulumi, pair):
-    mend(host)
+    restore_broker(host)
     pair.partitions = {}
     known = state_of("kafka-1", "kafka-2", copies=1, voters=1)
     pending = (resource(TOPIC, "readings"),)
@@ -157,7 +147,7 @@ def test_a_topic_that_a_killed_run_has_not_created_yet_is_no_loss(host, pulumi, 
     assert repair(host) == []
 
     pulumi.knows(*known, pending=pending)
-    with pytest.raises(CommandError, match=r"\(readings\) are not there"):
+    with pytest.raises(CommandError, match=r"lacks 1 topic \(readings\)"):
         repair(host)
 
 
@@ -174,7 +164,7 @@ def test_an_interrupted_repair_goes_on_though_the_state_forgot_a_node(host, pulu
 
     done = repair(host, accept_loss=True)
 
-    assert done[:2] == ["make the container kafka-2 again", "make the volume kafka-2-data again"]
+    assert names(done[0].during[-1]) == ["kafka-2", "kafka-2-data"]
     assert pair.calls == []
     assert pulumi.verbs == ["preview", "up", "refresh", "up"]
 

@@ -6,22 +6,23 @@ from contextlib import contextmanager
 import pytest
 from typer.testing import CliRunner
 
-from messaging.cli import health, main
-from messaging.cli.repair import mend, settle
+from messaging.cli import main
 from messaging.docker_engine import NoAnswerError
 from messaging.errors import CommandError, MessagingError
 from messaging.kafka import cluster
 from messaging.kafka.availability import Quorum
 from messaging.kafka.protocol import NodeError
+from messaging.operations.health.report import report
 from messaging.operations.repair import lost_hosts
-from messaging.stack import containers, engines
+from messaging.stack import Stack, containers, engines
 from messaging.stack import project as projects
-from messaging.stack.containers import StackOnHost, on_host
+from messaging.stack.containers import StackContainers
 from messaging.stack.engines import engines_of
 from messaging.stack.state_file import find_project
 from tests.fakes.docker_containers import Engine
 from tests.fakes.lost_kafka import Kafka
 from tests.fakes.pulumi_cli import CONTAINER, DYNAMIC, VOLUME, docker, resource
+from tests.support.repairs import names, repair_containers
 
 PLACES = {"a": "ssh://a", "b": "ssh://b", "c": "ssh://c"}
 
@@ -72,7 +73,6 @@ class Machines:
 def machines(project, pulumi, monkeypatch):
     made = Machines()
     monkeypatch.setattr(engines, "connected", made.connected)
-    monkeypatch.setattr(containers.options, "stack", "dev")
     wanted = json.dumps({name: {"docker": place} for name, place in PLACES.items()})
     (project.folder / "Pulumi.dev.yaml").write_text(f"config:\n  messaging:hosts: {wanted}\n")
     brokers = {str(number): f"kafka-{number}" for number in (1, 2, 3)}
@@ -99,7 +99,11 @@ def silent_kafka(monkeypatch):
     def silence(*_, **__):
         raise NodeError("silence")
 
-    monkeypatch.setattr(StackOnHost, "nodes", silence)
+    monkeypatch.setattr(StackContainers, "nodes", silence)
+
+
+def stack():
+    return Stack(find_project(), "dev")
 
 
 def run(*arguments):
@@ -136,7 +140,7 @@ def test_what_can_be_stopped_is_and_the_host_that_does_not_answer_is_named(machi
     assert isinstance(done.exception, MessagingError)
     assert "host b does not answer: no route" in str(done.exception)
     assert {*json.loads(done.stdout)["stopped"]} == {"page", "kafka-1", "kafka-3"}
-    with pytest.raises(CommandError, match="host b does not answer"), on_host():
+    with pytest.raises(CommandError, match="host b does not answer"), stack().containers():
         pass
 
 
@@ -163,15 +167,13 @@ def test_a_volume_that_a_moved_node_left_behind_is_reclaimed_there_alone(machine
 
 def test_a_host_that_does_not_answer_makes_only_its_own_nodes_unknown(machines, monkeypatch):
     machines.silent = {"b"}
-    monkeypatch.setattr(health, "_disk", lambda *_: None)
     monkeypatch.setattr(
-        StackOnHost,
+        StackContainers,
         "nodes",
         lambda *_, **__: containers.KafkaNodes(ids={"kafka-1": 1, "kafka-3": 3}, containers={}),
     )
 
-    with on_host(partly=True) as host:
-        found = health.report(host)
+    found = report(stack(), stack().connect)
 
     assert "host b does not answer: no route" in str(found.problems)
     assert "repair" not in next(one.text for one in found.problems if "host b" in one.text)
@@ -191,17 +193,19 @@ def kafka(machines, monkeypatch):
 
 
 def repair():
-    with on_host(partly=True) as host:
-        return mend(host, dry_run=False, accept_loss=False)
+    with stack().containers(partly=True) as host:
+        return repair_containers(host)
 
 
 def test_an_empty_machine_in_place_of_a_lost_one_gets_all_again(machines, pulumi, kafka):
     machines.lose("b")
 
-    assert repair() == [
-        "make the container kafka-2 again on host b",
-        "make the volume kafka-2-data again on host b",
-        "make the volume names again on host b",
+    recreate = repair()[-1]
+
+    assert [(item.name, item.host) for item in recreate.items] == [
+        ("kafka-2", "b"),
+        ("kafka-2-data", "b"),
+        ("names", "b"),
     ]
     preview, refresh, update = pulumi.commands
     assert preview == "preview --json --replace urn:check-b --replace urn:names-b --stack dev"
@@ -236,8 +240,8 @@ def test_what_a_killed_run_left_is_removed_on_its_host_alone(machines, pulumi):
     state = [resource for name in PLACES for resource in of_host(name)]
     pulumi.knows(*state, pending=[network | {"provider": "urn:provider-c::id"}])
 
-    with on_host() as host:
-        assert settle(host, dry_run=False) == ["remove the network network, which a killed run left"]
+    with stack().containers() as host:
+        assert [names(step) for step in repair_containers(host)] == [["network"]]
 
     assert machines.calls == [("remove network", "network")]
 

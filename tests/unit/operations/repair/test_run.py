@@ -2,13 +2,12 @@
 
 import pytest
 
-from messaging.cli.repair import mend as mend_stack
 from messaging.errors import CommandError
+from messaging.operations.repair.plan import Start
 from messaging.stack import containers
-from messaging.stack.containers import StackOnHost
-from messaging.stack.engines import Engine
-from tests.fakes.docker_containers import OWNER, STOPPED
+from tests.fakes.docker_containers import STOPPED
 from tests.fakes.pulumi_cli import CONTAINER, DYNAMIC, docker, step
+from tests.support.repairs import names, repair
 
 
 @pytest.fixture
@@ -27,23 +26,18 @@ def host(engine, pulumi, monkeypatch):
     return engine
 
 
-def repair(engine, *, dry_run=False):
-    on_host = StackOnHost([Engine(client=engine)], OWNER)
-    return mend_stack(on_host, dry_run=dry_run, accept_loss=False)
-
-
 def test_what_is_only_stopped_is_started_without_pulumi(host, pulumi):
     assert repair(host) == []
     host.states["kafka-2"] = STOPPED
 
-    assert repair(host) == ["start kafka-2 (exited)"]
+    assert repair(host) == [Start({"kafka-2": "exited"}, wait=True)]
     assert (host.calls, pulumi.commands) == ([("start", "kafka-2")], [])
 
 
 def test_what_is_gone_is_told_to_the_state_alone_and_made_again(host, pulumi):
     host.lose("schema-registry-dev")
 
-    assert repair(host) == ["make the container schema-registry-dev again"]
+    assert [names(step) for step in repair(host)] == [["schema-registry-dev"]]
     assert pulumi.commands == [
         "preview --json --stack dev",
         "refresh --yes --skip-preview --target urn:schema-registry-dev --stack dev",

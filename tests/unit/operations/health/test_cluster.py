@@ -61,10 +61,10 @@ def test_a_cluster_that_lacks_nothing_is_healthy():
     [
         (facts(up(), up(), DOWN), Status.DEGRADED, "kafka-3 is exited: `messaging repair`"),
         (facts(up(), up(), replace(up(), view="silence")), Status.DEGRADED, "kafka-3 runs but does not"),
-        (facts(*[up(view(1, 2))] * 3), Status.DEGRADED, "1 partitions at min ISR: no broker"),
+        (facts(*[up(view(1, 2))] * 3), Status.DEGRADED, "1 partition at min ISR: no broker"),
         (facts(*[up(view(1, 2, brokers=(1, 2)))] * 3), Status.DEGRADED, "kafka-3 has not joined the cluster"),
-        (facts(*[up(view(1))] * 3), Status.CRITICAL, "1 partitions below min ISR"),
-        (facts(*[up(view(leader=-1))] * 3), Status.CRITICAL, "1 partitions without a leader: orders-0"),
+        (facts(*[up(view(1))] * 3), Status.CRITICAL, "1 partition below min ISR"),
+        (facts(*[up(view(leader=-1))] * 3), Status.CRITICAL, "1 partition without a leader: orders-0"),
         (facts(DOWN, DOWN, DOWN), Status.CRITICAL, "no broker answers"),
         (
             facts(*[replace(up(), quorum=replace(QUORUM, leader_id=NO_LEADER))] * 3),
@@ -165,31 +165,31 @@ def test_a_cluster_with_all_that_the_stack_declares_is_healthy():
 @pytest.mark.parametrize(
     ("topics", "schemas", "status", "words"),
     [
-        (("returns",), ALL_SUBJECTS, Status.CRITICAL, "1 topics of the stack (orders) are missing"),
-        (("orders",), ALL_SUBJECTS, Status.DEGRADED, "1 topics of the stack (returns) are not made"),
+        (("returns",), ALL_SUBJECTS, Status.CRITICAL, "missing: 1 topic of the stack (orders)"),
+        (("orders",), ALL_SUBJECTS, Status.DEGRADED, "not created: 1 topic of the stack (returns)"),
         (
             ("orders", "returns"),
             Schemas(subjects=frozenset({"returns-value"})),
             Status.CRITICAL,
-            "1 subjects of the stack (orders-value) are missing: `pulumi refresh`",
+            "missing: 1 subject of the stack (orders-value). `pulumi refresh`",
         ),
         (
             ("orders", "returns"),
             Schemas(subjects=frozenset({"orders-value"})),
             Status.DEGRADED,
-            "1 subjects of the stack (returns-value) are not made: `pulumi up`",
+            "not created: 1 subject of the stack (returns-value). `pulumi up`",
         ),
         (
             ("orders", "returns"),
-            replace(ALL_SUBJECTS, keepers=("schema-registry-dev",)),
+            replace(ALL_SUBJECTS, containers=("schema-registry-dev",)),
             Status.CRITICAL,
-            "answers from memory and takes nothing new. `docker restart schema-registry-dev`",
+            "answers from memory and accepts no schemas. `docker restart schema-registry-dev`",
         ),
         (
             ("orders", "returns"),
-            Schemas(silence="no answer"),
+            Schemas(error="no answer"),
             Status.CRITICAL,
-            "no schema can be had: no answer",
+            "schemas are unavailable: no answer",
         ),
     ],
 )

@@ -2,12 +2,12 @@
 
 import pytest
 
-from messaging.cli import rebalance
 from messaging.kafka import cluster
 from messaging.kafka.availability import Partition
 from messaging.kafka.cluster import Broker, View
 from messaging.kafka.protocol import Address
 from messaging.kafka.roll import Container
+from messaging.operations.rebalance import moves as rebalance
 from messaging.stack.containers import KafkaNodes
 
 RATE = {"leader.replication.throttled.rate": "7", "follower.replication.throttled.rate": "7"}

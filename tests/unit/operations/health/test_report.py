@@ -4,29 +4,32 @@ import re
 
 import pytest
 
-from messaging.cli import health
-from messaging.cli.health import finish, released_levels
+from messaging.cli.health import EXIT_CODES
 from messaging.errors import CommandError
 from messaging.kafka import cluster
 from messaging.kafka.cluster import Features
 from messaging.kafka.protocol import Address, NodeError
-from messaging.stack.containers import KafkaNodes, StackOnHost
+from messaging.operations.health import report as health
+from messaging.operations.upgrade import finish, released_levels
+from messaging.stack import Stack
+from messaging.stack.containers import KafkaNodes, StackContainers
 from messaging.stack.engines import Engine
 from tests.fakes.docker_containers import OWNER, STOPPED
 from tests.fakes.pulumi_cli import CONTAINER, DYNAMIC, docker, resource
 
 
-@pytest.fixture(autouse=True)
-def _no_disk(monkeypatch):
-    monkeypatch.setattr(health, "_disk", lambda *_: None)
-
-
 @pytest.fixture
-def report(engine, project, capsys):
-    return lambda: (
-        health.report(StackOnHost([Engine(client=engine)], OWNER)),
-        capsys.readouterr().err.strip(),
-    )
+def report(engine, project, caplog):
+    """Returns the report, and what was logged."""
+
+    def ask():
+        caplog.clear()
+        stack = Stack(project.folder, "dev")
+        with caplog.at_level("INFO", "messaging.operations"):
+            result = health.own_cluster(stack, StackContainers([Engine(client=engine)], OWNER), stack.connect)
+        return result, "\n".join(caplog.messages).strip()
+
+    return ask
 
 
 def test_health_misses_the_nodes_and_subjects_that_the_state_knows(report, engine, pulumi, registry):
@@ -37,8 +40,8 @@ def test_health_misses_the_nodes_and_subjects_that_the_state_knows(report, engin
 
     found, told = report()
 
-    assert health.EXIT_CODES[found.status] == 4
-    assert "kafka-dev: missing" in list(health.lines(found))
+    assert EXIT_CODES[found.status] == 4
+    assert "kafka-dev: missing" in found.summary
     assert (found.facts["missing"]["subjects"], told) == (["readings-value"], "")
 
     pulumi.knows(broker, resource(f"{DYNAMIC}:Subject", "a", **subject, registryUser="ops"))
@@ -48,13 +51,13 @@ def test_health_misses_the_nodes_and_subjects_that_the_state_knows(report, engin
 def test_a_platform_that_was_stopped_is_told_to_be_so_and_how_it_starts(report, engine, pulumi, monkeypatch):
     pulumi.knows(docker(CONTAINER, "kafka-dev", "broker"))
     silent = KafkaNodes(ids={"kafka-dev": 1}, containers={})
-    monkeypatch.setattr(StackOnHost, "nodes", lambda *_, **__: silent)
+    monkeypatch.setattr(StackContainers, "nodes", lambda *_, **__: silent)
     own = [name for name in engine.states if name != "other-kafka"]
     engine.states |= dict.fromkeys(own, STOPPED)
 
     found, _ = report()
 
-    assert health.EXIT_CODES[found.status] == 4
+    assert EXIT_CODES[found.status] == 4
     (problem,) = found.problems
     assert "`messaging start --stack dev`" in problem.text
 
@@ -65,10 +68,10 @@ def test_a_platform_that_was_stopped_is_told_to_be_so_and_how_it_starts(report, 
 @pytest.mark.parametrize(
     ("refusal", "reason"), [("", "Pulumi knows no stack dev"), ("no access", "no access")]
 )
-def test_health_says_where_it_can_miss_nothing(report, engine, pulumi, monkeypatch, refusal, reason):
+def test_health_says_where_it_can_miss_nothing(report, pulumi, monkeypatch, refusal, reason):
     if refusal:
         pulumi.refuses(refusal)
-    monkeypatch.setattr(StackOnHost, "nodes", lambda *_, **__: NOBODY)
+    monkeypatch.setattr(StackContainers, "nodes", lambda *_, **__: NOBODY)
 
     told = report()[1]
 
@@ -150,7 +153,7 @@ def test_health_says_that_it_cannot_see_an_unfinished_upgrade(report, monkeypatc
         raise CommandError("kafka-dev says nothing")
 
     monkeypatch.setattr(health, "released_levels", silent)
-    monkeypatch.setattr(StackOnHost, "nodes", lambda *_, **__: NOBODY)
+    monkeypatch.setattr(StackContainers, "nodes", lambda *_, **__: NOBODY)
 
     assert "kafka-dev says nothing" in report()[1]
 

@@ -7,16 +7,22 @@ import pytest
 
 from messaging.errors import CommandError
 from messaging.stack import containers
-from messaging.stack.containers import StackOnHost
+from messaging.stack.containers import StackContainers
 from messaging.stack.engines import Engine
+from tests.fakes import docker_containers
 from tests.fakes.docker_containers import OWNER, PAUSED, STOPPED
 from tests.fakes.pulumi_cli import CONTAINER, docker
 
 
 @pytest.fixture
+def engine():
+    return docker_containers.Engine()
+
+
+@pytest.fixture
 def on_host(engine, pulumi):
     pulumi.knows(docker(CONTAINER, "kafka-dev", "broker"))
-    return StackOnHost([Engine(client=engine)], OWNER)
+    return StackContainers([Engine(client=engine)], OWNER)
 
 
 def test_brokers_stop_last_with_their_own_grace_and_start_first(on_host, engine):
@@ -24,7 +30,7 @@ def test_brokers_stop_last_with_their_own_grace_and_start_first(on_host, engine)
 
     assert on_host.stop() == names
     assert on_host.stop() == [], "what is stopped already is left alone"
-    on_host.start()
+    on_host.start(names)
 
     stopped = [("stop", name, "45") for name in names]
     assert engine.calls == stopped + [("start", name) for name in reversed(names)]
@@ -35,7 +41,7 @@ def test_brokers_stop_last_with_their_own_grace_and_start_first(on_host, engine)
     "act",
     [
         lambda host: host.stop(),
-        lambda host: host.start(),
+        lambda host: host.start(["kafka-ui-dev"]),
         lambda host: host.restart(["kafka-dev"]),
     ],
     ids=["stop", "start", "restart"],
@@ -72,19 +78,19 @@ def test_who_has_no_vote_stops_first_then_who_leads_most_then_the_rest_at_once(o
 
     monkeypatch.setattr(engine, "stop", together)
     nodes = SimpleNamespace(leads=lambda: {"kafka-3": 9, "kafka-dev": 2, "kafka-2": 1})
-    monkeypatch.setattr(StackOnHost, "nodes", lambda _: nodes)
+    monkeypatch.setattr(StackContainers, "nodes", lambda _: nodes)
 
     assert on_host.stop()[2:] == ["kafka-4", "kafka-3", "kafka-dev", "kafka-2"]
 
 
-def test_nodes_that_need_each_other_are_all_woken_before_any_is_waited_for(on_host, engine, monkeypatch):
+def test_nodes_that_need_each_other_are_all_started_before_any_is_waited_for(on_host, engine, monkeypatch):
     monkeypatch.setattr(containers, "HEALTHY_SECONDS", 0.0)
     for name, role in (("kafka-1", "broker"), ("kafka-controller-1", "controller")):
         engine.have(name, role, STOPPED)
     engine.quorum = {"kafka-1", "kafka-controller-1"}
     engine.states["schema-registry-dev"] = PAUSED
 
-    on_host.wake(["schema-registry-dev", "kafka-1", "kafka-controller-1"])
+    on_host.start(["schema-registry-dev", "kafka-1", "kafka-controller-1"])
 
     assert engine.calls == [
         ("start", "kafka-controller-1"),
@@ -123,4 +129,6 @@ def test_containers_of_a_role_that_is_not_known_here_stop_first_and_start_last(o
     engine.have("connect", "kafka-connect")
 
     assert on_host.stop()[0] == "connect"
-    assert on_host.start()[-1] == "connect"
+    assert list(on_host.states())[-1] == "connect"
+    on_host.start(on_host.states())
+    assert engine.calls[-1] == ("start", "connect")

@@ -4,13 +4,10 @@ import json
 
 import pytest
 
-from messaging.cli.repair import settle
 from messaging.operations.repair import killed_run
-from messaging.stack.containers import StackOnHost
-from messaging.stack.engines import Engine
-from tests.fakes.docker_containers import OWNER
 from tests.fakes.lost_kafka import Kafka
 from tests.fakes.pulumi_cli import CONTAINER, TOPIC, docker, resource
+from tests.support.repairs import names, repair
 
 
 @pytest.fixture
@@ -27,19 +24,12 @@ def killed(engine, pulumi, monkeypatch):
     return engine
 
 
-def repair(engine, *, dry_run=False):
-    return settle(StackOnHost([Engine(client=engine)], OWNER), dry_run=dry_run)
-
-
 def test_a_topic_is_added_to_the_state_and_a_container_removed(killed, pulumi):
-    expected = [
-        "remove the container kafka-ui-dev, which a killed run left",
-        "add the topic readings, which a killed run left, to the state",
-    ]
-    assert repair(killed, dry_run=True) == expected
+    (planned,) = repair(killed, dry_run=True)
+    assert (names(planned), planned.topics) == (["kafka-ui-dev"], ["readings"])
     assert (killed.calls, pulumi.commands) == ([], [])
 
-    assert repair(killed) == expected
+    assert repair(killed) == [planned]
 
     assert [call[:2] for call in killed.calls] == [("stop", "kafka-ui-dev"), ("remove", "kafka-ui-dev")]
     assert [command.partition(" --file")[0] for command in pulumi.commands] == ["stack import"]

@@ -1,4 +1,4 @@
-"""What a state declares, and what of it is lost with volumes."""
+"""Which data is lost with volumes."""
 
 from dataclasses import replace
 
@@ -6,10 +6,9 @@ import pytest
 
 from messaging.kafka.availability import NO_BROKER, Partition
 from messaging.kafka.cluster import Broker, View
-from messaging.stack import declared
-from messaging.stack.declared import NOTHING, Loss, lost
+from messaging.operations.repair.loss import Loss, assess
+from messaging.stack.declared import NOTHING
 
-DYNAMIC = "pulumi-python:dynamic/messaging"
 PLATFORM = replace(
     NOTHING,
     topics={"readings": 3, "scratch": 1},
@@ -37,43 +36,6 @@ def view(**in_sync):
     return seen(*(partition(topic, in_sync=left) for topic, left in in_sync.items()))
 
 
-def resource(kind, **inputs):
-    return {"type": kind, "urn": f"urn:{kind}", "inputs": inputs}
-
-
-def test_a_state_says_what_was_made_and_what_was_to_be_made():
-    topic = resource("kafka:index/topic:Topic", name="readings", replicationFactor=3.0)
-    subject = resource(
-        f"{DYNAMIC}:Subject", subject="readings-value", registryUrl="http://r", registryUser="u"
-    )
-    found = declared.read(
-        [
-            topic,
-            subject,
-            {**resource("kafka:index/topic:Topic", name="old"), "delete": True},
-            resource(
-                f"{DYNAMIC}:ClusterIdentity",
-                topics={"readings": {}, "events": {}},
-                brokers={"1": "kafka-1"},
-                voters=["1@kafka-1:9093"],
-            ),
-            resource(
-                f"{DYNAMIC}:CatalogueCheck", subjects={"events-value": "digest"}, registryUrl="http://r"
-            ),
-        ]
-    )
-
-    assert found.topics == {"readings": 3}
-    assert found.wanted_topics == {"readings", "events"}
-    assert found.subjects == {"readings-value"}
-    assert found.wanted_subjects == {"readings-value", "events-value"}
-    assert (found.registry, found.registry_user) == ("http://r", "u")
-    assert found.brokers == {1: "kafka-1"}
-    assert found.voters == {"kafka-1"}
-    assert found.urns == (topic["urn"], subject["urn"])
-    assert found.nodes == {"kafka-1"}
-
-
 @pytest.mark.parametrize(
     ("volumes", "seen", "topics", "subjects"),
     [
@@ -89,10 +51,10 @@ def test_a_state_says_what_was_made_and_what_was_to_be_made():
 def test_lost_is_what_has_no_copy_elsewhere_and_all_with_the_memory_of_the_quorum(
     volumes, seen, topics, subjects
 ):
-    found = lost(PLATFORM, volumes, *seen, keeps_schemas=True)
+    found = assess(PLATFORM, volumes, *seen, keeps_schemas=True)
 
     assert (found.topics, found.subjects) == (topics, subjects)
-    assert found.goes == bool(topics or subjects)
+    assert found.is_new == bool(topics or subjects)
 
 
 @pytest.mark.parametrize(
@@ -121,9 +83,9 @@ def test_where_nobody_is_in_sync_any_more_it_counts_who_may_have_had_everything(
 ):
     found = seen(partition("readings", leader=NO_BROKER, replicas=replicas), eligible=eligible)
 
-    loss = lost(PLATFORM, ["kafka-2-data"], *found, keeps_schemas=True)
+    loss = assess(PLATFORM, ["kafka-2-data"], *found, keeps_schemas=True)
 
-    assert loss.goes == is_lost
+    assert loss.is_new == is_lost
     assert loss.topics == (("readings",) if is_lost else ())
     assert loss.partitions == ({("readings", 0)} if is_lost else frozenset())
 
@@ -131,10 +93,10 @@ def test_where_nobody_is_in_sync_any_more_it_counts_who_may_have_had_everything(
 def test_without_a_broker_that_answers_nobody_knows_what_was_only_there():
     copied = replace(PLATFORM, topics={"readings": 3})
 
-    assert lost(copied, ["kafka-2-data"], *SILENCE, keeps_schemas=True).unsure
-    assert lost(copied, ["kafka-2-data"], *SILENCE, keeps_schemas=True)
-    assert not lost(copied, ["kafka-2-data"], *view(readings=(1, 3)), keeps_schemas=True).goes
-    assert lost(copied, [], *SILENCE, keeps_schemas=True) == Loss()
+    assert assess(copied, ["kafka-2-data"], *SILENCE, keeps_schemas=True).unsure
+    assert assess(copied, ["kafka-2-data"], *SILENCE, keeps_schemas=True)
+    assert not assess(copied, ["kafka-2-data"], *view(readings=(1, 3)), keeps_schemas=True).is_new
+    assert assess(copied, [], *SILENCE, keeps_schemas=True) == Loss()
 
 
 SERVED = partition("readings", in_sync=(1, 2, 3))
@@ -150,7 +112,7 @@ WANTED = replace(PLATFORM, wanted_topics=frozenset({"readings", "scratch"}))
         (seen(SERVED, SCHEMAS), Loss(missing_topics=("scratch",))),
         (
             seen(SERVED, SCHEMAS, partition("scratch", leader=NO_BROKER, replicas=(1,))),
-            Loss(unled=frozenset({("scratch", 0)})),
+            Loss(leaderless=frozenset({("scratch", 0)})),
         ),
         (seen(SERVED, SCHEMAS, partition("scratch", leader=NO_BROKER, replicas=(2,))), Loss()),
     ],
@@ -162,15 +124,15 @@ WANTED = replace(PLATFORM, wanted_topics=frozenset({"readings", "scratch"}))
     ],
 )
 def test_what_an_earlier_loss_has_left_shows_without_a_missing_volume(found, expected):
-    assert lost(WANTED, [], *found, keeps_schemas=True) == expected
+    assert assess(WANTED, [], *found, keeps_schemas=True) == expected
 
 
 def test_subjects_of_a_registry_elsewhere_are_not_lost():
-    assert not lost(PLATFORM, ["kafka-2-data"], *view(_schemas=(2,)), keeps_schemas=False).subjects
+    assert not assess(PLATFORM, ["kafka-2-data"], *view(_schemas=(2,)), keeps_schemas=False).subjects
 
 
 @pytest.mark.parametrize("complete", [True, False])
 def test_a_cluster_without_declared_topics_loses_something_once_it_was_complete(*, complete):
     bare = replace(PLATFORM, topics={}, subjects=frozenset(), complete=complete)
 
-    assert bool(lost(bare, ["kafka-1-data", "kafka-2-data"], *SILENCE, keeps_schemas=True)) == complete
+    assert bool(assess(bare, ["kafka-1-data", "kafka-2-data"], *SILENCE, keeps_schemas=True)) == complete

@@ -1,0 +1,132 @@
+"""Works out which data is lost with missing volumes, and describes it. Pure."""
+
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, replace
+
+from messaging.kafka.availability import NO_BROKER, Partition
+from messaging.kafka.cluster import View
+from messaging.naming import data_volume
+from messaging.stack.declared import SCHEMAS_TOPIC, Declared
+from messaging.text import counted, some
+
+Key = tuple[str, int]
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Loss:
+    """Data that a repair cannot restore: it was on missing volumes, or was lost earlier."""
+
+    volumes: tuple[str, ...] = ()
+    brokers: frozenset[int] = frozenset()
+    unsure: bool = False
+    """Whether more may be lost: no broker answers, or most controllers have lost their metadata."""
+    partitions: frozenset[Key] = frozenset()
+    """Partitions whose only complete replica was on the volumes, including internal ones."""
+    topics: tuple[str, ...] = ()
+    subjects: tuple[str, ...] = ()
+    leaderless: frozenset[Key] = frozenset()
+    """Partitions without an eligible leader, although all their brokers run."""
+    missing_topics: tuple[str, ...] = ()
+
+    @property
+    def is_new(self) -> bool:
+        """Whether data is lost, or may be, with the volumes that are missing now."""
+        return bool(self.unsure or self.partitions or self.topics or self.subjects)
+
+    def __bool__(self) -> bool:
+        """Whether anything is lost."""
+        return bool(self.is_new or self.leaderless or self.missing_topics)
+
+
+def assess(
+    declared: Declared,
+    volumes: Collection[str],
+    view: View | None,
+    eligible: Mapping[Key, Collection[int]],
+    *,
+    keeps_schemas: bool,
+) -> Loss:
+    """Returns the data whose only copy was on these missing volumes, and what an earlier loss has left.
+
+    Without a `view`, a topic counts as lost if all its replicas may have been there. `eligible` has Kafka's
+    eligible leader replicas. `keeps_schemas` says whether this cluster stores the subjects.
+    """
+    owners = {data_volume(name): name for name in declared.nodes}
+    nodes = {owners[volume] for volume in volumes if volume in owners}
+    brokers = frozenset(broker for broker, name in declared.brokers.items() if name in nodes)
+    loss = Loss(volumes=tuple(sorted(owners.keys() & set(volumes))), brokers=brokers)
+    schemas = tuple(sorted(declared.subjects)) if keeps_schemas else ()
+    # If most controllers lose their metadata, Kafka forgets all topics, even those whose records survive.
+    forgets = declared.complete and len(declared.voters & nodes) > (len(declared.voters) - 1) // 2
+    if forgets or view is None:
+        topics = sorted(name for name, copies in declared.topics.items() if forgets or copies <= len(brokers))
+        unsure = declared.complete and (forgets or bool(brokers))
+        return replace(
+            loss, unsure=unsure, topics=tuple(topics), subjects=schemas if topics or forgets else ()
+        )
+    partitions = {(partition.topic, partition.number): partition for partition in view.partitions}
+    lost = frozenset(key for key in partitions if _is_lost(partitions[key], brokers, eligible.get(key, ())))
+    lost_topics = {topic for topic, _ in lost}
+    return replace(
+        loss,
+        partitions=lost,
+        topics=tuple(sorted(lost_topics - {SCHEMAS_TOPIC})),
+        subjects=schemas if SCHEMAS_TOPIC in lost_topics else (),
+        leaderless=leaderless(view),
+        missing_topics=tuple(sorted(declared.wanted_topics - {topic for topic, _ in partitions})),
+    )
+
+
+def _is_lost(partition: Partition, brokers: Collection[int], eligible: Collection[int]) -> bool:
+    """Whether no other broker has all acknowledged messages."""
+    if holders := {*(partition.in_sync or eligible)}:
+        return holders.issubset(brokers)
+    # Kafka empties the ISR when its last member goes, so any replica may have been the complete one.
+    return not set(brokers).isdisjoint(partition.replicas)
+
+
+def leaderless(view: View) -> frozenset[Key]:
+    """Returns the partitions without an eligible leader, although all their brokers run."""
+    return frozenset(
+        (partition.topic, partition.number)
+        for partition in view.partitions
+        if partition.leader == NO_BROKER
+        and not partition.in_sync
+        and view.broker_ids >= {*partition.replicas}
+    )
+
+
+def electable(view: View, *, emptied: Collection[int]) -> set[Key]:
+    """Returns the offline partitions whose surviving replicas, or else all replicas, are running."""
+    return {
+        (partition.topic, partition.number)
+        for partition in view.partitions
+        if partition.leader == NO_BROKER
+        and view.broker_ids.issuperset(set(partition.replicas) - set(emptied) or partition.replicas)
+    }
+
+
+def explain(loss: Loss, stack: str) -> str:
+    """Says what is lost, and what the user can do."""
+    problems, advice = [], []
+    if loss.is_new:
+        more = ", and maybe more: start the stopped nodes to find out" if loss.unsure else ""
+        data = summary(loss.topics, loss.subjects)
+        problems.append(f"{' and '.join(loss.volumes)} had the only copy of {data}{more}")
+        advice.append("Restore it from a backup and run the repair again")
+    if loss.leaderless:
+        topics = summary(sorted({topic for topic, _ in loss.leaderless}))
+        problems.append(f"there is no leader for {counted(len(loss.leaderless), 'partition')} of {topics}")
+        advice.append("Kafka may still elect the last leader, which takes up to five minutes")
+    if loss.missing_topics:
+        problems.append(f"Kafka lacks {summary(loss.missing_topics)}")
+    accept = f"`messaging repair --accept-loss --stack {stack}`"
+    advice.append(f"Or accept the loss: {accept} creates the topics again, empty, and registers the subjects")
+    return ". ".join(("; ".join(problems), *advice))
+
+
+def summary(topics: Sequence[str], subjects: Sequence[str] = ()) -> str:
+    """Counts and names topics and subjects."""
+    kinds = (("topic", topics), ("subject", subjects))
+    text = " and ".join(f"{counted(len(names), kind)} ({some(names)})" for kind, names in kinds if names)
+    return text or "data that the stack does not declare"

@@ -1,0 +1,133 @@
+"""Plans a repair as a list of steps, which `--dry-run` prints and a run applies. Pure."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+
+from messaging.errors import CommandError
+from messaging.naming import BROKER, CONTROLLER, SCHEMA_REGISTRY, data_volume
+from messaging.operations.repair.loss import Loss, explain, summary
+from messaging.stack.declared import SCHEMAS_TOPIC
+from messaging.stack.state import Item, State
+
+
+class Step:
+    """One action of a repair."""
+
+
+@dataclass(frozen=True)
+class CleanUp(Step):
+    """Removes the containers and networks that a killed run left, and adds its topics to the state."""
+
+    items: Sequence[Item]
+    topics: Sequence[str]
+
+
+@dataclass(frozen=True)
+class Start(Step):
+    """Starts containers, given with their status. With `wait`, it waits until they are healthy."""
+
+    statuses: Mapping[str, str]
+    wait: bool
+
+
+@dataclass(frozen=True)
+class WaitForQuorum(Step):
+    """Waits until a majority of controllers has all metadata, as an empty one could elect a stale leader."""
+
+    survivors: Sequence[str]
+    majority: int
+
+
+@dataclass(frozen=True)
+class Recreate(Step):
+    """Refreshes missing Docker objects and runs `pulumi up`, which also replaces the URNs in `redo`."""
+
+    items: Sequence[Item]
+    redo: Sequence[str] = ()
+
+
+@dataclass(frozen=True)
+class ElectLeaders(Step):
+    """Elects unclean leaders for lost partitions `during` other steps, which cannot end without them."""
+
+    loss: Loss
+    during: Sequence[Step]
+
+
+@dataclass(frozen=True)
+class WaitUntilHealthy(Step):
+    """Waits for the health checks of containers."""
+
+    names: Sequence[str]
+
+
+@dataclass(frozen=True)
+class RecreateLostData(Step):
+    """Restarts the Schema Registries, refreshes all that Kafka holds (`urns`), and runs `pulumi up`."""
+
+    registries: Sequence[str]
+    urns: Sequence[str]
+    topics: Sequence[str]
+    subjects: Sequence[str]
+
+
+@dataclass(frozen=True, kw_only=True)
+class Damage:
+    """How a stack differs from its state."""
+
+    stack: str
+    stopped: Mapping[str, str]
+    """Docker's status of each container that does not run."""
+    missing: Sequence[Item]
+    redo: Sequence[str]
+    """URNs of resources whose work was on missing volumes or replaced hosts."""
+    loss: Loss
+
+
+def plan_repair(state: State, damage: Damage, *, accept_loss: bool = False) -> list[Step]:
+    """Returns the steps that undo the damage; raises an error if data is lost and that is not accepted."""
+    stopped, missing, loss = damage.stopped, damage.missing, damage.loss
+    # An earlier loss is no reason not to restore the rest.
+    is_restorable = stopped or any(item.urn for item in missing)
+    if not accept_loss and (loss.is_new or (loss and not is_restorable)):
+        raise CommandError(f"nothing was repaired: {explain(loss, damage.stack)}")
+    # A stopped node may need a missing one for a quorum, and cannot get healthy before that one is back.
+    lacks_nodes = any(item.role in {BROKER, CONTROLLER} for item in missing)
+    start = [Start(stopped, wait=not lacks_nodes)] if stopped else []
+    wait = [WaitUntilHealthy([*stopped])] if stopped and lacks_nodes else []
+    recreate = Recreate(missing, damage.redo)
+    if not accept_loss:
+        return [*start, *_quorum(state, missing), *([recreate] if missing else []), *wait]
+    # These steps are planned even if nothing is missing, so that they complete an interrupted repair.
+    topics = {*loss.topics, *loss.missing_topics, *(topic for topic, _ in loss.leaderless)} - {SCHEMAS_TOPIC}
+    registries = state.names("container", SCHEMA_REGISTRY)
+    data = RecreateLostData(registries, state.declared.urns, sorted(topics), loss.subjects)
+    return [ElectLeaders(loss, during=[*start, recreate]), *wait, data]
+
+
+def _quorum(state: State, missing: Sequence[Item]) -> Iterator[WaitForQuorum]:
+    names, voters = {item.name for item in missing}, state.declared.voters
+    survivors = sorted(voter for voter in voters if names.isdisjoint({voter, data_volume(voter)}))
+    majority = len(voters) // 2 + 1
+    is_emptied = any(data_volume(voter) in names for voter in voters)
+    if is_emptied and state.declared.complete and len(survivors) >= majority:
+        yield WaitForQuorum(survivors, majority)
+
+
+def describe(*steps: Step) -> Iterator[str]:
+    """Yields a line for each change that the steps make."""
+    for step in steps:
+        match step:
+            case CleanUp(items, topics):
+                yield from (f"remove the {item.kind} {item.name}, which a killed run left" for item in items)
+                yield from (f"add the topic {name}, which a killed run left, to the state" for name in topics)
+            case Start(statuses):
+                yield from (f"start {name} ({status})" for name, status in statuses.items())
+            case Recreate(items):
+                for item in items:
+                    yield f"make the {item.kind} {item.name} again{item.host and f' on host {item.host}'}"
+            case ElectLeaders(_, during):
+                yield from describe(*during)
+            case RecreateLostData(registries, _, topics, subjects):
+                yield from (f"restart {name}, which answers from memory" for name in registries)
+                yield f"bring back without what is lost: {summary(topics, subjects)}"

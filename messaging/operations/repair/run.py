@@ -1,0 +1,205 @@
+"""Inspects a stack for a repair, and applies the steps of the plan."""
+
+import logging
+import shlex
+import threading
+from collections import Counter
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import replace
+
+import docker.errors
+import requests
+
+from messaging import tokens
+from messaging.errors import CommandError
+from messaging.kafka import cluster
+from messaging.kafka.protocol import NodeError
+from messaging.naming import BROKER, SCHEMA_REGISTRY, data_volume
+from messaging.operations.repair import killed_run, lost_hosts, plan
+from messaging.operations.repair.loss import Key, Loss, assess, electable, leaderless
+from messaging.report.preview import CREATE, DELETE, REPLACE, UPDATE
+from messaging.stack import Stack, pulumi_cli
+from messaging.stack.containers import StackContainers, unanswered
+from messaging.stack.state import Item, State, deployment
+from messaging.text import some
+
+log = logging.getLogger(__name__)
+
+POLL_SECONDS = 2.0
+LEADERLESS_POLLS = 4
+"""Polls before a partition that was not known to be lost gets an unclean leader: its broker may be back."""
+
+_STOPPED = {"exited", "created", "dead", "paused"}
+_SUPPORTING = {
+    *(tokens.BROKER_GATE, tokens.BROKER_GUARD, tokens.CLUSTER_READY, tokens.CONTAINER_HEALTHY),
+    *(tokens.ENGINE_GUARD, tokens.HOST_IMAGES, tokens.DOCKER_PROVIDER),
+}
+"""Types that only prepare, await or guard a container: their changes alone deploy nothing."""
+_FINISH = "now finish the run that was killed: `pulumi up --refresh --stack %s`"
+_START = "To start only the stopped containers, run `messaging start --stack {}`"
+
+
+def prepare(stack: Stack, containers: StackContainers, *, accept_loss: bool = False) -> list[plan.Step]:
+    """Returns the steps of a repair; raises an error if they would lose data or deploy other changes."""
+    state = stack.read_unlocked()
+    if not state.there:
+        raise CommandError(
+            f"nothing was repaired: Pulumi knows no stack {stack.name}, so it is unknown what is missing. "
+            f"Restore {state.place}, or set PULUMI_BACKEND_URL. {_START.format(stack.name)}"
+        )
+    items = containers.items()
+    replaced = lost_hosts.replaced_hosts(containers, state, items)
+    if state.is_pending:
+        topics: set[str] = set()
+        with suppress(NodeError):
+            topics = {partition.topic for partition in containers.nodes(broker=False).look()[1].partitions}
+        clean_up = killed_run.leftovers(deployment(stack.name) or {}, items, topics)
+        if clean_up.items or clean_up.topics:
+            return [clean_up]
+    missing = _missing(containers, state, items)
+    damage = plan.Damage(
+        stack=stack.name,
+        stopped={name: status for name, status in containers.states().items() if status in _STOPPED},
+        missing=missing,
+        redo=lost_hosts.work_to_redo(containers, state, missing, replaced),
+        loss=_loss(containers, state, [item.name for item in missing if item.kind == "volume"]),
+    )
+    steps = plan.plan_repair(state, damage, accept_loss=accept_loss)
+    if missing or accept_loss:
+        _refuse_undeployed(damage, accept_loss=accept_loss)
+    return steps
+
+
+def apply(step: plan.Step, containers: StackContainers) -> None:
+    """Carries out one step."""
+    stack = containers.stack
+    match step:
+        case plan.CleanUp(items, topics):
+            containers.remove(items)
+            if topics:
+                killed_run.add_topics(stack, topics)
+            log.info(_FINISH, stack)
+        case plan.Start(statuses, wait):
+            containers.start(statuses, wait=wait)
+        case plan.WaitForQuorum(survivors, majority):
+            lost_hosts.wait_for_quorum(containers, survivors, majority)
+        case plan.Recreate(items, redo):
+            containers.confirm()
+            _deploy(stack, [item.urn for item in items if item.urn], redo)
+        case plan.ElectLeaders(loss, during):
+            with _electing(containers, loss):
+                for inner in during:
+                    apply(inner, containers)
+        case plan.WaitUntilHealthy(names):
+            containers.wait_for(names)
+        case plan.RecreateLostData(registries, urns):
+            containers.restart(registries)
+            _deploy(stack, urns)
+
+
+def _missing(containers: StackContainers, state: State, items: Sequence[Item]) -> list[Item]:
+    """Returns the Docker objects that should exist and do not; raises an error if a host does not answer."""
+    keys, silent = {item.key for item in items}, containers.silent
+    missing = [item for item in state.objects if item.key not in keys and item.host not in silent]
+    # After an interrupted repair, the state may lack a node, too.
+    nodes = sorted(state.declared.nodes)
+    needed = [("container", node) for node in nodes] + [("volume", data_volume(node)) for node in nodes]
+    known = {(item.kind, item.name) for item in (*items, *state.objects)}
+    missing += [Item(kind=key[0], name=key[1], role=BROKER, id="") for key in needed if key not in known]
+    if missing and silent:
+        names, reasons = ", ".join(item.name for item in missing), "; ".join(unanswered(silent))
+        raise CommandError(f"nothing was repaired: {names} can be created once all hosts answer. {reasons}")
+    return missing
+
+
+def _loss(containers: StackContainers, state: State, volumes: Collection[str]) -> Loss:
+    """Asks a broker what is lost with the missing volumes; without an answer, judges by the state."""
+    view, eligible = None, {}
+    # Until the cluster was complete once, a missing topic may just not have been created yet.
+    if volumes or state.declared.complete:
+        with suppress(NodeError):
+            address, view = containers.nodes(broker=False).look()
+            topics = {partition.topic for partition in view.partitions if not partition.in_sync}
+            eligible = cluster.eligible(address, topics)
+    registries = state.names("container", SCHEMA_REGISTRY)
+    loss = assess(state.declared, volumes, view, eligible, keeps_schemas=bool(registries))
+    created = tuple(topic for topic in loss.missing_topics if topic in state.declared.topics)
+    if state.is_pending and created != loss.missing_topics:
+        # A topic that a killed run has not created yet is no loss.
+        log.info(_FINISH, containers.stack)
+        return replace(loss, missing_topics=created)
+    return loss
+
+
+def _refuse_undeployed(damage: plan.Damage, *, accept_loss: bool) -> None:
+    """Raises an error if `pulumi up` would also deploy changes that somebody has made in the checkout."""
+    stack = damage.stack
+    log.info("comparing what is deployed with this checkout: pulumi preview")
+    preview = pulumi_cli.preview(stack, *_repeated("--replace", damage.redo))
+    steps = [step for step in preview.steps if step.type not in _SUPPORTING and step.urn not in damage.redo]
+    # An interrupted repair may have removed nodes and lost data from the state.
+    names = {item.name for item in damage.missing if not item.urn}
+    lost = (tokens.KAFKA_PREFIX, tokens.SUBJECT) if accept_loss else ()
+    changes = [
+        f"{step.operation} {step.name}"
+        for step in steps
+        if (step.operation == CREATE and step.new.get("name") not in names and not step.type.startswith(lost))
+        # An update with the same inputs is drift that the provider has detected.
+        or (step.operation == UPDATE and step.old != step.new)
+        or step.operation in {REPLACE, DELETE}
+    ]
+    if changes:
+        refresh = shlex.join(_refresh(stack, [item.urn for item in damage.missing if item.urn]))
+        raise CommandError(
+            f"nothing was repaired: this checkout is not what is deployed: {some(changes)}. Check out the "
+            f"deployed version, or deploy these changes, too: `pulumi {refresh}`, then "
+            f"`pulumi up --stack {stack}`. {_START.format(stack)}"
+        )
+
+
+def _deploy(stack: str, missing: Sequence[str], redo: Iterable[str] = ()) -> None:
+    """Refreshes the `missing` URNs, and runs `pulumi up`, which creates them and replaces those in `redo`."""
+    if missing:
+        log.info("removing what is missing from the state: pulumi refresh")
+        pulumi_cli.ask(*_refresh(stack, missing))
+    log.info("creating it again: pulumi up")
+    options = ("--yes", "--skip-preview", "--suppress-outputs", *_repeated("--replace", redo))
+    pulumi_cli.ask("up", *options, "--stack", stack, shown=True)
+
+
+def _refresh(stack: str, urns: Iterable[str]) -> list[str]:
+    return ["refresh", "--yes", "--skip-preview", *_repeated("--target", urns), "--stack", stack]
+
+
+def _repeated(flag: str, values: Iterable[str]) -> list[str]:
+    return [word for value in values for word in (flag, value)]
+
+
+@contextmanager
+def _electing(containers: StackContainers, loss: Loss) -> Iterator[None]:
+    """Elects leaders for lost partitions in the background: a surviving replica, or else an empty one."""
+    lost = loss.partitions | loss.leaderless
+    ended = threading.Event()
+
+    def elect() -> None:
+        polls: Counter[Key] = Counter()
+        while True:
+            with suppress(CommandError, docker.errors.DockerException, requests.RequestException, NodeError):
+                address, view = containers.nodes(broker=False).look()
+                polls = Counter({key: polls[key] + 1 for key in leaderless(view)})
+                chosen = lost & electable(view, emptied=loss.brokers)
+                chosen |= {key for key, count in polls.items() if count >= LEADERLESS_POLLS}
+                if chosen:
+                    log.info("electing leaders from the remaining replicas; partitions: %d", len(chosen))
+                    cluster.elect(address, chosen, unclean=True)
+            if ended.wait(POLL_SECONDS):
+                return
+
+    thread = threading.Thread(target=elect, daemon=True)
+    thread.start()
+    try:
+        yield
+    finally:
+        ended.set()
+        thread.join()
