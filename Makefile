@@ -131,7 +131,7 @@ endif
 $(VENV)/.installed: requirements.lock requirements-dev.lock pyproject.toml
 	@$(PYTHON) -m host packages
 	@$(if $(ANEW),echo "$(ANEW): making $(VENV) anew" && rm -f $@)
-	@$(if $(ANEW),,$(BIN)/python -m pip --version >/dev/null 2>&1 ||) $(PYTHON) -m venv --clear --without-pip $(VENV)
+	@$(if $(ANEW),,$(BIN)/python -m pip --version >/dev/null 2>&1 ||) $(PYTHON) -m venv --clear $(VENV)
 	@echo "installing the locked Python packages into $(VENV)"
 	@$(BIN)/python -m host.locked requirements-dev.lock
 	@# On all processors. Large packages that few commands load are left to these commands.

@@ -1,8 +1,9 @@
 """Builds the package: the modules that its programs import, and the data files that MANIFEST.in names.
 
-Whatever else lies in a checkout may be an operator's, and stays there.
+Other files in a checkout may belong to an operator, and are not packed.
 """
 
+import ast
 import re
 import shutil
 import sys
@@ -14,27 +15,28 @@ from setuptools import setup
 from setuptools.command.build_py import build_py
 from setuptools.command.sdist import sdist
 
-sys.path.append("clients/python")
-import modules
+sys.path.insert(0, ".")
+from messaging import imports
 
 PACKAGE = Path("messaging")
 FOLDERS = {name: Path(name) for name in ("components", "host", "images", "messaging", "plugins")}
 FOLDERS["guardrails"] = Path("policies/guardrails")
 """Where a checkout has the packages, which states name: installed, all of them are inside `messaging`."""
-COMMANDS = (
-    *("backup", "client_config", "containers", "dead_letters", "doctor", "endpoints", "groups", "health"),
-    *("importing", "messages", "new", "old_names", "preview_report", "rebalance", "repair", "schemas"),
-    *("release", "stacks", "start", "topics"),
+COMMANDS = next(
+    ast.literal_eval(node.value)
+    for node in ast.parse((PACKAGE / "cli/main.py").read_text(encoding="utf-8")).body
+    if isinstance(node, ast.Assign) and ast.unparse(node.targets[0]) == "_MODULES"
 )
+"""Parsed, not imported: a build has no typer."""
 ENTRIES = (
-    *(f"messaging.cli.{name}" for name in COMMANDS),
+    *(f"messaging.cli.{name}" for name in (*COMMANDS.values(), "old_names", "release", "start")),
     *("components.program", "components.standalone", "guardrails.pack", "host.locked", "images"),
     *("messaging.client", "messaging.config.reference", "messaging.console"),
     *("messaging.report.presumed", "messaging.report.redact"),
     *("plugins.cli", "plugins.cli.command", "plugins.cli.stack", "plugins.docker", "plugins.kafka"),
 )
 """Modules that are started or loaded by their names."""
-SOURCES = ("MANIFEST.in", "README.md", "clients/python/modules.py", "pyproject.toml", "setup.py")
+SOURCES = ("MANIFEST.in", "README.md", "pyproject.toml", "setup.py")
 """What a source distribution needs besides."""
 IMPORT = re.compile(
     r"(?m)(^\s*(?:from|import) |python3? -m )(?=(?:components|guardrails|host|images|plugins)\b)"
@@ -43,13 +45,13 @@ IMPORT = re.compile(
 
 def packed() -> Iterator[Path]:
     """All files of the package, as a checkout has them."""
-    yield from modules.needed(ENTRIES, FOLDERS)
+    yield from imports.needed(ENTRIES, FOLDERS)
     for line in Path("MANIFEST.in").read_text(encoding="utf-8").splitlines():
         yield from map(Path, line.split()[1:] if line.startswith("include ") else ())
 
 
 class Package(build_py):
-    """Setuptools' own; an editable install leaves all where it is."""
+    """Copies the package's files, except for an editable install."""
 
     def run(self) -> None:
         """Fills the build's folder."""
@@ -65,7 +67,7 @@ class Package(build_py):
 
 
 class Sources(sdist):
-    """Setuptools' own, with the package's files instead of all that it finds."""
+    """Packs only the package's files."""
 
     def make_release_tree(self, base_dir: str, files: Iterable[str]) -> None:
         """Fills the distribution's folder."""

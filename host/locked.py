@@ -1,7 +1,7 @@
 """Installs the Python packages of a lock file, and this project in place: ``python -m host.locked FILE``.
 
 uv takes seconds instead of pip's minute, and gets the site's settings for pip. If uv is unavailable or fails,
-pip installs the same packages. An environment without pip is enough: it is among the packages.
+pip installs the same packages.
 """
 
 from __future__ import annotations
@@ -12,10 +12,7 @@ import platform
 import re
 import subprocess
 import sys
-import sysconfig
 import tempfile
-import zipfile
-from importlib.util import find_spec
 from pathlib import Path
 
 _PIP = (sys.executable, "-m", "pip")
@@ -38,7 +35,6 @@ _NAMES = {
 def main() -> None:
     """Runs the command line."""
     lock = Path(sys.argv[1])
-    _ensure_pip()
     if not _by_uv(lock) and (_pip("--no-compile", "--require-hashes", "-r", str(lock)) or _pip(*_PROJECT)):
         hint = advice(platform.system(), platform.machine(), sys.version_info[:2])
         sys.exit(f"The packages of {lock} were not installed. {hint}")
@@ -77,21 +73,6 @@ def _by_uv(lock: Path) -> bool:
 
 def _pip(*words: str) -> int:
     return subprocess.run([*_PIP, *_INSTALL, "--disable-pip-version-check", *words], check=False).returncode
-
-
-def _ensure_pip() -> None:
-    """Takes the pip that Python has for new environments, without a compilation of all of it."""
-    if find_spec("pip"):
-        return
-    bundled = (
-        sysconfig.get_config_var("WHEEL_PKG_DIR"),
-        f"{sysconfig.get_path('stdlib')}/ensurepip/_bundled",
-    )
-    for wheel in (found for folder in bundled if folder for found in Path(folder).glob("pip-*.whl")):
-        with zipfile.ZipFile(wheel) as packed:
-            packed.extractall(sysconfig.get_path("purelib"))
-        return
-    subprocess.run([sys.executable, "-m", "ensurepip"], check=False)
 
 
 def _configured() -> str:

@@ -19,6 +19,8 @@ from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from messaging import imports
+
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
@@ -65,8 +67,8 @@ class Image:
     """The image that it is built from; None for the first one."""
     tools: tuple[Image, ...] = ()
     """Images from which its build takes files; the Dockerfile's ``KAFKA`` is the image ``kafka``."""
-    sources: tuple[str, ...] = ()
-    """Additional files of the project, by their paths from its root."""
+    program: str = ""
+    """A package of the project that it runs: it gets its folder, and all modules that the package imports."""
     site_key: str | None = None
     """Its key under ``images`` in the site file; None if no container uses it."""
 
@@ -99,11 +101,17 @@ class Image:
 
     def files(self) -> Iterator[tuple[Path, Path]]:
         """All its files by their paths in a checkout."""
-        roots = {f"images/{self.role}": self.folder} | {name: CODE / name for name in self.sources}
-        for name, root in roots.items():
-            for path in [root] if root.is_file() else sorted(root.rglob("*")):
-                if path.is_file() and not _NOT_INPUTS & set(path.parts):
-                    yield name / path.relative_to(root), path
+        files = {path: path.relative_to(ROOT) for path in sorted(self.folder.rglob("*"))}
+        if self.program:
+            # No image has Docker's SDK.
+            modules = imports.needed(
+                [self.program], {"messaging": CODE / "messaging"}, ["messaging.docker_engine"]
+            )
+            sources = modules.union(CODE.joinpath(*self.program.split(".")).rglob("*"))
+            files |= {path: path.relative_to(CODE) for path in sorted(sources)}
+        for path, name in files.items():
+            if path.is_file() and not _NOT_INPUTS & set(path.parts):
+                yield name, path
 
     def packages(self) -> list[str]:
         """Its Debian packages, without comments."""
@@ -137,29 +145,7 @@ _CONSOLE = Image(
     version="0.1.0",
     title="Read-only web console of the platform",
     parent=_BASE,
-    sources=(
-        "messaging/__init__.py",
-        "messaging/config/__init__.py",
-        "messaging/documents.py",
-        "messaging/config/fields.py",
-        "messaging/console",
-        "messaging/errors.py",
-        "messaging/kafka/__init__.py",
-        "messaging/kafka/protocol.py",
-        "messaging/kafka/versions.py",
-        "messaging/admin",
-        "messaging/security/__init__.py",
-        "messaging/security/aws.py",
-        "messaging/security/client_settings.py",
-        "messaging/security/credentials.py",
-        "messaging/security/http.py",
-        "messaging/avro",
-        "messaging/registry",
-        "messaging/streams",
-        "messaging/text.py",
-        "messaging/tokens.py",
-        "messaging/waiting.py",
-    ),
+    program="messaging.console",
     site_key="console",
 )
 _MONITORING = Image(

@@ -10,11 +10,11 @@ from setuptools import setup
 from setuptools.command.build_py import build_py
 from setuptools.command.sdist import sdist
 
-sys.path.append(".")
-import modules
-
 ROOT = Path("." if Path("messaging").is_dir() else "../..")
 """Where `messaging` is: a source distribution has it inside."""
+sys.path.insert(0, str(ROOT))
+from messaging import imports  # noqa: E402
+
 FOLDER = "iot_platform_messaging_client"
 """In site-packages, where the platform's package has the same modules: no file may belong to both."""
 DOCKER = "messaging.docker_engine"
@@ -23,7 +23,7 @@ DOCKER = "messaging.docker_engine"
 
 def sources() -> list[Path]:
     """All files of the package, from the root."""
-    files = modules.needed(["messaging.client"], {"messaging": ROOT / "messaging"}, without=[DOCKER])
+    files = imports.needed(["messaging.client"], {"messaging": ROOT / "messaging"}, without=[DOCKER])
     return [file.relative_to(ROOT) for file in (*files, ROOT / "messaging" / "py.typed")]
 
 
@@ -35,7 +35,7 @@ def copy(folder: Path) -> None:
 
 
 class Package(build_py):
-    """Setuptools' own; an editable install leaves all where it is."""
+    """Copies the package's files, except for an editable install."""
 
     def run(self) -> None:
         """Fills the build's folder."""
@@ -46,13 +46,14 @@ class Package(build_py):
 
 
 class Sources(sdist):
-    """Setuptools' own, with the modules from the checkout."""
+    """Packs the modules from the checkout."""
 
     def make_release_tree(self, base_dir: str, files: Iterable[str]) -> None:
         """Fills the distribution's folder."""
         del files
-        super().make_release_tree(base_dir, ["README.md", "modules.py", "pyproject.toml", "setup.py"])
+        super().make_release_tree(base_dir, ["README.md", "pyproject.toml", "setup.py"])
         copy(Path(base_dir))
+        shutil.copy(imports.__file__, Path(base_dir, "messaging"))
 
 
 with TemporaryDirectory() as build:

@@ -12,8 +12,7 @@ from messaging.streams.dead_letters import DeadLetterClass, queue_name
 if TYPE_CHECKING:
     from collections.abc import Container, Sequence
 
-    from messaging.client.message import Headers
-
+Headers = list[tuple[str, bytes | None]]
 LONGEST_REASON = 1000
 """Characters: a dead letter is larger than its original, and must still fit into its queue."""
 _SOURCE = ("dlq.source.topic", "dlq.source.partition", "dlq.source.offset", "dlq.source.timestamp")

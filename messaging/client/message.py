@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from messaging.client.codec import Codec
-
-Headers: TypeAlias = "list[tuple[str, bytes | None]]"
+    from messaging.client.letters import Headers
 
 
 class Message:

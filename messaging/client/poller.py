@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from messaging.client.delivery import Delivery
-    from messaging.client.message import Headers
+    from messaging.client.letters import Headers
 
 log = logging.getLogger("messaging.client")
 

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
     from types import TracebackType
 
-    from messaging.client.message import Headers
+    from messaging.client.letters import Headers
 
 log = logging.getLogger("messaging.client")
 

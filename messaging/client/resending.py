@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from messaging.client.delivery import Delivery
-    from messaging.client.message import Headers
+    from messaging.client.letters import Headers
 
 PURGED = (KafkaError._PURGE_QUEUE, KafkaError._PURGE_INFLIGHT)  # noqa: SLF001 - librdkafka's own codes begin like this
 SMALLEST_BATCH = 1000

@@ -11,7 +11,7 @@ from messaging.avro import compatibility
 from messaging.avro import schema as avro
 from messaging.avro.compatibility import Version
 from messaging.registry.client import UNPROCESSABLE, RegistryError, SchemaReference, how_to_go_back
-from messaging.streams.model import Pin, Subject
+from messaging.registry.subject import Pin, Subject
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping

@@ -16,6 +16,7 @@ from messaging.config.fields import Fault, Fields
 from messaging.config.rules import FOREVER, RETENTION, read
 from messaging.documents import read_placed_yaml
 from messaging.errors import MessagingError
+from messaging.registry.subject import Pin, Subject
 from messaging.security.own_users import reserved
 from messaging.streams import schema_history
 from messaging.streams.catalogue_keys import (
@@ -28,7 +29,7 @@ from messaging.streams.catalogue_keys import (
 )
 from messaging.streams.catalogue_names import name_faults, placed
 from messaging.streams.dead_letters import DeadLetterClass
-from messaging.streams.model import Catalogue, Pin, Quota, Size, Stream, Subject
+from messaging.streams.model import Catalogue, Quota, Size, Stream
 from messaging.text import read_text
 
 FILE = "streams.yaml"

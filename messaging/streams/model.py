@@ -7,8 +7,7 @@ it, and the components create the topics and subjects.
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from messaging.avro import schema as avro
-from messaging.avro.schema import AvroSchema
+from messaging.registry.subject import Pin, Subject
 from messaging.streams import dead_letters
 from messaging.streams.dead_letters import DeadLetterClass
 
@@ -17,34 +16,6 @@ LOW_VOLUME_SEGMENT_MS = 24 * 3_600_000
 HEADERS_BYTES = 16 * 1024
 """How much larger a dead letter may be than its original, for its additional headers."""
 LARGEST_BYTES = 1024 * 1024 + 12
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class Pin:
-    """The registered version of a shared type that the stack references, but does not manage."""
-
-    subject: str
-    version: int
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class Subject:
-    """A subject of the Schema Registry and its schema."""
-
-    name: str
-    """``<topic>-value`` or ``<topic>-key`` (TopicNameStrategy); for a shared type, the type's name."""
-    schema: AvroSchema
-    compatibility: str
-    """One of :data:`messaging.avro_compatibility.LEVELS`."""
-    file: str = ""
-    references: Mapping[str, AvroSchema] = field(default_factory=dict)
-    """The types that it references, by name, each after its own references. Each has its own subject."""
-    pins: Mapping[str, Pin] = field(default_factory=dict)
-    """Those of the referenced types that others have registered, by name."""
-
-    def whole(self) -> AvroSchema:
-        """Its schema including the types that it references."""
-        return avro.whole(self.schema, self.references)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -10,7 +10,7 @@ from pathlib import Path
 from messaging.avro import schema
 from messaging.avro.compatibility import Version
 from messaging.errors import MessagingError
-from messaging.streams.model import Subject
+from messaging.registry.subject import Subject
 from messaging.text import read_text
 
 FOLDER = "history"

@@ -10,8 +10,9 @@ from urllib.parse import quote
 
 from messaging.avro import schema as avro
 from messaging.config.rules import DURATION_SECONDS, Key
+from messaging.registry.subject import Subject
 from messaging.streams.catalogue_keys import CATALOGUE, json_schema
-from messaging.streams.model import Catalogue, Stream, Subject
+from messaging.streams.model import Catalogue, Stream
 
 FOLDER = "docs/streams"
 """The folder of the generated pages, which has no other files."""

@@ -19,8 +19,6 @@ _OPTIONS = (
     ("grpc.so_reuseport", 0),
 )
 _PARENTS = ("pulumi", "pulumi.runtime", "pulumi.runtime.proto")
-_UNUSED = ("grpc.aio", "asyncio")
-"""Modules of gRPC for other kinds of servers, which take a fifth of a plugin's start."""
 
 
 def _load_alone() -> None:
@@ -34,11 +32,6 @@ def _load_alone() -> None:
     for name in _PARENTS:
         module = sys.modules[name] = ModuleType(name)
         module.__path__ = [str(Path(spec.origin).parents[1].joinpath(*name.split(".")))]
-    for name in _UNUSED:
-        sys.modules[name] = ModuleType(name)
-    import grpc  # noqa: F401 - while it finds these
-
-    del sys.modules["asyncio"]  # for callers that need the server
 
 
 def serve(plugin: str) -> None:

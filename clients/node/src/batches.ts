@@ -1,8 +1,7 @@
 /** Keeps the order of each key when Kafka refuses a batch: who is to blame, and what must not be sent too early. */
 
-import type { KafkaError } from "./librdkafka";
 import { INVALID_RECORD, MESSAGE_TOO_LARGE, OTHER_RECORD } from "./refusals";
-import type { Outgoing } from "./transport";
+import type { KafkaError, Outgoing } from "./transport";
 
 /** Bytes that Kafka adds to a record at most, besides those of its headers. */
 const OVERHEAD = 36;

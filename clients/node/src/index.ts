@@ -1,9 +1,9 @@
 export { Kafka, logLevel } from "kafkajs";
 
 export { InvalidMessage, RegistryError, SettingsError, Unavailable, Unprocessable } from "./errors";
-export type { Settings } from "./librdkafka";
 export { Message } from "./message";
 export type { Event, Handler } from "./processor";
 export { Producer } from "./producer";
 export type { RegistrySettings } from "./registry";
 export { ErrorHandlingService, type Options } from "./service";
+export type { Settings } from "./transport";

@@ -4,7 +4,8 @@ import type { ConsumerConfig, Kafka, Logger } from "kafkajs";
 
 import { authorities } from "./authorities";
 import { SettingsError } from "./errors";
-import type { Log, Settings } from "./librdkafka";
+import type { Log } from "./librdkafka";
+import type { Settings } from "./transport";
 
 const INSTEAD = 'Give librdkafka\'s settings instead of a Kafka: { "bootstrap.servers": "host:9092", ... }';
 const PASSWORDS = ["plain", "scram-sha-256", "scram-sha-512"];

@@ -3,15 +3,11 @@
 import { SettingsError } from "./errors";
 import { library } from "./library";
 import { refusedConnection, refusedLogin } from "./refusals";
+import type { KafkaError, Settings } from "./transport";
 
-/** By librdkafka's names, such as `bootstrap.servers`. */
-export type Settings = Record<string, unknown>;
 /** Severities are those of syslog: 3 is an error, 4 a warning, 7 for debugging. */
 export type Log = (severity: number, text: string) => void;
 
-export interface KafkaError extends Error {
-  code: number;
-}
 export interface Place {
   topic: string;
   partition: number;

@@ -3,10 +3,9 @@
 import type { Kafka } from "kafkajs";
 
 import { Codec, type Encoded } from "./codec";
-import type { Settings } from "./librdkafka";
 import type { RegistrySettings } from "./registry";
 import { type Connection, connection, ofProducer, type RegistryAddress } from "./settings";
-import { type Header, type Headers, listed, type Outgoing } from "./transport";
+import { type Header, type Headers, listed, type Outgoing, type Settings } from "./transport";
 import { snapshot } from "./values";
 import { LibrdkafkaWriter } from "./writer";
 

@@ -6,11 +6,11 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
 import * as librdkafka from "./librdkafka";
-import type { Consumed, KafkaConsumer, KafkaError, Log, Place, RawHeaders, Settings } from "./librdkafka";
+import type { Consumed, KafkaConsumer, Log, Place, RawHeaders } from "./librdkafka";
 import { Partition } from "./partition";
 import { hiddenTopics, refusedConsumer } from "./refusals";
 import { Signal } from "./signal";
-import type { Header, Reader, Rec, Take } from "./transport";
+import type { Header, KafkaError, Reader, Rec, Settings, Take } from "./transport";
 
 const REVOKE_PARTITIONS = -174;
 

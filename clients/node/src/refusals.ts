@@ -2,8 +2,7 @@
 
 import { InvalidMessage, SettingsError, Unavailable } from "./errors";
 import { streamOf } from "./letters";
-import type { KafkaError, Settings } from "./librdkafka";
-import type { Outgoing } from "./transport";
+import type { KafkaError, Outgoing, Settings } from "./transport";
 
 const TIMED_OUT = -192;
 /** A topic or partition that is not there, by librdkafka's codes and Kafka's. */

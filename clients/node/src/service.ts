@@ -7,11 +7,11 @@ import { Codec } from "./codec";
 import { RegistryError, SettingsError } from "./errors";
 import { ofConsumer as translated } from "./kafkajs";
 import { queuesOf, streamOf } from "./letters";
-import type { Settings } from "./librdkafka";
 import { type Event, type Handler, Processor } from "./processor";
 import { LibrdkafkaReader } from "./reader";
 import type { RegistrySettings } from "./registry";
 import { check, type Connection, connection, ofConsumer, ofLetters, type RegistryAddress } from "./settings";
+import type { Settings } from "./transport";
 import { LibrdkafkaWriter } from "./writer";
 
 /** What a registry answers to a login that it refuses. */

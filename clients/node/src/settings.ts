@@ -5,8 +5,9 @@ import type { Kafka } from "kafkajs";
 import { readPem } from "./authorities";
 import { SettingsError } from "./errors";
 import { isKafka, settingsOf } from "./kafkajs";
-import { type Log, made, type Settings } from "./librdkafka";
+import { type Log, made } from "./librdkafka";
 import type { RegistrySettings } from "./registry";
+import type { Settings } from "./transport";
 
 export interface Connection {
   kafka: Settings;

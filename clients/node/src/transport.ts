@@ -1,5 +1,10 @@
 /** All that the rest needs of a Kafka client: `reader.ts` and `writer.ts` have it over librdkafka. */
 
+/** By librdkafka's names, such as `bootstrap.servers`. */
+export type Settings = Record<string, unknown>;
+export interface KafkaError extends Error {
+  code: number;
+}
 /** As handlers see them: a name that repeats has a list. */
 export type Headers = Record<string, Buffer | string | (Buffer | string)[] | undefined>;
 /** As they lie in a topic, in their order. */

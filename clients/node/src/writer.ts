@@ -6,9 +6,9 @@
 import { judge, keyOf, type Refused, WarmUp } from "./batches";
 import { SettingsError } from "./errors";
 import * as librdkafka from "./librdkafka";
-import type { KafkaError, Log, Producer, Report, Settings } from "./librdkafka";
+import type { Log, Producer, Report } from "./librdkafka";
 import { OF_BATCH, refusedMessage } from "./refusals";
-import type { Outgoing, Writer } from "./transport";
+import type { KafkaError, Outgoing, Settings, Writer } from "./transport";
 
 const QUEUE_FULL = -184;
 const TIMED_OUT = -192;

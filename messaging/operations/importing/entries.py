@@ -11,6 +11,7 @@ from typing import Any
 from messaging.config.environments import LEVELS
 from messaging.config.rules import DURATION_SECONDS, FOREVER, RETENTION
 from messaging.naming import THROTTLES
+from messaging.registry.subject import Subject
 from messaging.streams import catalogue
 from messaging.streams.catalogue_keys import (
     ENVIRONMENTS,
@@ -19,7 +20,7 @@ from messaging.streams.catalogue_keys import (
     SETTING_NAMES,
     STRING_KEY,
 )
-from messaging.streams.model import Subject, topics
+from messaging.streams.model import topics
 
 _CLEANUP, _, _MIN_INSYNC, _RETENTION = INHERITABLE
 _SECOND_MS = 1000

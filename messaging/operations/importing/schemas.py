@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from messaging.avro import schema as avro
 from messaging.avro.compatibility import LEVELS
 from messaging.errors import MessagingError
-from messaging.streams.model import Pin, Subject
+from messaging.registry.subject import Pin, Subject
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

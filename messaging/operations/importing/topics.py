@@ -23,11 +23,12 @@ from messaging.operations.importing.entries import (
 from messaging.operations.importing.messages import newest_records, plain_remark, stream_remarks
 from messaging.operations.importing.schemas import FoundSchemas, UnfitError
 from messaging.registry.client import RegistryClient
+from messaging.registry.subject import Pin, Subject
 from messaging.stack import connection
 from messaging.streams.catalogue_keys import INHERITABLE, SETTING_NAMES
 from messaging.streams.catalogue_names import collisions
 from messaging.streams.dead_letters import stream_of
-from messaging.streams.model import Catalogue, Pin, Subject
+from messaging.streams.model import Catalogue
 
 _NO_SCHEMA = "without its schema"
 _TYPE = re.compile(r"[A-Za-z_][\w.]*")

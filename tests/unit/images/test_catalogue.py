@@ -126,6 +126,6 @@ def test_the_consoles_image_has_every_module_that_the_console_loads() -> None:
     loaded = subprocess.run(
         [sys.executable, "-c", script], cwd=PROJECT, capture_output=True, text=True, check=True
     )
-    sources = tuple(str(PROJECT / source) for source in IMAGES["console"].sources)
+    sources = {str(path) for _, path in IMAGES["console"].files()}
 
-    assert [file for file in loaded.stdout.splitlines() if not file.startswith(sources)] == []
+    assert [file for file in loaded.stdout.splitlines() if file not in sources] == []

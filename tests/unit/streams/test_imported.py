@@ -11,8 +11,9 @@ from guardrails.rule import RULES
 from messaging.operations.importing.entries import FoundTopic, obstacles, policy_remark, topic_entry
 from messaging.operations.importing.schemas import FoundSchemas, UnfitError
 from messaging.registry.client import RegistryClient, SchemaReference
+from messaging.registry.subject import Pin
 from messaging.streams import catalogue
-from messaging.streams.model import Catalogue, Pin, topics
+from messaging.streams.model import Catalogue, topics
 from tests.unit.policies import judging
 
 if TYPE_CHECKING:

@@ -14,8 +14,8 @@ import yaml
 from components.dynamic.subject import wanted_inputs
 from messaging.registry import check
 from messaging.registry.client import RegistryClient, SchemaReference
+from messaging.registry.subject import Pin
 from messaging.streams import catalogue, schema_history
-from messaging.streams.model import Pin
 from tests.unit.streams.catalogues import ENTRY, refusal, write
 
 if TYPE_CHECKING:

@@ -10,7 +10,7 @@ def needed(entries: Iterable[str], folders: Mapping[str, Path], without: Contain
 
     Args:
         entries: names of modules.
-        folders: where our packages are, by their names. All other packages are somebody else's.
+        folders: where our packages are, by their names. Other packages are ignored.
         without: names of modules that are left out, though some module imports them.
     """
     files: set[Path] = set()
@@ -20,8 +20,8 @@ def needed(entries: Iterable[str], folders: Mapping[str, Path], without: Contain
         top, *inner = name.split(".")
         if top not in folders or name in without:
             continue
-        place = folders[top].joinpath(*inner)
-        for file in (place / "__init__.py", place / "__main__.py", place.with_suffix(".py")):
+        path = folders[top].joinpath(*inner)
+        for file in (path / "__init__.py", path / "__main__.py", path.with_suffix(".py")):
             if file.is_file() and file not in files:
                 files.add(file)
                 names += _imports(file)
@@ -30,8 +30,10 @@ def needed(entries: Iterable[str], folders: Mapping[str, Path], without: Contain
 
 
 def _imports(file: Path) -> Iterator[str]:
-    """What a module names in its imports: modules, and what it takes from them, which may be modules, too."""
-    for node in ast.walk(ast.parse(file.read_text(encoding="utf-8"))):
+    """Yields all imported names, also of late imports. A name from a package may be a module."""
+    nodes: list[ast.AST] = [ast.parse(file.read_text(encoding="utf-8"))]
+    for node in nodes:
+        nodes += (child for child in ast.iter_child_nodes(node) if not isinstance(child, ast.expr))
         if isinstance(node, ast.Import):
             yield from (alias.name for alias in node.names)
         elif isinstance(node, ast.ImportFrom):
