@@ -15,6 +15,7 @@ from components.kafka_cluster import KafkaCluster
 from messaging import tokens
 from messaging.config.settings import RegistryAccess
 from messaging.naming import THROTTLES
+from messaging.registry.subject import Subject as DeclaredSubject
 from messaging.streams import model
 from messaging.streams.dead_letters import DeadLetterClass
 
@@ -123,7 +124,7 @@ class SharedTypes(pulumi.ComponentResource):
     registered: list[pulumi.Resource]
     """What a schema that references any of them depends on."""
 
-    def __init__(self, name: str, types: Sequence[model.Subject], target: Target) -> None:
+    def __init__(self, name: str, types: Sequence[DeclaredSubject], target: Target) -> None:
         super().__init__(tokens.SHARED_TYPES, name)
         self.registered = []
         for subject in types:

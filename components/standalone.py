@@ -13,6 +13,7 @@ from components.schema_registry import SchemaRegistry
 from messaging.avro import schema as avro
 from messaging.config import settings
 from messaging.naming import SCHEMA_REGISTRY
+from messaging.registry.subject import Subject as DeclaredSubject
 from messaging.streams import model
 
 _DAY_MS = 86_400_000
@@ -72,7 +73,7 @@ class Standalone:
         retention_days: int = 7,
     ) -> EventStreamArgs:
         """What an ``EventStream`` takes: a topic, its dead letter queues, the Avro schema of its values."""
-        value = model.Subject(
+        value = DeclaredSubject(
             name=f"{name}-value", schema=avro.parse(schema), compatibility="BACKWARD", file=""
         )
         size = model.Size(

@@ -1,4 +1,4 @@
-"""Reads YAML and JSON documents within limits, with the place of a mistake in the message.
+"""Reads YAML and JSON documents within limits, with the position of a mistake in the message.
 
 docs/configuration.md lists the limits.
 """
@@ -38,14 +38,14 @@ def _yaml_loader() -> Any:
         # The time for a number such as 1:2:3 grows with the square of its length.
         if len(node.value) > _MAX_NUMBER_LENGTH:
             problem = f"a number is longer than the limit of {_MAX_NUMBER_LENGTH} characters"
-            raise DocumentLimitError(f"{_place(node.start_mark)}{problem}")
+            raise DocumentLimitError(f"{_position(node.start_mark)}{problem}")
         return self.construct_yaml_int(node)
 
     loader.add_constructor("tag:yaml.org,2002:int", whole_number)
     return loader
 
 
-def _place(mark: Any) -> str:
+def _position(mark: Any) -> str:
     return f"line {mark.line + 1}, column {mark.column + 1}: "
 
 
@@ -65,7 +65,7 @@ class _Collection:
         """Counts a member. Refuses a key that is given twice: YAML's own loader keeps the last silently."""
         if self.is_mapping and self.members % 2 == 0 and hasattr(event, "value"):
             if event.value in self.keys:
-                raise DocumentError(f"{_place(event.start_mark)}the key {event.value!r} is given twice")
+                raise DocumentError(f"{_position(event.start_mark)}the key {event.value!r} is given twice")
             self.keys.add(event.value)
         self.members += 1
 
@@ -101,14 +101,14 @@ def _check_yaml(text: str, *, unique_keys: bool) -> None:
         elif isinstance(event, yaml.AliasEvent):
             if any(collection.anchor == event.anchor for collection in nesting):
                 raise DocumentLimitError(
-                    f"{_place(event.start_mark)}the alias *{event.anchor} contains itself"
+                    f"{_position(event.start_mark)}the alias *{event.anchor} contains itself"
                 )
             more_values, more_characters, depth = anchored.get(event.anchor, (0, 0, 0))
             values, characters = values + more_values, characters + more_characters
         if depth:
             nesting[-1].depth = max(nesting[-1].depth, depth + 1)
         if problem := _past_limit(values, characters, len(nesting) - 1 + depth):
-            raise DocumentLimitError(f"{_place(event.start_mark)}{problem}")
+            raise DocumentLimitError(f"{_position(event.start_mark)}{problem}")
 
 
 def _past_limit(values: int, characters: int, depth: int) -> str:
@@ -128,7 +128,7 @@ def _too_deep(limit: int) -> str:
 def read_yaml_file(path: Path) -> object:
     """The document in a YAML file, in whatever encoding it says that it has."""
     try:
-        return read_placed_yaml(read_text(path))[0]
+        return read_yaml_with_lines(read_text(path))[0]
     except (OSError, ValueError) as error:
         raise DocumentError(str(error)) from None
 
@@ -151,7 +151,7 @@ def read_yaml_strings(path: Path) -> dict[str, Any]:
     return document if isinstance(document, dict) else {}
 
 
-def read_placed_yaml(text: str) -> tuple[object, dict[tuple[str, ...], int]]:
+def read_yaml_with_lines(text: str) -> tuple[object, dict[tuple[str, ...], int]]:
     """The document in a YAML text, and the lines of its parts by the keys that lead there."""
     import yaml
 
@@ -165,8 +165,8 @@ def read_placed_yaml(text: str) -> tuple[object, dict[tuple[str, ...], int]]:
             loader.dispose()
         return document, dict(_lines(node, (), set()))
     except yaml.MarkedYAMLError as error:
-        place = _place(error.problem_mark) if error.problem_mark else ""
-        raise DocumentError(f"{place}not YAML: {error.problem}") from None
+        position = _position(error.problem_mark) if error.problem_mark else ""
+        raise DocumentError(f"{position}not YAML: {error.problem}") from None
     except yaml.YAMLError as error:
         raise DocumentError(f"not YAML: {error}") from None
     except DocumentError:
@@ -186,8 +186,8 @@ def _lines(node: Any, path: tuple[str, ...], seen: set[int]) -> Iterator[tuple[t
         return
     seen.add(id(node))
     named = node.id == "mapping"
-    for number, one in enumerate(node.value):
-        key, value = one if named else (one, one)
+    for number, item in enumerate(node.value):
+        key, value = item if named else (item, item)
         below = (*path, str(key.value) if named else str(number))
         yield below, key.start_mark.line + 1
         yield from _lines(value, below, seen)
@@ -229,9 +229,9 @@ def read_json(text: str, *, depth: int = MAX_JSON_DEPTH) -> object:
 
 
 def _unique(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
-    made: dict[str, Any] = {}
+    members: dict[str, Any] = {}
     for key, value in pairs:
-        if key in made:
+        if key in members:
             raise DocumentError(f"not JSON for a schema: the key {key!r} is given twice in one object")
-        made[key] = value
-    return made
+        members[key] = value
+    return members

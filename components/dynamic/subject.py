@@ -30,7 +30,7 @@ from messaging.registry.client import (
     UnreachableError,
 )
 from messaging.security.credentials import of_registry
-from messaging.streams import model
+from messaging.registry.subject import Subject as DeclaredSubject
 from messaging.waiting import until
 
 Answer = TypeVar("Answer")
@@ -43,7 +43,7 @@ _ACCESS = ("registryUrl", "registryUser", "registryPassword", "registryLogin", "
 _COMPARED = ("compatibility", "references", *_ACCESS)
 
 
-def wanted_inputs(subject: model.Subject) -> dict[str, Any]:
+def wanted_inputs(subject: DeclaredSubject) -> dict[str, Any]:
     """A subject as inputs of a resource."""
     inputs: dict[str, Any] = {
         "subject": subject.name,

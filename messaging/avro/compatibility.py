@@ -79,26 +79,26 @@ def unreadable(reader: AvroSchema, writer: AvroSchema) -> list[str]:
     reasons: list[str] = []
     seen: set[tuple[str, str]] = set()
     waiting: list[tuple[Any, Any, str]] = [(reader.type, writer.type, "the schema")]
-    for read_type, written_type, place in waiting:
+    for read_type, written_type, path in waiting:
         read, written = definition(read_type, reader.types), definition(written_type, writer.types)
         if isinstance(read, list):
             union = matching.Union(read, reader.types)
             for branch in written if isinstance(written, list) else [written]:
                 if fitting := union.branch(type_ := definition(branch, writer.types)):
-                    waiting.append((fitting, type_, place))
+                    waiting.append((fitting, type_, path))
                 else:
-                    reasons.append(_reason(Rule.MISSING_UNION_BRANCH, read, type_, place))
+                    reasons.append(_reason(Rule.MISSING_UNION_BRANCH, read, type_, path))
         elif isinstance(written, list):
-            waiting += [(read, branch, place) for branch in written]
-        elif rule := _broken(read, written):
-            reasons.append(_reason(rule, read, written, place))
+            waiting += [(read, branch, path) for branch in written]
+        elif rule := _broken_rule(read, written):
+            reasons.append(_reason(rule, read, written, path))
         elif inner := INSIDE.get(read["type"]):
-            waiting.append((read[inner], written[inner], place + ("[]" if inner == "items" else "{}")))
+            waiting.append((read[inner], written[inner], path + ("[]" if inner == "items" else "{}")))
         elif read["type"] == "record" and (read["name"], written["name"]) not in seen:
             seen.add((read["name"], written["name"]))
-            origins = _origins(read, written)
+            origins = _writer_types(read, written)
             for field in read["fields"]:
-                inside = f"field {field['name']}" if place == "the schema" else f"{place}.{field['name']}"
+                inside = f"field {field['name']}" if path == "the schema" else f"{path}.{field['name']}"
                 if field["name"] in origins:
                     waiting.append((field["type"], origins[field["name"]], inside))
                 elif "default" not in field:
@@ -106,13 +106,13 @@ def unreadable(reader: AvroSchema, writer: AvroSchema) -> list[str]:
     return list(dict.fromkeys(reasons))
 
 
-def _origins(read: Type, written: Type) -> dict[str, Any]:
+def _writer_types(read: Type, written: Type) -> dict[str, Any]:
     """For each of the reader's fields that the writer has, the writer's type."""
     targets = matching.targets(written, read)
     return {targets[f["name"]]["name"]: f["type"] for f in written["fields"] if f["name"] in targets}
 
 
-def _broken(read: Type, written: Type) -> Rule | None:
+def _broken_rule(read: Type, written: Type) -> Rule | None:
     """The rule that two types break, without the types inside them."""
     kind = read["type"]
     if kind != written["type"] and not matching.is_promoted(written, read):
@@ -121,14 +121,14 @@ def _broken(read: Type, written: Type) -> Rule | None:
         return Rule.NAME_MISMATCH
     if kind == "fixed" and read["size"] != written["size"]:
         return Rule.FIXED_SIZE_MISMATCH
-    if kind == "enum" and read.get("default") is None and _lost(read, written):
+    if kind == "enum" and read.get("default") is None and _missing_symbols(read, written):
         return Rule.MISSING_ENUM_SYMBOLS
     if _unit(read) and _unit(written) and _unit(read) != _unit(written):
         return Rule.DECIMAL_MISMATCH if logical_type(read) == "decimal" else Rule.TIME_UNIT_MISMATCH
     return None
 
 
-def _lost(read: Type, written: Type) -> list[str]:
+def _missing_symbols(read: Type, written: Type) -> list[str]:
     kept = set(read["symbols"])
     return [symbol for symbol in written["symbols"] if symbol not in kept]
 
@@ -141,15 +141,15 @@ def _unit(type_: Type) -> str:
     )
 
 
-def _reason(rule: Rule, read: Any, written: Type, place: str) -> str:
+def _reason(rule: Rule, read: Any, written: Type, path: str) -> str:
     reader, writer = (
         type_["name"]
         if isinstance(type_, dict) and type_["type"] in NAMED and rule is not Rule.DECIMAL_MISMATCH
         else describe(type_)
         for type_ in (read, written)
     )
-    lost = _lost(read, written) if rule is Rule.MISSING_ENUM_SYMBOLS else ()
+    lost = _missing_symbols(read, written) if rule is Rule.MISSING_ENUM_SYMBOLS else ()
     problem = rule.value.format(
         reader=reader, writer=writer, record=str(writer).rpartition(".")[2], lost=", ".join(lost)
     )
-    return f"{place} {problem} ({rule.name})"
+    return f"{path} {problem} ({rule.name})"

@@ -48,16 +48,16 @@ class Decoder:
         self._counts_empty = False
         self.has_empty_lists = False
         """Whether an array's items take no bytes, so that one number stands for any amount of them."""
-        self._is_free = False
+        self._has_several_encodings = False
         """Whether a value can be encoded in several ways."""
         self._decode = self._of(writer.type, reader.type, (writer, reader))
 
     def read(self, data: bytes, start: int) -> tuple[Any, int]:
-        """The value at a position and where it ends; broken data raises whatever it leads to."""
+        """The value at a position and where it ends; corrupt data may raise any exception."""
         if self._counts_empty:
             self._message.empty_left = MOST_EMPTY + len(data)
         value, end = self._decode(data, start)
-        if self._is_free and isinstance(value, dict):
+        if self._has_several_encodings and isinstance(value, dict):
             value = Record(value, branch=getattr(value, "branch", ""), data=data)
         return value, end
 
@@ -66,7 +66,7 @@ class Decoder:
         if isinstance(read, list):
             union = matching.Union(read, reader.types)
             kinds = [branch["type"] for branch in union.branches]
-            self._is_free |= len(kinds) - ("null" in kinds) > 1
+            self._has_several_encodings |= len(kinds) - ("null" in kinds) > 1
             is_named = kinds.count("record") + kinds.count("map") > 1
             branches = [
                 self._into(union, definition(branch, writer.types), schemas, is_named=is_named)
@@ -93,7 +93,7 @@ class Decoder:
         kinds = written["type"], read["type"]
         decode = _fixed(written["size"]) if kinds[0] == "fixed" else _PROMOTED.get(kinds) or _PLAIN[kinds[0]]
         family = avro_logical.family(read)
-        self._is_free |= family in {"decimal", "uuid"}  # leading zeros, capital letters
+        self._has_several_encodings |= family in {"decimal", "uuid"}  # leading zeros, capital letters
         # the data keeps its own scale or unit
         convert = self._conversion(written if family == avro_logical.family(written) else read)
         return _converted(decode, convert) if convert else decode

@@ -69,7 +69,7 @@ def family(type_: Any) -> str:
 
 
 def to_python(type_: Mapping[str, Any]) -> Convert | None:
-    """The function that makes a Python value of an underlying one; None if that stays as it is."""
+    """Returns the converter from the underlying value to Python's; None if none is needed."""
     kind, step = family(type_), _step(type_) // 1000
     if kind == "decimal":
         exponent = -type_.get("scale", 0)
@@ -101,9 +101,9 @@ def to_json(type_: Mapping[str, Any]) -> Convert | None:
 
 
 def from_python(type_: Mapping[str, Any]) -> Convert | None:
-    """The function that makes the underlying value of a time, date or UUID; None for other types.
+    """Returns the converter from a time, date or UUID to the underlying value; None for other types.
 
-    It leaves numbers as they are, and raises a ValueError or OverflowError for a value that is none.
+    It leaves numbers as they are, and raises a ValueError or OverflowError for an invalid value.
     """
     kind, step = family(type_), _step(type_)
     if kind in {"uuid", "date"}:

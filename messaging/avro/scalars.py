@@ -32,15 +32,15 @@ class FractionWarning(UserWarning):
 
 
 class MisfitError(ValueError):
-    """A value does not fit its type; ``faults`` has place and problem of each part that does not fit."""
+    """A value does not fit its type; ``faults`` has path and problem of each part that does not fit."""
 
     def __init__(self, *faults: tuple[str, str]) -> None:
-        super().__init__("; ".join(f"{place or 'the message'} {problem}" for place, problem in faults))
+        super().__init__("; ".join(f"{path or 'the message'} {problem}" for path, problem in faults))
         self.faults = faults
 
-    def at(self, place: object) -> list[tuple[str, str]]:
-        """The faults with the place of this value in front."""
-        return [(f"{place}.{inner}" if inner else str(place), problem) for inner, problem in self.faults]
+    def at(self, path: object) -> list[tuple[str, str]]:
+        """Returns the faults with this value's path as a prefix."""
+        return [(f"{path}.{inner}" if inner else str(path), problem) for inner, problem in self.faults]
 
 
 def misfit(value: Any, type_: Any) -> MisfitError:

@@ -94,12 +94,12 @@ def whole(schema: AvroSchema, known: Mapping[str, AvroSchema]) -> AvroSchema:
         if name not in types:
             types = {**known[name].types, **types}
             waiting += known[name].references
-    return AvroSchema(one_line(placed(schema.type, types)), schema.type, types)
+    return AvroSchema(one_line(expand(schema.type, types)), schema.type, types)
 
 
-def placed(type_: Any, types: Mapping[str, dict[str, Any]]) -> Any:
-    """A complete type as JSON: each definition stands where its name is first used."""
-    placed: set[str] = set()
+def expand(type_: Any, types: Mapping[str, dict[str, Any]]) -> Any:
+    """Returns a type as JSON, with each named type defined at its first use."""
+    defined: set[str] = set()
 
     def put(node: Any) -> Any:
         if isinstance(node, list):
@@ -107,9 +107,9 @@ def placed(type_: Any, types: Mapping[str, dict[str, Any]]) -> Any:
         if isinstance(node, dict):
             inner = INSIDE.get(node["type"])
             return {**node, inner: put(node[inner])} if inner else node
-        if node not in types or node in placed:
+        if node not in types or node in defined:
             return node
-        placed.add(node)
+        defined.add(node)
         # without a namespace it would take that of the type around it
         record = types[node] if "." in node else {"namespace": "", **types[node]}
         if record["type"] != "record":
@@ -162,19 +162,19 @@ def ignored(schema: AvroSchema) -> list[str]:
     """A remark for each logical type that is ignored because it is unknown or invalid: it may be a typo."""
     remarks = []
     waiting = [("the schema", schema.type), *schema.types.items()]
-    for place, type_ in waiting:
+    for location, type_ in waiting:
         if isinstance(type_, list):
-            waiting += [(place, branch) for branch in type_]
+            waiting += [(location, branch) for branch in type_]
         if not isinstance(type_, dict):
             continue
         kind, logical = type_["type"], type_.get("logicalType")
         if inner := INSIDE.get(kind):
-            waiting.append((place, type_[inner]))
+            waiting.append((location, type_[inner]))
         elif kind == "record":
             waiting += [(f"field {part['name']}", part["type"]) for part in type_["fields"]]
         elif logical and not logical_type(type_) and (kind, logical) not in _AS_BYTES:
             problem = f"has the logical type {shown(logical)}, which is unknown or invalid here"
-            remarks.append(f"{place} {problem}: it is read and written as plain {kind}")
+            remarks.append(f"{location} {problem}: it is read and written as plain {kind}")
     return list(dict.fromkeys(remarks))
 
 
@@ -186,7 +186,7 @@ def one_line(document: object) -> str:
 class _Reader:
     """Parses a schema's JSON.
 
-    A place is the name of a record and of one of its fields; both are empty for the schema itself.
+    A location is the name of a record and of one of its fields; both are empty for the schema itself.
     """
 
     def __init__(self, text: str) -> None:
@@ -203,7 +203,7 @@ class _Reader:
         self._faults: list[tuple[int, str]] = []
         self._types: dict[str, dict[str, Any]] = {}
         self._used: dict[str, tuple[str, str]] = {}
-        """The place where each type is first used."""
+        """The location where each type is first used."""
 
     def schema(self, known: Mapping[str, AvroSchema] | None) -> AvroSchema:
         type_ = self._type(self._document, "", ("", ""))
@@ -238,26 +238,26 @@ class _Reader:
                 self._fault((name, part["name"]), problem)
         return self._faults
 
-    def _fault(self, place: tuple[str, str], problem: str) -> None:
+    def _fault(self, location: tuple[str, str], problem: str) -> None:
         if len(self._faults) >= _MOST_FAULTS:  # finding a line takes a search through the text
             return
         at = 0
-        for name in filter(None, place):
+        for name in filter(None, location):
             written = re.compile(rf'"name"\s*:\s*"([\w.]+\.)?{re.escape(name.rpartition(".")[2])}"')
             match = written.search(self._text, at)
             at = match.start() if match else at
-        part = f"field {place[1]}" if place[1] else "the schema"
+        part = f"field {location[1]}" if location[1] else "the schema"
         self._faults.append((self._text.count("\n", 0, at) + 1, f"not Avro: {part} {problem}"))
 
-    def _type(self, node: Any, space: str, place: tuple[str, str]) -> Any:
+    def _type(self, node: Any, namespace: str, location: tuple[str, str]) -> Any:
         if isinstance(node, str):
-            name = _full(node, space)
+            name = _full(node, namespace)
             if name not in PRIMITIVES:
-                self._used.setdefault(name, place)
+                self._used.setdefault(name, location)
             return name
         kind = node.get("type") if isinstance(node, dict) else None
         if not isinstance(kind, str) and not isinstance(node, list):
-            self._fault(place, "has no type")
+            self._fault(location, "has no type")
             return "null"
         inner = INSIDE.get(kind or "")
         if kind in PRIMITIVES:
@@ -267,32 +267,32 @@ class _Reader:
         self._depth += 1
         type_: Any
         if isinstance(node, list):
-            type_ = [self._type(branch, space, place) for branch in node]
+            type_ = [self._type(branch, namespace, location) for branch in node]
         elif inner:
             type_ = {key: value for key, value in node.items() if key != MARK}
-            type_[inner] = self._type(node.get(inner), space, place)
+            type_[inner] = self._type(node.get(inner), namespace, location)
         elif kind in {*NAMED, "error"}:
-            type_ = self._definition(node, space, place)
+            type_ = self._definition(node, namespace, location)
         else:
-            type_ = self._type(kind, space, place)
+            type_ = self._type(kind, namespace, location)
         self._depth -= 1
         return type_
 
-    def _definition(self, node: dict[str, Any], space: str, place: tuple[str, str]) -> str:
+    def _definition(self, node: dict[str, Any], namespace: str, location: tuple[str, str]) -> str:
         if node["type"] == "error":  # a record that a protocol can throw
             node = node | {"type": "record"}
         name = _full(
-            str(node.get("name")), space if node.get("namespace") is None else str(node["namespace"])
+            str(node.get("name")), namespace if node.get("namespace") is None else str(node["namespace"])
         )
         if "name" not in node or not _NAME.fullmatch(name):
-            self._fault(place, f"is named {name!r}. Names have letters, digits and _, no digit first")
+            self._fault(location, f"is named {name!r}. Names have letters, digits and _, no digit first")
         elif name in self._types:
-            self._fault(place, f"defines {name} a second time")
-        space = name.rpartition(".")[0]
-        definition = _without_defaults(node, space) | {"name": name}
+            self._fault(location, f"defines {name} a second time")
+        namespace = name.rpartition(".")[0]
+        definition = _without_defaults(node, namespace) | {"name": name}
         definition.pop("namespace", None)
         self._types[name] = definition
-        self._used.setdefault(name, place)
+        self._used.setdefault(name, location)
         if node["type"] == "record":
             definition["fields"] = []
             fields: list[Any] = node["fields"] if isinstance(node.get("fields"), list) else [None]
@@ -300,18 +300,18 @@ class _Reader:
                 called = str(part.get("name", "")) if isinstance(part, dict) else ""
                 if not (called.isidentifier() and called.isascii()):
                     problem = f"a field named {called!r}" if called else "no list of fields with names"
-                    self._fault(place, f"is the record {name}, which has {problem}")
+                    self._fault(location, f"is the record {name}, which has {problem}")
                     break
-                type_ = self._type(part.get("type"), space, (name, called))
+                type_ = self._type(part.get("type"), namespace, (name, called))
                 definition["fields"].append(_without_defaults(part, "") | {"type": type_})
         return name
 
 
-def _full(name: str, space: str) -> str:
-    return name if name in PRIMITIVES or "." in name or not space else f"{space}.{name}"
+def _full(name: str, namespace: str) -> str:
+    return name if name in PRIMITIVES or "." in name or not namespace else f"{namespace}.{name}"
 
 
-def _without_defaults(node: dict[str, Any], space: str) -> dict[str, Any]:
+def _without_defaults(node: dict[str, Any], namespace: str) -> dict[str, Any]:
     """A definition or a field without attributes that have no effect."""
     kept = {
         key: value for key, value in node.items() if key != MARK and (value or key not in {"doc", "aliases"})
@@ -319,7 +319,7 @@ def _without_defaults(node: dict[str, Any], space: str) -> dict[str, Any]:
     if kept.get("order") == "ascending":
         del kept["order"]
     if isinstance(aliases := kept.get("aliases"), list):
-        kept["aliases"] = [_full(str(alias), space) for alias in aliases]
+        kept["aliases"] = [_full(str(alias), namespace) for alias in aliases]
     return kept
 
 

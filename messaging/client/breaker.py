@@ -25,7 +25,7 @@ class Breaker:
         self._failures = failures
         self._clock = clock
         self._lock = threading.Lock()
-        self._era = 0
+        self._generation = 0
         self._failed = 0
         self._pause = 0.0
         self._until = 0.0
@@ -45,19 +45,19 @@ class Breaker:
                 if self._probing or self._clock() < self._until:
                     return None
                 self._probing = True
-            return self._era
+            return self._generation
 
     def leave(self, ticket: int, worked: bool | None) -> None:
         """Reports the result of a call; None if it says nothing about the service."""
         with self._lock:
-            if ticket != self._era:
+            if ticket != self._generation:
                 return
             if worked:
                 self.worked += 1
                 self._failed = 0
                 if self._pause:
                     self._pause = 0.0
-                    self._begin()
+                    self._next_generation()
             elif worked is None:
                 self._probing = False
             else:
@@ -65,9 +65,9 @@ class Breaker:
                 if self._pause or self._failed >= self._failures:
                     self._pause = min(LONGEST_PAUSE, self._pause * 2 or FIRST_PAUSE)
                     self._until = self._clock() + self._pause
-                    self._begin()
+                    self._next_generation()
 
-    def _begin(self) -> None:
-        self._era += 1
+    def _next_generation(self) -> None:
+        self._generation += 1
         self._failed = 0
         self._probing = False

@@ -22,9 +22,9 @@ if TYPE_CHECKING:
 
     from messaging.registry.client import RegistryClient
 
-PATIENCE = 2.0
+REPLICATION_SECONDS = 2.0
 """How long to wait for a missing schema, in seconds: registries with several nodes replicate late."""
-MEMORY = 60.0
+ABSENCE_SECONDS = 60.0
 """How long a missing schema is remembered, in seconds."""
 RENEWAL = 10.0
 """After how many seconds a missing schema for keys is requested again."""
@@ -45,10 +45,10 @@ class Codec:
         self._newest: dict[str, wire.Schema] = {}
         self._missing: dict[str, float] = {}
         """Subjects without a schema, each with the time of the next request."""
-        self._foreign_keys: set[str] = set()
+        self._non_avro_keys: set[str] = set()
         """Topics whose schema for keys is not Avro."""
         self._absent: dict[int, str] = {}
-        self._absent_since = -MEMORY
+        self._absent_since = -ABSENCE_SECONDS
 
     def newest(self, subject: str) -> wire.Schema | None:
         """The first schema that was found for a subject; None if there is none yet."""
@@ -85,14 +85,14 @@ class Codec:
         """
         try:
             schema = None if value is None else self.newest(f"{topic}-value")
-            of_key = self.newest(f"{topic}-key")
+            key_schema = self.newest(f"{topic}-key")
         except RegistryError as error:
             if error.status in DENIED:
                 raise SettingsError(str(error)) from None
             raise
         if value is not None and schema is None:
             raise SettingsError(schema_missing(f"{topic}-value"))
-        return _written(schema, value) if schema else None, _key(of_key, key, value)
+        return _encode(schema, value) if schema else None, _key(key_schema, key, value)
 
     def value(self, topic: str, data: bytes) -> Any:
         """The value of a message, converted to the newest schema of its stream.
@@ -107,7 +107,7 @@ class Codec:
         """A key, decoded by the schema that it names if its stream has a schema for keys; else text or bytes.
 
         Numbers and the windows of Kafka Streams begin with a zero byte, too: they stay bytes. Without a
-        `topic`, nobody waits for a schema that the registry does not have.
+        `topic`, it does not wait for a schema that the registry does not have.
         """
         if not data or data[0]:
             try:
@@ -126,16 +126,16 @@ class Codec:
 
     def _has_key_schema(self, topic: str) -> bool:
         try:
-            return topic not in self._foreign_keys and self.newest(f"{stream_of(topic)}-key") is not None
+            return topic not in self._non_avro_keys and self.newest(f"{stream_of(topic)}-key") is not None
         except wire.WireError:
-            self._foreign_keys.add(topic)
+            self._non_avro_keys.add(topic)
             return False
 
     def _read(self, data: bytes, reader: wire.Schema | None) -> Any:
         number = wire.id_of(data)
         if number is None:
             raise Unreadable(f"{len(data)} bytes that name no schema: {data[:20]!r}")
-        writer = self._schemas.get(number) or self._fetched(number)
+        writer = self._schemas.get(number) or self._fetch(number)
         try:
             return writer.read(data, None if reader is None or reader.id == number else reader)
         except ResolutionError:
@@ -145,18 +145,18 @@ class Codec:
         except wire.WireError as error:
             raise Unreadable(str(error)) from None
 
-    def _fetched(self, number: int) -> wire.Schema:
+    def _fetch(self, number: int) -> wire.Schema:
         now = self._clock()
-        if number in self._absent and now - self._absent_since < MEMORY:
+        if number in self._absent and now - self._absent_since < ABSENCE_SECONDS:
             raise Unreadable(self._absent[number])
         try:
             self._schemas[number] = wire.Codec(self._registry).schema(number)
         except wire.WireError as error:
-            if now - self._absent_since >= MEMORY:
+            if now - self._absent_since >= ABSENCE_SECONDS:
                 self._absent.clear()
                 self._absent_since = now
-            if now - self._absent_since < PATIENCE:
-                raise UnreachableError(f"{error}, and may come") from None
+            if now - self._absent_since < REPLICATION_SECONDS:
+                raise UnreachableError(f"{error} yet") from None
             self._absent[number] = str(error)
             raise Unreadable(str(error)) from None
         return self._schemas[number]
@@ -169,7 +169,7 @@ def _key(schema: wire.Schema | None, key: Any, value: Any) -> bytes | None:
             return data
         raise InvalidMessage(f"the key is {key!r}, and takes text or bytes: it has no schema")
     if schema.fields is None:
-        return _written(schema, key, "the key is missing: " if key is None else "the key: ")
+        return _encode(schema, key, "the key is missing: " if key is None else "the key: ")
     if key is None:
         fields = value if isinstance(value, Mapping) else {}
         key = {name: fields[name] for name in schema.fields if name in fields}
@@ -179,11 +179,11 @@ def _key(schema: wire.Schema | None, key: Any, value: Any) -> bytes | None:
             )
     elif len(schema.fields) == 1 and not isinstance(key, Mapping):
         key = {schema.fields[0]: key}
-    return _written(schema, key, "the key: ")
+    return _encode(schema, key, "the key: ")
 
 
-def _written(schema: wire.Schema, value: Any, place: str = "") -> bytes:
+def _encode(schema: wire.Schema, value: Any, prefix: str = "") -> bytes:
     try:
-        return wire.encode(schema, value)
+        return schema.write(value)
     except wire.WireError as error:
-        raise InvalidMessage(f"{place}{error}") from None
+        raise InvalidMessage(f"{prefix}{error}") from None

@@ -26,7 +26,7 @@ from messaging.client.breaker import Breaker
 from messaging.client.codec import DENIED, Codec
 from messaging.client.errors import SettingsError, Unavailable
 from messaging.client.login import Login
-from messaging.client.partition import PARTITION_END, Left, Partition, Work
+from messaging.client.partition import PARTITION_END, Abandoned, Partition, Work
 from messaging.client.producer import Producer
 from messaging.client.threads import in_thread
 from messaging.registry.client import RegistryError
@@ -46,8 +46,8 @@ DRAIN_SECONDS = 300.0
 """How long a revoked partition may take at least for its current message."""
 START_SECONDS = 10.0
 """How long to wait at the start until brokers answer which topics exist."""
-ASK_SECONDS = 2.0
-_ENDS = (
+METADATA_SECONDS = 2.0
+_FATAL_ERRORS = (
     KafkaError._FATAL,  # noqa: SLF001 - librdkafka's own codes begin like this
     KafkaError.TOPIC_AUTHORIZATION_FAILED,
     KafkaError.GROUP_AUTHORIZATION_FAILED,
@@ -55,7 +55,7 @@ _ENDS = (
     KafkaError.INVALID_SESSION_TIMEOUT,
 )
 """Errors after which a consumer would never receive messages again."""
-_GONE = (KafkaError._STATE, KafkaError._UNKNOWN_PARTITION, KafkaError._ASSIGNMENT_LOST)  # noqa: SLF001
+_REVOKED_ERRORS = (KafkaError._STATE, KafkaError._UNKNOWN_PARTITION, KafkaError._ASSIGNMENT_LOST)  # noqa: SLF001
 
 
 class Consumer:
@@ -81,20 +81,20 @@ class Consumer:
 
         Args:
             topics: one or several, by name.
-            group: whose offsets count.
-            handle: what is done with a message; messages of one partition come one after the other, those of
-                several at the same time. It may be `async`, for `run_async`.
-            kafka: librdkafka's settings. Without `bootstrap.servers`, the environment says where to connect;
-                if it does not either, it is the development platform.
-            registry: the Schema Registry's `url` and how to log in there; likewise.
+            group: the consumer group.
+            handle: processes a message: in order within a partition, concurrently across partitions.
+                It may be `async`, for `run_async`.
+            kafka: librdkafka's settings. Without `bootstrap.servers`, connects as the environment says,
+                or else to the development platform.
+            registry: the Schema Registry's `url` and login, with the same defaults.
             service: the application's name, for its dead letters.
             attempts: how often a message is tried before it is a dead letter.
-            breaker: after so many outages in a row nobody calls the handler for a while.
+            breaker: how many outages in a row open the circuit breaker, which pauses the handler.
             outages: errors that mean the same as Unavailable.
             tombstones: whether the handler takes messages without a value.
             dead_letters: whether a message that is given up becomes a dead letter; else `run` ends with its
                 error, and begins with this message the next time.
-            watch: is told of everything but success, for metrics and alarms.
+            watch: receives every event except success, for metrics and alarms.
 
         Raises:
             SettingsError: with everything that is wrong.
@@ -107,17 +107,17 @@ class Consumer:
             registry,
             "" if self._topics and all(self._topics) else "there is no topic to read",
             f"{' and '.join(patterns)} is a pattern: topics are given by name" if patterns else "",
-            "" if group else "group is empty: whose offsets count?",
-            "" if attempts > 0 else f"attempts is {attempts}, and at least 1",
-            "" if breaker > 0 else f"breaker is {breaker}, and at least 1",
+            "" if group else "group must not be empty",
+            "" if attempts > 0 else f"attempts must be at least 1, got {attempts}",
+            "" if breaker > 0 else f"breaker must be at least 1, got {breaker}",
         )
         self._kafka = settings.consumer(kafka, group)
         self._login = Login(self._kafka)
-        self._letters = settings.letters(kafka)
+        self._dead_letter_settings = settings.dead_letter_producer(kafka)
         self._registry = registry
         self._handle = handle
         self._codec = Codec(settings.registry(registry))
-        self._patience = max(DRAIN_SECONDS, int(self._kafka.get("max.poll.interval.ms", 0)) / 1000)
+        self._drain_seconds = max(DRAIN_SECONDS, int(self._kafka.get("max.poll.interval.ms", 0)) / 1000)
         self._work = Work(
             codec=self._codec,
             breaker=Breaker(breaker),
@@ -135,7 +135,7 @@ class Consumer:
         self._consumer: Any = None
         self._loop: asyncio.AbstractEventLoop | None = None
         """The event loop in which the handler is awaited."""
-        self._hurrying = False
+        self._skip_drain = False
         """Whether it ends without waiting for current messages."""
 
     def stop(self) -> None:
@@ -153,7 +153,7 @@ class Consumer:
             self._run(self._call)
 
     async def run_async(self) -> None:
-        """The same for asyncio: the handler is awaited in the caller's event loop.
+        """Like `run`, but awaits the handler in the caller's event loop.
 
         Cancel it to end it after the current messages.
         """
@@ -177,7 +177,7 @@ class Consumer:
 
         def end(number: int, _: object) -> None:
             if self._stopping.is_set():
-                self._hurrying = True
+                self._skip_drain = True
                 signal.signal(number, before[number])
             self.stop()
 
@@ -189,13 +189,13 @@ class Consumer:
                 signal.signal(number, handler)
 
     @property
-    def _is_over(self) -> bool:
+    def _should_stop(self) -> bool:
         return self._stopping.is_set() or (self._loop is not None and self._loop.is_closed())
 
     def _call(self, message: Message) -> None:
         if inspect.iscoroutine(work := self._handle(message)):
             work.close()
-            raise Left from SettingsError("handle is a coroutine: await run_async()")
+            raise Abandoned from SettingsError("handle is a coroutine: await run_async()")
 
     def _await(self, loop: asyncio.AbstractEventLoop, message: Message) -> None:
         """Runs the handler in the event loop; a message that the end of the loop interrupts is read again."""
@@ -205,28 +205,28 @@ class Consumer:
             handling = asyncio.run_coroutine_threadsafe(work, loop)
         except RuntimeError:
             work.close()
-            raise Left from None
+            raise Abandoned from None
         while not wait([handling], POLL_SECONDS).done and not loop.is_closed():
             pass
-        if not handling.done() or (handling.cancelled() and self._is_over):
-            raise Left
+        if not handling.done() or (handling.cancelled() and self._should_stop):
+            raise Abandoned
         handling.result()
 
     def _run(self, handle: Callable[[Message], Any]) -> None:
         if self._consumer is not None:
-            raise SettingsError("a consumer runs once: make another one, in a forked process, too")
-        self._consumer = settings.made(confluent_kafka.Consumer, self._login.settings())
-        with Producer(self._letters, self._registry) as producer:
+            raise SettingsError("a consumer runs only once: create a new one, also after a fork")
+        self._consumer = settings.create_client(confluent_kafka.Consumer, self._login.settings())
+        with Producer(self._dead_letter_settings, self._registry) as producer:
             self._work.handle, self._work.producer = handle, producer
             try:
-                self._look()
+                self._check_cluster()
                 self._consumer.subscribe(
                     self._topics, on_assign=self._assigned, on_revoke=self._revoked, on_lost=self._lost
                 )
-                while not self._is_over:
-                    self._hand_out()
-                    self._press_back()
-                    self._store(self._partitions)
+                while not self._should_stop:
+                    self._dispatch()
+                    self._apply_backpressure()
+                    self._store_offsets(self._partitions)
             except KafkaException as error:
                 if refusal := refusals.of_consumer(error.args[0], self._topics, self._kafka):
                     raise refusal from None
@@ -234,31 +234,30 @@ class Consumer:
             finally:
                 # revokes the partitions, which ends their threads and commits offsets
                 self._consumer.close()
-                for (
-                    partition
-                ) in self._partitions.values():  # after a fatal error, other members have the partitions
+                # after a fatal error, other members have the partitions
+                for partition in self._partitions.values():
                     partition.leave()
 
-    def _look(self) -> None:
+    def _check_cluster(self) -> None:
         """Checks topics, schemas and rights. Unavailable brokers and registries are waited for later."""
-        topics = self._shown()
+        topics = self._list_topics()
         if topics is None:
             return
         streams = {letters.stream_of(topic) for topic in self._topics}
         needed = {*self._topics, *(self._needed_queues(streams, topics) if self._work.dead_letters else ())}
-        wrong = self._missing(needed - topics.keys())
+        faults = self._missing(needed - topics.keys())
         subjects = [f"{stream}-value" for stream in sorted(streams & topics.keys())]
         try:
-            wrong += [
+            faults += [
                 refusals.schema_missing(subject)
                 for subject in subjects
                 if self._codec.newest(subject) is None
             ]
         except RegistryError as error:
             if error.status in DENIED:
-                wrong.append(str(error))
-        if wrong:
-            raise SettingsError("; ".join(wrong))
+                faults.append(str(error))
+        if faults:
+            raise SettingsError("; ".join(faults))
 
     def _needed_queues(self, streams: Iterable[str], topics: Container[str]) -> Iterator[str]:
         """The dead letter queues that must exist. A stream may have only the general one."""
@@ -269,17 +268,17 @@ class Consumer:
             else:
                 yield from (general, *classes)
 
-    def _shown(self, name: str | None = None) -> Mapping[str, Any] | None:
-        """The topics that Kafka shows, or its error for one of them; None if no broker answers yet."""
-        until = time.monotonic() + START_SECONDS
-        while not self._is_over:
+    def _list_topics(self, name: str | None = None) -> Mapping[str, Any] | None:
+        """Returns the metadata of all topics, or of the named one; None if no broker answers yet."""
+        deadline = time.monotonic() + START_SECONDS
+        while not self._should_stop:
             try:
-                topics: Mapping[str, Any] = self._consumer.list_topics(name, ASK_SECONDS).topics
+                topics: Mapping[str, Any] = self._consumer.list_topics(name, METADATA_SECONDS).topics
             except KafkaException as error:
                 self._consumer.poll(0)  # librdkafka reports the reason by itself
                 if self._login.refusal:
                     raise self._login.refusal from None
-                if time.monotonic() > until:
+                if time.monotonic() > deadline:
                     log.warning("the brokers do not answer yet: %s", error.args[0].str())
                     break
             else:
@@ -291,7 +290,7 @@ class Consumer:
         refused: list[str] = []
         missing: list[str] = []
         for name in sorted(names):
-            if topic := (self._shown(name) or {}).get(name):
+            if topic := (self._list_topics(name) or {}).get(name):
                 is_refused = topic.error and topic.error.code() == KafkaError.TOPIC_AUTHORIZATION_FAILED
                 (refused if is_refused else missing).append(name)
         return [
@@ -299,85 +298,92 @@ class Consumer:
             *([refusals.topics_missing(missing)] if missing else []),
         ]
 
-    def _hand_out(self) -> None:
+    def _dispatch(self) -> None:
         """Passes received messages to their partitions."""
         first = self._consumer.poll(POLL_SECONDS)
         if self._login.refusal:
             raise self._login.refusal
         if first is None:
             return
-        for place, records in groupby((first, *self._consumer.consume(BATCH - 1, 0)), _place):
-            if place is None:
+        for topic_partition, records in groupby(
+            (first, *self._consumer.consume(BATCH - 1, 0)), _topic_partition
+        ):
+            if topic_partition is None:
                 for record in records:
-                    _complain(record.error())
-            elif place in self._partitions:
-                self._partitions[place].put(list(records))
+                    _raise_or_log(record.error())
+            elif topic_partition in self._partitions:
+                self._partitions[topic_partition].put(list(records))
 
-    def _press_back(self) -> None:
+    def _apply_backpressure(self) -> None:
         """Pauses partitions with enough messages. Most need only a moment, which is cheaper than a pause."""
         if any(partition.holds() and not partition.paused for partition in self._partitions.values()):
             self._freed.clear()
             self._freed.wait(POLL_SECONDS)
-        for place, partition in self._partitions.items():
+        for topic_partition, partition in self._partitions.items():
             if partition.crash is not None:
                 raise partition.crash
             if partition.holds() and not partition.paused:
-                self._consumer.pause([TopicPartition(*place)])
+                self._consumer.pause([TopicPartition(*topic_partition)])
                 partition.paused = True
             elif partition.paused and not partition.holds(0.25):
-                self._consumer.resume([TopicPartition(*place)])
+                self._consumer.resume([TopicPartition(*topic_partition)])
                 partition.paused = False
 
-    def _store(self, places: Mapping[tuple[str, int], Partition]) -> None:
-        for place, partition in places.items():
-            if (following := partition.next) == partition.stored:
+    def _store_offsets(self, partitions: Mapping[tuple[str, int], Partition]) -> None:
+        for topic_partition, partition in partitions.items():
+            if (next_offset := partition.next) == partition.stored:
                 continue
-            partition.stored = following
+            partition.stored = next_offset
             try:
-                self._consumer.store_offsets(offsets=[TopicPartition(*place, following)])
+                self._consumer.store_offsets(offsets=[TopicPartition(*topic_partition, next_offset)])
             except KafkaException as error:
                 # the partition was just revoked: its new consumer processes these messages again
-                if error.args[0].code() not in _GONE:
+                if error.args[0].code() not in _REVOKED_ERRORS:
                     raise
 
-    def _assigned(self, _: Any, places: Sequence[Any]) -> None:
-        for place in places:
-            self._partitions[place.topic, place.partition] = Partition(self._work, self._freed)
-        if places:
+    def _assigned(self, _: Any, topic_partitions: Sequence[Any]) -> None:
+        for topic_partition in topic_partitions:
+            self._partitions[topic_partition.topic, topic_partition.partition] = Partition(
+                self._work, self._freed
+            )
+        if topic_partitions:
             # a partition that was paused when it was revoked would return paused, and never receive messages
-            self._consumer.resume(places)
+            self._consumer.resume(topic_partitions)
 
-    def _revoked(self, _: Any, places: Sequence[Any]) -> None:
+    def _revoked(self, _: Any, topic_partitions: Sequence[Any]) -> None:
         """Waits for current messages: another member would process them at the same time."""
-        going = {
-            place: self._partitions.pop(place)
-            for partition in places
-            if (place := (partition.topic, partition.partition)) in self._partitions
+        revoked = {
+            topic_partition: self._partitions.pop(topic_partition)
+            for partition in topic_partitions
+            if (topic_partition := (partition.topic, partition.partition)) in self._partitions
         }
-        for partition in going.values():
+        for partition in revoked.values():
             partition.leave()
-        until = time.monotonic() + self._patience
-        for place, partition in going.items():
-            while not partition.join(POLL_SECONDS) and not self._hurrying and time.monotonic() < until:
-                self._store(self._partitions)
+        deadline = time.monotonic() + self._drain_seconds
+        for topic_partition, partition in revoked.items():
+            while not partition.join(POLL_SECONDS) and not self._skip_drain and time.monotonic() < deadline:
+                self._store_offsets(self._partitions)
             if not partition.join(0):
-                log.warning("%s %d goes before its message is done, which will be done again", *place)
-        self._store(going)
+                log.warning(
+                    "%s %d was revoked before its message was processed: it will be read again",
+                    *topic_partition,
+                )
+        self._store_offsets(revoked)
 
-    def _lost(self, _: Any, places: Sequence[Any]) -> None:
+    def _lost(self, _: Any, topic_partitions: Sequence[Any]) -> None:
         """Other members already have the partitions, so nothing is committed."""
-        for place in places:
-            if partition := self._partitions.pop((place.topic, place.partition), None):
+        for topic_partition in topic_partitions:
+            if partition := self._partitions.pop((topic_partition.topic, topic_partition.partition), None):
                 partition.leave()
 
 
-def _place(record: Any) -> tuple[str, int] | None:
+def _topic_partition(record: Any) -> tuple[str, int] | None:
     """The partition of a record or of an end-of-partition event; None for an error."""
     error = record.error()
     return None if error and error.code() != PARTITION_END else (record.topic(), record.partition())
 
 
-def _complain(error: Any) -> None:
-    if error.fatal() or error.code() in _ENDS:
+def _raise_or_log(error: Any) -> None:
+    if error.fatal() or error.code() in _FATAL_ERRORS:
         raise KafkaException(error)
     log.warning("Kafka: %s", error.str())

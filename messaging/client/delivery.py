@@ -21,7 +21,6 @@ class Delivery(Future[int]):
     """
 
     def __init__(self, topic: str, unseen: Unseen) -> None:
-        """For a message to this topic."""
         super().__init__()
         self.topic = topic
         self.is_counted = False
@@ -39,7 +38,7 @@ class Delivery(Future[int]):
         try:
             return super().result(timeout)
         finally:
-            self._leave()
+            self._stop_watching()
 
     def exception(self, timeout: float | None = None) -> BaseException | None:
         """The reason why the message was refused; None if it was delivered."""
@@ -47,15 +46,15 @@ class Delivery(Future[int]):
         try:
             return super().exception(timeout)
         finally:
-            self._leave()
+            self._stop_watching()
 
     def __await__(self) -> Generator[Any, None, int]:
-        """For asyncio."""
+        """Waits for the offset in an event loop."""
         self._is_watched = True
         try:
             return (yield from asyncio.wrap_future(self).__await__())
         finally:
-            self._leave()
+            self._stop_watching()
 
     def refuse(self, error: Exception) -> None:
         """Fails with an error."""
@@ -63,7 +62,7 @@ class Delivery(Future[int]):
             self._unseen.add(self, error)
         self.set_exception(error)
 
-    def _leave(self) -> None:
+    def _stop_watching(self) -> None:
         if not self.done():
             self._is_watched = False
         elif self.is_counted:
@@ -74,7 +73,6 @@ class Unseen:
     """Counts refused messages whose results nobody has read. Thread-safe."""
 
     def __init__(self) -> None:
-        """None yet."""
         self._lock = threading.Lock()
         self._counts: Counter[str] = Counter()
         self._reasons: dict[str, Exception] = {}
@@ -87,7 +85,7 @@ class Unseen:
             self._reasons[delivery.topic] = reason
 
     def discard(self, delivery: Delivery) -> None:
-        """Somebody has read its result."""
+        """Stops counting a message whose result was read."""
         with self._lock:
             self._counts[delivery.topic] -= delivery.is_counted
             delivery.is_counted = False
@@ -99,8 +97,8 @@ class Unseen:
             text = undelivered(self._counts, reasons)
         if not reasons:
             return None
-        is_mendable = all(isinstance(reason, SettingsError) for reason in reasons.values())
-        return SettingsError(text) if is_mendable else Undelivered(text)
+        needs_operator = all(isinstance(reason, SettingsError) for reason in reasons.values())
+        return SettingsError(text) if needs_operator else Undelivered(text)
 
 
 def undelivered(messages: Counter[str], reasons: Mapping[str, object] | None = None) -> str:

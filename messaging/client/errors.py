@@ -15,19 +15,19 @@ if TYPE_CHECKING:
 
 
 class InvalidMessage(MessagingError):
-    """The content breaks a rule: at once a dead letter of the class ``validation_error``."""
+    """The content breaks a rule: the message goes to ``validation_error`` without retries."""
 
 
 class Unprocessable(MessagingError):
-    """The message is valid, but can never be processed: at once one of the class ``processing_error``."""
+    """The message is valid, but can never be processed: it goes to ``processing_error`` without retries."""
 
 
 class Unavailable(MessagingError):
-    """A service that the handler needs is unavailable: the message waits, and is no dead letter."""
+    """A service that the handler needs is unavailable: the message waits, and is not given up."""
 
 
 class Unreadable(MessagingError):
-    """The bytes do not match any schema: at once a dead letter of the class ``poison``."""
+    """The bytes do not match any schema: the message goes to ``poison`` without retries."""
 
 
 class Undelivered(MessagingError):
@@ -41,13 +41,14 @@ class SettingsError(MessagingError):
     """
 
     def __init__(self, *args: object) -> None:
-        """Takes the message."""
         super().__init__(*args)
         if sys.excepthook is sys.__excepthook__:
-            sys.excepthook = _print_sentence
+            sys.excepthook = _print_without_traceback
 
 
-def _print_sentence(kind: type[BaseException], error: BaseException, trace: TracebackType | None) -> None:
+def _print_without_traceback(
+    kind: type[BaseException], error: BaseException, trace: TracebackType | None
+) -> None:
     if isinstance(error, SettingsError):
         sys.stderr.write(f"error: {error}\n")
     else:

@@ -37,7 +37,7 @@ def stream_of(topic: str) -> str:
 
 
 def queue_of(queue: str, absent: Container[str]) -> str:
-    """The queue for a letter: the general one if its own does not exist."""
+    """The queue for a dead letter: the general one if its own does not exist."""
     return queue_name(stream_of(queue), DeadLetterClass.GENERAL) if queue in absent else queue
 
 
@@ -54,7 +54,7 @@ def is_for_another(record: Any, group: str) -> bool:
     return stream_of(topic) == topic and headers.get("dlq.source.topic") in (None, topic.encode())
 
 
-def letter(record: Any, error: BaseException, attempt: int, group: str, service: str) -> dict[str, Any]:
+def dead_letter(record: Any, error: BaseException, attempt: int, group: str, service: str) -> dict[str, Any]:
     """The message to produce for a record of confluent-kafka that is given up after so many attempts."""
     headers: Headers = record.headers() or []
     topic = record.topic()

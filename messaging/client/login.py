@@ -16,7 +16,6 @@ class Login:
     """Receives errors as librdkafka's `error_cb`, and passes them to the application's own callback."""
 
     def __init__(self, kafka: Mapping[str, Any]) -> None:
-        """Takes the client's settings."""
         self._kafka = kafka
         self._last: Any = None
         """The last error, if it was about the login."""
@@ -26,9 +25,9 @@ class Login:
 
     def settings(self) -> dict[str, Any]:
         """The client's settings with this callback."""
-        return {**self._kafka, "error_cb": self._hear}
+        return {**self._kafka, "error_cb": self._on_error}
 
-    def _hear(self, error: Any) -> None:
+    def _on_error(self, error: Any) -> None:
         if error.code() == KafkaError._ALL_BROKERS_DOWN:  # noqa: SLF001 - librdkafka's own codes begin like this
             self._is_refused = self._last is not None
         else:

@@ -28,9 +28,9 @@ log = logging.getLogger("messaging.client")
 
 FIRST_DELAY = 0.1
 LONGEST_DELAY = 5.0
-LOOK_SECONDS = 0.1
+BREAKER_POLL_SECONDS = 0.1
 """How often a partition asks whether the circuit breaker lets it continue."""
-HOPELESS = (InvalidMessage, Unprocessable, Unreadable, MemoryError, RecursionError, SystemExit)
+_PERMANENT_ERRORS = (InvalidMessage, Unprocessable, Unreadable, MemoryError, RecursionError, SystemExit)
 """Errors for which another attempt is useless."""
 PARTITION_END = KafkaError._PARTITION_EOF  # noqa: SLF001 - librdkafka's own codes begin like this
 MOST_HELD = 32_000_000
@@ -71,7 +71,7 @@ class Work:
     watch: Callable[[Event], Any]
 
 
-class Left(BaseException):
+class Abandoned(BaseException):
     """The message stays unprocessed and its partition ends; after an error, the consumer ends, too."""
 
 
@@ -83,7 +83,7 @@ class Partition:
         self._work = work
         self._freed = freed
         self._arrived: queue.SimpleQueue[list[Any]] = queue.SimpleQueue()
-        self._gone = threading.Event()
+        self._revoked = threading.Event()
         self._taken = self._finished = 0
         self.next: int | None = None
         """The offset to continue from, after the first processed message."""
@@ -97,7 +97,7 @@ class Partition:
 
     def put(self, records: list[Any]) -> None:
         """Takes fetched records and end-of-partition events."""
-        self._taken += _weight(records)
+        self._taken += _memory_bytes(records)
         self._arrived.put(records)
 
     def holds(self, share: float = 1.0) -> bool:
@@ -106,7 +106,7 @@ class Partition:
 
     def leave(self) -> None:
         """Ends after the current record."""
-        self._gone.set()
+        self._revoked.set()
         self._arrived.put([])
 
     def join(self, seconds: float) -> bool:
@@ -120,23 +120,23 @@ class Partition:
                 for record in records:
                     # the end of a transaction has an offset, too
                     is_end = record.error() is not None
-                    if self._gone.is_set() or not (is_end or self._settled(record)):
+                    if self._revoked.is_set() or not (is_end or self._process(record)):
                         return
                     self.next = record.offset() + (0 if is_end else 1)
-                self._finished += _weight(records)
+                self._finished += _memory_bytes(records)
                 self._freed.set()
-        except Left as end:
+        except Abandoned as end:
             self.crash = end.__cause__
-        except BaseException as error:  # noqa: BLE001 - the loop raises it where somebody sees it
+        except BaseException as error:  # noqa: BLE001 - the consumer's loop raises it
             self.crash = error
 
-    def _settled(self, record: Any) -> bool:
-        """Whether the record was processed or is a dead letter; False if the partition was revoked before."""
+    def _process(self, record: Any) -> bool:
+        """Handles a record or makes it a dead letter; returns False if the partition is revoked first."""
         if letters.is_for_another(record, self._work.group):
             return True
         attempt, failures, worked = 1, 0, -1
-        while (ticket := self._admitted()) is not None:
-            error = self._tried(record, attempt, ticket)
+        while (ticket := self._wait_for_breaker()) is not None:
+            error = self._attempt(record, attempt, ticket)
             if error is None:
                 return True
             if isinstance(error, RegistryError):
@@ -144,26 +144,26 @@ class Partition:
             elif isinstance(error, self._work.outages) and worked in (-1, self._work.breaker.worked):
                 # if the service works for other messages, the fault is in this one
                 kind = "waiting"
-            elif attempt >= self._work.attempts or isinstance(error, HOPELESS):
-                return self._given_up(record, error, attempt)
+            elif attempt >= self._work.attempts or isinstance(error, _PERMANENT_ERRORS):
+                return self._write_dead_letter(record, error, attempt)
             else:
                 kind = "retry"
                 attempt += 1
             worked = self._work.breaker.worked
-            self._tell(kind, record, _reason(error))
-            self._gone.wait(_delay(failures))
+            self._report(kind, record, _reason(error))
+            self._revoked.wait(_delay(failures))
             failures += 1
         return False
 
-    def _admitted(self) -> int | None:
-        while not self._gone.is_set():
+    def _wait_for_breaker(self) -> int | None:
+        while not self._revoked.is_set():
             if (ticket := self._work.breaker.enter()) is not None:
                 return ticket
-            self._gone.wait(LOOK_SECONDS)
+            self._revoked.wait(BREAKER_POLL_SECONDS)
         return None
 
-    def _tried(self, record: Any, attempt: int, ticket: int) -> BaseException | None:
-        """The error of the attempt, if any."""
+    def _attempt(self, record: Any, attempt: int, ticket: int) -> BaseException | None:
+        """Calls the handler once; returns its error, if any."""
         worked = None
         try:
             data = record.value()
@@ -182,39 +182,41 @@ class Partition:
             self._work.breaker.leave(ticket, worked)
         return None
 
-    def _given_up(self, record: Any, error: BaseException, attempt: int) -> bool:
+    def _write_dead_letter(self, record: Any, error: BaseException, attempt: int) -> bool:
         """Writes a dead letter and tries until a queue accepts it, as the message would be lost otherwise."""
         if not self._work.dead_letters:
             raise error
-        letter = letters.letter(record, error, attempt, self._work.group, self._work.service)
-        letter["topic"] = letters.queue_of(letter["topic"], self._work.absent)
+        dead_letter = letters.dead_letter(record, error, attempt, self._work.group, self._work.service)
+        dead_letter["topic"] = letters.queue_of(dead_letter["topic"], self._work.absent)
         failures = 0
-        while not self._gone.is_set():
+        while not self._revoked.is_set():
             try:
-                self._work.producer.send_bytes(**letter).result()
-            except Exception as refusal:  # noqa: BLE001 - for any reason it keeps its place
+                self._work.producer.send_bytes(**dead_letter).result()
+            except Exception as refusal:  # noqa: BLE001 - the record must not be skipped, whatever the error
                 if refusals.is_missing(refusal):
                     # Kafka was unavailable when the consumer looked for queues
-                    self._work.absent.add(letter["topic"])
-                    letter["topic"] = letters.queue_of(letter["topic"], self._work.absent)
-                reason = f"{letter['topic']} does not take it, so it holds up its partition: {refusal}"
-                self._tell("stuck", record, reason)
-                self._gone.wait(_delay(failures))
+                    self._work.absent.add(dead_letter["topic"])
+                    dead_letter["topic"] = letters.queue_of(dead_letter["topic"], self._work.absent)
+                reason = (
+                    f"{dead_letter['topic']} refuses the dead letter, which blocks the partition: {refusal}"
+                )
+                self._report("stuck", record, reason)
+                self._revoked.wait(_delay(failures))
                 failures += 1
             else:
-                self._tell("dead letter", record, _reason(error))
+                self._report("dead letter", record, _reason(error))
                 return True
         return False
 
-    def _tell(self, kind: str, record: Any, reason: str) -> None:
-        place = (record.topic(), record.partition(), record.offset())
+    def _report(self, kind: str, record: Any, reason: str) -> None:
+        position = (record.topic(), record.partition(), record.offset())
         level = {"retry": logging.INFO, "stuck": logging.ERROR}.get(kind, logging.WARNING)
-        log.log(level, "%s: %s %d:%d: %s", kind, *place, reason)
+        log.log(level, "%s: %s %d:%d: %s", kind, *position, reason)
         with contextlib.suppress(Exception):
-            self._work.watch(Event(kind, *place, reason))
+            self._work.watch(Event(kind, *position, reason))
 
 
-def _weight(records: list[Any]) -> int:
+def _memory_bytes(records: list[Any]) -> int:
     return sum(map(len, records)) + RECORD * len(records)
 
 

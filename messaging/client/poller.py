@@ -59,8 +59,8 @@ class Poller(threading.Thread):
         is_idempotent = str(kafka.get("enable.idempotence")).lower() in ("true", "t", "1")
         self._kafka = {_GAPLESS: is_idempotent, **kafka}
         self._login = Login(self._kafka)
-        self._producer = self._made()
-        self._entrance = self._producer
+        self._producer = self._create_producer()
+        self._accepting_producer = self._producer
         """The producer for new messages. It stays the stopped one, which takes none, during a backlog."""
         self._backlog: deque[Report | None] = deque()
         """Messages to send again. None waits for the reports on those before it."""
@@ -73,9 +73,9 @@ class Poller(threading.Thread):
         """The last error that made all waiting messages fail."""
         self._single: Poller | None = None
         """Sends each message in its own batch."""
-        self._under_way: dict[Delivery, None] = {}
+        self._in_flight: dict[Delivery, None] = {}
         """In the order in which they were sent."""
-        self._room = threading.Event()
+        self._has_room = threading.Event()
         self._closing = threading.Event()
         self.start()
 
@@ -88,8 +88,8 @@ class Poller(threading.Thread):
     ) -> None:
         """Writes a message; blocks while librdkafka's queue is full."""
         while not self.offer(delivery, value, key, headers):
-            self._room.clear()
-            self._room.wait(POLL_SECONDS)
+            self._has_room.clear()
+            self._has_room.wait(POLL_SECONDS)
 
     def offer(
         self,
@@ -99,12 +99,12 @@ class Poller(threading.Thread):
         headers: Headers | None = None,
     ) -> bool:
         """Writes a message unless that would block."""
-        self._under_way[delivery] = None
-        is_taken = False
+        self._in_flight[delivery] = None
+        is_queued = False
         try:
             report = partial(self._report, delivery, headers)
-            self._entrance.produce(delivery.topic, value, key, headers=headers, on_delivery=report)
-            is_taken = True
+            self._accepting_producer.produce(delivery.topic, value, key, headers=headers, on_delivery=report)
+            is_queued = True
         except BufferError:
             return False
         except KafkaException as refusal:
@@ -112,14 +112,14 @@ class Poller(threading.Thread):
                 return False  # another producer takes over
             self._refuse(delivery, refusal.args[0], value, key)
         finally:
-            if not is_taken:
-                self._under_way.pop(delivery, None)
+            if not is_queued:
+                self._in_flight.pop(delivery, None)
         return True
 
     def left(self) -> Counter[str]:
         """Number of unreported messages by topic."""
         single = self._single.left() if self._single else Counter()
-        return Counter(delivery.topic for delivery in tuple(self._under_way)) + single
+        return Counter(delivery.topic for delivery in tuple(self._in_flight)) + single
 
     def close(self) -> None:
         """Waits until each message is delivered or refused, at most for `delivery.timeout.ms`."""
@@ -130,7 +130,7 @@ class Poller(threading.Thread):
 
     def run(self) -> None:
         """Receives reports until none are left."""
-        while self._under_way or not self._closing.is_set():
+        while self._in_flight or not self._closing.is_set():
             for producer in (*self._replaced, self._producer):
                 try:
                     self._take_reports(producer)
@@ -138,11 +138,11 @@ class Poller(threading.Thread):
                     log.exception("a callback for librdkafka failed")
             self._replaced = [producer for producer in self._replaced if len(producer)]
             self._send_backlog()
-            self._room.set()
-        self._producer = self._entrance = None
+            self._has_room.set()
+        self._producer = self._accepting_producer = None
 
-    def _made(self) -> Any:
-        return settings.made(confluent_kafka.Producer, self._login.settings())
+    def _create_producer(self) -> Any:
+        return settings.create_client(confluent_kafka.Producer, self._login.settings())
 
     def _take_reports(self, producer: Any) -> None:
         try:
@@ -162,7 +162,7 @@ class Poller(threading.Thread):
                 self._closing.wait(REST_SECONDS)
             self._began = time.monotonic()
             self._replaced.append(producer)
-            self._producer = self._made()
+            self._producer = self._create_producer()
         if self._login.refusal:
             self._failure, self._login.refusal = self._login.refusal, None
             producer.purge(blocking=False)
@@ -173,7 +173,7 @@ class Poller(threading.Thread):
         singles = resending.one_by_one(resending.to_repeat(reports))
         for report in singles:
             self._write_single(report)
-            del self._under_way[report.delivery]
+            del self._in_flight[report.delivery]
         # Future's own method waits for the result, and does not count it as seen by the application.
         refused = {report.delivery for report in singles if Future.exception(report.delivery)}
         repeated = resending.to_repeat([report for report in reports if report.delivery not in refused])
@@ -184,16 +184,18 @@ class Poller(threading.Thread):
         too_large = [report for report in singles if report.code == KafkaError.MSG_SIZE_TOO_LARGE]
         if too_large and refused.isdisjoint(report.delivery for report in too_large):
             size = resending.batch_size(int(self._kafka.get("batch.size", _BATCH_SIZE)), too_large)
-            log.warning("a batch was too large for %s: batch.size is now %d", too_large[0].place[0], size)
+            log.warning(
+                "a batch was too large for %s: batch.size is now %d", too_large[0].delivery.topic, size
+            )
             self._kafka["batch.size"] = size
         firsts, rest = resending.firsts_and_rest([*backlog.values()])
         self._backlog = deque([*firsts, None, *rest] if firsts else ())
-        self._producer = self._made()
+        self._producer = self._create_producer()
 
     def _last_reports(self) -> list[Report]:
         """The reports on all messages that the stopped producer has, and the backlog, in sending order."""
         reports = self._reports = {report.delivery: report for report in self._backlog if report}
-        while len(self._under_way) > len(reports):
+        while len(self._in_flight) > len(reports):
             try:
                 self._producer.purge(in_flight=False, blocking=False)
                 for producer in (*self._replaced, self._producer):
@@ -201,7 +203,7 @@ class Poller(threading.Thread):
             except Exception:  # callbacks of the application may raise anything
                 log.exception("a callback for librdkafka failed")
         self._reports = None
-        return [reports[delivery] for delivery in tuple(self._under_way) if delivery in reports]
+        return [reports[delivery] for delivery in tuple(self._in_flight) if delivery in reports]
 
     def _send_backlog(self) -> None:
         """Sends as much of the backlog as the producer takes; after the last, it takes new messages."""
@@ -210,7 +212,7 @@ class Poller(threading.Thread):
             if len(self._producer) if report is None else not self._send_again(report):
                 return
             self._backlog.popleft()
-        self._entrance = self._producer
+        self._accepting_producer = self._producer
 
     def _send_again(self, report: Report) -> bool:
         """False if the producer is full or has stopped."""
@@ -248,7 +250,7 @@ class Poller(threading.Thread):
         except BaseException:
             log.exception("the report on a message for %s failed", delivery.topic)
         finally:
-            self._under_way.pop(delivery, None)
+            self._in_flight.pop(delivery, None)
 
     def _refuse(self, delivery: Delivery, error: Any, value: bytes | None, key: bytes | None) -> None:
         reason = self._failure if error.code() in PURGED and self._failure else error

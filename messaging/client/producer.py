@@ -50,9 +50,9 @@ class Producer:
         """Connects in the background.
 
         Args:
-            kafka: librdkafka's settings. Without `bootstrap.servers`, the environment says where to connect;
-                if it does not either, it is the development platform.
-            registry: the Schema Registry's `url` and how to log in there; likewise.
+            kafka: librdkafka's settings. Without `bootstrap.servers`, connects as the environment says,
+                or else to the development platform.
+            registry: the Schema Registry's `url` and login, with the same defaults.
             inject: writes tracing headers into a mapping, as OpenTelemetry's `propagate.inject` does.
 
         Raises:
@@ -61,15 +61,17 @@ class Producer:
         kafka, registry = settings.complete(kafka, registry)
         settings.check(kafka, registry)
         self._codec = Codec(settings.registry(registry))
-        self._patience = settings.delivery_seconds(kafka)
+        self._delivery_seconds = settings.delivery_seconds(kafka)
         self._inject = inject
         self._process = os.getpid()
         self._poller = Poller(settings.PRODUCER | kafka)
         self._unseen = Unseen()
-        self._later: queue.SimpleQueue[tuple[Delivery, Callable[[], _Encoded]] | None] = queue.SimpleQueue()
+        self._postponed_queue: queue.SimpleQueue[tuple[Delivery, Callable[[], _Encoded]] | None] = (
+            queue.SimpleQueue()
+        )
         """Work that would block an event loop; a thread does it in order."""
         self._postponed: set[Delivery] = set()
-        self._helper: threading.Thread | None = None
+        self._postponed_thread: threading.Thread | None = None
         self._is_closed = False
         atexit.register(self._close_at_exit)
 
@@ -81,26 +83,26 @@ class Producer:
         key: Any = None,
         headers: Sequence[tuple[str, bytes | None]] = (),
     ) -> Delivery:
-        """Writes a message by the newest schema of its stream; None says that the key is gone.
+        """Writes a message by the newest schema of its stream; None writes a tombstone.
 
         A key that is not given is taken from the value's fields of the same names.
 
-        It waits for a registry that does not answer, and where more is written than the brokers take. In an
-        event loop it does not wait: what is wrong then comes with the delivery.
+        Blocks while the registry does not answer or the send queue is full. In an event loop it never
+        blocks, and the delivery raises such errors.
 
         Raises:
             InvalidMessage: value or key do not fit the schema; the message names the field.
             SettingsError: there is no such schema, or this producer cannot write any more.
-            RegistryError: the registry does not say what the schema is.
+            RegistryError: the schema cannot be fetched.
         """
         self._check()
         carrier: dict[str, str] = {}
         self._inject(carrier)
-        more = [*headers, *((name, text.encode()) for name, text in carrier.items())]
+        all_headers = [*headers, *((name, text.encode()) for name, text in carrier.items())]
         if self._codec.knows(topic) or not in_event_loop():
-            return self._write(topic, self._encoded(topic, value, key, more))
+            return self._write(topic, self._encode(topic, value, key, all_headers))
         # the caller may change the value before it is encoded
-        return self._postpone(topic, partial(self._encoded, topic, *deepcopy((value, key)), more))
+        return self._postpone(topic, partial(self._encode, topic, *deepcopy((value, key)), all_headers))
 
     def send_bytes(
         self,
@@ -114,23 +116,23 @@ class Producer:
         return self._write(topic, (value, key, list(headers)))
 
     def close(self) -> None:
-        """Waits until each message is delivered or refused. Ctrl-C ends it, else `delivery.timeout.ms`.
+        """Waits until each message is delivered or refused. Ends at Ctrl-C or `delivery.timeout.ms`.
 
         Raises:
             Undelivered: messages were refused, and nobody has looked at their results.
-            SettingsError: likewise, for a reason that only a person can remove.
+            SettingsError: likewise, for a cause that an operator must remove.
         """
         atexit.unregister(self._close_at_exit)
         if self._is_closed or self._process != os.getpid():
             return
         self._is_closed = True
         try:
-            if self._helper:
-                self._later.put(None)
-                self._helper.join()
+            if self._postponed_thread:
+                self._postponed_queue.put(None)
+                self._postponed_thread.join()
             self._poller.close()
         except BaseException:
-            self._tell_left()
+            self._log_undelivered()
             raise
         if error := self._unseen.error():
             raise error
@@ -146,7 +148,7 @@ class Producer:
         except MessagingError as refused:
             if error is None:
                 raise
-            log.error("%s", refused)  # noqa: TRY400 - what ended the block is the error to see
+            log.error("%s", refused)  # noqa: TRY400 - the block's own error takes precedence
 
     async def __aenter__(self) -> Self:
         return self
@@ -157,7 +159,7 @@ class Producer:
         try:
             await in_thread(partial(self.__exit__, kind, error, trace))
         except asyncio.CancelledError:
-            self._tell_left()
+            self._log_undelivered()
             raise
 
     def _close_at_exit(self) -> None:
@@ -167,7 +169,7 @@ class Producer:
         except MessagingError as refused:
             log.error("%s", refused)  # noqa: TRY400 - Python ignores errors here
 
-    def _tell_left(self) -> None:
+    def _log_undelivered(self) -> None:
         postponed = Counter(delivery.topic for delivery in tuple(self._postponed))
         if left := self._poller.left() + postponed:
             log.error("%s", undelivered(left))
@@ -193,14 +195,16 @@ class Producer:
     def _postpone(self, topic: str, message: Callable[[], _Encoded]) -> Delivery:
         delivery = Delivery(topic, self._unseen)
         self._postponed.add(delivery)
-        self._later.put((delivery, message))
-        if self._helper is None:
-            self._helper = threading.Thread(target=self._help, name="messaging-postponed", daemon=True)
-            self._helper.start()
+        self._postponed_queue.put((delivery, message))
+        if self._postponed_thread is None:
+            self._postponed_thread = threading.Thread(
+                target=self._send_postponed, name="messaging-postponed", daemon=True
+            )
+            self._postponed_thread.start()
         return delivery
 
-    def _help(self) -> None:
-        while waiting := self._later.get():
+    def _send_postponed(self) -> None:
+        while waiting := self._postponed_queue.get():
             delivery, message = waiting
             try:
                 self._poller.write(delivery, *message())
@@ -208,13 +212,13 @@ class Producer:
                 delivery.refuse(error)
             self._postponed.discard(delivery)
 
-    def _encoded(self, topic: str, value: Any, key: Any, headers: Headers) -> _Encoded:
-        until = time.monotonic() + self._patience
+    def _encode(self, topic: str, value: Any, key: Any, headers: Headers) -> _Encoded:
+        deadline = time.monotonic() + self._delivery_seconds
         while True:
             try:
                 return *self._codec.write(topic, value, key), headers
             except UnreachableError as error:
-                if time.monotonic() + PAUSE_SECONDS > until:
+                if time.monotonic() + PAUSE_SECONDS > deadline:
                     raise
                 log.warning("waiting for the schema of %s: %s", topic, error)
             time.sleep(PAUSE_SECONDS)

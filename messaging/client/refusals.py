@@ -31,9 +31,9 @@ MISSING = (
 
 
 class _Refusal(KafkaException):  # type: ignore[misc]  # the library has no types
-    def __init__(self, error: Any, sentence: str = "") -> None:
+    def __init__(self, error: Any, message: str = "") -> None:
         super().__init__(error)
-        self.sentence = sentence
+        self.sentence = message
 
     def __str__(self) -> str:
         return self.sentence
@@ -62,10 +62,10 @@ def of_message(
     code = error.code()
     if code == KafkaError.MSG_SIZE_TOO_LARGE:
         size = len(value or b"")
-        sentence = (
+        message = (
             f"{topic} takes no message of {size} bytes: send less, or raise the topic's max.message.bytes"
         )
-        return RefusedContent(error, sentence)
+        return RefusedContent(error, message)
     if code == KafkaError.INVALID_RECORD and key is None:
         return RefusedContent(error, key_missing(topic))
     if code == KafkaError._MSG_TIMED_OUT:  # noqa: SLF001
@@ -87,7 +87,7 @@ def of_consumer(error: Any, topics: Iterable[str], settings: Mapping[str, Any]) 
     """The error that ends a consumer, because an operator must act; None for a temporary error."""
     group, user = settings["group.id"], settings.get("sasl.username")
     names = f"{user} or begin with {user}-" if user else "its user, or begin with the user's name and -"
-    sentences = {
+    messages = {
         KafkaError.GROUP_AUTHORIZATION_FAILED: f"Kafka refuses the group {group} to "
         f"{f'the user {user}' if user else 'this client'}: its consumer groups must be called {names}",
         KafkaError.TOPIC_AUTHORIZATION_FAILED: topic_refused(" and ".join(topics), "read", settings),
@@ -101,10 +101,10 @@ def of_consumer(error: Any, topics: Iterable[str], settings: Mapping[str, Any]) 
         f"{settings.get('session.timeout.ms')}: group.min.session.timeout.ms and "
         "group.max.session.timeout.ms of the brokers say what it allows",
     }
-    for code, sentence in sentences.items():
+    for code, message in messages.items():
         # the cause of a fatal error is only in its text
         if error.code() == code or KafkaError(code).str() in error.str():
-            return RefusedClient(error, sentence)
+            return RefusedClient(error, message)
     return None
 
 

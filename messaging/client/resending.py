@@ -32,7 +32,7 @@ class Report(NamedTuple):
     record: Any
 
     @property
-    def place(self) -> tuple[str, int | None]:
+    def topic_partition(self) -> tuple[str, int | None]:
         """Topic and partition."""
         return self.delivery.topic, self.record.partition()
 
@@ -59,14 +59,18 @@ def to_repeat(reports: Sequence[Report]) -> list[Report]:
 
 def one_by_one(reports: Sequence[Report]) -> list[Report]:
     """The messages that need a batch each: in every partition, all up to the last one of a refused batch."""
-    last = {report.place: index for index, report in enumerate(reports) if report.code in refusals.OF_BATCH}
-    return [report for index, report in enumerate(reports) if index <= last.get(report.place, -1)]
+    last = {
+        report.topic_partition: index
+        for index, report in enumerate(reports)
+        if report.code in refusals.OF_BATCH
+    }
+    return [report for index, report in enumerate(reports) if index <= last.get(report.topic_partition, -1)]
 
 
 def firsts_and_rest(reports: Sequence[Report]) -> tuple[list[Report], list[Report]]:
     """The first message of each partition, and all others."""
-    firsts = {report.place: report for report in reversed(reports)}
-    return [*firsts.values()], [report for report in reports if firsts[report.place] is not report]
+    firsts = {report.topic_partition: report for report in reversed(reports)}
+    return [*firsts.values()], [report for report in reports if firsts[report.topic_partition] is not report]
 
 
 def batch_size(size: int, too_large: Sequence[Report]) -> int:

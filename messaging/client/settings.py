@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
 KAFKA: Mapping[str, Any] = {"bootstrap.servers": "localhost:9092"}
-"""Those of the development platform."""
+"""The development platform's address."""
 REGISTRY: Mapping[str, str] = {"url": "http://localhost:8081"}
 _TEXTS = ("ssl.ca.pem", "ssl.certificate.pem", "ssl.key.pem")
 _FILES = ("ssl.ca.location", "ssl.certificate.location", "ssl.key.location")
@@ -41,14 +41,14 @@ _REGISTRY_VARIABLES = {
 PRODUCER: dict[str, Any] = {
     "acks": "all",
     "enable.idempotence": True,
-    # As Java's and Node's clients place keys: else one key is in two partitions.
+    # Java's and Node's partitioner: with another one, a key would go to two partitions.
     "partitioner": "murmur2_random",
-    # The topic decides, so this is librdkafka's highest.
+    # librdkafka's maximum: the topic's limit applies instead.
     "message.max.bytes": 1_000_000_000,
     "linger.ms": 5,
 }
-LETTERS: dict[str, Any] = PRODUCER | {"linger.ms": 0}
-"""Whatever else is set: a dead letter is safe before its original's offset is stored."""
+DEAD_LETTER_PRODUCER: dict[str, Any] = PRODUCER | {"linger.ms": 0}
+"""Overrides the application's settings: a dead letter must be durable before the offset is stored."""
 CONSUMER: dict[str, Any] = {
     "auto.offset.reset": "earliest",
     # What was processed since the last commit is processed again after a crash.
@@ -59,7 +59,7 @@ CONSUMER: dict[str, Any] = {
     "receive.message.max.bytes": 2_147_483_647,
 }
 FIXED: dict[str, Any] = {"enable.auto.commit": True, "enable.auto.offset.store": False}
-"""What at-least-once rests on."""
+"""Settings that at-least-once delivery requires."""
 _OF_PRODUCERS = {"acks", "retries", "enable.idempotence", "compression.type", "partitioner", "linger.ms"}
 _OF_CONSUMERS = {
     *("auto.offset.reset", "session.timeout.ms", "heartbeat.interval.ms", "max.poll.interval.ms"),
@@ -71,9 +71,9 @@ _OF_REGISTRY = {"url", "basic.auth.user.info", *_TEXTS, *_FILES}
 def complete(
     kafka: Mapping[str, Any] | None, registry: Mapping[str, str] | None
 ) -> tuple[dict[str, Any], dict[str, str]]:
-    """Settings with what a program leaves out: from the environment, else those of the development platform.
+    """Fills in missing settings from the environment, or else from the development platform.
 
-    What the environment says of one cluster or registry is left out where a program names another.
+    Ignores the environment's settings for a cluster or registry whose address the program gives.
     """
     kafka, registry = dict(kafka or {}), dict(registry or {})
     if "bootstrap.servers" not in kafka:
@@ -95,16 +95,16 @@ def delivery_seconds(kafka: Mapping[str, Any]) -> float:
 
 
 def consumer(kafka: Mapping[str, Any], group: str) -> dict[str, Any]:
-    """For confluent-kafka's consumer, from settings that may be a producer's."""
+    """Returns the settings for confluent-kafka's consumer, without those of producers."""
     own = {name: value for name, value in kafka.items() if name not in _OF_PRODUCERS}
     cooperative = {"partition.assignment.strategy": "cooperative-sticky"}
     shared = {} if own.get("group.protocol") == "consumer" else cooperative
     return CONSUMER | shared | own | FIXED | {"group.id": group, "enable.partition.eof": True}
 
 
-def letters(kafka: Mapping[str, Any]) -> dict[str, Any]:
-    """For the producer of a consumer's dead letters, from the consumer's settings."""
-    return {name: value for name, value in kafka.items() if name not in _OF_CONSUMERS} | LETTERS
+def dead_letter_producer(kafka: Mapping[str, Any]) -> dict[str, Any]:
+    """Derives the dead letter producer's settings from the consumer's."""
+    return {name: value for name, value in kafka.items() if name not in _OF_CONSUMERS} | DEAD_LETTER_PRODUCER
 
 
 def registry(config: Mapping[str, str]) -> RegistryClient:
@@ -126,29 +126,29 @@ def _login(settings: Mapping[str, str]) -> Credentials | Files | None:
     return files if trust or certificate else None
 
 
-def check(kafka: Mapping[str, Any], registry: Mapping[str, str], *more: str) -> None:
-    """Raises a SettingsError with everything that is wrong; `more` is what else is."""
-    wrong = [problem for problem in more if problem]
+def check(kafka: Mapping[str, Any], registry: Mapping[str, str], *other_faults: str) -> None:
+    """Raises a SettingsError that lists all faults of the settings, and `other_faults`."""
+    faults = [problem for problem in other_faults if problem]
     if not kafka.get("bootstrap.servers"):
-        wrong.append("kafka has no bootstrap.servers, such as localhost:9092")
-    wrong += [
+        faults.append("kafka has no bootstrap.servers, such as localhost:9092")
+    faults += [
         f"{name} is {kafka[name]}: this client needs {needed}"
         for name, needed in FIXED.items()
         if str(kafka.get(name, needed)).lower() != str(needed).lower()
     ]
-    addresses = [urlsplit(one.strip()) for one in registry.get("url", "").split(",")]
-    if any(one.scheme not in ("http", "https") or not one.netloc for one in addresses):
-        wrong.append(f"the registry's url is {registry.get('url')!r}, and looks like http://localhost:8081")
-    wrong += [f"registry has no setting {name}" for name in registry if name not in _OF_REGISTRY]
-    if wrong:
-        raise SettingsError("; ".join(wrong))
+    addresses = [urlsplit(address.strip()) for address in registry.get("url", "").split(",")]
+    if any(address.scheme not in ("http", "https") or not address.netloc for address in addresses):
+        faults.append(f"the registry's url must look like http://localhost:8081, got {registry.get('url')!r}")
+    faults += [f"registry has no setting {name}" for name in registry if name not in _OF_REGISTRY]
+    if faults:
+        raise SettingsError("; ".join(faults))
 
 
-def made(client: Callable[..., Any], kafka: dict[str, Any]) -> Any:
-    """A client of confluent-kafka; else a SettingsError with what it does not take."""
+def create_client(client: Callable[..., Any], kafka: dict[str, Any]) -> Any:
+    """Creates a client of confluent-kafka; raises a SettingsError if it rejects a setting."""
     try:
         return client(kafka, logger=logging.getLogger("messaging.client.kafka"))
     except (confluent_kafka.KafkaException, ValueError, TypeError) as error:
         first = error.args[0] if error.args else error
-        words = first.str() if isinstance(first, confluent_kafka.KafkaError) else first
-        raise SettingsError(str(words)) from None
+        reason = first.str() if isinstance(first, confluent_kafka.KafkaError) else first
+        raise SettingsError(str(reason)) from None

@@ -1,7 +1,7 @@
-"""Starts the console: reads the environment, opens the port, serves until it is told to stop.
+"""Starts the console: reads the environment, opens the port, and serves until it is stopped.
 
-The environment's names are those that kafbat's kafka-ui reads. So is the file that one of them may name, for
-logins that a container's environment must not show.
+It reads the same variables as kafbat's kafka-ui, and the same configuration file, which keeps logins out of
+the container's environment.
 """
 
 import logging
@@ -42,12 +42,12 @@ _RULES = {
     "SCHEMAREGISTRY": (_ADDRESS, "give one address such as http://schema-registry-dev:8081"),
     "PROMETHEUS": (_ADDRESS, "give one address such as http://prometheus:9090"),
 }
-"""What the variables of a cluster may be, and that in words."""
+"""The pattern and the hint for each variable of a cluster."""
 _AUTHORITY = "SSL_TRUSTSTORELOCATION"
-"""Names a PEM file: who signs the registry's certificate, if this system does not trust it."""
+"""Names a PEM file with the registry's CA, if the system does not trust it."""
 _DEFAULTS = {"NAME": "default"}
 _PROPERTIES = "PROPERTIES_"
-"""How variables go on that are settings of Kafka's clients."""
+"""The part of a variable's name that marks a setting of Kafka's clients."""
 
 _log = logging.getLogger("console")
 
@@ -71,7 +71,7 @@ def main() -> int:
             ident=None,
         )
     except OSError as error:
-        _log.error("port %s cannot be listened on: %s; set SERVER_PORT", port, error.strerror)
+        _log.error("cannot listen on port %s: %s; set SERVER_PORT", port, error.strerror)
         return 1
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
     names = ", ".join(cluster.name for cluster in clusters)
@@ -85,7 +85,7 @@ def main() -> int:
 def from_environment(environment: Mapping[str, str]) -> tuple[tuple[Cluster, ...], int, str]:
     """The clusters, the port, and the path that all pages are under: empty or ``/a/b``.
 
-    An empty value counts as an absent one. What is wrong is told at once, a line each.
+    An empty value counts as an absent one. The error lists all faults, one a line.
     """
     faults: list[str] = []
     values = {name: value.strip() for name, value in environment.items() if value.strip()}
@@ -109,7 +109,7 @@ def from_environment(environment: Mapping[str, str]) -> tuple[tuple[Cluster, ...
 
 
 def _cluster(prefix: str, environment: Mapping[str, str], faults: list[str]) -> Cluster:
-    """The cluster whose variables have `prefix`, connected to nothing; it counts only without faults."""
+    """Builds a cluster from the variables with `prefix`, without connecting. Appends to `faults`."""
     values = {name: environment.get(f"{prefix}{name}", _DEFAULTS.get(name, "")) for name in _RULES}
     faults += [
         f"{prefix}{name}: {wanted}"
@@ -159,7 +159,7 @@ def _registry(address: str, prefix: str, environment: Mapping[str, str], faults:
 
 
 def _in_file(file: Path, faults: list[str]) -> dict[str, str]:
-    """What Kafka UI's configuration file says, as the variables that would say the same."""
+    """Reads Kafka UI's configuration file as the equivalent variables."""
     try:
         return dict(_variables("", read_yaml_file(file)))
     except DocumentError as error:

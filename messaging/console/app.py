@@ -95,7 +95,7 @@ def _addresses(clusters: dict[str, Cluster], context_path: str) -> Blueprint:
 
 def _refuse_all_but_reads() -> None:
     if request.method not in READS:
-        raise MethodNotAllowed(READS, "the console only reads: GET and HEAD are all it answers")
+        raise MethodNotAllowed(READS, "the console only reads: it answers only GET and HEAD")
 
 
 def _failed(error: HTTPException) -> Response:

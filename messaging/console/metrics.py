@@ -36,8 +36,8 @@ def scrape(clusters: Mapping[str, KafkaReader]) -> str:
 
 def _offsets(cluster: KafkaReader, deadline: Deadline) -> _Samples:
     metadata = cluster.metadata(deadline)
-    places = [place for topic in metadata.topics.values() for place in topic.online_partitions]
-    marks, _ = attempt(lambda: cluster.watermarks(places, deadline))
+    partition_ids = [online for topic in metadata.topics.values() for online in topic.online_partitions]
+    marks, _ = attempt(lambda: cluster.watermarks(partition_ids, deadline))
     return list(_of_cluster(metadata, marks or {}))
 
 

@@ -211,7 +211,7 @@ def _rest() -> dict[int, int] | None:
     text = request.args.get("rest", "").strip()
     if text and not re.fullmatch(r"\d{1,9}:\d{1,18}(,\d{1,9}:\d{1,18})*", text, re.ASCII):
         abort(400, f"rest is {text[:40]!r}; it has partitions and offsets, such as 0:17,1:25")
-    pairs = (place.split(":") for place in text.split(","))
+    pairs = (pair.split(":") for pair in text.split(","))
     return {int(partition): int(offset) for partition, offset in pairs} if text else None
 
 

@@ -28,9 +28,9 @@ def wanted_of(values: Mapping[str, Any]) -> Subject:
         compatibility=values["compatibility"],
         references={name["name"]: avro.read(name["schema"]) for name in values.get("references") or ()},
         pins={
-            used["name"]: Pin(subject=used["subject"], version=int(used["version"]))
-            for used in values.get("references") or ()
-            if "version" in used
+            reference["name"]: Pin(subject=reference["subject"], version=int(reference["version"]))
+            for reference in values.get("references") or ()
+            if "version" in reference
         },
     )
 
@@ -59,10 +59,10 @@ def refusal(registry: RegistryClient, subject: Subject, *, as_newest: bool = Tru
         return None
     reasons = "; ".join(breaches(registry, subject, newest))
     if not reasons and references is not None and registry.compatibility(subject.name) == level:
-        reasons = _asked(registry, subject, references, newest.version)
+        reasons = _registry_reason(registry, subject, references, newest.version)
     if older and (reasons or avro.marked(text) == text):
-        way = how_to_go_back(subject.name, older.version, registry.versions(subject.name))
-        return f"{subject.name}: {way}" + (f". It is not {level} compatible: {reasons}" if reasons else "")
+        advice = how_to_go_back(subject.name, older.version, registry.versions(subject.name))
+        return f"{subject.name}: {advice}" + (f". It is not {level} compatible: {reasons}" if reasons else "")
     if not reasons:
         return None
     return (
@@ -71,7 +71,7 @@ def refusal(registry: RegistryClient, subject: Subject, *, as_newest: bool = Tru
     )
 
 
-def _asked(
+def _registry_reason(
     registry: RegistryClient, subject: Subject, references: tuple[SchemaReference, ...], newest: int
 ) -> str:
     """The registry's own reason; empty if it gives none."""
@@ -123,11 +123,13 @@ def registered_references(registry: RegistryClient, subject: Subject) -> tuple[S
 def registered(registry: RegistryClient, schema: RegisteredSchema) -> AvroSchema:
     """A registered schema including the types that it references; raises a SchemaError."""
     types: dict[str, AvroSchema] = {}
-    waiting = list(schema.references)
-    for used in waiting:
-        if used.name not in types and (new := registry.version(used.subject, used.version, hidden=True)):
-            types[used.name] = avro.read(new.text)
-            waiting += new.references
+    pending = list(schema.references)
+    for reference in pending:
+        if reference.name not in types and (
+            new := registry.version(reference.subject, reference.version, hidden=True)
+        ):
+            types[reference.name] = avro.read(new.text)
+            pending += new.references
     return avro.whole(avro.read(schema.text), types)
 
 

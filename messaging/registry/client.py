@@ -1,6 +1,6 @@
 """A client for the Schema Registry's REST API: subjects, versions, compatibility.
 
-Errors have the registry's own words. The client waits for a registry that limits its rate. Callers decide
+Errors quote the registry's message. The client waits for a registry that limits its rate. Callers decide
 when to register or delete, and how long to wait for a registry that is starting.
 """
 
@@ -105,11 +105,11 @@ class RegistryClient:
     ) -> None:
         """Does not connect yet.
 
-        The address may have a path, such as Apicurio's ``/apis/ccompat/v7``. Of several, separated by commas,
-        the next one is asked where one does not answer. ``user`` is a name with its password, ``login`` has
+        The address may have a path, such as Apicurio's ``/apis/ccompat/v7``. Several addresses, separated by
+        commas, are tried in turn. ``user`` is a name with its password, ``login`` has
         the CA and the client's certificate for TLS.
         """
-        self._url, *self._others = (one.strip().rstrip("/") for one in url.split(","))
+        self._url, *self._fallback_urls = (address.strip().rstrip("/") for address in url.split(","))
         self._timeout = min(CONNECT_SECONDS, seconds), seconds
         # Loaded late: the program only describes subjects in most runs.
         # The package, not its module: another thread may be importing it.
@@ -121,7 +121,7 @@ class RegistryClient:
             self._session = session(login)
         except NoCredentialsError as error:
             raise UnreachableError(f"{url} cannot be asked: {error}") from None
-        system = ssl.get_default_verify_paths()  # what requests would bring along knows no site's authority
+        system = ssl.get_default_verify_paths()  # the CA bundle of requests lacks a site's own CAs
         self._session.verify = system.cafile or system.capath or True
         self._session.headers.update({"Accept": CONTENT_TYPE, "Content-Type": CONTENT_TYPE})
         self._user = user[0] if user else ""
@@ -134,7 +134,7 @@ class RegistryClient:
 
     def subjects(self) -> frozenset[str]:
         """The names of all subjects."""
-        answer = self._ask("GET", "/subjects")
+        answer = self._request("GET", "/subjects")
         if answer is None:
             raise RegistryError(f"{self._url} is no Schema Registry: it has no /subjects")
         return frozenset(str(name) for name in answer["items"])
@@ -153,7 +153,7 @@ class RegistryClient:
 
     def versions(self, subject: str) -> tuple[int, ...]:
         """The versions of a subject, the oldest first; empty if there is no such subject."""
-        answer = self._ask("GET", f"{_path(subject)}/versions")
+        answer = self._request("GET", f"{_path(subject)}/versions")
         return () if answer is None else tuple(sorted(int(number) for number in answer["items"]))
 
     def find(
@@ -181,10 +181,10 @@ class RegistryClient:
     ) -> RegisteredSchema:
         """Registers a schema, unless the subject has it; a deleted version becomes visible again."""
         for text in _texts(schema, kind):
-            self._ask("POST", f"{_path(subject)}/versions", _body(text, references, kind))
+            self._request("POST", f"{_path(subject)}/versions", _body(text, references, kind))
             if registered := self.find(subject, schema, references, kind=kind):
                 return registered
-        raise RegistryError(f"{self._url} took the schema of {subject} and does not find it")
+        raise RegistryError(f"{self._url} accepted the schema of {subject}, but does not return it")
 
     def register_as_newest(
         self, subject: str, schema: str, references: Sequence[SchemaReference] = ()
@@ -200,7 +200,7 @@ class RegistryClient:
             return version
         if not newest.holds(schema, references):
             again = avro.marked(schema, str(newest.version))
-            self._ask("POST", f"{_path(subject)}/versions", _body(again, references))
+            self._request("POST", f"{_path(subject)}/versions", _body(again, references))
             newest = self.latest(subject)
         if newest is None or not newest.holds(schema, references):
             raise RegistryError(how_to_go_back(subject, version.version, self.versions(subject)))
@@ -211,7 +211,7 @@ class RegistryClient:
     ) -> str | None:
         """Why the schema is incompatible with the newest version; None if it is compatible."""
         path = f"/compatibility{_path(subject)}/versions/latest?verbose=true"
-        answer = self._ask("POST", path, _body(schema, references))
+        answer = self._request("POST", path, _body(schema, references))
         if answer is None or answer.get("is_compatible", True):
             return None
         reasons = "; ".join(str(message) for message in answer.get("messages") or [])
@@ -219,26 +219,26 @@ class RegistryClient:
 
     def set_compatibility(self, subject: str, level: str) -> None:
         """Sets the compatibility level of one subject."""
-        self._ask("PUT", f"/config/{quote(subject, safe='')}", {"compatibility": level})
+        self._request("PUT", f"/config/{quote(subject, safe='')}", {"compatibility": level})
 
     def compatibility(self, subject: str = "") -> str | None:
         """The effective compatibility level of a subject, or the default level; None if there is none."""
         path = f"/{quote(subject, safe='')}?defaultToGlobal=true" if subject else ""
-        answer = self._ask("GET", f"/config{path}")
+        answer = self._request("GET", f"/config{path}")
         return None if answer is None else str(answer.get("compatibilityLevel"))
 
     def delete(self, subject: str) -> None:
         """Deletes a subject softly: its schemas keep their ids, so that messages can still be read."""
-        self._ask("DELETE", _path(subject))
+        self._request("DELETE", _path(subject))
 
     def delete_version(self, subject: str, number: int) -> None:
         """Deletes one version softly."""
-        self._ask("DELETE", f"{_path(subject)}/versions/{number}")
+        self._request("DELETE", f"{_path(subject)}/versions/{number}")
 
     def _schema(
         self, method: str, path: str, body: dict[str, Any] | None = None, **fields: int
     ) -> RegisteredSchema | None:
-        answer = self._ask(method, path, body)
+        answer = self._request(method, path, body)
         if answer is None:
             return None
         answer = fields | answer
@@ -248,22 +248,26 @@ class RegistryClient:
                 version=int(answer["version"]),
                 text=str(answer["schema"]),
                 references=tuple(
-                    SchemaReference(name=used["name"], subject=used["subject"], version=int(used["version"]))
-                    for used in answer.get("references") or ()
+                    SchemaReference(
+                        name=reference["name"],
+                        subject=reference["subject"],
+                        version=int(reference["version"]),
+                    )
+                    for reference in answer.get("references") or ()
                 ),
                 kind=str(answer.get("schemaType") or AVRO),
             )
         except KeyError as error:
             raise RegistryError(f"{self._url} is no Schema Registry: {path} has no {error}") from None
 
-    def _ask(self, method: str, path: str, body: dict[str, Any] | None = None) -> dict[str, Any] | None:
+    def _request(self, method: str, path: str, body: dict[str, Any] | None = None) -> dict[str, Any] | None:
         """The response as JSON, from the first registry that answers; None for a missing object."""
-        for _ in self._others:
+        for _ in self._fallback_urls:
             try:
-                return self._ask_one(method, path, body)
+                return self._request_current_url(method, path, body)
             except UnreachableError:
-                self._url, *self._others = (*self._others, self._url)
-        return self._ask_one(method, path, body)
+                self._url, *self._fallback_urls = (*self._fallback_urls, self._url)
+        return self._request_current_url(method, path, body)
 
     def _send(self, method: str, path: str, body: dict[str, Any] | None) -> "Response":
         import requests  # see `__init__`
@@ -279,22 +283,24 @@ class RegistryClient:
 
     def _send_within_limit(self, method: str, path: str, body: dict[str, Any] | None) -> "Response":
         """Sends a request again for as long as the registry asks for that, up to a deadline."""
-        patience = _PATIENCE * self._timeout[1]
-        deadline, pause = time.monotonic() + patience, _FIRST_PAUSE_SECONDS
+        timeout = _PATIENCE * self._timeout[1]
+        deadline, pause = time.monotonic() + timeout, _FIRST_PAUSE_SECONDS
         while (answer := self._send(method, path, body)).status_code == _RATE_LIMITED:
             # At random, so that threads that were refused together do not return together.
             seconds = _retry_after(answer) + pause * random.uniform(0.5, 1)  # noqa: S311 - no secret
             if time.monotonic() + seconds > deadline:
                 raise RateLimitError(
                     f"{self._url} limits the rate of requests (status 429), and accepts none within "
-                    f"{patience:g} s. Try again later",
+                    f"{timeout:g} s. Try again later",
                     status=_RATE_LIMITED,
                 )
             time.sleep(seconds)
             pause = min(2 * pause, _LONGEST_PAUSE_SECONDS)
         return answer
 
-    def _ask_one(self, method: str, path: str, body: dict[str, Any] | None) -> dict[str, Any] | None:
+    def _request_current_url(
+        self, method: str, path: str, body: dict[str, Any] | None
+    ) -> dict[str, Any] | None:
         answer = self._send_within_limit(method, path, body)
         status = answer.status_code
         try:
@@ -306,23 +312,23 @@ class RegistryClient:
         document: dict[str, Any] = content if isinstance(content, dict) else {"items": content}
         if answer.ok:
             return document
-        code, words = document.get("error_code", 0), document.get("message", document)
+        code, message = document.get("error_code", 0), document.get("message", document)
         if status == _NOT_FOUND and code in _CODES_OF_ABSENCE:
             return None
         if status in _TRANSIENT:
             raise UnreachableError(f"{self._url} is not ready: status {status}")
         if code in _WITHOUT_LEADER:
-            raise UnreachableError(f"{self._url} cannot write now: {words}")
+            raise UnreachableError(f"{self._url} cannot write now: {message}")
         if status in _DENIED:
             problem = (
                 f"refuses the login of {self._user}: correct its name or its password"
                 if self._user
                 else "serves nobody without a login: set its user and password, basic.auth.user.info"
             )
-            raise RegistryError(f"{self._url} {problem} (status {status}, {words})", status=status)
+            raise RegistryError(f"{self._url} {problem} (status {status}, {message})", status=status)
         kind = IncompatibleError if status == _CONFLICT else RegistryError
         number = f", error {code}" if code and code != status else ""
-        raise kind(f"{self._url} answers {status}{number}: {words}", status=status, code=code)
+        raise kind(f"{self._url} answers {status}{number}: {message}", status=status, code=code)
 
 
 def how_to_go_back(subject: str, version: int, versions: Iterable[int]) -> str:
@@ -358,7 +364,7 @@ def same(text: str, other: str, kind: str = AVRO) -> bool:
 
 
 def _texts(schema: str, kind: str) -> Iterable[str]:
-    """What to register a schema as, in turn, until the registry takes it for a new one."""
+    """Returns the texts to register in turn, until the registry accepts one as a new version."""
     return dict.fromkeys((schema, avro.marked(schema))) if kind == AVRO else (schema,)
 
 

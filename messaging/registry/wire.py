@@ -53,7 +53,7 @@ class Schema:
     @cached_property
     def parsed(self) -> Any:
         """The schema as JSON, with full names."""
-        return avro.placed(self._schema.type, self.named)
+        return avro.expand(self._schema.type, self.named)
 
     @cached_property
     def fields(self) -> list[str] | None:
@@ -74,7 +74,7 @@ class Schema:
             raise
         except (EOFError, IndexError, struct.error):
             value, end = None, len(data) + 1
-        except Exception as error:  # noqa: BLE001 - broken schemas and bytes raise whatever they lead to
+        except Exception as error:  # noqa: BLE001 - corrupt schemas and data may raise anything
             raise WireError(f"no data of schema {self.id}: {str(error) or type(error).__name__}") from None
         if end > len(data):
             raise WireError(f"no data of schema {self.id}: it ends too early")
@@ -93,15 +93,15 @@ class Schema:
         The WireError names each field that does not fit, and what it accepts.
         """
         if not isinstance(value, Record) or id_of(value.data) != self.id:
-            return self._written(value)
+            return self._encode_message(value)
         try:
-            data = self._written(value)
+            data = self._encode_message(value)
         except WireError:  # such as a decimal with more digits than its precision
             if repr(self.read(value.data)) != repr(value):
                 raise
             return value.data
         try:
-            is_unchanged = data == value.data or self._written(self.read(value.data)) == data
+            is_unchanged = data == value.data or self._encode_message(self.read(value.data)) == data
         except WireError:
             return data
         return value.data if is_unchanged else data
@@ -113,9 +113,9 @@ class Schema:
         """
         if encoder not in self._json_encoders:
             self._json_encoders[encoder] = encoder(self.named).of(self._schema.type)
-        return self._written(value, self._json_encoders[encoder])
+        return self._encode_message(value, self._json_encoders[encoder])
 
-    def _written(self, value: Any, encode: Encode | None = None) -> bytes:
+    def _encode_message(self, value: Any, encode: Encode | None = None) -> bytes:
         data = bytearray(self._header)
         try:
             (encode or self._encode)(data, value)
@@ -138,14 +138,14 @@ class Codec:
     def newest(self, subject: str) -> Schema | None:
         """The schema for new messages; None if there is no such subject."""
         latest = self._registry.latest(subject)
-        return None if latest is None else self._parsed(latest)
+        return None if latest is None else self._parse(latest)
 
     def schema(self, number: int) -> Schema:
         """The schema with an id; a WireError if there is none, or it is not Avro."""
         if number not in self._by_id:
             entry = self._registry.by_id(number)
             try:
-                self._by_id[number] = self._parsed(entry) if entry else f"no schema has the id {number}"
+                self._by_id[number] = self._parse(entry) if entry else f"no schema has the id {number}"
             except WireError as error:
                 self._by_id[number] = str(error)
         schema = self._by_id[number]
@@ -158,7 +158,7 @@ class Codec:
         schema = self.schema(id_of(data) or 0)
         return schema.read(data, logical=False), schema.id
 
-    def _parsed(self, version: RegisteredSchema) -> Schema:
+    def _parse(self, version: RegisteredSchema) -> Schema:
         if version.kind != "AVRO":
             raise WireError(f"schema {version.id} is {version.kind}: only Avro is read and written here")
         try:
@@ -173,8 +173,3 @@ def id_of(data: bytes | None) -> int | None:
         return None
     # Ids start at 1; a small 64-bit number, a common key, starts with zeros.
     return int.from_bytes(data[1:HEADER], "big") or None
-
-
-def encode(schema: Schema, value: Any) -> bytes:
-    """Encodes a value in the wire format; a WireError if it does not fit the schema."""
-    return schema.write(value)

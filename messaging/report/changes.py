@@ -5,11 +5,11 @@ from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from typing import Any, Self
 
+from messaging import tokens
 from messaging.documents import load_json
 from messaging.engine_ping import STAND_IN
 from messaging.report import retention
 from messaging.report.preview import (
-    CONTAINER,
     CREATE,
     DELETE,
     REFRESH,
@@ -23,40 +23,35 @@ from messaging.report.preview import (
 )
 from messaging.text import counted
 
-_DYNAMIC = "pulumi-python:dynamic/messaging:"
-TOPIC, SUBJECT = "kafka:index/topic:Topic", f"{_DYNAMIC}Subject"
-VOLUME, NETWORK = "docker:index/volume:Volume", "docker:index/network:Network"
-CLUSTER_SETTINGS, LOAD_BALANCER_CONFIG = f"{_DYNAMIC}ClusterSettings", f"{_DYNAMIC}LoadBalancerConfig"
-DOCKER, KAFKA, PREFLIGHT = "pulumi:providers:docker", "pulumi:providers:kafka", f"{_DYNAMIC}Preflight"
-_DATA = {TOPIC, VOLUME, NETWORK, SUBJECT}
-"""What takes data, or the way to it, along when it goes."""
-_STEP_ASIDE = ("messaging:index:", "pulumi:providers:", "pulumi:pulumi:Stack", "pulumi-python:dynamic/")
-"""Types of what only groups, checks or waits; not all dynamic resources do."""
+_DATA = {tokens.TOPIC, tokens.VOLUME, tokens.NETWORK, tokens.SUBJECT}
+"""Types whose deletion loses data, or access to it."""
+_AUXILIARY = (tokens.COMPONENT_PREFIX, tokens.PROVIDER_PREFIX, tokens.STACK, "pulumi-python:dynamic/")
+"""Prefixes of types that only group, check or wait. `classify` has the exceptions."""
 _IN_PLACE = {"memory", "memorySwap", "cpuShares", "restart", "mustRun", "destroyGraceSeconds"}
-"""What Docker changes in a running container, or keeps beside it."""
+"""Properties that change without a new container."""
 
 _NAMES = ("name", "label", "id", "volumeName", "containerPath", "internal", "file")
-"""Members that entries of a list are known by."""
+"""Keys that identify an entry of a list."""
 
 
 class Kind(StrEnum):
-    """What a change means for whoever uses the platform, the gravest first, and that in a few words."""
+    """The effect of a change on users, the most severe first, with a short description."""
 
-    says: str
+    description: str
 
-    DESTROY = "destroy", "goes, with what is in it"
+    DESTROY = "destroy", "is deleted with its data"
     ELSEWHERE = "elsewhere", "is looked for on another Docker engine"
     SHORTEN = "shorter retention", "deletes messages that would have been kept"
     ROLLING = "rolling restart", "Kafka nodes, one after another"
-    REPLACE = "replace", "is away for a moment"
+    REPLACE = "replace", "is unavailable for a moment"
     DYNAMIC = "dynamic", "takes effect while everything runs"
     NEW = "new", "is added"
     CHECK = "check", "checks and gates only"
 
-    def __new__(cls, value: str, says: str) -> Self:
-        """Keeps the words beside the value."""
+    def __new__(cls, value: str, description: str) -> Self:
+        """Stores the description beside the value."""
         member = str.__new__(cls, value)
-        member._value_, member.says = value, says
+        member._value_, member.description = value, description
         return member
 
 
@@ -67,19 +62,19 @@ class Change:
     kind: Kind
     step: Step
     warning: str = ""
-    """What was said of it, where that is graver than what its values show."""
+    """The preview's message about it, if that is more severe than its values show."""
 
 
 def changes(steps: Iterable[Step], messages: Sequence[Message] = ()) -> list[Change]:
-    """What the steps of a preview do, the gravest first, by name within a class.
+    """Classifies the steps of a preview, and sorts them by severity and name.
 
-    The state does not hold what somebody else gave the brokers, so that no value of a step shows what taking
-    it back deletes: the preview's messages do.
+    Broker settings that were changed by hand are not in the state. Only the preview's messages show that
+    reverting them deletes messages.
     """
     grave = "; ".join(message.text for message in messages if message.text.startswith(retention.LESS))
     changes = [
         Change(kind=Kind.SHORTEN, step=step, warning=grave)
-        if grave and (step.type, step.operation) == (CLUSTER_SETTINGS, UPDATE)
+        if grave and (step.type, step.operation) == (tokens.CLUSTER_SETTINGS, UPDATE)
         else Change(kind=classify(step), step=step)
         for step in steps
         if step.operation not in {SAME, REFRESH}
@@ -90,39 +85,46 @@ def changes(steps: Iterable[Step], messages: Sequence[Message] = ()) -> list[Cha
 
 def classify(step: Step) -> Kind:
     """The class of one step."""
-    steps_aside = step.type.startswith(_STEP_ASIDE) and step.type not in {SUBJECT, CLUSTER_SETTINGS}
+    is_auxiliary = step.type.startswith(_AUXILIARY) and step.type not in {
+        tokens.SUBJECT,
+        tokens.CLUSTER_SETTINGS,
+    }
     if step.operation in {UPDATE, REPLACE} and _moves(step):
         return Kind.ELSEWHERE
     if step.operation in {CREATE, DELETE}:
         acts = Kind.NEW if step.operation == CREATE else Kind.DESTROY
-        return Kind.CHECK if steps_aside else acts
+        return Kind.CHECK if is_auxiliary else acts
     if step.operation == REPLACE:
         if step.type in _DATA:
             return Kind.DESTROY
-        is_node = step.type == CONTAINER and "messaging:index:KafkaNode$" in step.urn
+        is_node = step.type == tokens.CONTAINER and f"{tokens.KAFKA_NODE}$" in step.urn
         return Kind.ROLLING if is_node else Kind.REPLACE
     if _keeps_less(step):
         return Kind.SHORTEN
-    return Kind.CHECK if steps_aside and step.type not in {LOAD_BALANCER_CONFIG, KAFKA} else Kind.DYNAMIC
+    return (
+        Kind.CHECK
+        if is_auxiliary and step.type not in {tokens.LOAD_BALANCER_CONFIG, tokens.KAFKA_PROVIDER}
+        else Kind.DYNAMIC
+    )
 
 
 def _keeps_less(step: Step) -> bool:
-    if step.type == TOPIC:
+    if step.type == tokens.TOPIC:
         return retention.keeps_less(step.old.get("config") or {}, step.new.get("config") or {})
     old, new = step.old.get("settings") or {}, step.new.get("settings") or {}
-    return step.type == CLUSTER_SETTINGS and retention.brokers_keep_less(old, new)
+    return step.type == tokens.CLUSTER_SETTINGS and retention.brokers_keep_less(old, new)
 
 
 def _moves(step: Step) -> bool:
-    if step.type == PREFLIGHT:  # it is given what the configuration says, whatever the environment says
+    if step.type == tokens.PREFLIGHT:  # its input is the configured address, not the environment's
         return bool(step.old.get("dockerHost") != step.new.get("dockerHost"))
     old, new = step.old.get("host") or "", step.new.get("host") or ""
     # Without an address, the provider uses the environment's engine, which the preflight checks.
-    return step.type == DOCKER and new not in {old, ""} and STAND_IN not in f"{old} {new}"
+    return step.type == tokens.DOCKER_PROVIDER and new not in {old, ""} and STAND_IN not in f"{old} {new}"
 
 
 def between(base: Preview, branch: Preview) -> list[Step]:
-    """The steps that would lead from one plan to the other, where no state says what is deployed."""
+    """Returns the steps from one plan to the other, for a comparison without a state."""
     before = {step.urn: step for step in base.steps if step.operation == CREATE}
     after = {step.urn: step for step in branch.steps if step.operation == CREATE}
     gone = [step for urn, step in before.items() if urn not in after]
@@ -139,11 +141,11 @@ def _changed(before: Step, after: Step) -> Step:
     old, new = before.new, after.new
     keys = {key for key in {*old, *new} if old.get(key) != new.get(key)}
     replaces = {
-        CONTAINER: bool(keys - _IN_PLACE),
-        VOLUME: True,
-        NETWORK: True,
-        TOPIC: "name" in keys or new.get("partitions", 0) < old.get("partitions", 0),
-        SUBJECT: "subject" in keys,
+        tokens.CONTAINER: bool(keys - _IN_PLACE),
+        tokens.VOLUME: True,
+        tokens.NETWORK: True,
+        tokens.TOPIC: "name" in keys or new.get("partitions", 0) < old.get("partitions", 0),
+        tokens.SUBJECT: "subject" in keys,
     }
     operation = REPLACE if replaces.get(after.type) else UPDATE
     changed = tuple(sorted(keys))
@@ -152,45 +154,47 @@ def _changed(before: Step, after: Step) -> Step:
 
 @dataclass(frozen=True)
 class Caution:
-    """Why a change is not simply good, though nothing forbids it."""
+    """A warning about a change that is allowed."""
 
     text: str
     short: str = ""
-    """For the verdict; empty for what is only told."""
+    """The text for the verdict; empty if it does not affect the verdict."""
 
 
 @dataclass(kw_only=True)
 class Case:
-    """A change, with everything that was found out about it."""
+    """A change with all results of its review."""
 
     preview: Preview
     changes: Sequence[Change] = ()
     compared: str
     """With what it was compared, as sentences."""
     is_compared: bool = True
-    """Whether ``changes`` are what the change does; nothing is said of them otherwise."""
+    """Whether ``changes`` are reliable; otherwise the report omits them."""
     refusals: Sequence[Message] = ()
-    """Errors of checks that were asked apart: what a preview with a state would refuse."""
+    """Errors of separate checks, which a preview with a state would report."""
     by_base: Sequence[Violation] = ()
-    """Mandatory violations of the base's policies that the change's own do not tell."""
+    """Mandatory violations that only the base's policies report."""
     cautions: list[Caution] = field(default_factory=list)
     base: Preview | None = None
-    """The plan without the change, where that was made."""
+    """The preview without the change, if there is one."""
     judged: Preview | None = None
-    """The change under the policies of the base, where it alters them."""
+    """The change under the base's policies, if it alters the policies."""
 
     @property
     def caused(self) -> Preview:
-        """What the preview says, less the remarks and notes that it would make without the change, too."""
-        messages = [message for message in self.preview.messages if not self._stands(message)]
-        violations = [violation for violation in self.preview.violations if not self._is_old(violation)]
+        """The preview without the warnings that the base has, too."""
+        messages = [message for message in self.preview.messages if not self._is_old_message(message)]
+        violations = [
+            violation for violation in self.preview.violations if not self._is_old_violation(violation)
+        ]
         return replace(self.preview, messages=messages, violations=tuple(violations))
 
-    def _stands(self, message: Message) -> bool:
+    def _is_old_message(self, message: Message) -> bool:
         is_known = self.base is not None and message in self.base.messages
         return message.severity != "error" and (is_known or STAND_IN in message.text)
 
-    def _is_old(self, violation: Violation) -> bool:
+    def _is_old_violation(self, violation: Violation) -> bool:
         if violation.mandatory or not self.is_compared:
             return False
         if self.base is not None:
@@ -210,7 +214,7 @@ class Case:
 
     @property
     def verdict(self) -> str:
-        """The gravest thing about it."""
+        """The most severe finding."""
         broken = len([violation for violation in self.preview.violations if violation.mandatory]) + len(
             self.by_base
         )
@@ -242,7 +246,7 @@ class Case:
 def differences(old: Any, new: Any, path: str = "") -> Iterator[tuple[str, Any, Any]]:
     """The leaves that differ, each with its path.
 
-    Entries of lists are found by name where they have one, and by place otherwise. A text that is a JSON
+    Entries of lists are found by name where they have one, and by index otherwise. A text that is a JSON
     document, such as a schema, is compared as one.
     """
     before, after = _members(old), _members(new)
@@ -251,12 +255,12 @@ def differences(old: Any, new: Any, path: str = "") -> Iterator[tuple[str, Any, 
             yield path, old, new
         return
     for key in sorted({*before, *after}):
-        place = key if key.startswith("[") or not path else f".{key}"
-        yield from differences(before.get(key), after.get(key), f"{path}{place}")
+        suffix = key if key.startswith("[") or not path else f".{key}"
+        yield from differences(before.get(key), after.get(key), f"{path}{suffix}")
 
 
 def _members(value: Any) -> Mapping[str, Any] | None:
-    """What a value consists of; None for one that is whole."""
+    """Returns the members of a list, mapping or JSON text; None for a scalar."""
     if isinstance(value, str) and value[:1] in {"{", "["}:
         try:
             value = load_json(value)
@@ -266,14 +270,14 @@ def _members(value: Any) -> Mapping[str, Any] | None:
         return value
     if not isinstance(value, list):
         return None
-    named = dict(_named(item, f"[{place}]") for place, item in enumerate(value))
-    return named if len(named) == len(value) else {f"[{place}]": item for place, item in enumerate(value)}
+    named = dict(_named(item, f"[{index}]") for index, item in enumerate(value))
+    return named if len(named) == len(value) else {f"[{index}]": item for index, item in enumerate(value)}
 
 
-def _named(entry: Any, place: str) -> tuple[str, Any]:
+def _named(entry: Any, index: str) -> tuple[str, Any]:
     if isinstance(entry, str) and entry.partition("=")[0].isidentifier() and "=" in entry:
         return entry.partition("=")[0], entry.partition("=")[2]
     if not isinstance(entry, dict):
-        return place, entry
-    name = str(next((entry[key] for key in _NAMES if key in entry), place))
+        return index, entry
+    name = str(next((entry[key] for key in _NAMES if key in entry), index))
     return name, entry["value"] if set(entry) == {"label", "value"} else entry

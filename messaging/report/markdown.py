@@ -11,7 +11,8 @@ from collections.abc import Sequence
 from os.path import commonprefix
 from typing import Any
 
-from messaging.report.changes import SUBJECT, Case, Change, Kind, differences
+from messaging import tokens
+from messaging.report.changes import Case, Change, Kind, differences
 from messaging.report.preview import CREATE, DELETE, Message, Preview, Step, Violation, top
 from messaging.text import counted
 
@@ -33,7 +34,7 @@ def comment(stack: str, case: Case) -> str:
         lines += _changes(case.changes)
     if case.by_base:
         lines += [f"### Policies of the base: {len(case.by_base)} mandatory", ""]
-        lines += ["This change alters what judges it; as the policies are without it, they forbid:", ""]
+        lines += ["This change alters the policies. The base's policies forbid:", ""]
         lines += _violations(case.by_base)
     lines += [*_policies(case.caused), *_schemas(case), *_other_messages(case.caused)]
     return "\n".join(lines).rstrip() + "\n"
@@ -50,7 +51,7 @@ def drift_report(stack: str, preview: Preview, changes: Sequence[Change]) -> str
         lines += ["### What was changed outside of the program", ""]
         lines += _table(("resource", "found"), rows, _MOST_OF_CHANGES)
     elif not preview.failed:
-        lines += ["Everything was found as the state knows it.", ""]
+        lines += ["All resources match the state.", ""]
     if changes:
         lines += ["### What an update would do about it", "", *_changes(changes)]
     lines += [*_policies(preview), *_other_messages(preview)]
@@ -68,7 +69,7 @@ def _changes(changes: Sequence[Change]) -> list[str]:
     if not changes:
         return ["Nothing would change.", ""]
     counts = Counter(change.kind for change in changes)
-    summary = [(kind.value, str(counts[kind]), kind.says) for kind in Kind if counts[kind]]
+    summary = [(kind.value, str(counts[kind]), kind.description) for kind in Kind if counts[kind]]
     rows = [
         (change.kind.value, _resource(change.step), _text(change.warning) or _differing(change.step))
         for change in changes
@@ -114,7 +115,7 @@ def _schemas(case: Case) -> list[str]:
     elif not case.preview.whole or not case.is_compared:
         verdict = "not judged"
     else:
-        touched = any(change.step.type == SUBJECT for change in case.changes)
+        touched = any(change.step.type == tokens.SUBJECT for change in case.changes)
         verdict = "compatible" if touched else "unchanged"
     lines = dict.fromkeys(f"- {_text(message.text)}" for message in messages)
     return [f"### Schemas: {verdict}", "", *_first([*lines])]

@@ -10,12 +10,13 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
+from messaging import tokens
 from messaging.text import MAX_GENERATED_BYTES, read_text
 
 _ID = "presumed"
 _UNKNOWN = "04da6b54-80e4-46f7-96ec-b56ff0331ba9"
 """Pulumi's placeholder for values that only a deployment provides, such as a new provider's id."""
-_ASKED = ("pulumi-python:dynamic/messaging:ClusterIdentity", "kafka:index/topic:Topic")
+_COMPARED_TYPES = (tokens.CLUSTER_IDENTITY, tokens.TOPIC)
 """Types whose checks only compare inputs. Others would ask the machine on which the preview runs."""
 _KEPT = ("urn", "type", "custom", "id", "parent", "provider", "inputs", "outputs")
 
@@ -25,17 +26,17 @@ def resources(lines: Iterable[str]) -> list[dict[str, Any]]:
     events = [json.loads(line.replace(_UNKNOWN, _ID)) for line in lines if line.startswith("{")]
     steps = [event["resourcePreEvent"]["metadata"] for event in events if "resourcePreEvent" in event]
     planned = {step["urn"]: step["new"] for step in steps if step["op"] == "create"}
-    needed = [urn for urn, state in planned.items() if state["type"] in _ASKED]
+    needed = [urn for urn, state in planned.items() if state["type"] in _COMPARED_TYPES]
     for urn in needed:  # the list grows: each resource is followed by its dependencies
         provider, _, provider_id = (planned[urn].get("provider") or "").rpartition("::")
         if provider and provider not in planned:  # the engine creates it without a step
             resource = {"urn": provider, "type": provider.split("::")[2], "custom": True}
             planned[provider] = resource | {"id": provider_id, "inputs": {}}
         needed += filter(None, (planned[urn].get("parent"), provider))
-    return [_made(planned[urn]) for urn in dict.fromkeys(reversed(needed))]
+    return [_as_created(planned[urn]) for urn in dict.fromkeys(reversed(needed))]
 
 
-def _made(state: dict[str, Any]) -> dict[str, Any]:
+def _as_created(state: dict[str, Any]) -> dict[str, Any]:
     kept = {key: state[key] for key in _KEPT if state.get(key)}
     if state.get("custom"):
         kept |= {"id": state.get("id") or _ID, "outputs": state.get("outputs") or state["inputs"]}

@@ -12,7 +12,6 @@ from typing import Any
 from messaging.documents import load_json
 from messaging.errors import MessagingError
 
-CONTAINER = "docker:index/container:Container"
 REFRESH, SAME, CREATE, UPDATE, REPLACE, DELETE = "refresh", "same", "create", "update", "replace", "delete"
 _PARTS = {"create-replacement", "delete-replaced", "discard-replaced", "remove-pending-replace"}
 """Steps that together are one replacement, which also has a step of its own."""

@@ -14,7 +14,7 @@ from messaging.avro.compatibility import Version, breaches
 from messaging.avro.schema import AvroSchema
 from messaging.config.fields import Fault, Fields
 from messaging.config.rules import FOREVER, RETENTION, read
-from messaging.documents import read_placed_yaml
+from messaging.documents import read_yaml_with_lines
 from messaging.errors import MessagingError
 from messaging.registry.subject import Pin, Subject
 from messaging.security.own_users import reserved
@@ -27,7 +27,7 @@ from messaging.streams.catalogue_keys import (
     NO_QUEUE,
     SCHEMA_FILE,
 )
-from messaging.streams.catalogue_names import name_faults, placed
+from messaging.streams.catalogue_names import entries_with_paths, name_faults
 from messaging.streams.dead_letters import DeadLetterClass
 from messaging.streams.model import Catalogue, Quota, Size, Stream
 from messaging.text import read_text
@@ -73,7 +73,7 @@ class _Reader:
         self._folder = folder
         self.faults: set[tuple[str, int, str]] = set()
         self._lines: dict[tuple[str, ...], int] = {}
-        self._wrong: set[tuple[str, ...]] = set()
+        self._invalid_paths: set[tuple[str, ...]] = set()
         """Keys that break their rule."""
         self._texts: dict[str, str] = {}
         """The contents of the files that the catalogue names."""
@@ -82,7 +82,7 @@ class _Reader:
 
     def catalogue(self) -> Catalogue:
         try:
-            document, self._lines = read_placed_yaml(read_text(self._folder / FILE))
+            document, self._lines = read_yaml_with_lines(read_text(self._folder / FILE))
         except (OSError, ValueError) as error:
             self.faults.add((FILE, 1, f"cannot be read: {error}"))
             return Catalogue(streams=())
@@ -119,7 +119,7 @@ class _Reader:
                 fault.path[:1] + fault.path[2:] == ("streams", "value") and "missing" not in fault.problem
             )
             self._fault(fault.path, f"{fault.problem}{_ONLY_AVRO if is_value else ''}")
-        self._wrong = {fault.path for fault in faults}
+        self._invalid_paths = {fault.path for fault in faults}
         return values
 
     # --- streams ---
@@ -170,21 +170,21 @@ class _Reader:
         if not SCHEMA_FILE.fullmatch(file) or not (schema := self._schema(file, (*at, part), self._known())):
             return None
         level = entry["compatibility" if part == "value" else "keyCompatibility"]
-        return self._made(f"{at[1]}-{part}", file, schema, level)
+        return self._subject_of(f"{at[1]}-{part}", file, schema, level)
 
     def _size(self, at: tuple[str, ...], environment: str, entry: Mapping[str, Any]) -> Size:
         values, letters = entry["environments"][environment], entry.get("deadLetters")
         kept, exact = _milliseconds(values["retention"]), entry["settings"]["retention.ms"]
-        place = (*at, "environments", environment, "retention")
+        key_path = (*at, "environments", environment, "retention")
         if exact != "" and kept is not None:
-            self._fault(place, "is overruled by settings.retention.ms. Remove one of them")
+            self._fault(key_path, "is overruled by settings.retention.ms. Remove one of them")
         elif (
             exact == ""
             and kept is None
             and "retention.ms" not in entry["inherit"]
-            and self._wrong.isdisjoint((place, (*at, "settings", "retention.ms")))
+            and self._invalid_paths.isdisjoint((key_path, (*at, "settings", "retention.ms")))
         ):
-            self._fault(place, f"is missing. It must be {RETENTION.allowed}")
+            self._fault(key_path, f"is missing. It must be {RETENTION.allowed}")
         own = exact if exact != "" and entry["cleanup"] != "compact" else kept
         dead = _milliseconds(letters["retention"][environment] if letters else 0) or own
         if own is not None and dead not in (FOREVER, None) and (own == FOREVER or dead < own):
@@ -214,7 +214,7 @@ class _Reader:
 
     def _refuse_wrong_services(self, catalogue: Catalogue) -> None:
         owners: dict[str, str] = {}
-        for at, stream in placed(catalogue):
+        for at, stream in entries_with_paths(catalogue):
             for quota in stream.quotas:
                 # Kafka has one quota for each client, whatever it reads or writes
                 if (other := owners.setdefault(quota.client, stream.name)) != stream.name:
@@ -248,7 +248,7 @@ class _Reader:
         for name in filter(files.get, order):
             if schema := self._schema(files[name], ("types", files[name]), self._known()):
                 entry = entries[files[name]]
-                self._types[name] = self._made(name, files[name], schema, entry["compatibility"])
+                self._types[name] = self._subject_of(name, files[name], schema, entry["compatibility"])
                 if entry["version"]:
                     self._pins[name] = Pin(subject=entry["subject"] or name, version=entry["version"])
                 elif entry["subject"]:
@@ -258,7 +258,7 @@ class _Reader:
                     self._fault(("types", files[name], "subject"), problem)
         return len(self._types) == len(entries)
 
-    def _made(self, name: str, file: str, schema: AvroSchema, level: str) -> Subject:
+    def _subject_of(self, name: str, file: str, schema: AvroSchema, level: str) -> Subject:
         references: dict[str, AvroSchema] = {}
         for reference in schema.references:
             references |= {**self._types[reference].references, reference: self._types[reference].schema}
@@ -301,13 +301,13 @@ class _Reader:
             # a type that is no longer shared may be inside old versions
             owners |= {subject.name} | {name for version in recorded for name in version.schema.types}
             if not schema_history.is_recorded(subject, recorded):
-                self._judge(subject, recorded)
+                self._check_new_schema(subject, recorded)
         for name in schema_history.subjects(self._folder):
             if name not in owners:
                 problem = "holds versions of a subject that no stream has. Remove it, or add its stream"
                 self.faults.add((f"{schema_history.FOLDER}/{name}", 1, problem))
 
-    def _judge(self, subject: Subject, recorded: tuple[Version, ...]) -> None:
+    def _check_new_schema(self, subject: Subject, recorded: tuple[Version, ...]) -> None:
         """Checks a new schema: whether it is valid, and compatible with the recorded versions."""
         try:
             avro.parse(self._texts[subject.file], self._known())
@@ -326,10 +326,10 @@ class _Reader:
             self.faults.add((subject.file, 1, problem))
 
     def _fault(self, path: tuple[str, ...], problem: str) -> None:
-        place = path
-        while place and place not in self._lines:  # a missing value is reported at its parent
-            place = place[:-1]
-        self.faults.add((FILE, self._lines.get(place, 1), f"{'.'.join(path) or 'the file'} {problem}"))
+        key_path = path
+        while key_path and key_path not in self._lines:  # a missing value is reported at its parent
+            key_path = key_path[:-1]
+        self.faults.add((FILE, self._lines.get(key_path, 1), f"{'.'.join(path) or 'the file'} {problem}"))
 
 
 def _milliseconds(seconds: int) -> int | None:

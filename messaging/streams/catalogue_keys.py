@@ -96,8 +96,8 @@ _SETTINGS = {
 Their values are checked here, because a broker would refuse them only after everything else was created.
 """
 
-_FILE_SAYS = "an .avsc file in the same folder, such as sensor-data.avsc"
-_NAME_SAYS = f"It must be up to {LONGEST_TOPIC} of a-z, A-Z, 0-9, `.`, `_` and -"
+_FILE_HINT = "an .avsc file in the same folder, such as sensor-data.avsc"
+_NAME_HINT = f"It must be up to {LONGEST_TOPIC} of a-z, A-Z, 0-9, `.`, `_` and -"
 SETTING_NAMES = frozenset(_SETTINGS)
 INHERITABLE = ("cleanup.policy", "compression.type", "min.insync.replicas", "retention.ms")
 """Settings that the program sets for every topic, unless its entry leaves them to the cluster."""
@@ -141,9 +141,9 @@ _PRODUCE = Key("produce", _SERVICES, "who writes to it", "")
 _STREAM = (
     _OWNER,
     Key("purpose", text("one sentence"), "what it is for", None),
-    Key("key", text(f"{_FILE_SAYS}, or the word {STRING_KEY}", f"{STRING_KEY}|{SCHEMA_FILE.pattern}"),
+    Key("key", text(f"{_FILE_HINT}, or the word {STRING_KEY}", f"{STRING_KEY}|{SCHEMA_FILE.pattern}"),
         f"the schema of keys, or `{STRING_KEY}` for UTF-8 text without a schema", None),
-    Key("value", text(_FILE_SAYS, SCHEMA_FILE.pattern), "the schema of values", None),
+    Key("value", text(_FILE_HINT, SCHEMA_FILE.pattern), "the schema of values", None),
     Key("compatibility", _LEVEL, "how versions of the value's schema must be compatible", None),
     Key("keyCompatibility", _LEVEL, "the same for the key's schema", "FULL"),
     Key("volume", choice("low", "high"),
@@ -192,10 +192,10 @@ CATALOGUE = (
         ),
         "schemas that other schemas refer to by name. The subject of each is called like its type", ""),
     Key("streams",
-        each(section(*_STREAM), TOPIC_RULE.pattern, f"name for a stream. {_NAME_SAYS}"),
+        each(section(*_STREAM), TOPIC_RULE.pattern, f"name for a stream. {_NAME_HINT}"),
         "the streams by name. The topic has the same name", ""),
     Key("topics",
-        each(section(*_TOPIC), TOPIC_RULE.pattern, f"name for a topic. {_NAME_SAYS}"),
+        each(section(*_TOPIC), TOPIC_RULE.pattern, f"name for a topic. {_NAME_HINT}"),
         "plain topics by name: without schemas and dead letters", ""),
     Key("deleted", texts("names of streams, topics or dead letter queues that are no longer there",
                          TOPIC_RULE.pattern),

@@ -9,7 +9,7 @@ _PULUMI_MARKERS = frozenset({"04da6b54-80e4-46f7-96ec-b56ff0331ba9", "4dabf18193
 """In Pulumi's protocol, these texts mark an unknown value and a special object."""
 
 
-def placed(catalogue: Catalogue) -> Iterator[tuple[tuple[str, str], Stream]]:
+def entries_with_paths(catalogue: Catalogue) -> Iterator[tuple[tuple[str, str], Stream]]:
     """Each entry with the keys that lead to it."""
     for key, entries in (("streams", catalogue.streams), ("topics", catalogue.topics)):
         yield from (((key, entry.name), entry) for entry in entries)
@@ -18,7 +18,7 @@ def placed(catalogue: Catalogue) -> Iterator[tuple[tuple[str, str], Stream]]:
 def name_faults(catalogue: Catalogue) -> Iterator[tuple[tuple[str, ...], str]]:
     """The keys that lead to each unusable name, with the problem."""
     owners: dict[str, tuple[str, str]] = {}
-    for at, entry in placed(catalogue):
+    for at, entry in entries_with_paths(catalogue):
         for name in entry.topic_names:
             if owners.setdefault(name, at) != at:
                 yield at, f"has the topic {name}, and so has {owners[name][1]}"

@@ -43,10 +43,10 @@ class Rule:
 def users(streams: Iterable[Stream], names: Mapping[str, str]) -> dict[str, str]:
     """The service whose rights each user has: every service is a user, and ``names`` adds more."""
     services = {name for stream in streams for name in (*stream.produce, *stream.consume, *stream.repair)}
-    if strange := [f"{user} (as {service})" for user, service in names.items() if service not in services]:
+    if unknown := [f"{user} (as {service})" for user, service in names.items() if service not in services]:
         named = ", ".join(sorted(services)) or "schemas/streams.yaml names nobody, in `access`"
         raise MessagingError(
-            f"messaging:security.users has users that may do nothing: {', '.join(strange)}. Say in `as` "
+            f"messaging:security.users has users that may do nothing: {', '.join(unknown)}. Say in `as` "
             f"whose rights each has: {named}"
         )
     return {name: name for name in sorted(services)} | dict(names)

@@ -26,14 +26,18 @@ class HistoryError(MessagingError):
 
 def subjects(folder: Path) -> tuple[str, ...]:
     """The subjects with recorded versions, sorted."""
-    place = folder / FOLDER
-    return tuple(sorted(path.name for path in place.iterdir() if path.is_dir())) if place.is_dir() else ()
+    directory = folder / FOLDER
+    return (
+        tuple(sorted(path.name for path in directory.iterdir() if path.is_dir()))
+        if directory.is_dir()
+        else ()
+    )
 
 
 def versions(folder: Path, subject: str) -> tuple[Version, ...]:
     """The recorded versions of a subject, the oldest first; raises a HistoryError."""
-    place, at = folder / FOLDER / subject, f"{FOLDER}/{subject}"
-    files = {file.name for file in place.iterdir()} if place.is_dir() else set()
+    directory, at = folder / FOLDER / subject, f"{FOLDER}/{subject}"
+    files = {file.name for file in directory.iterdir()} if directory.is_dir() else set()
     expected = [f"{number}.avsc" for number in range(1, len(files) + 1)]
     if files != set(expected):
         problem = f"has {', '.join(sorted(files))}. It must be {', '.join(expected)}: versions, none left out"
@@ -41,7 +45,7 @@ def versions(folder: Path, subject: str) -> tuple[Version, ...]:
     versions, faults = [], []
     for number, name in enumerate(expected, 1):
         try:
-            versions.append(Version(number, schema.read(read_text(place / name), {})))
+            versions.append(Version(number, schema.read(read_text(directory / name), {})))
         except schema.SchemaError as error:
             faults += [(f"{at}/{name}", line, f"cannot be used: {problem}") for line, problem in error.faults]
         except (OSError, ValueError) as error:

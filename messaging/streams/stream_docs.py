@@ -103,19 +103,21 @@ def _keys_page() -> str:
 
 
 def _rows(
-    keys: tuple[Key, ...], path: str = "", places: dict[int, str] | None = None
+    keys: tuple[Key, ...], path: str = "", first_paths: dict[int, str] | None = None
 ) -> Iterator[tuple[str, str, str, str]]:
     """A row for each key; keys that several mappings share are explained once."""
-    places = {} if places is None else places
+    first_paths = {} if first_paths is None else first_paths
     for key in keys:
         default = key.follows or (f"`{key.default}`" if key.default else "")
         default = "required" if key.default is None else default
-        first = places.setdefault(id(key), f"{path}{key.path}")
+        first = first_paths.setdefault(id(key), f"{path}{key.path}")
         is_explained = first != f"{path}{key.path}" and key.rule.keys
         means = f"as `{first}`" if is_explained else key.means
         yield f"`{path}{key.path}`", key.rule.allowed.partition(", such as")[0], default, means
         if not is_explained:
-            yield from _rows(key.rule.keys, f"{path}{key.path}.{'N.' if key.rule.is_named else ''}", places)
+            yield from _rows(
+                key.rule.keys, f"{path}{key.path}.{'N.' if key.rule.is_named else ''}", first_paths
+            )
 
 
 def asyncapi(catalogue: Catalogue) -> dict[str, Any]:

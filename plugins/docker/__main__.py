@@ -1,5 +1,6 @@
 """``python -m plugins.docker`` serves the docker plugin."""
 
+from plugins.docker.package import DockerPackage
 from plugins.provider.server import serve
 
-serve("docker")
+serve(DockerPackage())

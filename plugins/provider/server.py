@@ -11,6 +11,8 @@ from contextlib import suppress
 from pathlib import Path
 from types import ModuleType
 
+from plugins.provider.resource import Package
+
 # A call that waits for a topic or a container occupies a thread, and engines run dozens at the same time.
 _WORKERS = 128
 _OPTIONS = (
@@ -34,24 +36,16 @@ def _load_alone() -> None:
         module.__path__ = [str(Path(spec.origin).parents[1].joinpath(*name.split(".")))]
 
 
-def serve(plugin: str) -> None:
-    """Serves ``docker`` or ``kafka`` until standard input ends or an interrupt, and finishes calls."""
+def serve(package: Package) -> None:
+    """Serves a package until standard input ends or an interrupt, and finishes calls."""
     _load_alone()
     import grpc
     from pulumi.runtime.proto import provider_pb2_grpc
 
     from plugins.provider.service import Service
 
-    if plugin == "docker":
-        from plugins.docker.package import DockerPackage
-
-        service = Service(DockerPackage())
-    else:
-        from plugins.kafka.package import KafkaPackage
-
-        service = Service(KafkaPackage())
     server = grpc.server(ThreadPoolExecutor(_WORKERS), options=_OPTIONS)
-    provider_pb2_grpc.add_ResourceProviderServicer_to_server(service, server)
+    provider_pb2_grpc.add_ResourceProviderServicer_to_server(Service(package), server)
     port = server.add_insecure_port("127.0.0.1:0")
     server.start()
     print(port, flush=True)  # noqa: T201 - the plugin protocol: the first line is the port

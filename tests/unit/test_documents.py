@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from messaging.documents import DocumentError, read_json, read_placed_yaml
+from messaging.documents import DocumentError, read_json, read_yaml_with_lines
 
 
 @pytest.mark.parametrize(
@@ -18,7 +18,7 @@ from messaging.documents import DocumentError, read_json, read_placed_yaml
 )
 def test_a_value_that_yaml_cannot_make_is_told(text: str, told: str) -> None:
     with pytest.raises(DocumentError) as refused:
-        read_placed_yaml(text)
+        read_yaml_with_lines(text)
 
     assert told in str(refused.value)
 

@@ -15,7 +15,7 @@ from messaging import documents
 from messaging.avro import schema
 from messaging.config import existing_cluster
 from messaging.config.fields import Fields
-from messaging.documents import load_json, read_json, read_placed_yaml
+from messaging.documents import load_json, read_json, read_yaml_with_lines
 from messaging.errors import MessagingError
 from messaging.operations.backup import archive
 from messaging.operations.produce import input_lines
@@ -50,24 +50,24 @@ PAST_A_LIMIT = {
 @pytest.mark.parametrize("kind", PAST_A_LIMIT)
 def test_yaml_past_a_limit_is_refused_with_its_line(kind):
     with pytest.raises(LimitError, match=r"line \d+.* limit"):
-        read_placed_yaml(PAST_A_LIMIT[kind])
+        read_yaml_with_lines(PAST_A_LIMIT[kind])
 
 
 def test_an_alias_inside_its_own_anchor_is_refused():
     with pytest.raises(LimitError, match="itself"):
-        read_placed_yaml("a: &a [*a]")
+        read_yaml_with_lines("a: &a [*a]")
 
 
 def test_the_deepest_documents_are_read():
     yaml_depth, json_depth = documents.MAX_YAML_DEPTH, documents.MAX_JSON_DEPTH
-    for read, depth in ((read_placed_yaml, yaml_depth), (read_json, json_depth), (load_json, json_depth)):
+    for read, depth in ((read_yaml_with_lines, yaml_depth), (read_json, json_depth), (load_json, json_depth)):
         assert read("[" * depth + "]" * depth)
         with pytest.raises(LimitError, match=str(depth)):
             read("[" * (depth + 1) + "]" * (depth + 1))
 
 
 def test_merged_keys_may_be_overridden_at_any_level():
-    document, _ = read_placed_yaml("a: &a {x: 1}\nin: {b: &b {<<: *a, x: 2}}\nc: {<<: *b}\n")
+    document, _ = read_yaml_with_lines("a: &a {x: 1}\nin: {b: &b {<<: *a, x: 2}}\nc: {<<: *b}\n")
 
     assert document["c"] == document["in"]["b"] == {"x": 2}
 

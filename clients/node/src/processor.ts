@@ -143,7 +143,7 @@ export class Processor {
         this.#tell("dead letter", record, error);
         return true;
       } catch (refusal) {
-        this.#tell("stuck", record, `${dead.topic} does not take it, so it holds up its partition: ${String(refusal)}`);
+        this.#tell("stuck", record, `${dead.topic} refuses the dead letter, which blocks the partition: ${String(refusal)}`);
         await pause(delay(failures), gone);
       }
     }

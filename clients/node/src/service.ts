@@ -69,8 +69,8 @@ export class ErrorHandlingService {
     const { attempts, breaker, enableCircuitBreaker } = this.#options;
     const wrong = [
       ...faultsOf(() => check(kafka)),
-      ...(Number.isInteger(attempts) && attempts > 0 ? [] : [`attempts is ${attempts}, and at least 1`]),
-      ...(Number.isInteger(breaker) && breaker > 0 ? [] : [`breaker is ${breaker}, and at least 1`]),
+      ...(Number.isInteger(attempts) && attempts > 0 ? [] : [`attempts must be at least 1, got ${attempts}`]),
+      ...(Number.isInteger(breaker) && breaker > 0 ? [] : [`breaker must be at least 1, got ${breaker}`]),
       ...faultsOf(() => (this.#connection = connection(kafka, options.schemaRegistry))),
     ];
     if (wrong.length) throw new SettingsError(wrong.join("; "));
@@ -125,7 +125,7 @@ export class ErrorHandlingService {
     const wrong = [
       ...(topics.length && topics.every(Boolean) ? [] : ["there is no topic to read"]),
       ...(patterns.length ? [`${patterns.join(" and ")} is a pattern: topics are given by name`] : []),
-      ...(groupId ? [] : ["groupId is empty: whose offsets count?"]),
+      ...(groupId ? [] : ["groupId must not be empty"]),
     ];
     if (wrong.length) throw new SettingsError(wrong.join("; "));
     await reader.start();

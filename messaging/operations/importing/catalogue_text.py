@@ -7,7 +7,7 @@ from typing import Any
 
 import yaml
 
-from messaging.documents import read_placed_yaml
+from messaging.documents import read_yaml_with_lines
 from messaging.errors import MessagingError
 
 _LOADER: Any = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
@@ -29,7 +29,7 @@ class _Section:
 
 def added(text: str, entries: Mapping[str, Mapping[str, Any]]) -> str:
     """The text with more entries below top-level keys such as `streams`; raises a PlaceError."""
-    before = read_placed_yaml(text)[0]
+    before = read_yaml_with_lines(text)[0]
     additions = {key: dict(more) for key, more in entries.items() if more}
     document = before if isinstance(before, dict) else {}
     lines = [_without_braces(line) for line in text.splitlines()]
@@ -54,7 +54,7 @@ def added(text: str, entries: Mapping[str, Mapping[str, Any]]) -> str:
 
 def _document(text: str) -> object:
     try:
-        return read_placed_yaml(text)[0]
+        return read_yaml_with_lines(text)[0]
     except ValueError:
         return None
 

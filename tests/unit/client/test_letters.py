@@ -43,7 +43,7 @@ def test_it_has_every_header_of_the_contract_and_the_originals_in_their_order():
     promised = set(re.findall(r"(?m)^\| `(dlq\.[\w.]+)` \|", contract))
     own = [("b", b"1"), ("a", None), ("b", b"\xfe"), ("dlq.replays", b"2")]
 
-    made = letters.letter(Record(headers=own), ValueError("no\ud800 such"), 5, "billing", "biller")
+    made = letters.dead_letter(Record(headers=own), ValueError("no\ud800 such"), 5, "billing", "biller")
 
     assert made["topic"] == "readings.dlq.processing_error"
     assert (made["key"], made["value"]) == (b"\0\xff", b"")
@@ -64,9 +64,11 @@ def test_it_has_every_header_of_the_contract_and_the_originals_in_their_order():
 
 
 def test_a_letter_that_fails_again_keeps_where_it_came_from_and_counts_on():
-    first = letters.letter(Record(headers=[("a", b"1")]), Unprocessable("x"), 5, "billing", "")
+    first = letters.dead_letter(Record(headers=[("a", b"1")]), Unprocessable("x"), 5, "billing", "")
 
-    again = letters.letter(Record(first["topic"], first["headers"]), InvalidMessage("y"), 2, "mending", "")
+    again = letters.dead_letter(
+        Record(first["topic"], first["headers"]), InvalidMessage("y"), 2, "mending", ""
+    )
 
     assert again["topic"] == "readings.dlq.validation_error"
     said = dict(again["headers"])
@@ -92,6 +94,6 @@ def test_what_was_raised_decides_the_class(error, expected):
 
 
 def test_a_long_reason_is_cut():
-    made = letters.letter(Record(), ValueError("x" * 10_000), 1, "billing", "")
+    made = letters.dead_letter(Record(), ValueError("x" * 10_000), 1, "billing", "")
 
     assert len(dict(made["headers"])["dlq.error.message"]) == letters.LONGEST_REASON

@@ -2,14 +2,15 @@
 
 import pytest
 
+from messaging import tokens
 from messaging.report import changes
 from messaging.report.changes import Kind
-from messaging.report.preview import CONTAINER, Message, Preview, Step
+from messaging.report.preview import Message, Preview, Step
 
 PREFIX = "urn:pulumi:prod::messaging::"
-NODE = f"{PREFIX}messaging:index:KafkaCluster$messaging:index:KafkaNode${CONTAINER}::kafka-1-container"
+NODE = f"{PREFIX}messaging:index:KafkaCluster$messaging:index:KafkaNode${tokens.CONTAINER}::kafka-1-container"
 GATE = "pulumi-python:dynamic/messaging:BrokerGate"
-SETTINGS = changes.CLUSTER_SETTINGS
+SETTINGS = tokens.CLUSTER_SETTINGS
 
 
 def step(operation, type_, urn="", **fields):
@@ -19,26 +20,32 @@ def step(operation, type_, urn="", **fields):
 @pytest.mark.parametrize(
     ("one", "kind"),
     [
-        (step("create", changes.TOPIC), Kind.NEW),
-        (step("update", changes.TOPIC), Kind.DYNAMIC),
-        (step("replace", changes.TOPIC), Kind.DESTROY),
-        (step("replace", changes.VOLUME), Kind.DESTROY),
-        (step("delete", changes.SUBJECT), Kind.DESTROY),
-        (step("update", changes.SUBJECT), Kind.DYNAMIC),
+        (step("create", tokens.TOPIC), Kind.NEW),
+        (step("update", tokens.TOPIC), Kind.DYNAMIC),
+        (step("replace", tokens.TOPIC), Kind.DESTROY),
+        (step("replace", tokens.VOLUME), Kind.DESTROY),
+        (step("delete", tokens.SUBJECT), Kind.DESTROY),
+        (step("update", tokens.SUBJECT), Kind.DYNAMIC),
         (step("update", SETTINGS), Kind.DYNAMIC),
-        (step("replace", CONTAINER, NODE), Kind.ROLLING),
-        (step("update", CONTAINER, NODE), Kind.DYNAMIC),
-        (step("replace", CONTAINER), Kind.REPLACE),
-        (step("delete", CONTAINER), Kind.DESTROY),
+        (step("replace", tokens.CONTAINER, NODE), Kind.ROLLING),
+        (step("update", tokens.CONTAINER, NODE), Kind.DYNAMIC),
+        (step("replace", tokens.CONTAINER), Kind.REPLACE),
+        (step("delete", tokens.CONTAINER), Kind.DESTROY),
         (step("update", GATE), Kind.CHECK),
-        (step("create", changes.KAFKA), Kind.CHECK),
-        (step("update", changes.KAFKA), Kind.DYNAMIC),
+        (step("create", tokens.KAFKA_PROVIDER), Kind.CHECK),
+        (step("update", tokens.KAFKA_PROVIDER), Kind.DYNAMIC),
         (step("delete", "messaging:index:EventStream"), Kind.CHECK),
-        (step("update", changes.LOAD_BALANCER_CONFIG), Kind.DYNAMIC),
-        (step("update", changes.DOCKER, old={"version": "1"}, new={"version": "2"}), Kind.CHECK),
-        (step("update", changes.DOCKER, old={"host": "tcp://a"}, new={"host": "tcp://b"}), Kind.ELSEWHERE),
-        (step("update", changes.DOCKER, old={"host": "a"}, new={"host": changes.STAND_IN}), Kind.CHECK),
-        (step("replace", changes.PREFLIGHT, old={"dockerHost": "tcp://a"}, new={}), Kind.ELSEWHERE),
+        (step("update", tokens.LOAD_BALANCER_CONFIG), Kind.DYNAMIC),
+        (step("update", tokens.DOCKER_PROVIDER, old={"version": "1"}, new={"version": "2"}), Kind.CHECK),
+        (
+            step("update", tokens.DOCKER_PROVIDER, old={"host": "tcp://a"}, new={"host": "tcp://b"}),
+            Kind.ELSEWHERE,
+        ),
+        (
+            step("update", tokens.DOCKER_PROVIDER, old={"host": "a"}, new={"host": changes.STAND_IN}),
+            Kind.CHECK,
+        ),
+        (step("replace", tokens.PREFLIGHT, old={"dockerHost": "tcp://a"}, new={}), Kind.ELSEWHERE),
     ],
     ids=lambda value: f"{value.operation} {value.type}" if isinstance(value, Step) else value.value,
 )
@@ -62,7 +69,7 @@ COMPACT = {"cleanup.policy": "compact"}
     ],
 )
 def test_a_topic_that_keeps_less_is_no_harmless_change(before, after, *, shorter):
-    one = step("update", changes.TOPIC, old={"config": before}, new={"config": after})
+    one = step("update", tokens.TOPIC, old={"config": before}, new={"config": after})
     assert changes.classify(one) is (Kind.SHORTEN if shorter else Kind.DYNAMIC)
 
 
@@ -74,7 +81,7 @@ def test_brokers_that_keep_less_of_each_topic_are_no_harmless_change(size, kind)
 
 def test_the_gravest_changes_come_first_and_what_stays_is_left_out():
     operations = ("same", "refresh", "create", "update", "delete")
-    found = changes.changes([step(one, changes.TOPIC) for one in operations])
+    found = changes.changes([step(one, tokens.TOPIC) for one in operations])
     assert [one.kind for one in found] == [Kind.DESTROY, Kind.DYNAMIC, Kind.NEW]
 
 
@@ -87,16 +94,16 @@ def test_what_only_the_brokers_hold_is_classed_by_what_was_said_of_it():
 @pytest.mark.parametrize(
     ("type_", "before", "after", "expected"),
     [
-        (CONTAINER, {"image": "a"}, {"image": "b"}, ["replace"]),
-        (CONTAINER, {"memory": 1}, {"memory": 2}, ["update"]),
-        (changes.TOPIC, {"partitions": 6}, {"partitions": 12}, ["update"]),
-        (changes.TOPIC, {"partitions": 6}, {"partitions": 3}, ["replace"]),
-        (changes.TOPIC, {"name": "a"}, {"name": "b"}, ["replace"]),
-        (changes.TOPIC, {"name": "a"}, {"name": "a"}, []),
-        (changes.TOPIC, {"name": "a"}, None, ["delete"]),
-        (changes.TOPIC, None, {"name": "a"}, ["create"]),
-        (changes.VOLUME, {"driver": "a"}, {"driver": "b"}, ["replace"]),
-        (changes.SUBJECT, {"schema": "a"}, {"schema": "b"}, ["update"]),
+        (tokens.CONTAINER, {"image": "a"}, {"image": "b"}, ["replace"]),
+        (tokens.CONTAINER, {"memory": 1}, {"memory": 2}, ["update"]),
+        (tokens.TOPIC, {"partitions": 6}, {"partitions": 12}, ["update"]),
+        (tokens.TOPIC, {"partitions": 6}, {"partitions": 3}, ["replace"]),
+        (tokens.TOPIC, {"name": "a"}, {"name": "b"}, ["replace"]),
+        (tokens.TOPIC, {"name": "a"}, {"name": "a"}, []),
+        (tokens.TOPIC, {"name": "a"}, None, ["delete"]),
+        (tokens.TOPIC, None, {"name": "a"}, ["create"]),
+        (tokens.VOLUME, {"driver": "a"}, {"driver": "b"}, ["replace"]),
+        (tokens.SUBJECT, {"schema": "a"}, {"schema": "b"}, ["update"]),
     ],
 )
 def test_two_plans_are_compared_resource_by_resource(type_, before, after, expected):

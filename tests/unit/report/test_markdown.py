@@ -5,17 +5,18 @@ import re
 import pytest
 from markdown_it import MarkdownIt
 
+from messaging import tokens
 from messaging.report import changes, markdown
 from messaging.report.changes import Case, Caution
 from messaging.report.preview import Message, Preview, Step, Violation
 
-URN = f"urn:pulumi:prod::messaging::messaging:index:EventStream${changes.TOPIC}::metrics-topic"
+URN = f"urn:pulumi:prod::messaging::messaging:index:EventStream${tokens.TOPIC}::metrics-topic"
 CATALOGUE = "urn:pulumi:prod::messaging::pulumi-python:dynamic/messaging:CatalogueCheck::streams"
 WEAK = Violation(policy="topic-min-isr", level="mandatory", message="Enough.\nmetrics has 1.", urn=URN)
 REMARK = Violation(policy="external-tls", level="advisory", message="Clients speak TLS.\nno", urn=URN)
 
 
-def step(operation="update", kind=changes.TOPIC, urn=URN, **fields):
+def step(operation="update", kind=tokens.TOPIC, urn=URN, **fields):
     return Step(operation=operation, urn=urn, type=kind, **fields)
 
 
@@ -141,7 +142,7 @@ def test_a_report_of_whatever_length_fits_and_keeps_the_gravest():
     steps = [
         step(operation, kind, f"{URN}{n}", old=sides[0], new=sides[1])
         for n in range(70)
-        for operation, kind in (("update", changes.TOPIC), ("update", changes.SUBJECT), ("delete", "x:y:Z"))
+        for operation, kind in (("update", tokens.TOPIC), ("update", tokens.SUBJECT), ("delete", "x:y:Z"))
     ]
     many = [Violation(policy=long, level="mandatory", message=long, urn=f"a::{n}") for n in range(300)]
     said = [
@@ -169,7 +170,7 @@ def test_what_is_left_out_is_counted():
 
 def test_schemas_have_a_verdict():
     sides = [{"subject": "metrics-value", "schema": one, "compatibility": "BACKWARD"} for one in "ab"]
-    subject = step(kind=changes.SUBJECT, old=sides[0], new=sides[1])
+    subject = step(kind=tokens.SUBJECT, old=sides[0], new=sides[1])
     refused = Message(severity="error", text="metrics-value: not BACKWARD compatible", urn=CATALOGUE)
 
     assert "### Schemas: compatible" in comment(subject)

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from messaging.registry.client import RegistryClient, SchemaReference
-from messaging.registry.wire import Codec, WireError, encode, id_of
+from messaging.registry.wire import Codec, Schema, WireError, id_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -40,7 +40,7 @@ def test_a_value_comes_back_as_it_was_written(codec: Codec) -> None:
     assert schema is not None
     value = {"unit": "C", "raw": "\u0000\u00ff", "parts": ["ab", "cd"], "at": 1_767_268_800_000}
 
-    data = encode(schema, value)
+    data = Schema.write(schema, value)
 
     assert id_of(data) == schema.id
     assert (
@@ -67,7 +67,7 @@ def test_what_does_not_fit_is_told_with_its_field(
     assert schema is not None
 
     with pytest.raises(WireError) as refused:
-        encode(schema, {"unit": "C", "parts": [], "at": 1, **change})
+        Schema.write(schema, {"unit": "C", "parts": [], "at": 1, **change})
 
     for word in words:
         assert word in str(refused.value)
