@@ -29,8 +29,8 @@ from messaging.registry.client import (
     RegistryError,
     UnreachableError,
 )
-from messaging.security.credentials import of_registry
 from messaging.registry.subject import Subject as DeclaredSubject
+from messaging.security.credentials import of_registry
 from messaging.waiting import until
 
 Answer = TypeVar("Answer")

@@ -126,6 +126,6 @@ def test_the_consoles_image_has_every_module_that_the_console_loads() -> None:
     loaded = subprocess.run(
         [sys.executable, "-c", script], cwd=PROJECT, capture_output=True, text=True, check=True
     )
-    sources = {str(path) for _, path in IMAGES["console"].files()}
+    sources = {str(PROJECT / name) for name, _ in IMAGES["console"].files()}
 
     assert [file for file in loaded.stdout.splitlines() if file not in sources] == []
