@@ -16,6 +16,7 @@ from confluent_kafka.admin import AdminClient, ConfigResource, ConfigSource, Off
 
 from messaging.admin import model
 from messaging.admin.model import Described, Offsets, PartitionId, Settings, Watermarks
+from messaging.admin.scan import scan
 from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.kafka.protocol import Address, Connection, NodeError, first, load
 from messaging.security.credentials import Credentials
@@ -134,26 +135,24 @@ class KafkaReader:
 
     def describe(self, groups: Sequence[str], deadline: Deadline) -> Described:
         """These groups with their members, and what could not be read; an unknown group is dead."""
-        from messaging.admin import coordinators  # loads for half a second
+        from messaging.admin import coordinators  # loads kafka-python
 
         return coordinators.describe(self.addresses(deadline), groups, deadline) if groups else ([], [])
 
     def committed(self, groups: Sequence[str], deadline: Deadline) -> dict[str, Offsets]:
         """Committed offsets of each group; groups whose coordinator does not answer are left out."""
-        from messaging.admin import coordinators  # loads for half a second
+        from messaging.admin import coordinators  # loads kafka-python
 
         return coordinators.committed(self.addresses(deadline), groups, deadline) if groups else {}
 
     def notes(self, group: str, deadline: Deadline) -> dict[PartitionId, str]:
         """The metadata that was committed with the offsets of a group."""
-        from messaging.admin import coordinators  # loads for half a second
+        from messaging.admin import coordinators  # loads kafka-python
 
         return coordinators.notes(self.addresses(deadline), group, deadline)
 
     def scan(self, begin: Offsets, end: Offsets, deadline: Deadline, most: float) -> Iterator[model.Record]:
         """The records of partitions, as :func:`scan` reads them, with small buffers."""
-        from messaging.admin.scan import scan  # most commands read no messages
-
         return scan(self.client | _PAGE_READS, begin, end, deadline, most)
 
     def _offers_max_timestamp(self, deadline: Deadline) -> bool:

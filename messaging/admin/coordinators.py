@@ -5,7 +5,6 @@ returns (its issues 4605 and 3663), even with a new client, and it needs a reque
 """
 
 import re
-import time
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
@@ -19,6 +18,7 @@ from kafka.protocol.consumer.metadata import ConsumerProtocolAssignment
 from messaging.admin.model import Described, Group, Member, Offsets, PartitionId
 from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.kafka.protocol import Address, NodeError, UnknownRequestError, ask, call, error_name, first
+from messaging.waiting import until
 
 _PAUSE_SECONDS = 0.1
 _NO_SUCH_GROUP = 69
@@ -92,8 +92,8 @@ def _ask(
     response: Any,
 ) -> _Answers:
     """The coordinators' answers; if one of them moves, all are asked again, for half of the time."""
-    again = deadline.share(0.5)
-    while True:
+
+    def attempt() -> tuple[list[tuple[int, Any]], set[str]]:
         # A broker that hangs must not use up the time of the others.
         limit = max(0.1, deadline.left() * 0.4)
         query: dict[str, Any] = {"key_type": 0, "coordinator_keys": list(groups), "version": 4}
@@ -105,13 +105,13 @@ def _ask(
                 if coordinator.error_code:
                     problems.add(f"Not all groups have a coordinator: {error_name(coordinator.error_code)}")
                 else:
-                    partition = Address(host=coordinator.host, port=coordinator.port, login=brokers[0].login)
-                    of_broker[coordinator.node_id, partition].append(coordinator.key)
+                    address = Address(host=coordinator.host, port=coordinator.port, login=brokers[0].login)
+                    of_broker[coordinator.node_id, address].append(coordinator.key)
         except NodeError as error:
             problems.add(f"Kafka did not tell of its groups: {error}")
-        for (broker, partition), names in of_broker.items():
+        for (broker, address), names in of_broker.items():
             try:
-                answer = ask(partition, request(names), response, timeout=limit).groups
+                answer = ask(address, request(names), response, timeout=limit).groups
             except NodeError as error:
                 if not (isinstance(error, UnknownRequestError) and response is DescribeGroupsResponse):
                     problems.add(f"Broker {broker} did not tell of its groups: {error}")
@@ -120,9 +120,11 @@ def _ask(
             answers += [(broker, result) for result in answer if result.error_code in (0, *_ELSEWHERE)]
             faults = {result.error_code for result in answer} - {0, *_ELSEWHERE}
             problems |= {f"Broker {broker} did not tell of all: {error_name(fault)}" for fault in faults}
-        if not problems or not again.left():
-            return answers, problems
-        time.sleep(_PAUSE_SECONDS)
+        return answers, problems
+
+    return until(
+        attempt, seconds=deadline.left() / 2, pause=_PAUSE_SECONDS, done=lambda result: not result[1]
+    )
 
 
 def _group(broker: int, group: Any) -> Group:

@@ -4,10 +4,10 @@ Lag is the high watermark minus the committed offset, and never negative.
 """
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from messaging.admin.cluster import KafkaReader
-from messaging.admin.model import Group, Watermarks
+from messaging.admin.model import Group, PartitionId, Watermarks
 from messaging.admin.timed_reads import Deadline, NotFoundError, ReadError, attempt
 
 MAX_GROUPS = 1_000
@@ -51,6 +51,15 @@ class GroupLag:
         return tuple(sorted({partition.topic for partition in self.partitions}))
 
     @property
+    def committed(self) -> dict[PartitionId, int | None]:
+        """The committed offset of each partition."""
+        return {(row.topic, row.partition): row.committed for row in self.partitions}
+
+    def in_topic(self, topic: str) -> "GroupLag":
+        """Return the group's lag in one topic."""
+        return replace(self, partitions=tuple(row for row in self.partitions if row.topic == topic))
+
+    @property
     def internal(self) -> bool:
         """Whether it reads only internal topics, as the registry's group does."""
         return bool(self.topics) and all(topic.startswith("_") for topic in self.topics)
@@ -80,7 +89,7 @@ def list_groups(cluster: KafkaReader, deadline: Deadline, *, most: int = MAX_GRO
     """The first `most` groups by id; internal groups come last."""
     # A broker that has just stopped must not use up the time of the others.
     listed, unlisted = cluster.groups(deadline.share(0.3))
-    rows, problems = _standings(cluster, listed, deadline)
+    rows, problems = _lags(cluster, listed, deadline)
     ordered = sorted(rows, key=lambda row: row.internal)
     problems = sorted({*unlisted, *problems})
     return GroupList(rows=ordered[:most], more=len(ordered[most:]), problems=problems)
@@ -88,21 +97,21 @@ def list_groups(cluster: KafkaReader, deadline: Deadline, *, most: int = MAX_GRO
 
 def detail(cluster: KafkaReader, group: str, deadline: Deadline) -> GroupLag:
     """A group with its members and its lag in each partition; a NotFoundError if there is none."""
-    standing = standing_of(cluster, group, deadline)
-    if standing.group.state == "dead" and not standing.partitions:
+    lag = lag_of(cluster, group, deadline)
+    if lag.group.state == "dead" and not lag.partitions:
         raise NotFoundError(f"the cluster has no consumer group {group!r}")
-    return standing
+    return lag
 
 
-def standing_of(cluster: KafkaReader, group: str, deadline: Deadline) -> GroupLag:
+def lag_of(cluster: KafkaReader, group: str, deadline: Deadline) -> GroupLag:
     """The same; if there is no such group, it is dead and has no partitions."""
-    (standing,), problems = _standings(cluster, [Group(id=group, state="unknown")], deadline)
-    if problems and not standing.partitions:
+    (lag,), problems = _lags(cluster, [Group(id=group, state="unknown")], deadline)
+    if problems and not lag.partitions:
         raise ReadError("; ".join(problems))
-    return standing
+    return lag
 
 
-def _standings(
+def _lags(
     cluster: KafkaReader, groups: Sequence[Group], deadline: Deadline
 ) -> tuple[list[GroupLag], list[str]]:
     """Offsets and lag of `groups`, and what could not be read."""
@@ -130,17 +139,17 @@ def _standings(
     )
     rows = []
     for group in described:
-        stands = committed.get(group.id, {})
+        own = committed.get(group.id, {})
         holders = {partition: member.client_id for member in group.members for partition in member.assigned}
         partitions = tuple(
             PartitionLag(
                 topic=partition[0],
                 partition=partition[1],
-                committed=stands.get(partition),
+                committed=own.get(partition),
                 offsets=(marks or {}).get(partition),
                 client_id=holders.get(partition),
             )
-            for partition in sorted({*stands, *holders})
+            for partition in sorted({*own, *holders})
         )
         rows.append(GroupLag(group=group, partitions=partitions))
     return rows, [problem for problem in problems if problem]

@@ -1,123 +1,100 @@
 """``messaging group``: consumer groups, their lag and their offsets."""
 
-from collections.abc import Iterable, Sequence
 from typing import Annotated, Any
 
 import typer
 
-from messaging.admin import groups
-from messaging.admin.alter.groups import IDLE, commit
-from messaging.admin.alter.results import answer
-from messaging.admin.cluster import KafkaReader
+from messaging.admin import lookup
+from messaging.admin.alter import groups as alter_groups
 from messaging.admin.groups import GroupLag
-from messaging.admin.model import PartitionId
-from messaging.admin.positions import GRAMMAR, Position, position
-from messaging.cli import output
+from messaging.admin.positions import GRAMMAR
+from messaging.cli import context, output
 from messaging.cli.output import Execute, Form, Internal, Watch, Yes, options
-from messaging.errors import CommandError
-from messaging.stack import connection
+from messaging.operations.groups import list_groups, plan_reset
 
 app = output.verbs("group", "Consumer groups: their members, lag and offsets.")
-
-MOST = 10_000
 
 Name = Annotated[str, typer.Argument(help="The group.")]
 
 
 @app.command("list")
-def list_(internal: Internal = False) -> None:
+def list_(ctx: typer.Context, internal: Internal = False) -> None:
     """List groups with their lag."""
-    _, cluster = connection.connect()
-    output.show([_brief(group) for group in _all(cluster, internal=internal)])
+    _, cluster = context.connect(ctx)
+    output.show([_brief(group) for group in list_groups(cluster, internal=internal)])
 
 
 @app.command()
-def describe(names: Annotated[list[str], typer.Argument(help="The groups.")]) -> None:
+def describe(ctx: typer.Context, names: Annotated[list[str], typer.Argument(help="The groups.")]) -> None:
     """Show a group's members, and its offsets and lag in each partition."""
-    _, cluster = connection.connect()
-    lags = [connection.group(cluster, name) for name in names]
+    _, cluster = context.connect(ctx)
+    lags = [lookup.group(cluster, name) for name in names]
     if options.output is not Form.TABLE:
-        rows = [_brief(lag) | {"members": _members(lag), "partitions": _standing(lag)} for lag in lags]
+        rows = [_brief(lag) | {"members": _members(lag), "partitions": _offsets(lag)} for lag in lags]
         output.show(rows)
         return
     for lag in lags:
-        output.show_below([_brief(lag)], _members(lag), _standing(lag))
+        output.show_below([_brief(lag)], _members(lag), _offsets(lag))
 
 
 @app.command()
 def lag(
+    ctx: typer.Context,
     names: Annotated[list[str] | None, typer.Argument(help="The groups; all by default.")] = None,
     watch: Watch = None,
 ) -> None:
-    """Show how many messages groups have yet to read, by topic; the sum of each group first."""
-    _, cluster = connection.connect()
+    """Show consumer lag: each group's total, then by topic."""
+    _, cluster = context.connect(ctx)
 
-    def look() -> None:
+    def show_lag() -> None:
         rows = []
-        for group in [connection.group(cluster, name) for name in names] if names else _all(cluster):
-            lags = {"all": group.lag} | {
-                topic: connection.of_topic(group, topic).lag for topic in group.topics
-            }
+        for group in [lookup.group(cluster, name) for name in names] if names else list_groups(cluster):
+            lags = {"all": group.lag} | {topic: group.in_topic(topic).lag for topic in group.topics}
             rows += [{"group": group.group.id, "topic": topic, "lag": lag} for topic, lag in lags.items()]
         output.show(rows)
 
-    output.repeat(look, watch)
+    output.repeat(show_lag, watch)
 
 
 @app.command("reset-offsets")
 def reset_offsets(
+    ctx: typer.Context,
     name: Name,
-    to: Annotated[str, typer.Option(help=f"{GRAMMAR}; + and - from where it is.")],
+    to: Annotated[str, typer.Option(help=f"{GRAMMAR}; +N and -N are relative to the committed offset.")],
     topic: Annotated[list[str] | None, typer.Option("--topic", "-t", help="TOPIC, or TOPIC:0,2.")] = None,
     execute: Execute = False,
 ) -> None:
     """Set a group's offsets. The group must have no members."""
-    platform, cluster = connection.connect()
-    group = connection.group(cluster, name, new=bool(topic))
-    if group.group.state not in IDLE:
-        members = ", ".join(sorted({member.client_id for member in group.group.members})) or group.group.state
-        raise CommandError(
-            f"{name} has running members ({members}): stop them first, or they keep their old offsets"
-        )
-    committed = {
-        (partition.topic, partition.partition): partition.committed for partition in group.partitions
-    }
-    places = _places(cluster, topic, committed)
-    marks = cluster.watermarks(places, connection.deadline())
-    offsets = connection.offsets(cluster, marks, position(to))
-    if to[:1] in ("+", "-"):  # relative to the committed offset
-        for place, mark in marks.items():
-            target = Position(base="offset", number=(committed.get(place) or 0) + int(to))
-            offsets[place] = target.offset(mark)
-    connection.own(platform, cluster)
+    _, cluster = connection = context.connect(ctx)
+    committed, offsets = plan_reset(cluster, name, to, topic or ())
+    connection.admin_client()  # refuses a cluster that is not the stack's
     if execute:
-        commit(cluster, name, offsets)
+        alter_groups.commit(cluster, name, offsets)
     steps = [
-        {"topic": place[0], "partition": place[1], "before": committed.get(place), "after": offset}
-        for place, offset in sorted(offsets.items())
+        {
+            "topic": partition[0],
+            "partition": partition[1],
+            "before": committed.get(partition),
+            "after": offset,
+        }
+        for partition, offset in sorted(offsets.items())
     ]
     output.show_steps(steps, execute=execute, none="")
 
 
 @app.command()
-def delete(names: Annotated[list[str], typer.Argument(help="The groups.")], yes: Yes = False) -> None:
+def delete(
+    ctx: typer.Context, names: Annotated[list[str], typer.Argument(help="The groups.")], yes: Yes = False
+) -> None:
     """Delete groups with their committed offsets."""
-    platform, cluster = connection.connect()
-    existing = [connection.group(cluster, name) for name in names]
-    admin = connection.own(platform, cluster)
+    platform, cluster = connection = context.connect(ctx)
+    existing = [lookup.group(cluster, name) for name in names]
+    admin = connection.admin_client()
     for group in existing:
         where = ", ".join(group.topics) or "no topic"
         loss = f"This deletes the committed offsets of {group.group.id} for {where} in {platform.name}"
         output.ask_for(group.group.id, loss, yes=yes)
-    forget = admin.delete_consumer_groups
-    output.each("deleted", names, lambda name: answer(forget([name])[name], f"{name} stays"))
-
-
-def _all(cluster: KafkaReader, *, internal: bool = False) -> Sequence[GroupLag]:
-    listing = groups.list_groups(cluster, connection.deadline(), most=MOST)
-    for problem in listing.problems:
-        output.note(f"not all could be read: {problem}")
-    return [row for row in listing.rows if internal or not row.internal]
+    output.each("deleted", names, lambda name: alter_groups.delete(admin, name))
 
 
 def _brief(lag: GroupLag) -> dict[str, Any]:
@@ -142,29 +119,15 @@ def _members(lag: GroupLag) -> list[dict[str, Any]]:
     ]
 
 
-def _standing(lag: GroupLag) -> list[dict[str, Any]]:
+def _offsets(lag: GroupLag) -> list[dict[str, Any]]:
     return [
         {
-            "topic": place.topic,
-            "partition": place.partition,
-            "committed": place.committed,
-            "end": place.offsets.high if place.offsets else None,
-            "lag": place.lag,
-            "client": place.client_id,
+            "topic": partition.topic,
+            "partition": partition.partition,
+            "committed": partition.committed,
+            "end": partition.offsets.high if partition.offsets else None,
+            "lag": partition.lag,
+            "client": partition.client_id,
         }
-        for place in lag.partitions
+        for partition in lag.partitions
     ]
-
-
-def _places(
-    cluster: KafkaReader, chosen: Iterable[str] | None, committed: Iterable[PartitionId]
-) -> list[PartitionId]:
-    """The chosen partitions: all with committed offsets, or those of topics."""
-    topics = cluster.metadata(connection.deadline()).topics
-    places = [] if chosen else [place for place in committed if place[0] in topics]
-    for text in chosen or ():
-        name, _, numbers = text.partition(":")
-        places += connection.places_of(cluster, name, numbers)
-    if not places:
-        raise CommandError("nothing was changed: the group has no offsets yet, so name a --topic")
-    return places

@@ -3,14 +3,11 @@
 from __future__ import annotations
 
 import socket
-from collections.abc import Mapping
-from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
-from confluent_kafka import TopicPartition
 from confluent_kafka.admin import AdminClient
 
-from messaging.admin.alter.results import SECONDS, answer
+from messaging.admin.alter.results import SECONDS
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.cli import output
@@ -18,15 +15,10 @@ from messaging.cli.output import options
 from messaging.errors import CommandError
 from messaging.kafka.protocol import AccessError, Address, NodeError, enter_first
 from messaging.stack import project
-from messaging.stack.project import (
-    Platform,  # noqa: PLC0414
-    unknown,  # noqa: PLC0414
-)
+from messaging.stack.project import Platform as Platform  # noqa: PLC0414, TC001
 
 if TYPE_CHECKING:
-    from messaging.admin.groups import GroupLag
-    from messaging.admin.model import Metadata, PartitionId, Topic, Watermarks
-    from messaging.admin.positions import Position
+    from messaging.admin.model import Metadata
     from messaging.security.credentials import Credentials
 
 CALL_SECONDS = 10.0
@@ -125,52 +117,3 @@ def own(platform: Platform, cluster: KafkaReader) -> AdminClient:
         problem = f"at {platform.brokers} answers the Kafka cluster {cluster_id}"
         raise CommandError(f"nothing was changed: {problem}, and not {platform.name}, {platform.cluster_id}")
     return AdminClient(cluster.client)
-
-
-def offsets(
-    cluster: KafkaReader, marks: Mapping[PartitionId, Watermarks], position: Position
-) -> dict[PartitionId, int]:
-    """The offset of a position in each of these partitions."""
-    times = cluster.offsets_at(list(marks), position.number, deadline()) if position.base == "time" else {}
-    return {place: position.offset(mark, times.get(place)) for place, mark in marks.items()}
-
-
-def topic(cluster: KafkaReader, name: str) -> Topic:
-    """The topic with this name; otherwise an error with similar names."""
-    topics = cluster.metadata(deadline()).topics
-    if name not in topics:
-        raise unknown("topic", name, topics)
-    return topics[name]
-
-
-def group(cluster: KafkaReader, name: str, *, new: bool = False) -> GroupLag:
-    """A consumer group with its lag; an error if it does not exist and may not be `new`."""
-    from messaging.admin.groups import standing_of  # most commands read no groups
-
-    names = [group.id for group in cluster.groups(deadline())[0]]
-    if name not in names and not new:
-        raise unknown("group", name, names)
-    return standing_of(cluster, name, deadline())
-
-
-def of_topic(group: GroupLag, topic: str) -> GroupLag:
-    """A group's lag in one topic."""
-    return replace(
-        group, partitions=tuple(partition for partition in group.partitions if partition.topic == topic)
-    )
-
-
-def places_of(cluster: KafkaReader, name: str, numbers: str) -> list[PartitionId]:
-    """Partitions of a topic, such as ``0,2``; all by default."""
-    places = {str(place[1]): place for place in topic(cluster, name).online_partitions}
-    chosen = [number.strip() for number in numbers.split(",") if number.strip()]
-    if strange := [number for number in chosen if number not in places]:
-        raise CommandError(f"{name} has no partition {', '.join(strange)}. There are: {', '.join(places)}")
-    return [places[number] for number in chosen or places]
-
-
-def delete_before(admin: AdminClient, offsets: Mapping[PartitionId, int]) -> None:
-    """Deletes the messages of partitions up to an offset."""
-    partitions = [TopicPartition(*place, offset) for place, offset in offsets.items()]
-    for place, future in admin.delete_records(partitions).items():
-        answer(future, f"{place.topic}-{place.partition} keeps its messages")

@@ -15,6 +15,16 @@ SCHEMAS_TOPIC = "_schemas"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
+class DeployedTopic:
+    """A topic as the last update deployed it."""
+
+    name: str
+    partitions: int
+    replicas: int
+    config: Mapping[str, str]
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
 class Declared:
     """What there must be; all of it is empty for a state that says nothing."""
 
@@ -36,6 +46,9 @@ class Declared:
     """Whether the cluster was complete once, so that it may hold more than is declared."""
     urns: tuple[str, ...]
     """Of everything that Kafka or the registry holds."""
+    deployed_topics: tuple[DeployedTopic, ...] = ()
+    subject_inputs: tuple[Mapping[str, Any], ...] = ()
+    """The inputs of each subject. Shared types come before the subjects that reference them."""
 
     @property
     def nodes(self) -> set[str]:
@@ -73,6 +86,16 @@ def read(resources: Iterable[Mapping[str, Any]]) -> Declared:
         voters=voters,
         complete=bool(inputs["ClusterReady"]),
         urns=tuple(urns),
+        deployed_topics=tuple(
+            DeployedTopic(
+                name=str(topic.get("name")),
+                partitions=int(topic.get("partitions") or 1),
+                replicas=int(topic.get("replicationFactor") or 1),
+                config=topic.get("config") or {},
+            )
+            for topic in inputs[_TOPIC]
+        ),
+        subject_inputs=tuple(inputs["Subject"]),
     )
 
 

@@ -142,14 +142,14 @@ class History:
         for key in self._chance.sample(KEYS, 2):
             self._write(STATES, key, failing=GROUPS[:1])
         self.check()
-        racing, room_for = [key], messages.room_for
+        racing, needed_limit = [key], messages.needed_limit
 
         def write_first(*arguments):
             while racing:
                 self._write(STATES, racing.pop())
-            return room_for(*arguments)
+            return needed_limit(*arguments)
 
-        with patch.object(messages, "room_for", write_first):
+        with patch.object(messages, "needed_limit", write_first):
             self._replay(STATES)
         assert not racing
 

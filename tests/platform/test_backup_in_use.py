@@ -90,7 +90,13 @@ class Kafka:
         remarks = []
         with closing(Reader(file)) as archive:
             work = Restore(
-                archive, self.cluster, self.admin, registry, parts=parts, chosen=chosen, tell=remarks.append
+                archive,
+                self.cluster,
+                self.admin,
+                registry,
+                parts=parts,
+                chosen=chosen,
+                progress=remarks.append,
             )
             work.plan()
             work.execute()
@@ -131,7 +137,7 @@ def test_a_backup_waits_for_an_open_transaction(kafka, end, first):
     with transaction(kafka, topic) as producer:
         kafka.write(topic, [{"value": b"acknowledged"}] * 1000)
 
-        file = kafka.back_up(topic, tell=lambda line: "waiting" in line and getattr(producer, end)(30))
+        file = kafka.back_up(topic, progress=lambda line: "waiting" in line and getattr(producer, end)(30))
 
     assert values_in(file) == (first + [b"acknowledged"] * 1000, [])
 
@@ -278,7 +284,7 @@ def test_a_topic_whose_name_looks_internal_is_backed_up_or_named(kafka, tmp_path
     remarks = []
     with closing(Writer(tmp_path / "all.backup")) as writer:
         snapshot.take(
-            kafka.cluster, None, writer, (), records=False, declared=[declared], tell=remarks.append
+            kafka.cluster, None, writer, (), records=False, declared=[declared], progress=remarks.append
         )
         names = {topic["name"] for topic in writer.documents[snapshot.TOPICS]}
     written, file = kafka.stored(declared), kafka.back_up(declared)
@@ -293,7 +299,7 @@ def test_a_topic_whose_name_looks_internal_is_backed_up_or_named(kafka, tmp_path
 
 def replayed(kafka, queue):
     letters = ledger.read(kafka.cluster, queue, {(queue, 0): 0}, print).partitions[queue, 0]
-    return [letters.went(offset) for offset in range(3)]
+    return [letters.was_replayed(offset) for offset in range(3)]
 
 
 def test_replays_are_backed_up_without_their_group_and_before_the_ends(kafka, monkeypatch):

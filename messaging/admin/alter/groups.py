@@ -3,24 +3,25 @@
 The coordinator is asked without librdkafka, which may end the whole process while a coordinator changes.
 """
 
-import time
 from collections.abc import Callable, Mapping
 from functools import partial
 from itertools import groupby
 from typing import Any
 
-from messaging.admin.alter.results import SECONDS
+from confluent_kafka.admin import AdminClient
+
+from messaging.admin.alter.results import SECONDS, answer
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.model import PartitionId
 from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.errors import MessagingError
 from messaging.kafka.protocol import Address, NodeError, ask, call, error_name, first
+from messaging.waiting import until
 
 IDLE = ("empty", "dead")
 """States of groups without members: only their offsets can be changed."""
 _CALL_SECONDS = 10.0
-_PAUSE_SECONDS = 0.2
-_PASSING = frozenset({3, 7, 14, 15, 16})
+_TEMPORARY = frozenset({3, 7, 14, 15, 16})
 """Kafka's errors while a coordinator starts or moves."""
 _NO_GROUP = 69
 
@@ -44,6 +45,11 @@ def commit(cluster: KafkaReader, group: str, offsets: Mapping[PartitionId, int],
         _change(cluster, group, send)
 
 
+def delete(admin: AdminClient, group: str) -> None:
+    """Delete a group; raise an error if it has members or does not exist."""
+    answer(admin.delete_consumer_groups([group])[group], f"{group} was not deleted")
+
+
 def forget(cluster: KafkaReader, group: str) -> None:
     """Deletes a group, if there is one."""
 
@@ -59,17 +65,17 @@ def _change(cluster: KafkaReader, group: str, send: Callable[[Address], set[int]
     deadline = Deadline(SECONDS)
     query: dict[str, Any] = {"key_type": 0, "coordinator_keys": [group], "version": 4}
     find = partial(call, name="FindCoordinator", timeout=_CALL_SECONDS / 2, **query)
-    while True:
+
+    def attempt() -> tuple[str, bool]:
+        """Return the problem, if any, and whether it is temporary."""
         try:
             (coordinator,) = first(cluster.addresses(deadline), find).coordinators
             address = Address(host=coordinator.host, port=coordinator.port, login=cluster.login)
             errors = {coordinator.error_code} - {0} or send(address) - {0}
         except (NodeError, ReadError) as error:
-            problem, may_pass = str(error), True
-        else:
-            if not errors:
-                return
-            problem, may_pass = error_name(max(errors)), errors <= _PASSING
-        if not may_pass or not deadline.left():
-            raise MessagingError(f"the offsets of {group} were not changed: {problem}")
-        time.sleep(_PAUSE_SECONDS)
+            return str(error), True
+        return (error_name(max(errors)), errors <= _TEMPORARY) if errors else ("", False)
+
+    problem, _ = until(attempt, seconds=SECONDS, pause=0.2, done=lambda result: not result[1])
+    if problem:
+        raise MessagingError(f"the offsets of {group} were not changed: {problem}")

@@ -7,7 +7,6 @@ killed, the next one restores it.
 from __future__ import annotations
 
 import json
-import time
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -17,6 +16,7 @@ from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.errors import MessagingError
 from messaging.kafka import cluster as nodes
 from messaging.kafka.protocol import Address, NodeError, first
+from messaging.waiting import until
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -26,24 +26,23 @@ if TYPE_CHECKING:
 GROUPS = "messaging-setting."
 """The prefix of the groups that keep previous values."""
 _OF_TOPIC = "dynamic topic config"
-_PAUSE_SECONDS = 0.1
 
 
 def change(cluster: KafkaReader, topic: str, name: str, value: str) -> None:
     """Changes the setting until `put_back`, if the cluster has it, and waits until the brokers use it."""
-    today = {entry.name: entry for entry in cluster.topic_config(topic, Deadline(SECONDS))}.get(name)
-    if today is None or today.value == value:
+    current = {entry.name: entry for entry in cluster.topic_config(topic, Deadline(SECONDS))}.get(name)
+    if current is None or current.value == value:
         return
-    if not _noted(cluster, topic, name):
-        before = today.value if today.source == _OF_TOPIC else None
+    if not _saved(cluster, topic, name):
+        before = current.value if current.source == _OF_TOPIC else None
         groups.commit(cluster, _group(topic, name), {(topic, 0): 0}, json.dumps(before))
     _set(cluster, topic, name, value)
 
 
 def put_back(cluster: KafkaReader, topic: str, name: str) -> None:
     """Restores the value from before `change`, if there is one, and waits until the brokers use it."""
-    if noted := _noted(cluster, topic, name):
-        _set(cluster, topic, name, json.loads(noted))
+    if saved := _saved(cluster, topic, name):
+        _set(cluster, topic, name, json.loads(saved))
         groups.forget(cluster, _group(topic, name))
 
 
@@ -62,7 +61,7 @@ def _group(topic: str, name: str) -> str:
     return f"{GROUPS}{topic}.{name}"
 
 
-def _noted(cluster: KafkaReader, topic: str, name: str) -> str | None:
+def _saved(cluster: KafkaReader, topic: str, name: str) -> str | None:
     # Earlier releases committed the offset in __consumer_offsets, so any partition counts.
     return next(iter(cluster.notes(_group(topic, name), Deadline(SECONDS)).values()), None)
 
@@ -70,11 +69,8 @@ def _noted(cluster: KafkaReader, topic: str, name: str) -> str | None:
 def _set(cluster: KafkaReader, topic: str, name: str, value: str | None) -> None:
     brokers = cluster.addresses(Deadline(SECONDS))
     first(brokers, lambda broker: nodes.configure(broker, nodes.TOPIC, {topic: {name: value}}))
-    deadline = Deadline(SECONDS)
-    while not _is_known(cluster, topic, name, value):
-        if not deadline.left():
-            raise MessagingError(f"not all brokers know the new {name} of {topic} yet. Run the command again")
-        time.sleep(_PAUSE_SECONDS)
+    if not until(lambda: _is_known(cluster, topic, name, value), seconds=SECONDS, pause=0.1):
+        raise MessagingError(f"not all brokers know the new {name} of {topic} yet. Run the command again")
 
 
 def _is_known(cluster: KafkaReader, topic: str, name: str, value: str | None) -> bool:

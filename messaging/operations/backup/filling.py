@@ -33,9 +33,9 @@ _PAUSE_SECONDS = 0.1
 class Filling:
     """One topic while it is restored."""
 
-    def __init__(self, cluster: KafkaReader, log: Log, topic: str, tell: Callable[[str], None]) -> None:
+    def __init__(self, cluster: KafkaReader, log: Log, topic: str, progress: Callable[[str], None]) -> None:
         """Changes nothing before it is entered."""
-        self._cluster, self._log, self._topic, self._tell = cluster, log, topic, tell
+        self._cluster, self._log, self._topic, self._progress = cluster, log, topic, progress
         self._afterwards = ExitStack()
         self._size = self.limit = _LARGEST
         """Bytes of the largest batch that the topic takes."""
@@ -64,14 +64,14 @@ class Filling:
             try:
                 return self._log.write(partition, data, producer, sequence)
             except TimestampError:
-                self._tell(f"{self._topic} takes any timestamp until it is filled")
+                self._progress(f"{self._topic} takes any timestamp until it is filled")
                 for name in _AGES:
                     self._change(name, _ANY_AGE)
             except TooLargeError:
                 # How large the batch is with the topic's own compression, only the broker knows.
                 is_above = len(data) > self._size
                 self._size = min(len(data) + len(data) // 16 if is_above else self._size * 2, _LARGEST)
-                self._tell(f"{self._topic} has {_SIZE}={self._size} until it is filled")
+                self._progress(f"{self._topic} has {_SIZE}={self._size} until it is filled")
                 self._change(_SIZE, str(self._size))
             time.sleep(_PAUSE_SECONDS)
         return self._log.write(partition, data, producer, sequence)

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-import time
 from contextlib import suppress
+from operator import not_
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.kafka.protocol import CLIENT_ID, Address, Connection, NodeError, error_name
 from messaging.operations.backup import batches
+from messaging.waiting import until
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -22,12 +23,11 @@ if TYPE_CHECKING:
 BYTES = 16 * 1024 * 1024
 """Limit of one response; a larger batch still comes as a whole."""
 ANSWER_SECONDS = 30.0
-PATIENCE_SECONDS = 60.0
+RETRY_SECONDS = 60.0
 """How long to wait for a partition without a leader."""
 THROTTLED_SECONDS = 300.0
 """How long to wait for one batch that a quota holds back."""
 _FEWEST_BYTES = 1024
-_PAUSE_SECONDS = 0.5
 _COMMITTED = 1
 _ALL = -1
 _MOVED = frozenset({3, 5, 6, 7, 9, 14, 15, 16, 19, 20, 74, 75, 76, 78})
@@ -66,19 +66,17 @@ class Fetched(NamedTuple):
 
 def watermarks(cluster: KafkaReader, partitions: Sequence[PartitionId]) -> dict[PartitionId, Watermarks]:
     """First and next offset of all these partitions; waits while one has no leader."""
-    patience = Deadline(PATIENCE_SECONDS)
     marks: dict[PartitionId, Watermarks] = {}
-    while True:
+
+    def read_missing() -> list[str]:
         with suppress(ReadError):
-            marks |= cluster.watermarks(
-                [partition for partition in partitions if partition not in marks], Deadline(ANSWER_SECONDS)
-            )
-        missing = [f"{topic}-{number}" for topic, number in partitions if (topic, number) not in marks]
-        if not missing:
-            return marks
-        if not patience.left():
-            raise NodeError(f"no leader answers for {', '.join(missing)}. Run the same command again")
-        time.sleep(_PAUSE_SECONDS)
+            unread = [partition for partition in partitions if partition not in marks]
+            marks.update(cluster.watermarks(unread, Deadline(ANSWER_SECONDS)))
+        return [f"{topic}-{number}" for topic, number in partitions if (topic, number) not in marks]
+
+    if missing := until(read_missing, seconds=RETRY_SECONDS, done=not_):
+        raise NodeError(f"no leader answers for {', '.join(missing)}. Run the same command again")
+    return marks
 
 
 class Log:
@@ -97,16 +95,19 @@ class Log:
 
     def read(self, partition: PartitionId, offset: int) -> Fetched:
         """The committed batches from an offset on; waits while a quota holds them back."""
-        patience = Deadline(self._throttled_seconds)
-        while (answer := self._fetch(partition, offset)) is None:
-            if not patience.left():
-                raise NodeError(
-                    f"{partition[0]}-{partition[1]}: a quota lets nothing through at offset {offset}. Raise "
-                    f"consumer_byte_rate for this user or the client id {CLIENT_ID}, and run it again"
-                )
-            # Kafka drops a whole response that is above the quota, so a smaller one passes sooner.
-            self._bytes = max(self._bytes // 2, _FEWEST_BYTES)
-            time.sleep(_PAUSE_SECONDS / 10)
+
+        def fetch() -> Any:
+            if (answer := self._fetch(partition, offset)) is None:
+                # Kafka drops a whole response that is above the quota, so a smaller one passes sooner.
+                self._bytes = max(self._bytes // 2, _FEWEST_BYTES)
+            return answer
+
+        answer = until(fetch, seconds=self._throttled_seconds, pause=0.05, done=lambda got: got is not None)
+        if answer is None:
+            raise NodeError(
+                f"{partition[0]}-{partition[1]}: a quota lets nothing through at offset {offset}. Raise "
+                f"consumer_byte_rate for this user or the client id {CLIENT_ID}, and run it again"
+            )
         self._bytes = min(self._bytes + self._bytes // 8, BYTES)
         stored = list(batches.split(bytes(answer.records or b"")))
         aborted = [
@@ -146,8 +147,8 @@ class Log:
 
         signed = batches.signed(data, producer, sequence % _SEQUENCES)
         records = [(partition[0], [(partition[1], signed)])]
-        patience = int(ANSWER_SECONDS * 1000)
-        request = ProduceRequest(acks=_ALL, timeout_ms=patience, topic_data=records, version=8)
+        timeout_ms = int(ANSWER_SECONDS * 1000)
+        request = ProduceRequest(acks=_ALL, timeout_ms=timeout_ms, topic_data=records, version=8)
         self._ask_leader(partition, request, ProduceResponse)
 
     def new_producer(self) -> int:
@@ -160,7 +161,7 @@ class Log:
             answer = self._connection(self._address(broker)).ask(request, InitProducerIdResponse)
             return answer, answer.error_code
 
-        return int(self._patiently("a producer's id", ask).producer_id)
+        return int(self._retry("a producer's id", ask).producer_id)
 
     def _ask_leader(self, partition: PartitionId, request: Any, response: Any) -> Any:
         """The response of the partition's leader, None if it is throttled; waits while there is no leader."""
@@ -176,26 +177,25 @@ class Log:
             (answer,) = getattr(topic, "partitions", None) or topic.partition_responses
             return answer, answer.error_code
 
-        return self._patiently(f"{partition[0]}-{partition[1]}", ask)
+        return self._retry(f"{partition[0]}-{partition[1]}", ask)
 
-    def _patiently(self, what: str, ask: Callable[[], tuple[Any, int]]) -> Any:
+    def _retry(self, what: str, ask: Callable[[], tuple[Any, int]]) -> Any:
         """A response without an error. Temporary errors and broken connections are retried."""
-        end = time.monotonic() + PATIENCE_SECONDS
-        while True:
+
+        def attempt() -> tuple[Any, str | None]:
             try:
                 answer, code = ask()
             except (NodeError, ReadError) as error:
                 self.close()
-                problem = str(error)
-            else:
-                if not code:
-                    return answer
-                problem = error_name(code)
-                if code not in _MOVED:
-                    raise _REFUSALS.get(code, NodeError)(f"{what}: {problem}")
-            if time.monotonic() > end:
-                raise NodeError(f"{what}: {problem}")
-            time.sleep(_PAUSE_SECONDS)
+                return None, str(error)
+            if code and code not in _MOVED:
+                raise _REFUSALS.get(code, NodeError)(f"{what}: {error_name(code)}")
+            return answer, error_name(code) if code else None
+
+        answer, problem = until(attempt, seconds=RETRY_SECONDS, done=lambda result: result[1] is None)
+        if problem is not None:
+            raise NodeError(f"{what}: {problem}")
+        return answer
 
     def _connection(self, address: Address) -> Connection:
         if address not in self._connections:

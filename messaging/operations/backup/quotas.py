@@ -18,14 +18,14 @@ _NOT_OFFERED = (31, 35)
 """Kafka's errors for a client without rights to the cluster, and for a request that it does not serve."""
 
 
-def read(cluster: KafkaReader, tell: Callable[[str], None] = lambda _: None) -> list[dict[str, Any]]:
+def read(cluster: KafkaReader, progress: Callable[[str], None] = lambda _: None) -> list[dict[str, Any]]:
     """All quotas, each with the users and client ids that it applies to; none where a service hides them."""
     try:
         answer = _ask(cluster, "DescribeClientQuotas", components=[], strict=False)
     except UnknownRequestError:
         answer = None
     if answer is None or answer.error_code in _NOT_OFFERED:
-        tell("the backup has no quotas: the cluster does not show them to this client")
+        progress("the backup has no quotas: the cluster does not show them to this client")
         return []
     if answer.error_code:
         raise MessagingError(f"the quotas cannot be read: {error_name(answer.error_code)}")

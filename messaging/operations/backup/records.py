@@ -38,8 +38,8 @@ def lost(names: Collection[str]) -> list[dict[str, Any]]:
     for name in names:
         folder, _, rest = name.partition("/")
         if folder == LACKS:
-            topic, number, stretch = rest.split("/")
-            start, end = map(int, stretch.split("-"))
+            topic, number, offsets = rest.split("/")
+            start, end = map(int, offsets.split("-"))
             gap = {"topic": topic, "partition": int(number), "from": start, "to": end - 1}
             gaps.append(gap | {"openTransaction": True} if f"{_OPEN}/{rest}" in names else gap)
     return gaps
@@ -59,11 +59,11 @@ def explain(gap: dict[str, Any]) -> str:
 def copy(
     cluster: KafkaReader,
     writer: Writer,
-    stretches: Sequence[Sequence[Any]],
-    tell: Callable[[str], None],
+    ranges: Sequence[Sequence[Any]],
+    progress: Callable[[str], None],
     wait: float = WAIT_SECONDS,
 ) -> None:
-    """Copies each stretch (topic, partition, first offset, end), continuing after what the writer has.
+    """Copies each offsets (topic, partition, first offset, end), continuing after what the writer has.
 
     `wait` is the time for all open transactions together, from the first one that is met.
     """
@@ -71,20 +71,20 @@ def copy(
     ends: dict[PartitionId, int] = {}
     for name in writer.names:
         if name.startswith((f"{RECORDS}/", f"{LACKS}/", f"{_ENDS}/")):
-            folder, topic, number, stretch = name.split("/")
-            (ends if folder == _ENDS else reached)[topic, int(number)] = int(stretch.rpartition("-")[2])
-    patience = cache(lambda: Deadline(wait))
+            folder, topic, number, offsets = name.split("/")
+            (ends if folder == _ENDS else reached)[topic, int(number)] = int(offsets.rpartition("-")[2])
+    deadline = cache(lambda: Deadline(wait))
     with closing(Log(cluster)) as log:
-        for topic, number, start, end in stretches:
+        for topic, number, start, end in ranges:
             partition_id = (topic, number)
             partition = _Partition(
                 writer, partition_id, reached.get(partition_id, start), ends.get(partition_id, end)
             )
             if partition.is_open and topic not in cluster.metadata(Deadline(_SECONDS), fresh=True).topics:
                 partition.skip(partition.end, partition.end)
-            _read(cluster, log, partition, patience, tell)
+            _read(cluster, log, partition, deadline, progress)
             if partition.at > start:
-                tell(f"{topic}-{number}: up to offset {min(partition.at, partition.end)}")
+                progress(f"{topic}-{number}: up to offset {min(partition.at, partition.end)}")
 
 
 class _Partition:
@@ -93,7 +93,7 @@ class _Partition:
     def __init__(self, writer: Writer, partition: PartitionId, at: int, end: int) -> None:
         self._writer, self._folder = writer, f"{partition[0]}/{partition[1]}"
         self._first, self._waiting = at, bytearray()
-        self.place, self.at, self.end = partition, at, end
+        self.id, self.at, self.end = partition, at, end
 
     @property
     def is_open(self) -> bool:
@@ -129,15 +129,15 @@ def _read(
     cluster: KafkaReader,
     log: Log,
     partition: _Partition,
-    patience: Callable[[], Deadline],
-    tell: Callable[[str], None],
+    deadline: Callable[[], Deadline],
+    progress: Callable[[str], None],
 ) -> None:
-    partition_id, blocked_at = partition.place, None
+    (topic, number), blocked_at = partition.id, None
     while partition.is_open:
         try:
-            fetched = log.read(partition_id, partition.at)
+            fetched = log.read(partition.id, partition.at)
         except GoneError:
-            partition.skip(*_behind_gap(cluster, log, partition_id, partition.at))
+            partition.skip(*_behind_gap(cluster, log, partition.id, partition.at))
             continue
         if fetched.is_compacted:
             # The record that replaced a removed one may be younger than the backup, but it is stable.
@@ -145,12 +145,10 @@ def _read(
         if fetched.following > partition.at:
             wanted = (batch.data for batch in fetched.batches if batch.head.base_offset < partition.end)
             partition.add(b"".join(wanted), fetched.following)
-        elif patience().left():
+        elif deadline().left():
             if blocked_at != partition.at:
                 blocked_at = partition.at
-                tell(
-                    f"{partition_id[0]}-{partition_id[1]}: waiting for the open transaction at offset {blocked_at}"
-                )
+                progress(f"{topic}-{number}: waiting for the open transaction at offset {blocked_at}")
             time.sleep(_PAUSE_SECONDS)
         else:
             partition.skip(partition.end, partition.end, is_undecided=True)

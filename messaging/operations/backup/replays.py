@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 
 def read(
-    cluster: KafkaReader, queue: Topic, groups: Collection[str], tell: Callable[[str], None]
+    cluster: KafkaReader, queue: Topic, groups: Collection[str], progress: Callable[[str], None]
 ) -> list[list[Any]]:
     """By partition: the first letter that was not replayed, and a note of those after it."""
     # Kafka deletes the group of earlier releases after a week; the ledger's topic stays.
@@ -35,32 +35,36 @@ def read(
     marks = watermarks(cluster, queue.online_partitions)
     if not any(mark.count for mark in marks.values()):
         return []
-    book = ledger.read(cluster, queue.name, {partition: mark.low for partition, mark in marks.items()}, tell)
-    return [[*partition, *letters.summary()] for partition, letters in book.partitions.items()]
+    replays = ledger.read(
+        cluster, queue.name, {partition: mark.low for partition, mark in marks.items()}, progress
+    )
+    return [[*partition, *letters.summary()] for partition, letters in replays.partitions.items()]
 
 
 def marks(batches: Iterable[Batch], start: int, old: Ledger) -> list[bool]:
     """Whether each letter was replayed, in their order."""
     offsets = (record.offset for batch in batches for record in batch.records())
-    return [old.went(offset) for offset in offsets if offset >= start]
+    return [old.was_replayed(offset) for offset in offsets if offset >= start]
 
 
 def write(
-    cluster: KafkaReader, went: Mapping[PartitionId, tuple[int, list[bool]]], tell: Callable[[str], None]
+    cluster: KafkaReader,
+    replayed: Mapping[PartitionId, tuple[int, list[bool]]],
+    progress: Callable[[str], None],
 ) -> None:
     """Records which letters of restored partitions were replayed; each partition begins at its offset."""
     producer = Producer({**cluster.client, "acks": "all", "message.max.bytes": ledger.LARGEST_RECORD})
     topics = cluster.metadata(Deadline(SECONDS)).topics
     errors: list[Any] = []
-    for queue in sorted({topic for topic, _ in went}):
-        ledger.make_topic(cluster, topics[queue])
-        starts = {partition: begun for partition, (begun, _) in went.items() if partition[0] == queue}
-        book = ledger.read(cluster, queue, starts, tell)
+    for queue in sorted({topic for topic, _ in replayed}):
+        ledger.create_topic(cluster, topics[queue])
+        starts = {partition: begun for partition, (begun, _) in replayed.items() if partition[0] == queue}
+        replays = ledger.read(cluster, queue, starts, progress)
         for partition, begun in starts.items():
-            for offset, done in enumerate(went[partition][1], begun):
-                book.partitions[partition].mark(offset, done=done)
+            for offset, done in enumerate(replayed[partition][1], begun):
+                replays.partitions[partition].mark(offset, done=done)
             producer.produce(
-                ledger.TOPIC, **book.record(partition), on_delivery=lambda error, _: errors.append(error)
+                ledger.TOPIC, **replays.record(partition), on_delivery=lambda error, _: errors.append(error)
             )
     if producer.flush(SECONDS) or any(errors):
         reason = next((error.str() for error in errors if error), "no answer in time")

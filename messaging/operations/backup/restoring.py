@@ -23,6 +23,7 @@ from messaging.operations.backup.log import Log, watermarks
 from messaging.operations.backup.schema_ids import SchemaIds, subjects_of
 from messaging.operations.backup.schemas import NewIds, Schemas, needed
 from messaging.operations.replay.ledger import Ledger
+from messaging.waiting import until
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping
@@ -37,7 +38,6 @@ if TYPE_CHECKING:
 
 PARTS = ("topics", "quotas", "schemas", "records", "offsets")
 GROUP = snapshot.RESTORE_GROUP
-_PAUSE_SECONDS = 0.2
 
 
 class Restore:
@@ -53,13 +53,15 @@ class Restore:
         parts: Collection[str],
         chosen: Collection[str],
         keeps_old: bool = False,
-        tell: Callable[[str], None] = lambda _: None,
+        progress: Callable[[str], None] = lambda _: None,
     ) -> None:
-        """Reads what the backup has of the `chosen` topics; no topics means all."""
+        """Reads what the backup has of the `chosen` topics; no topics means all, and so do no `parts`."""
         self._archive, self._cluster, self._admin, self._registry = archive, cluster, admin, registry
-        self._parts, self._tell = parts, tell
         about = snapshot.about(archive)
-        self._asked: dict[str, Any] = about["asked"]
+        # Without the records, their offsets mean nothing.
+        parts = parts or (PARTS if about["asked"]["records"] else {*PARTS} - {"records", "offsets"})
+        self._parts, self._progress = parts, progress
+        self._options: dict[str, Any] = about["asked"]
         self._keeps_old = keeps_old
         every = {topic["name"]: topic for topic in archive.document(snapshot.TOPICS)}
         # Early backups may have the topics of services.
@@ -68,8 +70,8 @@ class Restore:
         }
         if internal := sorted(filter(is_internal, set(chosen) - topics.keys())):
             raise MessagingError(f"{', '.join(internal)}: what services keep for themselves is not restored")
-        if strange := sorted(set(chosen) - topics.keys()):
-            raise MessagingError(f"the backup has no topic {', '.join(strange)}. It has: {', '.join(topics)}")
+        if unknown := sorted(set(chosen) - topics.keys()):
+            raise MessagingError(f"the backup has no topic {', '.join(unknown)}. It has: {', '.join(topics)}")
         self._topics = {name: topic for name, topic in topics.items() if not chosen or name in chosen}
         self._quotas = archive.document(snapshot.QUOTAS)
         subjects, deleted = archive.document(snapshot.SCHEMAS), archive.document(snapshot.DELETED, [])
@@ -81,7 +83,7 @@ class Restore:
                 ids = {number for topic in chosen for some in self._used(topic) for number in some}
                 names = {subject for topic in chosen for subject in subjects_of(topic)}
                 subjects, deleted = needed(subjects, deleted, names, ids)
-            self._schemas = Schemas(registry, subjects, deleted, tell)
+            self._schemas = Schemas(registry, subjects, deleted, progress)
         self._starts: dict[PartitionId, int] = {}
         self._totals: dict[PartitionId, int] = {}
         """Number of records that the backup has of each partition."""
@@ -94,15 +96,15 @@ class Restore:
                     for batch in self._members(partition)
                 )
                 self._totals[partition] = sum(kept)
-        standing = {
+        committed = {
             group: {(topic, number): offset for topic, number, offset in partitions if topic in self._topics}
             for group, partitions in archive.document(snapshot.GROUPS).items()
         }
-        self._groups = {group: partitions for group, partitions in standing.items() if partitions}
+        self._groups = {group: partitions for group, partitions in committed.items() if partitions}
 
     def plan(self) -> list[dict[str, Any]]:
         """The steps of the restore, by part; an error if it is impossible."""
-        there = self._cluster.metadata(Deadline(SECONDS)).topics
+        existing = self._cluster.metadata(Deadline(SECONDS)).topics
         planned, faults = self._new_topics() if "topics" in self._parts else ([], [])
         steps = [("topics", topic.step, topic.partitions) for topic in planned]
         steps.append(("quotas", "set", len(self._quotas)))
@@ -113,16 +115,16 @@ class Restore:
         if "records" in self._parts:
             for gap in records.lost(self._archive.members):
                 if gap["topic"] in self._topics:
-                    self._tell(records.explain(gap))
-            faults += self._unfit_topics(there)
+                    self._progress(records.explain(gap))
+            faults += self._topic_faults(existing)
             begun = self._begun()
             for partition, total in self._totals.items():
-                done, fault = self._done(partition, begun) if partition[0] in there else (0, "")
+                done, fault = self._done(partition, begun) if partition[0] in existing else (0, "")
                 faults += [fault] if fault else []
                 steps.append(("records", f"write {partition[0]}-{partition[1]}", total - done))
             steps += [("records", self._aging(name), count) for name, count in self._old().items()]
         if "offsets" in self._parts:
-            faults += self._unfit_groups()
+            faults += self._group_faults()
             steps += [
                 ("offsets", f"set {name}", len(partitions)) for name, partitions in self._groups.items()
             ]
@@ -161,8 +163,8 @@ class Restore:
                 faults.append(str(error))
         return planned, faults
 
-    def _unfit_topics(self, there: Mapping[str, Topic]) -> Iterator[str]:
-        if not self._asked["records"]:
+    def _topic_faults(self, existing: Mapping[str, Topic]) -> Iterator[str]:
+        if not self._options["records"]:
             yield "the backup has no records: it was made without --records"
         missing = self._schemas.missing if self._schemas and "schemas" not in self._parts else {}
         needs = {subject for name in self._topics for subject in subjects_of(name)}
@@ -173,15 +175,15 @@ class Restore:
                 keys, values, _ = self._used(name)
                 if (keys | values) - self._schemas.ids.keys():
                     yield f"the registry lacks schemas of the messages in {name}: restore schemas, too"
-            count = len(there[name].partitions) if name in there else 0
+            count = len(existing[name].partitions) if name in existing else 0
             if not count and "topics" not in self._parts:
                 yield f"there is no topic {name}: restore topics, too"
             elif count not in (0, topic["partitions"]):
                 yield f"{name} has {count} partitions, its backup {topic['partitions']}"
 
-    def _unfit_groups(self) -> Iterator[str]:
+    def _group_faults(self) -> Iterator[str]:
         same = self._cluster.metadata(Deadline(SECONDS)).cluster_id
-        if "records" not in self._parts and self._asked["clusterId"] != same:
+        if "records" not in self._parts and self._options["clusterId"] != same:
             yield "offsets mean nothing in another cluster without the records: restore them, too"
         for group in self._cluster.describe(list(self._groups), Deadline(SECONDS))[0]:
             if group.state not in groups.IDLE:
@@ -190,38 +192,37 @@ class Restore:
     def execute(self) -> None:
         """Carries out the plan."""
         if "topics" in self._parts:
-            self._make_topics()
+            self._create_topics()
         if self._schemas and "schemas" in self._parts:
             self._schemas.register()
         if self._keeps_old:
             for name in self._old():
                 retention.keep_for_ever(self._admin, name)
-                self._tell(
+                self._progress(
                     f"{name} keeps its records for ever: set its retention.ms again when they are not needed"
                 )
         begun = self._write() if "records" in self._parts else {}
         if "offsets" in self._parts:
             self._set_groups(begun)
-        self._note_replays(begun)
+        self._record_replays(begun)
         if "quotas" in self._parts:  # last, or they would slow down the restore itself
             quotas.write(self._cluster, self._quotas)
         if begun:
             groups.forget(self._cluster, GROUP)
 
-    def _make_topics(self) -> None:
+    def _create_topics(self) -> None:
         planned, faults = self._new_topics()
         if faults:
             raise MessagingError("\n".join(faults))
         for topic in planned:
             topic.create(self._admin)
-            self._tell(f"created {topic.name}")
-        began = time.monotonic()
-        while not all(self._is_led(topic.name) for topic in planned):
-            if time.monotonic() - began > SECONDS:
-                raise MessagingError("the new topics have no leaders yet. Run the same command again")
-            time.sleep(_PAUSE_SECONDS)
+            self._progress(f"created {topic.name}")
+        if not until(
+            lambda: all(self._has_leaders(topic.name) for topic in planned), seconds=SECONDS, pause=0.2
+        ):
+            raise MessagingError("the new topics have no leaders yet. Run the same command again")
 
-    def _is_led(self, name: str) -> bool:
+    def _has_leaders(self, name: str) -> bool:
         topic = self._cluster.metadata(Deadline(SECONDS), fresh=True).topics.get(name)
         return topic is not None and len(topic.online_partitions) == self._topics[name]["partitions"]
 
@@ -234,7 +235,7 @@ class Restore:
     def _new_ids(self, topic: str, side: int) -> Mapping[int, int]:
         """New schema ids for the keys (0) or values (1) of a topic, by the old ones."""
         ids = self._schemas.ids if self._schemas else {}
-        is_same = self._asked["clusterId"] == self._cluster.metadata(Deadline(SECONDS)).cluster_id
+        is_same = self._options["clusterId"] == self._cluster.metadata(Deadline(SECONDS)).cluster_id
         if not self._schemas or (is_same and all(old == new for old, new in ids.items())):
             return {}
         new = NewIds(ids)
@@ -273,7 +274,7 @@ class Restore:
         filled = [partition for partition, total in self._totals.items() if total]
         with closing(Log(self._cluster)) as log:
             for topic, partitions in groupby(filled, key=lambda partition: partition[0]):
-                with Filling(self._cluster, log, topic, self._tell) as filling:
+                with Filling(self._cluster, log, topic, self._progress) as filling:
                     for partition in partitions:
                         if partition not in producers:
                             begun.setdefault(partition, self._end(partition))
@@ -282,7 +283,7 @@ class Restore:
                                 self._cluster, GROUP, {partition: begun[partition]}, producers[partition]
                             )
                         self._fill(filling, partition, begun, int(producers[partition]))
-                        self._tell(f"{partition[0]}-{partition[1]}: {self._totals[partition]:,} records")
+                        self._progress(f"{partition[0]}-{partition[1]}: {self._totals[partition]:,} records")
         return begun
 
     def _fill(
@@ -312,18 +313,18 @@ class Restore:
                 for partition, offset in partitions.items()
             }
             groups.commit(self._cluster, group, offsets)
-            self._tell(f"{group}: {len(offsets)} offsets")
+            self._progress(f"{group}: {len(offsets)} offsets")
 
-    def _note_replays(self, begun: Mapping[PartitionId, int]) -> None:
-        went = {}
+    def _record_replays(self, begun: Mapping[PartitionId, int]) -> None:
+        replayed = {}
         for topic, number, first, note in self._archive.document(snapshot.REPLAYS, []):
             partition = (topic, number)
             if partition in begun and self._totals.get(partition):
                 old = Ledger(first, note)
                 if any(marks := replays.marks(self._members(partition), self._starts[partition], old)):
-                    went[partition] = (begun[partition], marks)
-        if went:
-            replays.write(self._cluster, went, self._tell)
+                    replayed[partition] = (begun[partition], marks)
+        if replayed:
+            replays.write(self._cluster, replayed, self._progress)
 
     def _new_offset(self, partition: PartitionId, offset: int, begun: Mapping[PartitionId, int]) -> int:
         """The restored offset that corresponds to an offset of the backup."""

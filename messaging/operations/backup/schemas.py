@@ -89,10 +89,10 @@ class Schemas:
         registry: RegistryClient,
         subjects: Sequence[dict[str, Any]],
         deleted: Sequence[dict[str, Any]],
-        tell: Callable[[str], None] = lambda _: None,
+        progress: Callable[[str], None] = lambda _: None,
     ) -> None:
         """Compares the backup with the registry; `deleted` are schemas without a subject."""
-        self._registry, self._tell = registry, tell
+        self._registry, self._progress = registry, progress
         self._levels = {subject["subject"]: subject["compatibility"] for subject in subjects}
         live = [(subject["subject"], version) for subject in subjects for version in subject["versions"]]
         self._versions = sorted(
@@ -152,7 +152,7 @@ class Schemas:
             if subject != DELETED:
                 raise
             # A schema that it references may be deleted for good.
-            self._tell(
+            self._progress(
                 f"deleted schema {version['id']} was not restored, so its messages cannot be read: {error}"
             )
         else:

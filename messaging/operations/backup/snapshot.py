@@ -63,16 +63,16 @@ def take(
     records: bool,
     declared: Collection[str] = (),
     wait: float = partitions.WAIT_SECONDS,
-    tell: Callable[[str], None] = lambda _: None,
+    progress: Callable[[str], None] = lambda _: None,
 ) -> dict[str, int]:
     """Writes a backup or continues one; returns what it has.
 
     No topics means all, but of those that begin with ``_`` only the ones `declared` in the catalogue.
     """
     metadata = cluster.metadata(Deadline(_SECONDS), fresh=True)
-    asked = {"clusterId": metadata.cluster_id, "chosen": sorted(chosen), "records": records}
+    options = {"clusterId": metadata.cluster_id, "chosen": sorted(chosen), "records": records}
     begun = writer.documents.get(PLATFORM)
-    if begun is not None and begun["asked"] != asked:
+    if begun is not None and begun["asked"] != options:
         raise MessagingError(
             "an interrupted backup of something else has this name: remove its .partial file"
         )
@@ -82,36 +82,40 @@ def take(
     if not chosen:
         for name in sorted(metadata.topics.keys() - {topic.name for topic in wanted}):
             if not name.startswith(OF_SERVICES):
-                tell(f"{name} is not in the backup, as its name marks it as internal: save it with -t {name}")
+                progress(
+                    f"{name} is not in the backup, as its name marks it as internal: save it with -t {name}"
+                )
     partition_ids = [partition for topic in wanted for partition in topic.online_partitions]
     if begun is None or not {GROUPS, REPLAYS} <= {*writer.names}:
         # Groups and replays come before the ends, so that the backup has all that they count as done.
         ids = _topic_ids(cluster)
-        standing = _groups(cluster, {topic.name for topic in wanted})
-        went = _of_each(cluster, wanted, lambda topic: replays.read(cluster, topic, standing, tell), tell)
-        writer.add(GROUPS, standing)
-        writer.add(REPLAYS, [*chain(*went)])
+        committed = _groups(cluster, {topic.name for topic in wanted})
+        replayed = _of_each(
+            cluster, wanted, lambda topic: replays.read(cluster, topic, committed, progress), progress
+        )
+        writer.add(GROUPS, committed)
+        writer.add(REPLAYS, [*chain(*replayed)])
         marks = (
             watermarks(cluster, partition_ids)
             if records
             else cluster.watermarks(partition_ids, Deadline(_SECONDS))
         )
         starts = {(topic, number): start for topic, number, start, _ in begun["partitions"]} if begun else {}
-        stretches = [
+        ranges = [
             [*partition, starts.get(partition, mark.low), mark.high]
             for partition, mark in sorted(marks.items())
         ]
-        begun = {"format": FORMAT, "madeAt": int(time.time() * 1000), "asked": asked, "partitions": stretches}
+        begun = {"format": FORMAT, "madeAt": int(time.time() * 1000), "asked": options, "partitions": ranges}
         begun["topicIds"] = {topic.name: ids[topic.name] for topic in wanted if topic.name in ids}
         writer.add(PLATFORM, begun)
 
     def described() -> list[dict[str, Any]]:
         known = [group.id for group in cluster.groups(Deadline(_SECONDS))[0]]
-        return [*_of_each(cluster, wanted, lambda topic: _topic(cluster, topic, known), tell)]
+        return [*_of_each(cluster, wanted, lambda topic: _topic(cluster, topic, known), progress)]
 
     contents: dict[str, Callable[[], list[Any]]] = {
         TOPICS: described,
-        QUOTAS: lambda: quotas.read(cluster, tell),
+        QUOTAS: lambda: quotas.read(cluster, progress),
         SCHEMAS: lambda: _schemas(registry) if registry else [],
         DELETED: lambda: _deleted(registry, writer.documents[SCHEMAS]) if registry else [],
     }
@@ -119,16 +123,18 @@ def take(
         if name not in writer.names:
             writer.add(name, content())
     if records:
-        partitions.copy(cluster, writer, begun["partitions"], tell, wait)
-        today = _topic_ids(cluster)
-        if anew := [name for name, old in begun.get("topicIds", {}).items() if today.get(name, old) != old]:
+        partitions.copy(cluster, writer, begun["partitions"], progress, wait)
+        current = _topic_ids(cluster)
+        if recreated := [
+            name for name, old in begun.get("topicIds", {}).items() if current.get(name, old) != old
+        ]:
             raise MessagingError(
-                f"{', '.join(anew)}: deleted and created again since the backup began, so its records may be "
-                "of either topic. Remove the .partial file and begin again"
+                f"{', '.join(recreated)}: deleted and created again since the backup began, so its "
+                "records may be of either topic. Remove the .partial file and begin again"
             )
     gaps = partitions.lost(writer.names)
     for gap in gaps:
-        tell(partitions.explain(gap))
+        progress(partitions.explain(gap))
     gone = sum(gap["to"] - gap["from"] + 1 for gap in gaps)
     return {"topics": len(wanted), "partitions": len(partition_ids), "lost": gone}
 
@@ -137,7 +143,7 @@ def _of_each(
     cluster: KafkaReader,
     wanted: Sequence[Topic],
     ask: Callable[[Topic], Answer],
-    tell: Callable[[str], None],
+    progress: Callable[[str], None],
 ) -> Iterator[Answer]:
     """The answer for each topic; topics that are deleted in the meantime are left out."""
     for topic in wanted:
@@ -146,7 +152,7 @@ def _of_each(
         except MessagingError:
             if topic.name in cluster.metadata(Deadline(_SECONDS), fresh=True).topics:
                 raise
-            tell(f"{topic.name} is not in the backup: it was deleted before it was read")
+            progress(f"{topic.name} is not in the backup: it was deleted before it was read")
 
 
 def _topic_ids(cluster: KafkaReader) -> dict[str, str]:
@@ -174,8 +180,8 @@ def _topic(cluster: KafkaReader, topic: Topic, known_groups: Sequence[str] = ())
 def _groups(cluster: KafkaReader, kept: set[str]) -> dict[str, list[list[Any]]]:
     listing = groups.list_groups(cluster, Deadline(_SECONDS), most=_MOST_GROUPS)
     if listing.problems:
-        raise MessagingError(f"not all groups say where they stand: {'; '.join(listing.problems)}")
-    standing = {
+        raise MessagingError(f"cannot read the offsets of all groups: {'; '.join(listing.problems)}")
+    committed = {
         row.group.id: [
             [partition.topic, partition.partition, partition.committed]
             for partition in row.partitions
@@ -184,7 +190,7 @@ def _groups(cluster: KafkaReader, kept: set[str]) -> dict[str, list[list[Any]]]:
         for row in listing.rows
         if row.group.id != RESTORE_GROUP and not row.group.id.startswith(topic_setting.GROUPS)
     }
-    return {name: partitions for name, partitions in standing.items() if partitions}
+    return {name: partitions for name, partitions in committed.items() if partitions}
 
 
 def _schemas(registry: RegistryClient) -> list[dict[str, Any]]:

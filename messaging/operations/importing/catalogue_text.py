@@ -14,7 +14,7 @@ _LOADER: Any = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 _USUAL_INDENT = 2
 
 
-class PlaceError(MessagingError):
+class InsertError(MessagingError):
     """There is no safe place for new entries; the message says what to change."""
 
 
@@ -28,7 +28,7 @@ class _Section:
 
 
 def added(text: str, entries: Mapping[str, Mapping[str, Any]]) -> str:
-    """The text with more entries below top-level keys such as `streams`; raises a PlaceError."""
+    """The text with more entries below top-level keys such as `streams`; raises an InsertError."""
     before = read_yaml_with_lines(text)[0]
     additions = {key: dict(more) for key, more in entries.items() if more}
     document = before if isinstance(before, dict) else {}
@@ -45,7 +45,7 @@ def added(text: str, entries: Mapping[str, Mapping[str, Any]]) -> str:
     changed = ending.join(lines).lstrip(ending) + ending
     whole = document | {key: {**(document.get(key) or {}), **more} for key, more in additions.items()}
     if _document(changed) != whole:
-        raise PlaceError(
+        raise InsertError(
             f"streams.yaml has no place for more {' and '.join(additions)}: write each entry that is there "
             "on lines of its own, without braces around them all"
         )

@@ -3,11 +3,11 @@
 from collections.abc import Iterable, Iterator
 
 from messaging.admin.cluster import KafkaReader
+from messaging.admin.lookup import deadline
 from messaging.admin.model import Record, Topic
 from messaging.operations.importing.schemas import FoundSchemas
 from messaging.registry.client import RegistryClient
 from messaging.registry.wire import Codec, WireError, id_of
-from messaging.stack import connection
 
 _IDS = 2**31
 """Registries have no larger ids, and may answer a request for one with an error."""
@@ -16,13 +16,13 @@ _IDS = 2**31
 def newest_records(cluster: KafkaReader, topics: Iterable[Topic]) -> dict[str, Record]:
     """The newest message with a value, by topic."""
     marks = cluster.watermarks(
-        [partition for topic in topics for partition in topic.online_partitions], connection.deadline()
+        [partition for topic in topics for partition in topic.online_partitions], deadline()
     )
     ends = {partition: mark.high for partition, mark in marks.items() if mark.count}
     # the last offset of a transaction is no message
     begins = {partition: max(marks[partition].low, end - 2) for partition, end in ends.items()}
     newest: dict[str, Record] = {}
-    for record in cluster.scan(begins, ends, connection.deadline(), 2):
+    for record in cluster.scan(begins, ends, deadline(), 2):
         before = newest.get(record.topic)
         if record.value is not None and (
             before is None or (before.timestamp or 0) <= (record.timestamp or 0)

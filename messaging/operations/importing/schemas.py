@@ -31,7 +31,7 @@ class FoundSchemas:
 
     def __init__(self, registry: RegistryClient, catalogue: Catalogue, files: Iterable[str]) -> None:
         """Takes the present catalogue, whose shared types are used again, and the names of existing files."""
-        self._registry = registry
+        self.registry = registry
         self._known = {
             type_.name: type_ for type_ in (*catalogue.types, *(type_ for type_, _ in catalogue.pinned))
         }
@@ -42,24 +42,24 @@ class FoundSchemas:
         self.pins = {type_.name: pin for type_, pin in catalogue.pinned}
         """The types that are referenced at an older version, or in a subject of another name."""
 
-    def look(self, subjects: Iterable[str]) -> None:
+    def prefetch(self, subjects: Iterable[str]) -> None:
         """Requests many subjects at the same time."""
         with ThreadPoolExecutor(_AT_ONCE) as pool:
-            list(pool.map(self._asked, subjects))
+            list(pool.map(self._latest, subjects))
 
     def newest_id(self, name: str) -> int | None:
         """The id of a subject's newest schema, which messages contain."""
-        newest, _ = self._asked(name)
+        newest, _ = self._latest(name)
         return newest.id if newest else None
 
     def subject(self, name: str, file: str) -> Subject:
         """A subject with a file for its schema; an UnfitError if it does not fit into the catalogue."""
-        newest, level = self._asked(name)
+        newest, level = self._latest(name)
         if newest is None:
             raise UnfitError(f"the registry has no schema {name}")
-        return self._made(name, newest, level, file)
+        return self._subject_of(name, newest, level, file)
 
-    def _made(self, name: str, version: RegisteredSchema, level: str | None, file: str) -> Subject:
+    def _subject_of(self, name: str, version: RegisteredSchema, level: str | None, file: str) -> Subject:
         if version.kind != "AVRO":
             raise UnfitError(f"{name} is {version.kind}, and streams are Avro")
         if level not in LEVELS:
@@ -76,17 +76,19 @@ class FoundSchemas:
         if (listed := {reference.name for reference in version.references}) != set(schema.references):
             odd = ", ".join(sorted(listed ^ set(schema.references)))
             raise UnfitError(f"the references of {name} are not exactly the types that it names: {odd}")
-        return Subject(name=name, schema=schema, compatibility=level, file=self._free(file), references=types)
+        return Subject(
+            name=name, schema=schema, compatibility=level, file=self._unused_name(file), references=types
+        )
 
-    def _asked(self, name: str) -> tuple[RegisteredSchema | None, str | None]:
+    def _latest(self, name: str) -> tuple[RegisteredSchema | None, str | None]:
         if name not in self._newest:
-            self._newest[name] = self._registry.latest(name), self._registry.compatibility(name)
+            self._newest[name] = self.registry.latest(name), self.registry.compatibility(name)
         return self._newest[name]
 
     def _shared(self, reference: SchemaReference) -> Subject:
         """A referenced type. The catalogue has one version of each."""
         name, pin = reference.name, Pin(subject=reference.subject, version=reference.version)
-        newest, level = self._asked(pin.subject)
+        newest, level = self._latest(pin.subject)
         is_newest = newest is not None and newest.version == pin.version
         is_managed = is_newest and pin.subject == name
         if shared := self._known.get(name) or self.types.get(name):
@@ -97,10 +99,10 @@ class FoundSchemas:
                     "another version of that type"
                 )
             return shared
-        version = newest if is_newest else self._registry.version(pin.subject, pin.version, hidden=True)
+        version = newest if is_newest else self.registry.version(pin.subject, pin.version, hidden=True)
         if version is None:
             raise UnfitError(f"the registry has no version {pin.version} of {pin.subject}")
-        shared = self._made(name, version, level, f"{name}.avsc")
+        shared = self._subject_of(name, version, level, f"{name}.avsc")
         if shared.schema.name != name or name not in shared.schema.types:
             raise UnfitError(f"the subject {pin.subject} holds the type {shared.schema.name}, not {name}")
         self.types[name] = shared
@@ -108,7 +110,7 @@ class FoundSchemas:
             self.pins[name] = pin
         return shared
 
-    def _free(self, file: str) -> str:
+    def _unused_name(self, file: str) -> str:
         """A file name that is not taken, also where case does not count."""
         stem = file.removesuffix(".avsc").lstrip(".")[:_LONGEST_STEM] or "schema"
         number, name = 1, f"{stem}.avsc"

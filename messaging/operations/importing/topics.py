@@ -9,7 +9,9 @@ from typing import Any
 
 from messaging.admin.alter.results import SECONDS
 from messaging.admin.cluster import KafkaReader
+from messaging.admin.lookup import deadline
 from messaging.admin.model import Topic
+from messaging.admin.topics import fits
 from messaging.config.environments import LEVELS
 from messaging.kafka import cluster as nodes
 from messaging.kafka.protocol import first
@@ -24,7 +26,6 @@ from messaging.operations.importing.messages import newest_records, plain_remark
 from messaging.operations.importing.schemas import FoundSchemas, UnfitError
 from messaging.registry.client import RegistryClient
 from messaging.registry.subject import Pin, Subject
-from messaging.stack import connection
 from messaging.streams.catalogue_keys import INHERITABLE, SETTING_NAMES
 from messaging.streams.catalogue_names import collisions
 from messaging.streams.dead_letters import stream_of
@@ -76,15 +77,25 @@ class Import:
         return {"types": types, "streams": self.streams, "topics": self.topics}
 
 
-def find(  # noqa: PLR0917
+def choose(cluster: KafkaReader, catalogue: Catalogue, pattern: str) -> list[Topic]:
+    """Return the matching topics that the catalogue lacks; internal ones only for a pattern with _."""
+    declared = {name for entry in catalogue.entries for name in entry.topic_names}
+    return [
+        topic
+        for name, topic in cluster.metadata(deadline()).topics.items()
+        if fits(name, pattern) and name not in declared and (not topic.internal or pattern[:1] == "_")
+    ]
+
+
+def find(
     cluster: KafkaReader,
     registry: RegistryClient | None,
     chosen: Collection[Topic],
     catalogue: Catalogue,
+    *,
     folder: Path | None,
     owner: str,
     environment: str,
-    *,
     without: Collection[str] = (),
 ) -> Import:
     """Imports topics; everything in the catalogue and its folder stays as it is.
@@ -97,7 +108,9 @@ def find(  # noqa: PLR0917
     schemas = FoundSchemas(registry, catalogue, files) if registry else None
     registered = registry.subjects() if registry else frozenset()
     if schemas:
-        schemas.look(registered & {f"{topic.name}-{part}" for topic in topics for part in ("key", "value")})
+        schemas.prefetch(
+            registered & {f"{topic.name}-{part}" for topic in topics for part in ("key", "value")}
+        )
     streams = {stream.name.lower(): stream.name for stream in catalogue.streams}
     for topic in sorted(topics, key=lambda topic: topic.name):  # a stream comes before its queues
         name, entry = topic.name, topic_entry(topic, owner, environment)
@@ -121,9 +134,9 @@ def find(  # noqa: PLR0917
         else:
             plan.topics[name] = entry
         plan.remark(name, policy_remark(topic, environment))
-    if schemas and registry:
+    if schemas:
         plan.types, plan.pins = schemas.types, schemas.pins
-        _remark_on_messages(plan, cluster, chosen, registry, schemas, registered)
+        _remark_on_messages(plan, cluster, chosen, schemas, registered)
     if LEVELS[environment].durable:
         present = [name for entry in catalogue.entries for name in entry.topic_names]
         for twins in collisions([*present, *plan.names]):
@@ -132,15 +145,15 @@ def find(  # noqa: PLR0917
     return plan
 
 
-def _remark_on_messages(  # noqa: PLR0917
+def _remark_on_messages(
     plan: Import,
     cluster: KafkaReader,
     chosen: Iterable[Topic],
-    registry: RegistryClient,
     schemas: FoundSchemas,
     registered: frozenset[str],
 ) -> None:
     """Looks at the newest message of each stream, and of each plain topic that has no subjects."""
+    registry = schemas.registry
     names = {*plan.streams, *(name for name in plan.topics if _NO_SCHEMA not in plan.remarks.get(name, ""))}
     for name, record in newest_records(cluster, [topic for topic in chosen if topic.name in names]).items():
         if name in plan.streams:
@@ -156,7 +169,7 @@ def _described(cluster: KafkaReader, chosen: Iterable[Topic], ignored: Collectio
     """Topics with their settings, with one request for each kind."""
     by_name = {topic.name: topic for topic in chosen}
     ask = partial(nodes.configuration, kind=nodes.TOPIC, names=by_name, timeout=SECONDS)
-    addresses = cluster.addresses(connection.deadline())
+    addresses = cluster.addresses(deadline())
     stated = first(addresses, partial(ask, dynamic=True))
     in_force = first(addresses, partial(ask, keys=list(INHERITABLE)))
     return [

@@ -11,10 +11,9 @@ from messaging.admin import other_tools, record
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.codec import LANGUAGES, TopicCodec
 from messaging.admin.timed_reads import Deadline, attempt
-from messaging.errors import CommandError
+from messaging.errors import CommandError, unknown
 from messaging.registry.client import AVRO, RegisteredSchema, RegistryError
 from messaging.registry.wire import Schema, WireError, id_of
-from messaging.stack.project import unknown
 from messaging.text import LimitError
 
 log = logging.getLogger(__name__)
@@ -39,11 +38,11 @@ class Outgoing:
         raw: bool = False,
     ) -> None:
         """Takes the command's options: `subject` has the values' schema, `raw` leaves bytes as they are."""
-        self._topic = topic
+        self.topic = topic
         self._codec = codec
         self._key = key
         self._subject = subject or f"{topic}-value"
-        self._raw = raw
+        self.raw = raw
         self._warnings: set[str] = set()
         if subject and codec is None:
             raise CommandError("--subject needs a Schema Registry: name it with --registry")
@@ -60,7 +59,7 @@ class Outgoing:
 
     def saved(self, text: str | bytes) -> dict[str, Any]:
         """The message for a line of `consume -o json` or of another tool, with the same bytes."""
-        codec = None if self._raw else self._codec
+        codec = None if self.raw else self._codec
         message = record.arguments(other_tools.document(_json(text), codec), codec)
         if message["key"] is None and self._key is not None:
             message["key"] = message_of(None, self._key, None, self._key_schema)["key"]
@@ -69,7 +68,7 @@ class Outgoing:
                 version = self._key_version if part == "key" else self._value_version
                 if version:
                     self._warn(
-                        f"the {part}s of {self._topic} have a schema, but a record's {part} has none. It is "
+                        f"the {part}s of {self.topic} have a schema, but a record's {part} has none. It is "
                         "written unchanged, and consumers may fail on it"
                     )
         return self._with_key(message)
@@ -79,19 +78,19 @@ class Outgoing:
 
         With RecordNameStrategy and TopicRecordNameStrategy, such a topic has no subject `TOPIC-value`.
         """
-        if self._raw or self._value_version:
+        if self.raw or self._value_version:
             return
         way_out = "Name the schema with --subject, or write the text as it is with --raw"
         if subjects := self._record_subjects():
             raise CommandError(
-                f"nothing was written: {self._topic} has a subject for each record type "
+                f"nothing was written: {self.topic} has a subject for each record type "
                 f"({', '.join(subjects)}), so its consumers cannot read plain text. {way_out}"
             )
-        numbers = _newest_schema_ids(cluster, self._topic)
+        numbers = _newest_schema_ids(cluster, self.topic)
         named = {number for number in numbers if number and (not self._codec or self._codec.kind(number))}
         if not named:
             return
-        problem = f"{self._topic} has messages with a schema (id {', '.join(map(str, sorted(named)))})"
+        problem = f"{self.topic} has messages with a schema (id {', '.join(map(str, sorted(named)))})"
         if self._codec is None:
             self._warn(f"{problem}, but plain text is written: no --registry is given")
         elif named == numbers:
@@ -104,7 +103,7 @@ class Outgoing:
         if self._codec is None:
             return []
         names, _ = attempt(self._codec.registry.subjects)  # a user may lack the right to list them
-        pattern = re.compile(rf"{re.escape(self._topic)}-(?!key$|value$)({_RECORD_NAME})", re.ASCII)
+        pattern = re.compile(rf"{re.escape(self.topic)}-(?!key$|value$)({_RECORD_NAME})", re.ASCII)
         return sorted(
             name
             for name in names or ()
@@ -121,7 +120,7 @@ class Outgoing:
             fields = self._key_schema.fields if self._key_schema else None
             wanted = f" ({', '.join(fields)})" if fields else ""
             raise CommandError(
-                f"{self._topic} has a key schema, so each message needs a key{wanted}: give it with --key"
+                f"{self.topic} has a key schema, so each message needs a key{wanted}: give it with --key"
             )
         return message
 
@@ -130,9 +129,9 @@ class Outgoing:
         try:
             version = self._key_version
         except RegistryError as error:
-            if not self._raw:
+            if not self.raw:
                 raise
-            self._warn(f"cannot check whether {self._topic} needs keys: {error}")
+            self._warn(f"cannot check whether {self.topic} needs keys: {error}")
             return False
         if not (version and self._codec):
             return False
@@ -144,7 +143,7 @@ class Outgoing:
 
     @cached_property
     def _key_version(self) -> RegisteredSchema | None:
-        return self._latest(f"{self._topic}-key")
+        return self._latest(f"{self.topic}-key")
 
     @cached_property
     def _value_version(self) -> RegisteredSchema | None:
@@ -152,11 +151,11 @@ class Outgoing:
 
     @property
     def _key_schema(self) -> Schema | None:
-        return None if self._raw else self._avro(self._key_version, "key")
+        return None if self.raw else self._avro(self._key_version, "key")
 
     @property
     def _value_schema(self) -> Schema | None:
-        return None if self._raw else self._avro(self._value_version, "value")
+        return None if self.raw else self._avro(self._value_version, "value")
 
     def _latest(self, subject: str) -> RegisteredSchema | None:
         return self._codec.registry.latest(subject) if self._codec else None
@@ -164,7 +163,7 @@ class Outgoing:
     def _avro(self, version: RegisteredSchema | None, part: str) -> Schema | None:
         if version and version.kind != AVRO:
             raise CommandError(
-                f"the {part}s of {self._topic} are {LANGUAGES.get(version.kind, version.kind)}, and produce "
+                f"the {part}s of {self.topic} are {LANGUAGES.get(version.kind, version.kind)}, and produce "
                 "encodes only Avro. To copy such messages, pass the lines of `consume -o json`, with their "
                 "keys, to --records"
             )
@@ -173,7 +172,7 @@ class Outgoing:
     def _warn(self, text: str) -> None:
         if text not in self._warnings:
             self._warnings.add(text)
-            log.info("warning: %s", text)
+            log.warning("warning: %s", text)
 
 
 def _newest_schema_ids(cluster: KafkaReader, topic: str) -> set[int | None]:

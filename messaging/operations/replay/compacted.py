@@ -17,15 +17,12 @@ from messaging.admin.cluster import error_text
 from messaging.admin.scan import scan
 from messaging.operations.replay import ledger, messages
 from messaging.operations.replay.ledger import ReplayError
+from messaging.operations.replay.messages import Fate
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping
 
     from messaging.admin.model import PartitionId, Record, Topic
-
-NO_KEY = "stays: a compacted stream needs a key"
-OUTDATED = "stays: its key has a later record"
-DELETED = "stays: its key was deleted from the stream"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -54,22 +51,22 @@ class NewestRecords:
         in_order = sorted(last.items(), key=lambda item: item[1].timestamp)
         self._newest = {key: version for (key, _), version in in_order}
 
-    def fate(self, letter: Record) -> str:
+    def fate(self, letter: Record) -> Fate:
         """What happens to a letter; one that goes becomes its key's newest record."""
         if letter.key is None:
-            return NO_KEY
+            return Fate.NO_KEY
         newest, own = self._newest.get(letter.key), _version(letter)
         if newest is None:
             # Kafka removes a tombstone after some time, and the letter would bring the key back.
-            return messages.GOES if letter.value is None else DELETED
+            return Fate.REPLAYED if letter.value is None else Fate.DELETED
         # Offsets alone do not identify the original: a restore changes them.
         is_at_source = messages.header(letter, "dlq.source.offset") == b"%d" % newest.offset
         if newest.value != own.value or not (newest.headers == own.headers or is_at_source):
-            return OUTDATED
+            return Fate.OUTDATED
         if newest.replays > own.replays:
-            return messages.WENT_FOR_ALL
+            return Fate.REPLAYED_WITH_OTHER
         self._newest[letter.key] = replace(newest, replays=own.replays + 1)
-        return messages.GOES
+        return Fate.REPLAYED
 
     def partition(self, key: bytes | None) -> int | None:
         """The partition of a key's newest record."""
@@ -93,10 +90,10 @@ class CompactedStream:
         if keys:
             self.catch_up()
 
-    def fate(self, letter: Record) -> str:
+    def fate(self, letter: Record) -> Fate:
         """What happens to a letter, unless its key is written before the replay is committed."""
         fate = self._newest.fate(letter)
-        return messages.UNDECIDED if letter.key in self.written and fate != OUTDATED else fate
+        return Fate.UNDECIDED if letter.key in self.written and fate is not Fate.OUTDATED else fate
 
     def message(self, letter: Record) -> dict[str, Any]:
         """The message for a letter: for all groups, and in the partition where its key is."""

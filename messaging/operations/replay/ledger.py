@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import base64
 import json
-import time
 import zlib
 from typing import TYPE_CHECKING, Any
 
@@ -28,6 +27,7 @@ from messaging.admin.cluster import error_text
 from messaging.admin.scan import scan
 from messaging.admin.timed_reads import Deadline
 from messaging.errors import MessagingError
+from messaging.waiting import until
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
@@ -41,7 +41,6 @@ LARGEST_RECORD = 8 * 1024 * 1024
 _SECONDS = 20.0
 _STABLE_SECONDS = 90.0
 """Longer than the timeout of a transaction that a killed replay left open."""
-_PAUSE_SECONDS = 0.2
 _IN_SYNC, _LIMIT = "min.insync.replicas", "max.message.bytes"
 _OF_TOPIC = "dynamic topic config"
 _REFUSED_SETTING = (KafkaError.INVALID_CONFIG, KafkaError.POLICY_VIOLATION, KafkaError.INVALID_REQUEST)
@@ -58,14 +57,14 @@ class Ledger:
         """All before `first` were replayed; the note has a byte for each letter after it, 1 if replayed."""
         marks = zlib.decompress(base64.b64decode(note)) if note else b""
         self._next = first + len(marks)
-        self._left = {first + partition for partition, went in enumerate(marks) if not went}
+        self._left = {first + partition for partition, done in enumerate(marks) if not done}
 
     @property
     def first(self) -> int:
         """All letters before this offset were replayed."""
         return min(self._left, default=self._next)
 
-    def went(self, offset: int) -> bool:
+    def was_replayed(self, offset: int) -> bool:
         """Whether a letter was replayed."""
         return offset < self._next and offset not in self._left
 
@@ -98,6 +97,11 @@ class QueueLedger:
         self._queue_id = queue_id
         self.partitions = partitions
 
+    @property
+    def firsts(self) -> dict[PartitionId, int]:
+        """The offset of the first dead letter that was not replayed, by partition."""
+        return {partition: ledger.first for partition, ledger in self.partitions.items()}
+
     def record(self, partition: PartitionId) -> dict[str, Any]:
         """The record for one partition."""
         first, note = self.partitions[partition].summary()
@@ -111,14 +115,14 @@ def group_of(queue: str) -> str:
 
 
 def read(
-    cluster: KafkaReader, queue: str, starts: Mapping[PartitionId, int], tell: Callable[[str], None]
+    cluster: KafkaReader, queue: str, starts: Mapping[PartitionId, int], progress: Callable[[str], None]
 ) -> QueueLedger:
     """The ledger of a queue whose partitions begin at these offsets."""
     admin = AdminClient(cluster.client)
     try:
         (described,) = admin.describe_topics(TopicCollection([queue]), request_timeout=_SECONDS).values()
         queue_id = str(described.result().topic_id)
-        records = _records(cluster, admin, tell)
+        records = _records(cluster, admin, progress)
         ledgers = {}
         for partition in starts:
             content = records.get(_key(partition), {})
@@ -133,7 +137,7 @@ def read(
     return QueueLedger(queue_id, ledgers)
 
 
-def make_topic(cluster: KafkaReader, queue: Topic) -> None:
+def create_topic(cluster: KafkaReader, queue: Topic) -> None:
     """Creates the topic of ledgers with as many replicas as the queue has, unless it exists.
 
     It gets only settings that the queue has of its own, so none that `kafka.without` names. A setting that
@@ -178,23 +182,22 @@ def _key(partition_id: PartitionId) -> bytes:
 
 
 def _records(
-    cluster: KafkaReader, admin: AdminClient, tell: Callable[[str], None]
+    cluster: KafkaReader, admin: AdminClient, progress: Callable[[str], None]
 ) -> dict[bytes | None, dict[str, Any]]:
     """The topic's latest records, by key."""
     if TOPIC not in cluster.metadata(Deadline(_SECONDS), fresh=True).topics:
         return {}
     partition = (TOPIC, 0)
     end = ends(admin, [partition], IsolationLevel.READ_UNCOMMITTED)[partition]
+
     # An open transaction, even one of another queue's replay, hides all records after its beginning.
-    deadline = Deadline(_STABLE_SECONDS)
-    is_told = False
-    while ends(admin, [partition], IsolationLevel.READ_COMMITTED)[partition] < end:
-        if not is_told:
-            tell("another replay runs or was interrupted: Kafka ends what that left open within a minute")
-            is_told = True
-        if not deadline.left():
+    def is_stable() -> bool:
+        return ends(admin, [partition], IsolationLevel.READ_COMMITTED)[partition] >= end
+
+    if not is_stable():
+        progress("another replay is running or was interrupted: waiting up to a minute for its transaction")
+        if not until(is_stable, seconds=_STABLE_SECONDS, pause=0.2):
             raise ReplayError(f"cannot read what was replayed: a transaction in {TOPIC} does not end")
-        time.sleep(_PAUSE_SECONDS)
     records = scan(cluster.client, {partition: 0}, {partition: end})
     return {record.key: json.loads(record.value or b"{}") for record in records}
 

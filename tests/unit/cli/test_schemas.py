@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from messaging.cli import schemas
 from messaging.errors import MessagingError
+from messaging.operations import subjects
 from tests.unit.admin.known import Registry
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -85,7 +85,7 @@ def test_other_schema_languages_are_refused_by_their_name(tmp_path, text, kind, 
     file.write_text(text)
 
     with pytest.raises(MessagingError, match=f"is {language}.*only Avro"):
-        schemas._fitting(registry, "orders-value", file)
+        subjects.compatible_schema(registry, "orders-value", file)
 
 
 def test_a_logical_type_that_is_ignored_is_named_when_it_is_recorded(project):

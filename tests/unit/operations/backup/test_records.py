@@ -58,7 +58,7 @@ def test_a_continued_backup_remembers_that_it_must_read_further(tmp_path, monkey
 
 
 def test_a_partition_that_does_not_answer_is_not_left_out(monkeypatch):
-    monkeypatch.setattr(log, "PATIENCE_SECONDS", 0)
+    monkeypatch.setattr(log, "RETRY_SECONDS", 0)
     cluster = SimpleNamespace(watermarks=lambda *_: {("t", 0): None})
 
     with pytest.raises(NodeError, match="t-1"):

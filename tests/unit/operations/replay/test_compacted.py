@@ -3,8 +3,8 @@
 import pytest
 
 from messaging.admin.model import Record
-from messaging.operations.replay.compacted import DELETED, NO_KEY, OUTDATED, NewestRecords
-from messaging.operations.replay.messages import GOES, WENT_FOR_ALL
+from messaging.operations.replay.compacted import NewestRecords
+from messaging.operations.replay.messages import Fate
 
 REPLAYED = ("dlq.replays", b"1")
 FOR_BILLING = (("dlq.group", b"billing"), ("dlq.source.topic", b"states"), REPLAYED)
@@ -21,29 +21,33 @@ def letter(value, *headers, key=b"k"):
 
 
 CASES = {
-    "the newest": (letter(b"old"), [record(5, b"old"), record(6, b"other", key=b"j")], GOES),
-    "a later value": (letter(b"old"), [record(5, b"old"), record(6, b"new")], OUTDATED),
-    "a later tombstone": (letter(b"old"), [record(5, b"old"), record(6, None)], OUTDATED),
-    "a tombstone after an empty value": (letter(b""), [record(5, b""), record(6, None)], OUTDATED),
-    "later headers": (letter(b"old"), [record(5, b"old"), record(6, b"old", ("unit", b"K"))], OUTDATED),
-    "a tombstone with a later value": (letter(None), [record(5, None), record(6, b"new")], OUTDATED),
-    "the newest tombstone": (letter(None), [record(4, b"old"), record(5, None)], GOES),
-    "a key that is gone": (letter(b"old"), [], DELETED),
-    "a tombstone that is gone": (letter(None), [], GOES),
-    "no key": (letter(b"old", key=None), [], NO_KEY),
-    "restored to a lower offset": (letter(b"old"), [record(2, b"old")], GOES),
-    "a later value restored to its offset": (letter(b"old"), [record(5, b"new")], OUTDATED),
-    "replayed for another group's letter": (letter(b"old"), [record(6, b"old", REPLAYED)], WENT_FOR_ALL),
-    "failed again": (letter(b"old", REPLAYED), [record(6, b"old", REPLAYED)], GOES),
+    "the newest": (letter(b"old"), [record(5, b"old"), record(6, b"other", key=b"j")], Fate.REPLAYED),
+    "a later value": (letter(b"old"), [record(5, b"old"), record(6, b"new")], Fate.OUTDATED),
+    "a later tombstone": (letter(b"old"), [record(5, b"old"), record(6, None)], Fate.OUTDATED),
+    "a tombstone after an empty value": (letter(b""), [record(5, b""), record(6, None)], Fate.OUTDATED),
+    "later headers": (letter(b"old"), [record(5, b"old"), record(6, b"old", ("unit", b"K"))], Fate.OUTDATED),
+    "a tombstone with a later value": (letter(None), [record(5, None), record(6, b"new")], Fate.OUTDATED),
+    "the newest tombstone": (letter(None), [record(4, b"old"), record(5, None)], Fate.REPLAYED),
+    "a key that is gone": (letter(b"old"), [], Fate.DELETED),
+    "a tombstone that is gone": (letter(None), [], Fate.REPLAYED),
+    "no key": (letter(b"old", key=None), [], Fate.NO_KEY),
+    "restored to a lower offset": (letter(b"old"), [record(2, b"old")], Fate.REPLAYED),
+    "a later value restored to its offset": (letter(b"old"), [record(5, b"new")], Fate.OUTDATED),
+    "replayed for another group's letter": (
+        letter(b"old"),
+        [record(6, b"old", REPLAYED)],
+        Fate.REPLAYED_WITH_OTHER,
+    ),
+    "failed again": (letter(b"old", REPLAYED), [record(6, b"old", REPLAYED)], Fate.REPLAYED),
     "replayed by an earlier release": (
         letter(b"old", REPLAYED),
         [record(4, b"new"), record(5, b"old", *FOR_BILLING)],
-        OUTDATED,
+        Fate.OUTDATED,
     ),
     "a later value in an added partition": (
         letter(b"old"),
         [record(0, b"new", partition=1, timestamp=2), record(5, b"old")],
-        OUTDATED,
+        Fate.OUTDATED,
     ),
 }
 
@@ -56,5 +60,9 @@ def test_only_the_newest_record_of_a_key_is_replayed(dead, stream, fate):
 def test_the_letters_of_several_groups_make_one_message_in_the_partition_of_their_key():
     newest = NewestRecords({b"k"}, [record(5, b"old", partition=3)])
 
-    assert [newest.fate(letter(b"old")) for _ in range(3)] == [GOES, WENT_FOR_ALL, WENT_FOR_ALL]
+    assert [newest.fate(letter(b"old")) for _ in range(3)] == [
+        Fate.REPLAYED,
+        Fate.REPLAYED_WITH_OTHER,
+        Fate.REPLAYED_WITH_OTHER,
+    ]
     assert newest.partition(b"k") == 3

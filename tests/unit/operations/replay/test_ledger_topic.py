@@ -33,7 +33,7 @@ def created(monkeypatch, sources, refused=()):
         metadata=lambda *_, **__: SimpleNamespace(topics={}), topic_config=lambda *_: entries, client={}
     )
     monkeypatch.setattr(ledger, "AdminClient", lambda _: SimpleNamespace(create_topics=create_topics))
-    ledger.make_topic(cluster, SimpleNamespace(name="orders.dlq", replication=3))
+    ledger.create_topic(cluster, SimpleNamespace(name="orders.dlq", replication=3))
     (topic,) = topics
     return topic.config
 

@@ -6,7 +6,7 @@ import pytest
 
 from messaging.admin.model import Record
 from messaging.operations.replay.ledger import Ledger
-from messaging.operations.replay.messages import message, replays, room_for
+from messaging.operations.replay.messages import message, needed_limit, replays
 
 
 def gone_through(ledger, letters, chosen):
@@ -15,8 +15,8 @@ def gone_through(ledger, letters, chosen):
     for offset in letters:
         if offset < ledger.first:
             continue
-        goes = offset in chosen and not ledger.went(offset)
-        ledger.mark(offset, done=goes or ledger.went(offset))
+        goes = offset in chosen and not ledger.was_replayed(offset)
+        ledger.mark(offset, done=goes or ledger.was_replayed(offset))
         went += [offset] if goes else []
     return went
 
@@ -73,7 +73,7 @@ def test_a_letter_goes_back_to_the_group_that_gave_it_up_while_that_reads_the_st
 def test_a_letter_says_which_limit_it_needs(value, most):
     headers = [("dlq.replays", b"1"), ("none", None)]
 
-    needed = room_for({"key": None, "value": value, "headers": headers}, 1000)
+    needed = needed_limit({"key": None, "value": value, "headers": headers}, 1000)
 
     assert 1000 <= needed <= most
     assert needed == 1000 or needed > len(value)

@@ -15,8 +15,8 @@ from messaging.admin.timed_reads import Deadline
 from messaging.cli import messages
 from messaging.errors import MessagingError
 from messaging.operations.produce.records import Outgoing
+from tests.fakes.kafka_reader import FakeKafka
 from tests.unit.admin.known import Registry
-from tests.unit.console.conftest import FakeKafka
 
 ORDER = {"type": "record", "name": "shop.Order", "fields": [{"name": "total", "type": "int"}]}
 CUSTOMER = {"type": "record", "name": "shop.Customer", "fields": [{"name": "id", "type": "int"}]}
@@ -139,12 +139,12 @@ def test_a_message_in_protobuf_is_copied_and_its_key_can_be_deleted(registry):
     assert Outgoing("t", TopicCodec(registry), key="k").typed(None) == {"key": b"k", "value": None}
 
 
-def test_a_plain_record_among_avro_messages_is_written_with_one_warning(registry, capsys):
+def test_a_plain_record_among_avro_messages_is_written_with_one_warning(registry, caplog):
     registry.add("t-value", ORDER)
     outgoing = Outgoing("t", TopicCodec(registry))
 
     assert [outgoing.saved('{"value": {"total": 1}}')["value"] for _ in range(2)] == [b'{"total":1}'] * 2
-    assert capsys.readouterr().err.count("warning") == 1
+    assert len(caplog.records) == 1
 
 
 def holding(*values):
@@ -169,22 +169,22 @@ def test_a_topic_with_subjects_by_record_name_takes_no_plain_json(registry, subj
     assert named.typed('{"total": 1}')["value"] == value
 
 
-def test_plain_text_gets_a_warning_where_the_topic_may_be_avro(registry, capsys):
+def test_plain_text_gets_a_warning_where_the_topic_may_be_avro(registry, caplog):
     value = registry.add("shop.Order", ORDER) + b"\x02"
 
     Outgoing("t", None).refuse_plain_among_encoded(holding(value))
     Outgoing("t", TopicCodec(registry)).refuse_plain_among_encoded(holding(value, b"{}"))
 
-    assert capsys.readouterr().err.count("warning") == 2
+    assert len(caplog.records) == 2
 
 
-def test_subjects_of_other_topics_do_not_stop_plain_text(registry, capsys):
+def test_subjects_of_other_topics_do_not_stop_plain_text(registry, caplog):
     for subject in ("t-eu-value", "t-eu-shop.Order", "t-archive", "shop.Order"):
         registry.add(subject, ORDER)
 
     Outgoing("t", TopicCodec(registry)).refuse_plain_among_encoded(holding(b"{}", struct.pack(">q", 2**40)))
 
-    assert not capsys.readouterr().err
+    assert not caplog.records
 
 
 def test_consume_says_once_why_values_are_base64(registry, capsys):

@@ -5,9 +5,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from messaging.cli import messages
 from messaging.errors import MessagingError
-from messaging.operations.produce import records
+from messaging.operations.produce import records, sending
 from messaging.registry.wire import Schema
 
 LARGE = 1_000_000
@@ -70,4 +69,4 @@ def test_large_messages_wait_for_a_slow_broker():
     mock = {"bootstrap.servers": "a mock cluster", "test.mock.num.brokers": 1, "test.mock.broker.rtt": 100}
     cluster = SimpleNamespace(client=mock | QUEUE)
 
-    assert messages.send(cluster, "t", ({"value": bytes(LARGE)} for _ in range(60))) == 60
+    assert sending.send(cluster, "t", ({"value": bytes(LARGE)} for _ in range(60))) == 60

@@ -1,0 +1,61 @@
+"""Creates, changes and deletes topics."""
+
+from collections.abc import Mapping
+
+from confluent_kafka import TopicPartition
+from confluent_kafka.admin import (
+    AdminClient,
+    AlterConfigOpType,
+    ConfigEntry,
+    ConfigResource,
+    NewPartitions,
+    NewTopic,
+    ResourceType,
+)
+
+from messaging.admin.alter.results import answer
+from messaging.admin.model import Offsets, Topic
+
+
+def create(
+    admin: AdminClient,
+    name: str,
+    partitions: int | None,
+    replicas: int | None,
+    config: Mapping[str, str],
+    *,
+    dry_run: bool = False,
+) -> None:
+    """Create a topic. None means the cluster's default."""
+    topic = NewTopic(name, partitions or -1, replicas or -1, config=dict(config))
+    answer(admin.create_topics([topic], validate_only=dry_run)[name], f"{name} was not created")
+
+
+def delete(admin: AdminClient, name: str) -> None:
+    """Delete a topic with its messages."""
+    answer(admin.delete_topics([name])[name], f"{name} was not deleted")
+
+
+def add_partitions(admin: AdminClient, topic: Topic, total: int) -> None:
+    """Raise a topic's number of partitions."""
+    problem = f"{topic.name} has {len(topic.partitions)} partitions and did not get {total}"
+    answer(admin.create_partitions([NewPartitions(topic.name, total)])[topic.name], problem)
+
+
+def configure(admin: AdminClient, name: str, changes: Mapping[str, str | None]) -> None:
+    """Change settings of a topic. None resets a setting to its default."""
+    operations = AlterConfigOpType.SET, AlterConfigOpType.DELETE
+    entries = [
+        ConfigEntry(setting, value, incremental_operation=operations[value is None])
+        for setting, value in changes.items()
+    ]
+    resource = ConfigResource(ResourceType.TOPIC, name, incremental_configs=entries)
+    (future,) = admin.incremental_alter_configs([resource]).values()
+    answer(future, f"the settings of {name} were not changed")
+
+
+def delete_before(admin: AdminClient, offsets: Offsets) -> None:
+    """Delete the messages before an offset in each partition."""
+    ends = [TopicPartition(*partition, offset) for partition, offset in offsets.items()]
+    for end, future in admin.delete_records(ends).items():
+        answer(future, f"the messages of {end.topic}-{end.partition} were not deleted")

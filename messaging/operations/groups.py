@@ -1,0 +1,50 @@
+"""Lists consumer groups, and plans new offsets for one."""
+
+import logging
+from collections.abc import Sequence
+
+from messaging.admin import groups, lookup
+from messaging.admin.alter.groups import IDLE
+from messaging.admin.cluster import KafkaReader
+from messaging.admin.lookup import deadline
+from messaging.admin.model import Offsets, PartitionId
+from messaging.admin.positions import Position, position
+from messaging.errors import CommandError
+
+log = logging.getLogger(__name__)
+
+MAX_GROUPS = 10_000
+
+
+def list_groups(cluster: KafkaReader, *, internal: bool = False) -> list[groups.GroupLag]:
+    """Return all consumer groups with their lag."""
+    listing = groups.list_groups(cluster, deadline(), most=MAX_GROUPS)
+    for problem in listing.problems:
+        log.info("not all groups could be read: %s", problem)
+    return [row for row in listing.rows if internal or not row.internal]
+
+
+def plan_reset(
+    cluster: KafkaReader, name: str, to: str, topics: Sequence[str]
+) -> tuple[dict[PartitionId, int | None], Offsets]:
+    """Return a group's committed offsets and its new ones. A topic is ``TOPIC`` or ``TOPIC:0,2``."""
+    lag = lookup.group(cluster, name, new=bool(topics))
+    if lag.group.state not in IDLE:
+        members = ", ".join(sorted({member.client_id for member in lag.group.members})) or lag.group.state
+        raise CommandError(
+            f"{name} has running members ({members}): stop them first, or they keep their old offsets"
+        )
+    committed, existing = lag.committed, cluster.metadata(deadline()).topics
+    partitions = [] if topics else [partition for partition in committed if partition[0] in existing]
+    for text in topics:
+        topic, _, numbers = text.partition(":")
+        partitions += lookup.partitions(cluster, topic, numbers)
+    if not partitions:
+        raise CommandError("nothing was changed: the group has no offsets yet, so name a --topic")
+    marks = cluster.watermarks(partitions, deadline())
+    offsets = lookup.offsets(cluster, marks, position(to))
+    if to[:1] in ("+", "-"):  # relative to the committed offset
+        for partition, mark in marks.items():
+            target = Position(base="offset", number=(committed.get(partition) or 0) + int(to))
+            offsets[partition] = target.offset(mark)
+    return committed, offsets

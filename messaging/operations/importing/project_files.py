@@ -1,0 +1,89 @@
+"""Reads a project's catalogue, and writes an import to it and to the stack's file."""
+
+import json
+import re
+import shutil
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from messaging.admin import subjects
+from messaging.config.environments import LEVELS
+from messaging.errors import CommandError, MessagingError
+from messaging.operations.importing import catalogue_text
+from messaging.operations.importing.topics import Import
+from messaging.stack import Stack, project, pulumi_cli
+from messaging.stack_files import file_name, short_name
+from messaging.streams import catalogue, schema_history
+from messaging.streams.model import Catalogue
+from messaging.text import text_of
+
+ADOPT = "messaging:kafka.adopt"
+_NO_TEXT = re.compile(r"true|false|0|[-1-9]\d*")
+"""Names that `pulumi config set-all` may store as booleans or numbers."""
+
+
+def load_catalogue(folder: Path | None) -> Catalogue:
+    """The project's catalogue; a new project may have none."""
+    if folder and (file := folder / catalogue.FILE).exists():
+        document = project.document(file)
+        if document.get("streams") or document.get("topics"):
+            return catalogue.load(folder)
+    return Catalogue(streams=())
+
+
+def environment_of(stack: Stack | None, name: str) -> str:
+    """Return the stack's environment. Without the stack's file, guess it from the stack's `name`."""
+    has_file = stack and (stack.folder / file_name(name)).exists()
+    environment = stack.config.get("environment") if stack and has_file else short_name(name)
+    return str(environment) if environment in LEVELS else "dev"
+
+
+def write(folder: Path, plan: Import, owner: str) -> None:
+    """Adds entries and files. A copy is changed and loaded first, so that the catalogue stays valid."""
+    file = folder / catalogue.FILE
+    before = file.read_bytes() if file.exists() else b""
+    with TemporaryDirectory() as temporary:
+        copy = Path(temporary) / folder.name
+        shutil.copytree(folder, copy) if folder.is_dir() else copy.mkdir()
+        old = {path.relative_to(copy) for path in copy.rglob("*")}
+        changed = catalogue_text.added(text_of(before), plan.entries(owner))
+        (copy / catalogue.FILE).write_bytes(changed.encode())
+        for subject in (*plan.shared, *plan.subjects):
+            (copy / subject.file).write_text(f"{subjects.pretty(subject.schema.text)}\n", encoding="utf-8")
+            recorded = schema_history.versions(copy, subject.name)
+            if subject.name not in plan.pins and not schema_history.is_recorded(subject, recorded):
+                schema_history.record(copy, subject, len(recorded) + 1)
+        try:
+            catalogue.load(copy)
+        except MessagingError as error:
+            raise CommandError(f"nothing was written, because it would not load again: {error}") from None
+        for path in sorted(copy.rglob("*")):
+            if (name := path.relative_to(copy)) not in old and path.is_file() and path.name != catalogue.FILE:
+                (folder / name).parent.mkdir(parents=True, exist_ok=True)
+                with (folder / name).open("xb") as new:
+                    new.write(path.read_bytes())
+        file.write_bytes(changed.encode())
+
+
+def adopt(stack: Stack, names: list[str]) -> int:
+    """Add topics to the stack's list of adopted ones, and return how many were new."""
+    present = project.mapping(stack.config.get("kafka")).get("adopt") or []
+    more = [name for name in names if name not in present]
+    keys = {f"{ADOPT}[{index}]": name for index, name in enumerate(more, len(present))}
+    values = [f"--plaintext={key}={name}" for key, name in keys.items()]
+    try:
+        pulumi_cli.ask("config", "set-all", "--path", *values, "--stack", stack.name)
+        for key, name in keys.items():
+            if _NO_TEXT.fullmatch(name):
+                typed = ("--path", "--type", "string", "--stack", stack.name)
+                pulumi_cli.ask("config", "set", *typed, "--", key, name)
+    except pulumi_cli.PulumiError as error:
+        raise CommandError(
+            f"{error}\nThe catalogue is written. Now {how_to_adopt(stack.name, names)}"
+        ) from None
+    return len(more)
+
+
+def how_to_adopt(stack: str, names: list[str]) -> str:
+    """Explain how to adopt topics by hand."""
+    return f"let the stack take them over, in {file_name(stack)}: {ADOPT}: {json.dumps(names)}"

@@ -1,0 +1,140 @@
+"""Writes messages to a topic, each acknowledged by all in-sync replicas."""
+
+import warnings
+from collections.abc import Iterable
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from confluent_kafka import KafkaError, KafkaException, Producer
+
+from messaging.admin.cluster import KafkaReader, error_text
+from messaging.admin.lookup import deadline
+from messaging.admin.timed_reads import attempt
+from messaging.avro.scalars import FractionWarning
+from messaging.errors import CommandError, MessagingError
+from messaging.operations.produce import input_lines
+from messaging.operations.produce.records import Outgoing, encoded
+
+SECONDS = 60.0
+"""After this time without an acknowledgement, a message counts as not written."""
+_WAITING = 10_000
+_WAITING_BYTES = 32 * 1024 * 1024
+_BATCH = 1_000_000
+"""Kafka's default limit for a batch, in bytes."""
+_LARGEST_MESSAGE = 1_000_000_000
+"""The client's upper limit: each topic rejects what is too large for it."""
+
+
+class TopicWriter:
+    """Encodes a user's input and writes it to one topic."""
+
+    def __init__(
+        self,
+        cluster: KafkaReader,
+        outgoing: Outgoing,
+        partition: int | None,
+        headers: Iterable[str],
+        *,
+        records: bool,
+    ) -> None:
+        """Take headers as NAME=VALUE. With `records`, lines are whole records instead of values."""
+        warnings.simplefilter("error", FractionWarning)
+        self._cluster, self._outgoing, self._records = cluster, outgoing, records
+        self._settings = settings_of(cluster, outgoing.topic)
+        self._overrides: dict[str, Any] = {} if partition is None else {"partition": partition}
+        if pairs := [header.partition("=") for header in headers]:
+            self._overrides["headers"] = [(name, encoded(value)) for name, _, value in pairs]
+
+    def write_one(self, text: str | None) -> int:
+        """Write one message, or a tombstone for None."""
+        return send(self._cluster, self._outgoing.topic, [self._message(text)], self._settings.largest)
+
+    def write_lines(self, file: Path | None) -> int:
+        """Write each line of a file or of standard input, and return their number."""
+        with input_lines.source(file) as stream:
+            messages = input_lines.checked(stream, self._message, raw=self._outgoing.raw)
+            return send(self._cluster, self._outgoing.topic, messages, self._settings.largest)
+
+    def _message(self, text: str | bytes | None) -> dict[str, Any]:
+        outgoing = self._outgoing
+        message = outgoing.saved(text) if self._records and text is not None else outgoing.typed(text)
+        if self._settings.needs_keys and message["key"] is None:
+            raise CommandError(
+                f"{outgoing.topic} is compacted, so each of its messages needs a key: give it with --key"
+            )
+        return message | self._overrides
+
+
+class TopicSettings(NamedTuple):
+    """Settings of a topic that limit its messages."""
+
+    largest: int = _BATCH
+    """Largest batch in bytes."""
+    needs_keys: bool = False
+
+
+def settings_of(cluster: KafkaReader, topic: str) -> TopicSettings:
+    """A topic's settings; Kafka's defaults if the user may not read them."""
+    entries, _ = attempt(lambda: cluster.topic_config(topic, deadline()))
+    settings = {entry.name: entry.value or "" for entry in entries or ()}
+    needs_keys = "compact" in settings.get("cleanup.policy", "")
+    return TopicSettings(int(settings.get("max.message.bytes", _BATCH)), needs_keys)
+
+
+def send(cluster: KafkaReader, topic: str, messages: Iterable[dict[str, Any]], largest: int = _BATCH) -> int:
+    """Writes messages, each acknowledged by all in-sync replicas; returns how many.
+
+    `largest` is the topic's limit for batches, in bytes.
+    """
+    producer = producer_of(cluster, largest)
+    failures: list[KafkaError | KafkaException | MessagingError] = []
+    sent = waiting = 0
+
+    def add(message: dict[str, Any]) -> None:
+        nonlocal sent, waiting
+        size = len(message["value"] or b"")
+
+        def delivered(error: KafkaError | None, _: object) -> None:
+            nonlocal waiting
+            waiting -= size
+            failures.extend([error] if error else ())
+
+        producer.produce(topic, on_delivery=delivered, **message)
+        sent += 1
+        waiting += size
+
+    try:
+        for message in messages:
+            while len(producer) >= _WAITING or waiting > _WAITING_BYTES:
+                producer.poll(0.1)
+            if failures:
+                break
+            add(message)
+            producer.poll(0)
+    except (KafkaException, MessagingError) as error:
+        failures.append(error)
+        sent += 1
+    finally:
+        producer.flush(SECONDS + 5)
+    if failures:
+        problem = failures[0]
+        reason = str(problem) if isinstance(problem, MessagingError) else error_text(problem)
+        raise CommandError(f"{sent - len(failures)} were written to {topic}, then: {reason}")
+    return sent
+
+
+def producer_of(cluster: KafkaReader, largest: int = _BATCH, **more: Any) -> Producer:
+    """A producer without data loss, with the same partitioner as the platform's applications.
+
+    Batches have at most this many bytes; a larger message is sent alone.
+    """
+    settings = {
+        "batch.size": min(largest, _BATCH),
+        "enable.idempotence": True,
+        "partitioner": "murmur2_random",
+        "compression.type": "snappy",
+        "linger.ms": 5,
+        "message.max.bytes": _LARGEST_MESSAGE,
+        "message.timeout.ms": int(SECONDS * 1000),
+    }
+    return Producer(cluster.client | settings | more)

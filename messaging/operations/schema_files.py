@@ -1,0 +1,69 @@
+"""Keeps the files that follow from the catalogue up to date: schema versions and documentation."""
+
+import logging
+from collections.abc import Collection
+from pathlib import Path
+
+from messaging.avro import schema as avro
+from messaging.errors import CommandError
+from messaging.streams import catalogue, schema_history, stream_docs
+from messaging.text import read_text
+
+log = logging.getLogger(__name__)
+
+
+class SchemaFiles:
+    """The catalogue of one project."""
+
+    def __init__(self, project: Path) -> None:
+        """Load the catalogue."""
+        self._project, self._folder = project, project / "schemas"
+        self._catalogue = catalogue.load(self._folder)
+        self.subjects = {subject.name: subject for subject in self._catalogue.subjects}
+
+    def unrecorded(self) -> dict[str, int]:
+        """Return the subjects whose schemas are not recorded yet, with their next version."""
+        next_versions = {}
+        for name, subject in self.subjects.items():
+            recorded = schema_history.versions(self._folder, name)
+            if not schema_history.is_recorded(subject, recorded):
+                next_versions[name] = len(recorded) + 1
+        return next_versions
+
+    def record(self, names: Collection[str]) -> dict[str, str]:
+        """Record the changed schemas of these subjects, or of all. Return the new files by subject."""
+        if unknown := sorted(set(names) - self.subjects.keys()):
+            known = ", ".join(self.subjects)
+            raise CommandError(f"no stream has the subject {', '.join(unknown)}. There are: {known}")
+        files = {}
+        for name, version in self.unrecorded().items():
+            if not names or name in names:
+                subject = self.subjects[name]
+                file = schema_history.record(self._folder, subject, version)
+                files[name] = str(file.relative_to(self._project))
+                for remark in avro.ignored(subject.schema):
+                    log.info("%s: %s", subject.file, remark)
+        return files
+
+    def update_docs(self, *, dry_run: bool) -> tuple[list[str], list[str]]:
+        """Write outdated pages and delete obsolete ones. Return the names of both."""
+        root, generated = self._project, stream_docs.generate(self._catalogue)
+        pages = root / stream_docs.FOLDER
+        existing = {str(file.relative_to(root)) for file in pages.iterdir()} if pages.is_dir() else set()
+        outdated = sorted(name for name, text in generated.items() if not _holds(root / name, text))
+        obsolete = sorted(existing - set(generated))
+        if not dry_run:
+            for name in outdated:
+                (root / name).parent.mkdir(parents=True, exist_ok=True)
+                (root / name).write_text(generated[name], encoding="utf-8")
+            for name in obsolete:
+                (root / name).unlink()
+        return outdated, obsolete
+
+
+def _holds(file: Path, text: str) -> bool:
+    """Whether a file has this text, with any line endings."""
+    try:
+        return read_text(file, 4 * len(text.encode()) + 4).replace("\r\n", "\n") == text
+    except (OSError, ValueError):
+        return False

@@ -1,0 +1,112 @@
+"""Describes topics, and counts the messages that a command would delete."""
+
+import logging
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import closing
+from dataclasses import dataclass
+
+from messaging.admin import dead_letters, groups, lookup
+from messaging.admin.cluster import KafkaReader
+from messaging.admin.lookup import deadline
+from messaging.admin.model import Offsets, PartitionId, Topic, Watermarks
+from messaging.admin.positions import position
+from messaging.admin.timed_reads import attempt
+from messaging.admin.topics import messages_in
+from messaging.kafka.cluster import log_sizes
+from messaging.kafka.protocol import NodeError
+from messaging.operations.groups import MAX_GROUPS
+
+log = logging.getLogger(__name__)
+
+_MAX_READ_BYTES = 64 * 1024 * 1024
+"""Larger topics are counted by their offsets, because reading them would take long."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Description:
+    """A topic with its offsets, size on disk and consumer groups."""
+
+    topic: Topic
+    marks: Mapping[PartitionId, Watermarks]
+    sizes: Mapping[PartitionId, int]
+    groups: Sequence[groups.GroupLag]
+    exact_count: int | None
+    """The number of messages, if they were read and counted."""
+
+    @property
+    def messages(self) -> int:
+        """The exact number of messages, or else the number of offsets."""
+        by_offsets = sum(mark.count for mark in self.marks.values())
+        return by_offsets if self.exact_count is None else self.exact_count
+
+    @property
+    def lag(self) -> int | None:
+        """The lag of all consumer groups together."""
+        lags = [group.lag for group in self.groups if group.lag is not None]
+        return sum(lags) if lags else None
+
+
+def describe(cluster: KafkaReader, names: Sequence[str]) -> Iterator[Description]:
+    """Describe the named topics, or all that are not internal. Only named topics get an exact count."""
+    topics = [lookup.topic(cluster, name) for name in names] or [
+        topic for topic in cluster.metadata(deadline()).topics.values() if not topic.internal
+    ]
+    all_marks = cluster.watermarks([key for topic in topics for key in topic.online_partitions], deadline())
+    all_sizes = _sizes(cluster)
+    all_groups = groups.list_groups(cluster, deadline(), most=MAX_GROUPS).rows
+    for topic in topics:
+        keys = [(topic.name, partition.id) for partition in topic.partitions]
+        marks = {key: all_marks[key] for key in keys if key in all_marks}
+        sizes = {key: all_sizes[key] for key in keys if key in all_sizes}
+        is_small = sum(sizes.values()) <= _MAX_READ_BYTES * topic.replication
+        readers = [group.in_topic(topic.name) for group in all_groups if topic.name in group.topics]
+        count = _count(cluster, marks) if names and is_small else None
+        yield Description(topic=topic, marks=marks, sizes=sizes, groups=readers, exact_count=count)
+
+
+def count_dead_letters(cluster: KafkaReader, topics: Sequence[Topic]) -> dict[str, int | None]:
+    """Count the dead letters of each topic; None if it has no queues, or they do not answer."""
+    existing = cluster.metadata(deadline()).topics
+    queues = {topic.name: dead_letters.queues_of(topic.name, existing) for topic in topics}
+    partitions = sorted({key for own in queues.values() for queue in own for key in queue.online_partitions})
+    marks, problem = attempt(lambda: cluster.watermarks(partitions, deadline()))
+    if problem:
+        log.info("dead letters could not be counted: %s", problem)
+    return {name: messages_in(own, marks or {}) for name, own in queues.items()}
+
+
+def plan_trim(cluster: KafkaReader, name: str, before: str) -> tuple[Offsets, int]:
+    """Return the offsets at a position, and the number of messages before them."""
+    marks = cluster.watermarks(lookup.partitions(cluster, name), deadline())
+    ends = lookup.offsets(cluster, marks, position(before))
+    return ends, sum(ends[partition] - mark.low for partition, mark in marks.items())
+
+
+def _count(cluster: KafkaReader, marks: Mapping[PartitionId, Watermarks]) -> int | None:
+    """Count the messages that a consumer gets; None if they cannot be read."""
+    from messaging.operations.backup import batches  # loads kafka-python
+    from messaging.operations.backup.log import Log
+
+    count = 0
+    with closing(Log(cluster, throttled_seconds=15)) as reader:
+        for partition, mark in marks.items():
+            offset, stable = mark.low, mark.high
+            while offset < min(mark.high, stable):
+                try:
+                    fetched, offset, stable, _ = reader.read(partition, offset)
+                except NodeError:
+                    return None
+                count += sum(batches.count_before(batch, mark.low, mark.high) for batch in fetched)
+    return count
+
+
+def _sizes(cluster: KafkaReader) -> dict[PartitionId, int]:
+    """Sum each partition's bytes on all brokers that answer."""
+    sizes: Counter[PartitionId] = Counter()
+    for broker in cluster.addresses(deadline()):
+        try:
+            sizes.update(log_sizes(broker))
+        except NodeError as error:
+            log.info("one broker is missing from the sizes: %s", error)
+    return sizes

@@ -1,0 +1,98 @@
+"""A cluster that answers from plain values."""
+
+import warnings
+from collections import defaultdict
+from dataclasses import dataclass, field
+from types import SimpleNamespace
+
+from messaging.admin.model import Group, Metadata, Partition, Record, Topic, Watermarks
+from messaging.admin.scan import LateError
+from messaging.admin.timed_reads import ReadError
+
+with warnings.catch_warnings():
+    warnings.filterwarnings("ignore", "(read|open)_text is deprecated", DeprecationWarning)
+    import messaging.admin.coordinators  # noqa: F401 - imported here, it is not where warnings are errors
+
+
+@dataclass
+class FakeKafka:
+    """Answers as a running cluster would; `down` makes every read fail with that sentence."""
+
+    brokers: tuple = (SimpleNamespace(id=1, host="kafka-1", port=9092),)
+    topics: dict = field(default_factory=dict)
+    log: dict = field(default_factory=lambda: defaultdict(list))
+    """By partition its records, by their offsets; None where Kafka keeps a marker of its own."""
+    found_groups: list = field(default_factory=list)
+    offsets: dict = field(default_factory=dict)
+    config: tuple = ()
+    down: str | None = None
+    no_offsets: str | None = None
+    patience: int = 1_000_000
+    """So many records can be read before the time is up."""
+
+    def add_topic(self, name, partitions=1, leader=1):
+        places = range(partitions)
+        self.topics[name] = Topic(
+            name=name,
+            partitions=tuple(Partition(id=one, leader=leader, replicas=(1,), isr=(1,)) for one in places),
+        )
+
+    def add_record(self, topic, value, *, partition=0, markers=0, **more):
+        if topic not in self.topics:
+            self.add_topic(topic)
+        log = self.log[topic, partition]
+        more = {"timestamp": 1_700_000_000_000 + len(log)} | more
+        log.append(Record(topic=topic, partition=partition, offset=len(log), value=value, **more))
+        log.extend([None] * markers)
+
+    def metadata(self, deadline):
+        self._answer()
+        return Metadata(cluster_id="cluster", brokers=self.brokers, topics=self.topics)
+
+    def topic_config(self, topic, deadline):
+        self._answer()
+        return self.config
+
+    def broker_configs(self, brokers, deadline):
+        return dict.fromkeys(brokers, self.config)
+
+    def watermarks(self, places, deadline):
+        self._answer()
+        if self.no_offsets is not None:
+            raise ReadError(self.no_offsets)
+        return {place: Watermarks(low=0, high=len(self.log[place])) for place in places}
+
+    def newest(self, places, deadline):
+        return {place: self.log[place][-1].timestamp for place in places if self.log[place]}
+
+    def offsets_at(self, places, timestamp, deadline):
+        later = {
+            place: [one.offset for one in self.log[place] if one.timestamp >= timestamp] for place in places
+        }
+        return {place: offsets[0] for place, offsets in later.items() if offsets}
+
+    def groups(self, deadline):
+        self._answer()
+        return self.found_groups, []
+
+    def describe(self, groups, deadline):
+        known = {group.id: group for group in self.found_groups}
+        return [known.get(group, Group(id=group, state="dead")) for group in groups], []
+
+    def committed(self, groups, deadline):
+        self._answer()
+        return {group: self.offsets.get(group, {}) for group in groups}
+
+    def scan(self, begin, end, deadline, most):
+        self._answer()
+        for place, first in begin.items():
+            found = [one for one in self.log[place][first : end[place]] if one]
+            for record in found[: min(most, len(found))]:
+                if not self.patience:
+                    raise LateError("no time")
+                self.patience -= 1
+                yield record
+
+    def _answer(self):
+        if self.down is not None:
+            raise ReadError(self.down)
