@@ -16,8 +16,9 @@ from messaging.errors import CommandError
 from messaging.operations import maintenance
 from messaging.operations.reclaim import find
 from messaging.stack import Stack
-from messaging.stack.containers import StackContainers, unanswered
+from messaging.stack.containers import LogLine, StackContainers, unanswered
 from messaging.stack.state import Item, State
+from messaging.text import counted
 
 app = typer.Typer(add_completion=False)
 
@@ -82,11 +83,9 @@ def reclaim(
         if not is_json:
             typer.echo("\n".join(_listing(stack, state, removed, kept)))
         if removed and (yes or not is_json):
-            output.ask_for(stack.name, f"This removes {len(removed)} Docker objects", yes=yes)
+            output.ask_for(stack.name, f"This removes {counted(len(removed), 'Docker object')}", yes=yes)
             if not yes and stack.read_unlocked().objects != state.objects:
-                raise CommandError(
-                    "nothing was removed: the state has changed meanwhile. Run the command again"
-                )
+                raise CommandError("nothing was removed: the state has changed. Run the command again")
             containers.remove(removed)
     left_over, stays = ([_plain(item) for item in items] for items in (removed, kept))
     output.show_result(
@@ -99,21 +98,16 @@ def reclaim(
 
 
 def _listing(stack: Stack, state: State, removed: Sequence[Item], kept: Sequence[Item]) -> Iterator[str]:
-    knows = f"{state.place}, knows {len(state.objects)} Docker objects"
+    knows = f"{state.place}, knows {counted(len(state.objects), 'Docker object')}"
     yield f"the state of the stack, {knows}" if state.there else f"there is no state {state.place}"
     if removed and not state.objects:
         yield "so everything that has the stack's labels counts as left over"
         yield "if it is in use, its state is in another checkout or backend: see PULUMI_BACKEND_URL"
     if not removed and not kept:
         yield f"nothing is left over from the stack {stack.name}"
-    yield from (f"{item.kind:10} {_label(item)}" for item in removed)
-    yield from (
-        f"{item.kind:10} {_label(item)}  stays, with its data (--volumes removes it)" for item in kept
-    )
-
-
-def _label(item: Item) -> str:
-    return f"{item.name} on host {item.host}" if item.host else item.name
+    for item in (*removed, *kept):
+        remark = "  stays, with its data (--volumes removes it)" if item in kept else ""
+        yield f"{item.kind:10} {item.name}{item.host and f' on host {item.host}'}{remark}"
 
 
 def _plain(item: Item) -> dict[str, str]:
@@ -135,7 +129,7 @@ def logs(
         sources = containers.logs(names or (), since=start, follow=follow)
         width = max(map(len, sources), default=0)
 
-        def show(lines: Iterable[tuple[str, str, str]]) -> None:
+        def show(lines: Iterable[LogLine]) -> None:
             for when, name, text in lines:
                 if options.output is Form.JSON:
                     typer.echo(json.dumps({"time": when, "container": name, "text": text}))

@@ -9,7 +9,6 @@ from messaging.kafka import maintenance, observe
 from messaging.kafka.cluster import View
 from messaging.kafka.leadership import LeaderRebalance
 from messaging.kafka.roll import Fact, Node, Patience, Verdict
-from messaging.naming import BROKER, CONTROLLER
 from messaging.stack import state as states
 from messaging.stack.containers import StackContainers, unanswered
 from messaging.stack.state import State
@@ -35,9 +34,7 @@ def require_containers(containers: StackContainers, host: str) -> None:
         choices = f"There are: {names}" if names else "The stack has a single one: leave --host out"
         raise CommandError(f"there is no host {host}. {choices}")
     if not containers.states(host):
-        raise CommandError(
-            f"there are no containers here: `pulumi up --stack {containers.stack}` creates them"
-        )
+        raise CommandError(f"there are no containers here: run `pulumi up --stack {containers.stack}`")
 
 
 def stop(containers: StackContainers, host: str = "") -> list[str]:
@@ -51,9 +48,9 @@ def stop(containers: StackContainers, host: str = "") -> list[str]:
 
 def start(containers: StackContainers, host: str = "") -> list[str]:
     """Starts containers and returns their names. For a `host`, waits until its brokers are in sync."""
-    if host and _kafka_on(containers, host):
-        running = {name for name, status in containers.states().items() if status == "running"}
-        if running.isdisjoint(containers.nodes().ids):
+    if host and containers.kafka_nodes(host):
+        before = containers.states()
+        if all(before[name] != "running" for name in containers.kafka_nodes()):
             raise CommandError(
                 "all Kafka nodes are stopped, and one host alone cannot start. Start all: "
                 f"`messaging start --stack {containers.stack}`"
@@ -63,30 +60,27 @@ def start(containers: StackContainers, host: str = "") -> list[str]:
     if host:
         refusal = f"host {host} runs, but is not in sync"
         _wait(containers, host, maintenance.are_back, f"waiting for host {host}", refusal)
-        _rebalance_leaders(containers)
+        # Without this, the next host to stop could lead half of all partitions.
+        state = states.read(containers.stack)
+        leaders = LeaderRebalance({node.name: node.id for node in _look(containers, state)[0]})
+        until(lambda: not leaders.move_batch(_look(containers, state)[1]), pause=PAUSE_SECONDS)
     return [name for name, status in statuses.items() if status != "running"]
-
-
-def _kafka_on(containers: StackContainers, host: str) -> set[str]:
-    return {
-        item.name
-        for item in containers.items()
-        if item.kind == "container" and item.host == host and item.role in {BROKER, CONTROLLER}
-    }
 
 
 def _wait(
     containers: StackContainers, host: str, decide: Callable[..., Verdict], waiting: str, refusal: str
 ) -> None:
     """Waits until the verdict on a host's nodes passes; raises an error if there is no progress."""
-    if not (names := _kafka_on(containers, host)):
+    if not (names := set(containers.kafka_nodes(host))):
         return
     state = states.read(containers.stack)
     patience = Patience(seconds=PATIENCE_SECONDS, hopeless_seconds=HOPELESS_SECONDS)
 
     def ask() -> Verdict:
         nodes, facts = _look(containers, state)
-        return decide(names, nodes, facts, behind=_behind(nodes, facts))
+        addresses = {node.id: address for node in nodes if (address := facts[node.name].address)}
+        views = [fact.view for fact in facts.values() if isinstance(fact.view, View)]
+        return decide(names, nodes, facts, behind=observe.bytes_behind(addresses, views))
 
     def refuse(verdict: Verdict, waited: float) -> None:
         if patience.is_over(verdict, waited):
@@ -99,13 +93,6 @@ def _wait(
     until(
         ask, pause=PAUSE_SECONDS, done=passes, times=TIMES_IN_A_ROW, give_up=refuse, progress=report, every=5
     )
-
-
-def _rebalance_leaders(containers: StackContainers) -> None:
-    """Moves leaders back to their preferred brokers; else the next host to stop could lead half of them."""
-    state = states.read(containers.stack)
-    leaders = LeaderRebalance({node.name: node.id for node in _look(containers, state)[0]})
-    until(lambda: not leaders.move_batch(_look(containers, state)[1]), pause=PAUSE_SECONDS)
 
 
 def _look(containers: StackContainers, state: State) -> tuple[list[Node], dict[str, Fact]]:
@@ -124,11 +111,3 @@ def _look(containers: StackContainers, state: State) -> tuple[list[Node], dict[s
         )
         for name, fact in facts.items()
     ], facts
-
-
-def _behind(nodes: list[Node], facts: dict[str, Fact]) -> int:
-    """Estimates the bytes that out-of-sync replicas still have to fetch."""
-    addresses = {node.id: address for node in nodes if (address := facts[node.name].address)}
-    return observe.bytes_behind(
-        addresses, [fact.view for fact in facts.values() if isinstance(fact.view, View)]
-    )

@@ -111,9 +111,10 @@ class StackContainers:
         self._is_confirmed = False
         self._engine_of: dict[str, Engine] = {}
 
-    def items(self) -> list[Item]:
-        """Lists all objects that carry the stack's labels."""
-        return sorted(item for engine in self.engines.values() for item in self._items(engine))
+    def items(self, host: str = "") -> list[Item]:
+        """Lists all objects that carry the stack's labels, on all hosts or on one."""
+        items = [item for engine in self.engines.values() for item in self._items(engine)]
+        return sorted(item for item in items if host in {"", item.host})
 
     def _items(self, engine: Engine) -> Iterator[Item]:
         wanted = {"label": [f"{name}={value}" for name, value in self.owner.labels().items()]}
@@ -147,9 +148,13 @@ class StackContainers:
         started = client.exec_create(container, command, environment=variables)
         return str(client.exec_start(started["Id"]).decode(errors="replace"))
 
+    def kafka_nodes(self, host: str = "") -> list[str]:
+        """Returns the names of the brokers and controllers, of all hosts or of one."""
+        return _ordered(self.items(host), KAFKA_ROLES)
+
     def nodes(self, *, broker: bool = True) -> KafkaNodes:
         """Returns Kafka's nodes, running or not; raises an error if a `broker` is required and missing."""
-        names = _ordered(self.items(), KAFKA_ROLES)
+        names = self.kafka_nodes()
         details = {name: self._details(name) for name in names}
         ids = {name: int(_variables(details[name])["KAFKA_NODE_ID"]) for name in names}
         containers = {
@@ -187,7 +192,7 @@ class StackContainers:
     def stop(self, host: str = "") -> list[str]:
         """Stops the running containers of the stack, or of one host, and returns their names."""
         self.confirm()
-        return self._stop([item for item in self.items() if host in {"", item.host}])
+        return self._stop(self.items(host))
 
     def restart(self, names: Collection[str]) -> None:
         """Restarts containers, which clears what they hold in memory."""
@@ -197,7 +202,7 @@ class StackContainers:
 
     def states(self, host: str = "") -> dict[str, str]:
         """Returns Docker's status of each container, in the order of starting."""
-        items = [item for item in self.items() if host in {"", item.host}]
+        items = self.items(host)
         names = _ordered(items, (*_ROLES, *_other_roles(items)))
         return {name: str(self._details(name)["State"]["Status"]) for name in names}
 

@@ -1,7 +1,7 @@
 """Judges the health of a Kafka cluster by its nodes' answers. Pure."""
 
 import enum
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass
 from functools import partial
@@ -102,14 +102,26 @@ def judge(
         {partition.topic for partition in partitions} if view else {*declared.wanted_topics, SCHEMAS_TOPIC}
     )
     subjects = schemas.subjects if schemas and not schemas.error else declared.wanted_subjects
+    silent = [
+        _degraded(f"{name} does not answer: {fact.view}") for name, fact in facts.items() if not fact.answers
+    ]
     problems = [
-        *(_nodes(facts, brokers, view) if is_own else _silent(facts)),
-        *(_controllers(quorum) if quorum or is_own else ()),
-        *_listed(_critical, kinds["offline"], "without a leader"),
-        *_listed(_critical, kinds["underMinInSync"], "below min ISR: acks=all is refused"),
-        *_listed(_degraded, kinds["atMinInSync"], "at min ISR: no broker with them may stop"),
+        *([] if view else [_critical("no broker answers")]),
+        *(_nodes(facts, brokers, view) if is_own else silent),
+        *(
+            [_critical("the controllers have no leader: nothing can be changed")]
+            if is_own and not quorum
+            else []
+        ),
+        *(
+            _degraded(f"controller {voter} is behind the leader")
+            for voter in (quorum.behind if quorum else ())
+        ),
+        *_listed(Status.CRITICAL, kinds["offline"], "without a leader"),
+        *_listed(Status.CRITICAL, kinds["underMinInSync"], "below min ISR: acks=all is refused"),
+        *_listed(Status.DEGRADED, kinds["atMinInSync"], "at min ISR: no broker with them may stop"),
         *(_few(partitions, len(brokers), stack) if is_own else ()),
-        *_listed(_degraded, kinds["underReplicated"], "with replicas out of sync"),
+        *_listed(Status.DEGRADED, kinds["underReplicated"], "with replicas out of sync"),
         *([_degraded(f"moving {counted(len(moving), 'partition')} to other brokers")] if moving else []),
         *_upgrade(unfinished(features, released or {}), stack),
         *(_registry(schemas, topics) if schemas else ()),
@@ -121,14 +133,12 @@ def judge(
         broker = brokers.get(name)
         state = fact.container.state if fact.container else "unknown" if is_own else None
         nodes.append({"name": name, "broker": broker, "container": state, "answers": fact.answers})
-        role = (
-            "" if broker is None else f", broker {broker}{', active controller' if broker == leader else ''}"
-        )
+        active = ", active controller" if broker == leader else ""
+        role = "" if broker is None else f", broker {broker}{active}"
         summary.append(f"{name}: {state or ('answers' if fact.answers else 'does not answer')}{role}")
-    if any(fact.answers for fact in facts.values()):
-        summary.append(
-            f"{counted(len(partitions), 'partition')}, {len(kinds['underReplicated'])} under-replicated"
-        )
+    if view:
+        under_replicated = len(kinds["underReplicated"])
+        summary.append(f"{counted(len(partitions), 'partition')}, {under_replicated} under-replicated")
     return Report(
         summary=summary,
         problems=tuple(sorted(problems, key=lambda problem: -problem.status)),
@@ -156,15 +166,7 @@ _critical = partial(Problem, Status.CRITICAL)
 _degraded = partial(Problem, Status.DEGRADED)
 
 
-def _controllers(quorum: Quorum | None) -> list[Problem]:
-    if not quorum:
-        return [_critical("the controllers have no leader: nothing can be changed")]
-    return [_degraded(f"controller {voter} is behind the leader") for voter in quorum.behind]
-
-
 def _nodes(facts: Mapping[str, Fact], brokers: Mapping[str, int], view: View | None) -> Iterator[Problem]:
-    if not view:
-        yield _critical("no broker answers")
     for name, fact in facts.items():
         if fact.container is None:
             continue  # its host does not answer, which is a problem of its own
@@ -176,27 +178,16 @@ def _nodes(facts: Mapping[str, Fact], brokers: Mapping[str, int], view: View | N
             yield _degraded(f"{name} has not joined the cluster")
 
 
-def _silent(facts: Mapping[str, Fact]) -> Iterator[Problem]:
-    """Reports the brokers of an existing cluster that do not answer."""
-    if not any(fact.answers for fact in facts.values()):
-        yield _critical("no broker answers")
-    for name, fact in facts.items():
-        if not fact.answers:
-            yield _degraded(f"{name} does not answer: {fact.view}")
-
-
-def _few(partitions: Iterable[Partition], brokers: int, stack: str) -> Iterator[Problem]:
+def _few(partitions: Iterable[Partition], brokers: int, stack: str) -> list[Problem]:
     """Reports partitions with fewer replicas than their min.insync.replicas."""
     few = [partition for partition in partitions if len(partition.replicas) < partition.min_in_sync]
     least = max((partition.min_in_sync for partition in few), default=0)
-    advice = (
-        f"`messaging rebalance --stack {stack} --copies {min(least + 1, brokers)} --execute` gives them more"
-    )
+    advice = f"`messaging rebalance --stack {stack} --copies {min(least + 1, brokers)} --execute` adds some"
     if least > brokers:
         fewer = f"--set min.insync.replicas={brokers}"
         advice = f"`messaging topic config {few[0].topic} --stack {stack} {fewer}` asks for fewer"
     what = "with fewer replicas than min ISR: each of them is needed"
-    yield from (_degraded(f"{problem.text}. {advice}") for problem in _listed(_degraded, few, what))
+    return _listed(Status.DEGRADED, few, what, f". {advice}")
 
 
 def _upgrade(levels: Mapping[str, tuple[int, int]], stack: str) -> Iterator[Problem]:
@@ -210,9 +201,7 @@ def _registry(schemas: Schemas, topics: Collection[str]) -> Iterator[Problem]:
     if schemas.error:
         yield _critical(f"schemas are unavailable: {schemas.error}")
     elif schemas.containers and SCHEMAS_TOPIC not in topics:
-        text = (
-            f"the topic {SCHEMAS_TOPIC} is missing: the registry answers from memory and accepts no schemas"
-        )
+        text = f"the topic {SCHEMAS_TOPIC} is missing: the registry answers from memory and is read-only"
         yield _critical(f"{text}. `docker restart {' '.join(schemas.containers)}` first")
 
 
@@ -224,13 +213,14 @@ def _absent(
         advice = "`pulumi refresh`, then `pulumi up`, creates them again, without messages"
         yield _critical(f"missing: {counted(len(lost), kind)} of the stack ({some(lost)}). {advice}")
     if pending := sorted(wanted - present - created):
-        advice = "`pulumi up` creates them"
-        yield _degraded(
-            f"not created: {counted(len(pending), kind)} of the stack ({some(pending)}). {advice}"
-        )
+        names = f"{counted(len(pending), kind)} of the stack ({some(pending)})"
+        yield _degraded(f"not created: {names}. `pulumi up` creates them")
 
 
-def _listed(kind: Callable[[str], Problem], partitions: Sequence[Partition], what: str) -> Iterator[Problem]:
-    if partitions:
-        names = [partition.name for partition in partitions]
-        yield kind(f"{counted(len(names), 'partition')} {what}: {some(names)}")
+def _listed(status: Status, partitions: Sequence[Partition], what: str, advice: str = "") -> list[Problem]:
+    names = [partition.name for partition in partitions]
+    return (
+        [Problem(status, f"{counted(len(names), 'partition')} {what}: {some(names)}{advice}")]
+        if names
+        else []
+    )

@@ -5,7 +5,7 @@ from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
-from messaging.errors import MessagingError
+from messaging.errors import CommandError
 from messaging.kafka.availability import Partition
 from messaging.kafka.cluster import Broker
 
@@ -24,10 +24,6 @@ _INTERNAL = {
 def is_internal(topic: str) -> bool:
     """Whether the platform itself needs a topic. Users' topics may begin with ``_``, too."""
     return topic in _INTERNAL
-
-
-class PlacementError(MessagingError):
-    """The partitions cannot be placed as asked; the message says why."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True, order=True)
@@ -65,10 +61,10 @@ def plan(
     holders = {broker for partition in partitions for broker in partition.replicas}
     if offline := holders - {broker.id for broker in brokers}:
         listed = ", ".join(map(str, sorted(offline)))
-        raise PlacementError(f"the brokers {listed} hold replicas and do not serve: `messaging repair` first")
+        raise CommandError(f"the brokers {listed} hold replicas and do not serve: `messaging repair` first")
     left = [broker for broker in brokers if broker.id not in without]
     if short := [partition.name for partition in sorted(partitions) if len(partition.replicas) > len(left)]:
-        raise PlacementError(
+        raise CommandError(
             f"{len(short)} partitions have more replicas than the {len(left)} brokers that would be left, "
             f"{short[0]} among them"
         )

@@ -46,11 +46,11 @@ def leftovers(deployment: Mapping[str, Any], items: Collection[Item], topics: Co
 
 def with_topics(deployment: Mapping[str, Any], topics: Collection[str]) -> dict[str, Any]:
     """Returns the state with these unfinished topics, as if the update had completed them."""
-    added = [
-        {**resource, "id": resource["inputs"]["name"], "outputs": _outputs(resource["inputs"])}
-        for resource in unfinished(deployment)
-        if resource["type"] == tokens.TOPIC and resource["inputs"]["name"] in topics
-    ]
+    added = []
+    for resource in unfinished(deployment):
+        if resource["type"] == tokens.TOPIC and resource["inputs"]["name"] in topics:
+            outputs = {name: value for name, value in resource["inputs"].items() if not name.startswith("__")}
+            added.append({**resource, "id": outputs["name"], "outputs": outputs})
     urns = {resource["urn"] for resource in added}
     pending = deployment.get("pending_operations") or ()
     return {
@@ -58,10 +58,6 @@ def with_topics(deployment: Mapping[str, Any], topics: Collection[str]) -> dict[
         "resources": [*(deployment.get("resources") or ()), *added],
         "pending_operations": [entry for entry in pending if entry["resource"]["urn"] not in urns],
     }
-
-
-def _outputs(inputs: Mapping[str, Any]) -> dict[str, Any]:
-    return {name: value for name, value in inputs.items() if not name.startswith("__")}
 
 
 def add_topics(stack: str, topics: Collection[str]) -> None:

@@ -68,6 +68,7 @@ def prepare(stack: Stack, containers: StackContainers, *, accept_loss: bool = Fa
     steps = plan.plan_repair(state, damage, accept_loss=accept_loss)
     if missing or accept_loss:
         _refuse_undeployed(damage, accept_loss=accept_loss)
+    containers.confirm(state)
     return steps
 
 
@@ -85,7 +86,6 @@ def apply(step: plan.Step, containers: StackContainers) -> None:
         case plan.WaitForQuorum(survivors, majority):
             lost_hosts.wait_for_quorum(containers, survivors, majority)
         case plan.Recreate(items, redo):
-            containers.confirm()
             _deploy(stack, [item.urn for item in items if item.urn], redo)
         case plan.ElectLeaders(loss, during):
             with _electing(containers, loss):

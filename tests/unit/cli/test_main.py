@@ -81,7 +81,7 @@ def run(*arguments):
 def test_what_the_state_does_not_know_is_reclaimed(host, project):
     told = run("reclaim", "--yes", "--volumes")
 
-    assert f"{project.folder}/.pulumi/stacks/messaging/dev.json, knows 1 Docker objects" in told
+    assert f"{project.folder}/.pulumi/stacks/messaging/dev.json, knows 1 Docker object" in told
     assert [(call, name) for call, name, *_ in host.calls if call != "stop"] == [
         ("remove", "kafka-ui-dev"),
         ("remove", "schema-registry-dev"),

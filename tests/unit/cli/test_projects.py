@@ -40,7 +40,6 @@ def test_an_instance_that_is_no_text_is_refused(project):
 def test_commands_ask_the_docker_engine_that_the_stack_is_on(project, monkeypatch):
     asked = []
     monkeypatch.setattr(engines, "connected", lambda engine: asked.append(engine) or nullcontext())
-    monkeypatch.setattr(containers.options, "stack", "dev")
     for config in ("messaging:docker: { host: 'tcp://10.0.0.7:2375' }", "messaging:environment: dev"):
         (project.folder / "Pulumi.dev.yaml").write_text(f"config:\n  {config}\n")
         with Stack(Path.cwd(), "dev").containers():
@@ -67,7 +66,6 @@ def test_keys_count_with_and_without_the_prefix_in_both_files(project, prefix, f
 
 def test_labels_and_files_have_the_last_part_of_a_full_name_and_pulumi_gets_all_of_it(project, monkeypatch):
     monkeypatch.setattr(engines, "connected", lambda _: nullcontext())
-    monkeypatch.setattr(containers.options, "stack", "team/messaging/dev")
 
-    with Stack(Path.cwd(), "dev").containers() as host:
+    with Stack(Path.cwd(), "team/messaging/dev").containers() as host:
         assert (host.owner.stack, host.stack) == ("dev", "team/messaging/dev")

@@ -183,7 +183,7 @@ def test_a_cluster_with_all_that_the_stack_declares_is_healthy():
             ("orders", "returns"),
             replace(ALL_SUBJECTS, containers=("schema-registry-dev",)),
             Status.CRITICAL,
-            "answers from memory and accepts no schemas. `docker restart schema-registry-dev`",
+            "answers from memory and is read-only. `docker restart schema-registry-dev`",
         ),
         (
             ("orders", "returns"),

@@ -8,9 +8,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from messaging.errors import CommandError
 from messaging.kafka.availability import Partition
 from messaging.kafka.cluster import Broker
-from messaging.operations.rebalance.placement import PlacementError, is_internal, loads, plan
+from messaging.operations.rebalance.placement import is_internal, loads, plan
 from messaging.operations.replay import ledger
 
 ROOT = Path(__file__).parents[4]
@@ -97,12 +98,12 @@ def test_what_replays_note_gets_more_copies_with_more_brokers():
 
 
 def test_too_few_brokers_are_refused_with_a_partition_that_shows_it():
-    with pytest.raises(PlacementError, match="more replicas than the 2 brokers that would be left, orders-0"):
+    with pytest.raises(CommandError, match="more replicas than the 2 brokers that would be left, orders-0"):
         plan(partitions((1, 2, 3)), brokers(1, 2, 3), without=(3,))
 
 
 def test_a_broker_that_is_away_is_not_emptied():
-    with pytest.raises(PlacementError, match="the brokers 4 hold replicas and do not serve"):
+    with pytest.raises(CommandError, match="the brokers 4 hold replicas and do not serve"):
         plan(partitions((1, 2, 4)), brokers(1, 2, 3))
 
 
