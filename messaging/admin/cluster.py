@@ -80,17 +80,17 @@ class KafkaReader:
         return known
 
     def topic_config(self, topic: str, deadline: Deadline) -> Settings:
-        """The effective configuration of `topic`, by name."""
+        """Return the effective configuration of `topic`, by name."""
         return self._configs(ResourceType.TOPIC, [topic], deadline)[topic]
 
     def broker_configs(self, brokers: Iterable[int], deadline: Deadline) -> dict[int, Settings]:
-        """The effective configuration of each broker; brokers that do not answer are left out."""
+        """Return the effective configuration of each broker; brokers that do not answer are left out."""
         return self._configs(ResourceType.BROKER, brokers, deadline)
 
     def watermarks(
         self, partitions: Sequence[PartitionId], deadline: Deadline
     ) -> dict[PartitionId, Watermarks]:
-        """First and next offset of each partition; partitions that do not answer are left out."""
+        """Return first and next offset of each partition; partitions that do not answer are left out."""
         lows = self._at(partitions, OffsetSpec.earliest(), deadline)
         highs = self._at(partitions, OffsetSpec.latest(), deadline)
         return {
@@ -100,7 +100,7 @@ class KafkaReader:
         }
 
     def newest(self, partitions: Sequence[PartitionId], deadline: Deadline) -> dict[PartitionId, int]:
-        """Latest timestamp (ms since 1970) of each partition that has records."""
+        """Return latest timestamp (ms since 1970) of each partition that has records."""
         if not partitions or self._offers_max_timestamp(deadline):
             answers = self._offsets(partitions, OffsetSpec.max_timestamp(), deadline)
             return {partition: answer.timestamp for partition, answer in answers.items()}
@@ -116,11 +116,11 @@ class KafkaReader:
     def offsets_at(
         self, partitions: Sequence[PartitionId], timestamp: int, deadline: Deadline
     ) -> dict[PartitionId, int]:
-        """First offset at or after `timestamp` (ms since 1970) of each partition that has one."""
+        """Return first offset at or after `timestamp` (ms since 1970) of each partition that has one."""
         return self._at(partitions, OffsetSpec.for_timestamp(timestamp), deadline)
 
     def groups(self, deadline: Deadline) -> Described:
-        """All consumer groups without their members, and what could not be read."""
+        """Return all consumer groups without their members, and what could not be read."""
         listing = _answer(self._ask("list_consumer_groups", deadline), deadline)
         problems = sorted({_failure(error) for error in listing.errors or ()})
         if problems and not listing.valid:
@@ -129,30 +129,30 @@ class KafkaReader:
         return [model.Group(id=name, state=state) for name, state in sorted(states.items())], problems
 
     def addresses(self, deadline: Deadline) -> list[Address]:
-        """The address of each broker."""
+        """Return the address of each broker."""
         brokers = self.metadata(deadline).brokers
         return [Address(host=broker.host, port=broker.port, login=self.login) for broker in brokers]
 
     def describe(self, groups: Sequence[str], deadline: Deadline) -> Described:
-        """These groups with their members, and what could not be read; an unknown group is dead."""
+        """Return these groups with their members, and what could not be read; an unknown group is dead."""
         from messaging.admin import coordinators  # loads kafka-python
 
         return coordinators.describe(self.addresses(deadline), groups, deadline) if groups else ([], [])
 
     def committed(self, groups: Sequence[str], deadline: Deadline) -> dict[str, Offsets]:
-        """Committed offsets of each group; groups whose coordinator does not answer are left out."""
+        """Return committed offsets of each group; groups whose coordinator does not answer are left out."""
         from messaging.admin import coordinators  # loads kafka-python
 
         return coordinators.committed(self.addresses(deadline), groups, deadline) if groups else {}
 
     def notes(self, group: str, deadline: Deadline) -> dict[PartitionId, str]:
-        """The metadata that was committed with the offsets of a group."""
+        """Return the metadata that was committed with the offsets of a group."""
         from messaging.admin import coordinators  # loads kafka-python
 
         return coordinators.notes(self.addresses(deadline), group, deadline)
 
     def scan(self, begin: Offsets, end: Offsets, deadline: Deadline, most: float) -> Iterator[model.Record]:
-        """The records of partitions, as :func:`scan` reads them, with small buffers."""
+        """Return the records of partitions, as :func:`scan` reads them, with small buffers."""
         return scan(self.client | _PAGE_READS, begin, end, deadline, most)
 
     def _offers_max_timestamp(self, deadline: Deadline) -> bool:
@@ -190,7 +190,7 @@ class KafkaReader:
     def _offsets(
         self, partitions: Sequence[PartitionId], spec: OffsetSpec, deadline: Deadline
     ) -> dict[PartitionId, Any]:
-        """The answers that arrived; the client uses a negative offset for those that did not."""
+        """Return the answers that arrived; the client uses a negative offset for those that did not."""
         requests = {TopicPartition(*partition): spec for partition in partitions}
         answers = _answers(self._ask("list_offsets", deadline, requests) if requests else {}, deadline)
         valid = ((partition, answer) for partition, answer in answers.items() if answer.offset >= 0)
@@ -261,7 +261,7 @@ def _answer(future: Future[Any], deadline: Deadline) -> Any:
 
 
 def _answers(futures: Mapping[Any, Future[Any]], deadline: Deadline) -> dict[Any, Any]:
-    """The answers that arrived; a ReadError if there is none."""
+    """Return the answers that arrived; a ReadError if there is none."""
     answers, error = {}, None
     for key, future in futures.items():
         try:
@@ -278,6 +278,6 @@ def _failure(error: KafkaException | KafkaError) -> str:
 
 
 def error_text(error: KafkaException | KafkaError) -> str:
-    """Kafka's words for an error."""
+    """Return Kafka's message for an error."""
     cause = error.args[0] if isinstance(error, KafkaException) else error
     return str((isinstance(cause, KafkaError) and cause.str()) or cause).rstrip(".")

@@ -39,7 +39,7 @@ class TopicCodec(Codec):
         self._subjects: dict[tuple[str, str], bool] = {}
 
     def reader(self, number: int) -> Schema | JsonSchema:
-        """The schema that decodes messages with an id; a WireError says why there is none."""
+        """Return the schema that decodes messages with an id; a WireError says why there is none."""
         try:
             return self.schema(number)
         except WireError:
@@ -48,14 +48,14 @@ class TopicCodec(Codec):
             raise
 
     def kind(self, number: int) -> str | None:
-        """The type of the schema with an id, such as ``AVRO``; None if there is no such schema."""
+        """Return the type of the schema with an id, such as ``AVRO``; None if there is no such schema."""
         if number not in self._kinds:
             entry = self.registry.by_id(number)
             self._kinds[number] = entry.kind if entry else None
         return self._kinds[number]
 
     def has_key_schema(self, record: Record) -> bool:
-        """Whether a record's key is to be decoded. Any other key is bytes, whatever it begins with.
+        """Return whether a record's key is to be decoded. Any other key is bytes, whatever it begins with.
 
         The topic's subject for keys decides. A topic without subjects of its own may be a copy, or have
         subjects by record name: there, a key that fits its schema counts, unless the value is plain.
@@ -88,7 +88,7 @@ class TopicCodec(Codec):
 
 
 def readable(data: bytes, schema: Schema | JsonSchema | None) -> Any:
-    """The readable form of a key or value: by its schema, as JSON, or as text.
+    """Return the readable form of a key or value: by its schema, as JSON, or as text.
 
     Raises a WireError if the data does not fit its schema, a UnicodeDecodeError if it has none and is no
     text.

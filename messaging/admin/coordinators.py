@@ -30,7 +30,7 @@ _Answers = tuple[list[tuple[int, Any]], set[str]]
 
 
 def committed(brokers: Sequence[Address], groups: Sequence[str], deadline: Deadline) -> dict[str, Offsets]:
-    """Committed offsets of each group; groups whose coordinator does not answer are left out."""
+    """Return committed offsets of each group; groups whose coordinator does not answer are left out."""
     return {
         group: {partition: offset.committed_offset for partition, offset in partitions.items()}
         for group, partitions in _committed(brokers, groups, deadline).items()
@@ -38,7 +38,7 @@ def committed(brokers: Sequence[Address], groups: Sequence[str], deadline: Deadl
 
 
 def notes(brokers: Sequence[Address], group: str, deadline: Deadline) -> dict[PartitionId, str]:
-    """The metadata that was committed with the offsets of a group."""
+    """Return the metadata that was committed with the offsets of a group."""
     partitions = _committed(brokers, [group], deadline).get(group, {})
     # confluent-kafka also sends the zero at the end of the string.
     return {
@@ -67,7 +67,7 @@ def _committed(
 
 
 def describe(brokers: Sequence[Address], groups: Sequence[str], deadline: Deadline) -> Described:
-    """The groups with their members, and what could not be read; an unknown group is dead."""
+    """Return the groups with their members, and what could not be read; an unknown group is dead."""
 
     def new(names: Sequence[str]) -> Any:
         return DescribeGroupsRequest(group_ids=names, include_authorized_operations=False, version=0)
@@ -91,7 +91,7 @@ def _ask(
     request: Callable[[Sequence[str]], Any],
     response: Any,
 ) -> _Answers:
-    """The coordinators' answers; if one of them moves, all are asked again, for half of the time."""
+    """Return the coordinators' answers; if one of them moves, all are asked again, for half of the time."""
 
     def attempt() -> tuple[list[tuple[int, Any]], set[str]]:
         # A broker that hangs must not use up the time of the others.
@@ -108,18 +108,20 @@ def _ask(
                     address = Address(host=coordinator.host, port=coordinator.port, login=brokers[0].login)
                     of_broker[coordinator.node_id, address].append(coordinator.key)
         except NodeError as error:
-            problems.add(f"Kafka did not tell of its groups: {error}")
+            problems.add(f"Kafka did not return its groups: {error}")
         for (broker, address), names in of_broker.items():
             try:
                 answer = ask(address, request(names), response, timeout=limit).groups
             except NodeError as error:
                 if not (isinstance(error, UnknownRequestError) and response is DescribeGroupsResponse):
-                    problems.add(f"Broker {broker} did not tell of its groups: {error}")
+                    problems.add(f"Broker {broker} did not return its groups: {error}")
                     continue
                 answer = [response.Group(group_id=name, error_code=_NO_SUCH_KIND) for name in names]
             answers += [(broker, result) for result in answer if result.error_code in (0, *_ELSEWHERE)]
             faults = {result.error_code for result in answer} - {0, *_ELSEWHERE}
-            problems |= {f"Broker {broker} did not tell of all: {error_name(fault)}" for fault in faults}
+            problems |= {
+                f"Broker {broker} did not return all groups: {error_name(fault)}" for fault in faults
+            }
         return answers, problems
 
     return until(
@@ -128,7 +130,7 @@ def _ask(
 
 
 def _group(broker: int, group: Any) -> Group:
-    """A group of either kind; members that do not consume, such as Connect's, have no partitions."""
+    """Return a group of either kind; members that do not consume, such as Connect's, have no partitions."""
     consumes = getattr(group, "protocol_type", "consumer") == "consumer"
     members = tuple(
         Member(
@@ -177,7 +179,7 @@ def _fields(text: str, **inner: list[dict[str, Any]]) -> list[dict[str, Any]]:
 
 
 def _message(kind: str, fields: list[dict[str, Any]]) -> Any:
-    """The class of a message. kafka-python reads its fields from a JSON file, which this replaces."""
+    """Return the class of a message. kafka-python reads its fields from a JSON file, which this replaces."""
     head = {"apiKey": 69, "type": kind, "name": "ConsumerGroupDescribe", "validVersions": "0"}
     content = head | {"flexibleVersions": "0+", "fields": fields}
     methods = {"json_patch": classmethod(lambda *_: content)}

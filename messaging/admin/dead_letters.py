@@ -17,17 +17,17 @@ stream_of = dead_letters.stream_of
 
 
 def queue_names(stream: str) -> dict[str, str]:
-    """The names of a stream's four queues, by class of error."""
+    """Return the names of a stream's four queues, by class of error."""
     return {error_class: stream + suffix for error_class, suffix in SUFFIXES.items()}
 
 
 def queues_of(stream: str, topics: Mapping[str, Topic]) -> list[Topic]:
-    """The queues of `stream` that exist."""
+    """Return the queues of `stream` that exist."""
     return [topics[queue] for queue in queue_names(stream).values() if queue in topics]
 
 
 def without_queues(topics: Iterable[Topic]) -> list[Topic]:
-    """The topics without dead letter queues of streams among them."""
+    """Return the topics without dead letter queues of streams among them."""
     names = {topic.name: topic for topic in topics}
     owners = {name: stream_of(name) for name in names}
     return [topic for name, topic in names.items() if not ((owner := owners[name]) and owner[0] in names)]
@@ -74,7 +74,7 @@ def summarize(cluster: KafkaReader, deadline: Deadline) -> dict[str, Any]:
 
 
 def letters(messages: Mapping[str, Any]) -> list[dict[str, Any]]:
-    """Messages of a queue with the values of their headers; the last header of a name counts."""
+    """Return messages of a queue with the values of their headers; the last header of a name counts."""
     texts = ("error_class", "error_message", "source_topic", "attempt", "group", "service")
     numbers = ("source_partition", "source_offset", "source_timestamp")
     letters = []
@@ -86,5 +86,5 @@ def letters(messages: Mapping[str, Any]) -> list[dict[str, Any]]:
 
 
 def number(text: str | None) -> int | None:
-    """A header's number; None if it has none."""
+    """Return a header's number; None if it has none."""
     return int(text) if text and re.fullmatch(r"\d{1,19}", text, re.ASCII) else None

@@ -60,7 +60,7 @@ class _Content(NamedTuple):
 def decode(
     data: bytes | None, schemas: SchemaLookup | None = None, *, most: int = MAX_TEXT, is_key: bool = False
 ) -> Decoded:
-    """`data` in at most `most` characters; without `schemas`, it has no wire format."""
+    """Return `data` in at most `most` characters; without `schemas`, it has no wire format."""
     if not data:
         return Decoded(format="null" if data is None else "empty", text="", size=0)
     content = _content(data, schemas)
@@ -103,7 +103,7 @@ def has(
 
 
 def _content(data: bytes, schemas: SchemaLookup | None) -> _Content:
-    """The bytes as Avro, JSON, text or hex."""
+    """Return the bytes as Avro, JSON, text or hex."""
     number = id_of(data) if schemas else None
     schema, note = schemas(number) if schemas and number else (None, None)
     if schema and len(data) > MAX_PARSED_BYTES:
@@ -122,7 +122,7 @@ def _content(data: bytes, schemas: SchemaLookup | None) -> _Content:
 
 
 def _plain(data: bytes) -> Any:
-    """`data` as text or JSON, shortened; None if it is neither."""
+    """Return `data` as text or JSON, shortened; None if it is neither."""
     head = data[:MAX_PARSED_BYTES]
     if len(head.translate(None, _BINARY_CONTROLS)) < len(head):
         return None
@@ -133,7 +133,7 @@ def _plain(data: bytes) -> Any:
 
 
 def _text(value: Any, most: int, *, quoted: bool = False) -> str:
-    """The beginning of a value's text; strings are `quoted` on request, as in JSON."""
+    """Return the beginning of a value's text; strings are `quoted` on request, as in JSON."""
     if isinstance(value, str) and not quoted:
         return value[: most + 1].encode(errors="backslashreplace").decode()
     return indented(value, most)

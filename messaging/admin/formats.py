@@ -14,12 +14,12 @@ _UNITS = (("day", 86_400), ("h", 3600), ("min", 60), ("s", 1))
 
 
 def number(value: int | None) -> str:
-    """`value` with thin spaces between thousands; a dash for None."""
+    """Return `value` with thin spaces between thousands; a dash for None."""
     return "\u2013" if value is None else f"{value:,}".replace(",", "\u202f")
 
 
 def size(count: int) -> str:
-    """`count` bytes with a suitable unit."""
+    """Return `count` bytes with a suitable unit."""
     if count < _KIBI:
         return f"{count} B"
     amount, unit = count / _KIBI, 0
@@ -40,7 +40,7 @@ def moment(milliseconds: int | None) -> str:
 
 
 def iso(milliseconds: int | None) -> str | None:
-    """A timestamp in ISO 8601; None stays None."""
+    """Return a timestamp in ISO 8601; None stays None."""
     when = moment(milliseconds)
     return None if milliseconds is None else f"{when}Z".replace(" ", "T") if " " in when else when
 
@@ -57,7 +57,7 @@ def ago(milliseconds: int | None, now: float) -> str:
 
 
 def plain(value: Any) -> Any:
-    """`value` for JSON: a dataclass becomes its fields and properties, by their names."""
+    """Return `value` for JSON: a dataclass becomes its fields and properties, by their names."""
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
         properties = [name for name, member in vars(type(value)).items() if isinstance(member, property)]
         names = [*(field.name for field in dataclasses.fields(value)), *properties]

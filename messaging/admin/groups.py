@@ -86,7 +86,7 @@ class GroupList:
 
 
 def list_groups(cluster: KafkaReader, deadline: Deadline, *, most: int = MAX_GROUPS) -> GroupList:
-    """The first `most` groups by id; internal groups come last."""
+    """Return the first `most` groups by id; internal groups come last."""
     # A broker that has just stopped must not use up the time of the others.
     listed, unlisted = cluster.groups(deadline.share(0.3))
     rows, problems = _lags(cluster, listed, deadline)
@@ -96,7 +96,7 @@ def list_groups(cluster: KafkaReader, deadline: Deadline, *, most: int = MAX_GRO
 
 
 def detail(cluster: KafkaReader, group: str, deadline: Deadline) -> GroupLag:
-    """A group with its members and its lag in each partition; a NotFoundError if there is none."""
+    """Return a group with its members and its lag in each partition; a NotFoundError if there is none."""
     lag = lag_of(cluster, group, deadline)
     if lag.group.state == "dead" and not lag.partitions:
         raise NotFoundError(f"the cluster has no consumer group {group!r}")
@@ -104,7 +104,7 @@ def detail(cluster: KafkaReader, group: str, deadline: Deadline) -> GroupLag:
 
 
 def lag_of(cluster: KafkaReader, group: str, deadline: Deadline) -> GroupLag:
-    """The same; if there is no such group, it is dead and has no partitions."""
+    """Return a group with its lag. An unknown group is dead and has no partitions."""
     (lag,), problems = _lags(cluster, [Group(id=group, state="unknown")], deadline)
     if problems and not lag.partitions:
         raise ReadError("; ".join(problems))
@@ -114,7 +114,7 @@ def lag_of(cluster: KafkaReader, group: str, deadline: Deadline) -> GroupLag:
 def _lags(
     cluster: KafkaReader, groups: Sequence[Group], deadline: Deadline
 ) -> tuple[list[GroupLag], list[str]]:
-    """Offsets and lag of `groups`, and what could not be read."""
+    """Return offsets and lag of `groups`, and what could not be read."""
     names = [group.id for group in groups]
     offsets, no_offsets = attempt(lambda: cluster.committed(names, deadline.share(0.5)))
     committed = offsets or {}

@@ -61,7 +61,7 @@ class Query:
 def read(
     cluster: KafkaReader, registry: RegistryClient | None, name: str, query: Query, deadline: Deadline
 ) -> _Shown:
-    """The messages of a `query`, the latest first for ``newest``, otherwise the earliest.
+    """Return the messages of a `query`, the latest first for ``newest``, otherwise the earliest.
 
     ``limit`` is the number of messages read from each partition at most, ``unread`` has partitions without an
     answer, and ``searched`` the progress of a search for texts.
@@ -110,7 +110,7 @@ def read(
 def _range(
     cluster: KafkaReader, partitions: Sequence[PartitionId], query: Query, deadline: Deadline
 ) -> dict[PartitionId, Watermarks]:
-    """First and last offset of the query in each partition."""
+    """Return first and last offset of the query in each partition."""
 
     def at(time: int | None) -> Offsets | None:
         return None if time is None else cluster.offsets_at(partitions, time, deadline)
@@ -139,7 +139,7 @@ def newest(
     at_once: int,
     deadline: Deadline | None = None,
 ) -> tuple[list[_Shown], bool]:
-    """The last `most` messages of each partition, and whether time ran out.
+    """Return the last `most` messages of each partition, and whether time ran out.
 
     Offsets do not tell how many records there are, or how large. So ranges are read backwards from the end,
     each longer than the last, beginning with `at_once` offsets and limited by the remaining time.
@@ -180,7 +180,7 @@ def _earliest(
     deadline: Deadline,
     at_once: int | None,
 ) -> tuple[list[_Shown], bool]:
-    """The first `most` messages of each partition, and whether time ran out.
+    """Return the first `most` messages of each partition, and whether time ran out.
 
     Partitions are read in ranges of at least `at_once` offsets, so that none gets far ahead of the others.
     """
@@ -209,7 +209,7 @@ def _earliest(
 
 
 def _longer(length: int, started: float, deadline: Deadline | None) -> int:
-    """The length of the next range, from the time that the last one took since `started`."""
+    """Return the length of the next range, from the time that the last one took since `started`."""
     has_time = deadline is None or (time.monotonic() - started) * _GROWTH < deadline.left()
     return length * _GROWTH if has_time else length
 
@@ -224,16 +224,16 @@ def _schemas(registry: RegistryClient, deadline: Deadline) -> Schemas:
             return None, f"schema {number} could not be read in time"
         return attempt(lambda: codec.reader(number))
 
-    asked: set[bytes] = set()
+    looked_up: set[bytes] = set()
     problem = None
 
     def of_key(record: Record) -> SchemaLookup | None:
         nonlocal problem
         if not (record.key and id_of(record.key)):
             return None
-        if problem is None and deadline.left() < REGISTRY_SECONDS and record.key[:HEADER] not in asked:
+        if problem is None and deadline.left() < REGISTRY_SECONDS and record.key[:HEADER] not in looked_up:
             problem = "the schema of the key could not be read in time"
-        asked.add(record.key[:HEADER])
+        looked_up.add(record.key[:HEADER])
         if problem is None:  # after a failure, further requests would only take time
             has_schema, problem = attempt(lambda: codec.has_key_schema(record))
             if problem is None:
@@ -244,7 +244,7 @@ def _schemas(registry: RegistryClient, deadline: Deadline) -> Schemas:
 
 
 def _message(record: Record, schemas: Schemas, most: int) -> _Shown:
-    """`record` for people. Headers never have the registry's wire format; names may repeat."""
+    """Decode a record. Headers never have the registry's wire format; names may repeat."""
     texts = (record.key, record.value, *(value for _, value in record.headers))
     return {
         "topic": record.topic,

@@ -14,8 +14,8 @@ from messaging.avro.from_json import AvroJsonEncoder
 from messaging.registry.wire import Codec, id_of
 
 _INSTEAD = "Copy with `messaging topic consume -o json` instead"
-_PLACE = {"partition", "offset"}
-_OF_RPK = {"topic", *_PLACE, "timestamp", "key", "value", "headers"}
+_POSITION = {"partition", "offset"}
+_OF_RPK = {"topic", *_POSITION, "timestamp", "key", "value", "headers"}
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -32,7 +32,7 @@ class _Line:
 
 
 def document(content: Any, codec: Codec | None) -> Any:
-    """The document for a line of kcat, kaf, kafkactl or rpk; other content is returned unchanged."""
+    """Return the document for a line of kcat, kaf, kafkactl or rpk; other content is returned unchanged."""
     try:
         message = _line(content) if isinstance(content, dict) else None
     except (AttributeError, KeyError, TypeError, ValueError):
@@ -47,7 +47,7 @@ def document(content: Any, codec: Codec | None) -> Any:
 
 
 def _line(content: Mapping[str, Any]) -> _Line | None:
-    if content.keys() >= {*_PLACE, "payload"}:
+    if content.keys() >= {*_POSITION, "payload"}:
         is_of_kcat = bool(content.keys() & {"tstype", "ts", "broker"})
         return _of_kcat(content) if is_of_kcat else _of_kaf(content)
     if content.keys() >= {"Partition", "Offset", "Value"}:
@@ -110,7 +110,9 @@ def _of_kafkactl(content: Mapping[str, Any]) -> _Line:
 
 def _is_of_rpk(content: Mapping[str, Any]) -> bool:
     has_keys = any(isinstance(header, dict) and "key" in header for header in content.get("headers") or ())
-    has_form = {"topic", *_PLACE} <= content.keys() <= _OF_RPK and isinstance(content.get("timestamp"), int)
+    has_form = {"topic", *_POSITION} <= content.keys() <= _OF_RPK and isinstance(
+        content.get("timestamp"), int
+    )
     return has_keys or "value_size" in content or (has_form and isinstance(content.get("value"), str))
 
 

@@ -60,9 +60,9 @@ def position(text: str) -> Position:
 
 def stretch(text: str) -> tuple[Position, Position]:
     """Parses a range; without an end, it goes to the end of the partition."""
-    for partition in (len(text), *(partition for partition, letter in enumerate(text) if letter == ":")):
+    for colon in (len(text), *(index for index, char in enumerate(text) if char == ":")):
         with suppress(PositionError):  # times contain colons, too
-            return position(text[:partition] or "start"), position(text[partition + 1 :] or "end")
+            return position(text[:colon] or "start"), position(text[colon + 1 :] or "end")
     return position(text), END  # reports the valid forms
 
 

@@ -22,7 +22,7 @@ class Prometheus:
         self._session = session(login)
 
     def alerts(self, deadline: Deadline) -> list[dict[str, str]]:
-        """Firing alerts with their summary and what to do, the most severe first."""
+        """Return firing alerts with their summary and what to do, the most severe first."""
         firing = [
             alert for alert in self._get("alerts", {}, deadline)["alerts"] if alert["state"] == "firing"
         ]
@@ -44,11 +44,11 @@ class Prometheus:
         return sorted(alerts, key=lambda alert: alert["severity"] != "critical")
 
     def now(self, query: str, deadline: Deadline) -> list[Any]:
-        """The current series of a query, each with its labels as ``metric`` and its ``value``."""
+        """Return the current series of a query, each with its labels as ``metric`` and its ``value``."""
         return list(self._get("query", {"query": query}, deadline)["result"])
 
     def since(self, query: str, start: float, end: float, step: float, deadline: Deadline) -> list[Any]:
-        """The series of a query between two times, each with its ``values``."""
+        """Return the series of a query between two times, each with its ``values``."""
         parameters = {"query": query, "start": start, "end": end, "step": step}
         return list(self._get("query_range", parameters, deadline)["result"])
 

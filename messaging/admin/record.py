@@ -36,7 +36,7 @@ class DocumentError(MessagingError):
 
 
 def document(record: Record, codec: TopicCodec | None, *, raw: bool = False) -> dict[str, Any]:
-    """A record as a document; `raw` keeps only the bytes of key and value."""
+    """Return a record as a document; `raw` keeps only the bytes of key and value."""
     members: dict[str, Any] = {
         "topic": record.topic,
         "partition": record.partition,
@@ -70,12 +70,12 @@ def arguments(content: Any, codec: TopicCodec | None) -> dict[str, Any]:
 
 
 def name_of(key: Any) -> Any:
-    """A short name for a readable key: the value of its only field, or the whole key."""
+    """Return a short name for a readable key: the value of its only field, or the whole key."""
     return next(iter(key.values())) if isinstance(key, dict) and len(key) == 1 else key
 
 
 def line(content: object) -> str:
-    """JSON on one line. NaN and infinity become strings; lone surrogates are escaped."""
+    """Return JSON on one line. NaN and infinity become strings; lone surrogates are escaped."""
     try:
         text = _ON_ONE_LINE.encode(content)
     except ValueError:
@@ -84,7 +84,7 @@ def line(content: object) -> str:
 
 
 def indented(content: object, most: int) -> str:
-    """JSON on several lines, cut off soon after `most` characters."""
+    """Return JSON on several lines, cut off soon after `most` characters."""
     size, parts = 0, []
     for part in _ON_LINES.iterencode(content):
         # Strings end with quotes, so this is a number that JSON does not have.
@@ -116,7 +116,7 @@ def _part(name: str, data: bytes | None, codec: TopicCodec | None, *, raw: bool)
 
 
 def _shown(name: str, data: bytes, codec: TopicCodec | None) -> dict[str, Any]:
-    """The readable members of a key or value; none for binary data."""
+    """Return the readable members of a key or value; none for binary data."""
     number = id_of(data)
     schema = codec.reader(number) if codec is not None and number else None
     try:
@@ -127,7 +127,7 @@ def _shown(name: str, data: bytes, codec: TopicCodec | None) -> dict[str, Any]:
 
 
 def _gives(shown: Mapping[str, Any], name: str, data: bytes, codec: TopicCodec | None) -> bool:
-    """Whether the members give the same bytes after an ordinary JSON parser has read them."""
+    """Return whether the members give the same bytes after an ordinary JSON parser has read them."""
     if not shown:
         return False
     text = line(shown)
@@ -172,7 +172,7 @@ def _bytes(content: Mapping[str, Any], name: str, codec: TopicCodec | None) -> b
 
 
 def _compared(value: Any) -> Any:
-    """The value with numbers rounded as an ordinary JSON parser does."""
+    """Return the value with numbers rounded as an ordinary JSON parser does."""
 
     def number(text: str) -> tuple[float]:
         return (float(text),)
@@ -193,7 +193,7 @@ def _rounded(text: str) -> int:
 
 
 def _number(text: str) -> float | Decimal:
-    """A float if that is exact, otherwise a Decimal."""
+    """Return a float if that is exact, otherwise a Decimal."""
     number = float(text)
     try:
         return number if math.isinf(number) or Decimal(repr(number)) == Decimal(text) else Decimal(text)

@@ -80,7 +80,7 @@ def scan(
 
 
 def _goes_on(error: KafkaError | None) -> bool:
-    """Whether the client recovers from an error by itself; the end of a partition is no error."""
+    """Return whether the client recovers from an error by itself; the end of a partition is no error."""
     if error is None or error.code() == KafkaError._PARTITION_EOF:  # noqa: SLF001 - the client's public name
         return False
     if error.retriable() or (error.code() < 0 and not error.fatal()):

@@ -49,7 +49,7 @@ class Search:
         """The timestamp of the last record that was searched in each partition."""
 
     def fitting(self, records: Iterator[Record], begin: Offsets, end: Offsets) -> Iterator[Record]:
-        """The matching records between two offsets of each partition."""
+        """Yield the matching records between two offsets of each partition."""
         first: dict[PartitionId, int | None] = {}
         for record in records:
             partition = (record.topic, record.partition)
@@ -62,7 +62,7 @@ class Search:
         self._times |= first if self._backwards else {}
 
     def progress(self, page: Sequence[Mapping[str, Any]], most: int) -> dict[str, Any]:
-        """The progress, if at most `most` messages of each partition were returned.
+        """Return the progress, if at most `most` messages of each partition were returned.
 
         ``messages`` is the number of searched records, ``time`` the timestamp that was reached (ms since
         1970). ``rest`` has the partitions and offsets to continue from, None at the end. ``problem`` says why

@@ -12,7 +12,7 @@ MAX_SUBJECTS = 200
 
 
 def list_subjects(registry: RegistryClient, search: str, deadline: Deadline) -> dict[str, Any]:
-    """Subjects whose names contain `search`; `more` is how many were left out."""
+    """Return subjects whose names contain `search`; `more` is how many were left out."""
     names = sorted(name for name in registry.subjects() if search.lower() in name.lower())
     level, problem = attempt(registry.compatibility)
     rows = []
@@ -66,7 +66,7 @@ def _shown(name: str, schema: RegisteredSchema) -> dict[str, Any]:
 
 
 def pretty(text: str) -> str:
-    """A schema's text, indented if it is JSON."""
+    """Return a schema's text, indented if it is JSON."""
     try:
         return json.dumps(json.loads(text), indent=2, ensure_ascii=False)
     except (ValueError, RecursionError):

@@ -1,4 +1,4 @@
-"""Reads the parts of a page at the same time, with one deadline; a part may fail without the others."""
+"""Deadlines and errors of reads, and parallel reads of which each may fail alone."""
 
 import logging
 import time
@@ -34,11 +34,11 @@ class Deadline:
         self._end = time.monotonic() + seconds
 
     def share(self, part: float) -> "Deadline":
-        """An earlier deadline, after `part` of the remaining time."""
+        """Return an earlier deadline, after `part` of the remaining time."""
         return Deadline(self.left() * part)
 
     def left(self) -> float:
-        """Remaining seconds, never negative."""
+        """Return remaining seconds, never negative."""
         return max(0.0, self._end - time.monotonic())
 
 
@@ -66,7 +66,7 @@ def gather(readers: Mapping[str, Callable[[Deadline], Any]]) -> dict[str, Part]:
 
 
 def attempt(reader: Callable[[], T]) -> tuple[T | None, str | None]:
-    """A reader's result and None, or None and the reason why there is none."""
+    """Return a reader's result and None, or None and the reason why there is none."""
     try:
         return reader(), None
     except MessagingError as error:

@@ -26,7 +26,7 @@ def list_topics(
     internal: bool,
     queues: bool = True,
 ) -> dict[str, Any]:
-    """Page `number` of the topics that match `search`; only the offsets of this page are read.
+    """Return page `number` of the topics that match `search`; only the offsets of this page are read.
 
     Dead letter queues of listed streams are left out unless `queues` is set.
     """
@@ -63,7 +63,7 @@ def list_topics(
 
 
 def find(cluster: KafkaReader, name: str, deadline: Deadline) -> Topic:
-    """The topic `name`; a NotFoundError if there is none."""
+    """Return the topic `name`; a NotFoundError if there is none."""
     topic = cluster.metadata(deadline).topics.get(name)
     if topic is None:
         raise NotFoundError(f"the cluster has no topic {name!r}")
@@ -71,7 +71,7 @@ def find(cluster: KafkaReader, name: str, deadline: Deadline) -> Topic:
 
 
 def detail(cluster: KafkaReader, name: str, deadline: Deadline) -> dict[str, Any]:
-    """The topic `name` with the offsets of its partitions; a NotFoundError if there is none."""
+    """Return the topic `name` with the offsets of its partitions; a NotFoundError if there is none."""
     topic = find(cluster, name, deadline)
     read, problem = attempt(lambda: cluster.watermarks(topic.online_partitions, deadline))
     marks = read or {}

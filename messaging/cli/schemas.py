@@ -189,6 +189,6 @@ def _registry(ctx: typer.Context) -> Iterator[RegistryClient]:
 
 @contextmanager
 def _subject(ctx: typer.Context, name: str, *, new: bool = False) -> Iterator[tuple[RegistryClient, str]]:
-    """The registry and the subject; the user may give the topic's name instead."""
+    """Return the registry and the subject; the user may give the topic's name instead."""
     with _registry(ctx) as registry:
         yield registry, subjects.resolve(registry, name, new=new)

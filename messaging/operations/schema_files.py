@@ -62,7 +62,7 @@ class SchemaFiles:
 
 
 def _holds(file: Path, text: str) -> bool:
-    """Whether a file has this text, with any line endings."""
+    """Return whether a file has this text, with any line endings."""
     try:
         return read_text(file, 4 * len(text.encode()) + 4).replace("\r\n", "\n") == text
     except (OSError, ValueError):

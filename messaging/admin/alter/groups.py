@@ -27,7 +27,7 @@ _NO_GROUP = 69
 
 
 def commit(cluster: KafkaReader, group: str, offsets: Mapping[PartitionId, int], note: str = "") -> None:
-    """Sets where a group goes on; Kafka keeps the note beside each offset."""
+    """Commit offsets for a group, with `note` as their metadata."""
     from kafka.protocol.consumer import OffsetCommitRequest, OffsetCommitResponse
 
     topics = [

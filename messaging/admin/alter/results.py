@@ -1,4 +1,4 @@
-"""What Kafka answers to a request of librdkafka's admin client."""
+"""Waits for the results of admin client requests."""
 
 from concurrent.futures import Future
 from typing import Any
@@ -9,11 +9,11 @@ from messaging.admin.cluster import error_text
 from messaging.errors import MessagingError
 
 SECONDS = 30.0
-"""Time limit of a request, and of a command's questions together."""
+"""The time limit of a request."""
 
 
 def answer(future: Future[Any], problem: str) -> Any:
-    """The result of a request. `problem` begins the message if Kafka refuses it."""
+    """Return the result of a request. `problem` begins the message if Kafka refuses it."""
     try:
         return future.result(timeout=SECONDS)
     except KafkaException as error:

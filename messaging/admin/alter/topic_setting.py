@@ -4,24 +4,18 @@ The previous value is kept in Kafka, as the metadata of a group's offset in that
 killed, the next one restores it.
 """
 
-from __future__ import annotations
-
 import json
+from collections.abc import Iterable
 from contextlib import suppress
-from typing import TYPE_CHECKING
 
 from messaging.admin.alter import groups
 from messaging.admin.alter.results import SECONDS
+from messaging.admin.cluster import KafkaReader
 from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.errors import MessagingError
 from messaging.kafka import cluster as nodes
 from messaging.kafka.protocol import Address, NodeError, first
 from messaging.waiting import until
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable
-
-    from messaging.admin.cluster import KafkaReader
 
 GROUPS = "messaging-setting."
 """The prefix of the groups that keep previous values."""

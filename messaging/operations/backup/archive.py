@@ -142,7 +142,7 @@ class Reader:
             raise ArchiveError(f"{file} {fault}")
 
     def _fault(self) -> str:
-        """What is wrong with the file; empty if it is unchanged."""
+        """Return what is wrong with the file; empty if it is unchanged."""
         try:
             self._members = {member.name: member for member in self._tar}
             checksums = self.document(CHECKSUMS)
@@ -158,13 +158,13 @@ class Reader:
         return ""
 
     def read(self, name: str) -> bytes:
-        """The content of a member."""
+        """Return the content of a member."""
         _check_size(name, self._members[name].size)
         stream = self._tar.extractfile(self._members[name])
         return stream.read() if stream else b""
 
     def document(self, name: str, default: Any = None) -> Any:
-        """The content of a JSON member, or the default if an earlier release did not write it."""
+        """Return the content of a JSON member, or the default if an earlier release did not write it."""
         if name in self._members:
             return _document(name, self.read(name))
         if default is None:
@@ -181,7 +181,7 @@ class Reader:
         return self._members[name].size
 
     def names(self, folder: str) -> Iterator[str]:
-        """The members in a folder, in the order in which they were written."""
+        """Return the members in a folder, in the order in which they were written."""
         return (name for name in self._members if name.startswith(f"{folder}/"))
 
     def close(self) -> None:

@@ -62,12 +62,12 @@ class Batch:
         yield from DefaultRecordBatch(plain + self.content())
 
     def content(self) -> bytes:
-        """The bytes of its records, uncompressed."""
+        """Return the bytes of its records, uncompressed."""
         return bytes(_UNPACK[self.head.compression_type](self.data[_HEAD.size :]))
 
 
 def split(data: bytes) -> Iterator[Batch]:
-    """The complete batches in a piece of a log."""
+    """Yield the complete batches in a piece of a log."""
     at = 0
     for head in MemoryRecords(data):
         yield Batch(head, data[at : at + head.size_in_bytes])
@@ -89,7 +89,7 @@ def committed(batches: Iterable[Batch], aborted: Iterable[tuple[int, int]]) -> I
 
 
 def lack_offsets(batches: Sequence[Batch], start: int) -> bool:
-    """Whether compaction removed records from a piece of a log that was read from `start` on."""
+    """Return whether compaction removed records from a piece of a log that was read from `start` on."""
     for batch in batches:
         if batch.has_gaps or batch.head.base_offset > start:
             return True
@@ -98,7 +98,7 @@ def lack_offsets(batches: Sequence[Batch], start: int) -> bool:
 
 
 def offset_after(batches: Iterable[Batch], start: int, count: int) -> int:
-    """The offset after the first `count` records from `start` on."""
+    """Return the offset after the first `count` records from `start` on."""
     for batch in batches if count else ():
         if count > (within := count_before(batch, start, batch.head.next_offset)):
             count -= within
@@ -108,7 +108,7 @@ def offset_after(batches: Iterable[Batch], start: int, count: int) -> int:
 
 
 def count_before(batch: Batch, start: int, offset: int) -> int:
-    """How many of its records are at offsets from `start` to before `offset`."""
+    """Return how many of its records are at offsets from `start` to before `offset`."""
     if batch.has_gaps:
         return sum(start <= record.offset < offset for record in batch.records())
     return int(max(0, min(offset, batch.head.next_offset) - max(start, batch.head.base_offset)))
@@ -135,13 +135,13 @@ def pieces(
 
     for whole, members in groupby((batch for batch in batches if batch.head.next_offset > start), goes_whole):
         if whole:
-            yield from ((_of_nobody(batch), batch.head.records_count) for batch in members)
+            yield from ((_without_producer(batch), batch.head.records_count) for batch in members)
         else:
             yield from _joined(members, start, keys, values, most)
 
 
-def _of_nobody(batch: Batch) -> bytes:
-    """The batch without its producer, transaction and offset."""
+def _without_producer(batch: Batch) -> bytes:
+    """Return the batch without its producer, transaction and offset."""
     head, content = batch.head, bytearray(batch.data)
     times = (head.first_timestamp, head.max_timestamp)
     kept = (head.compression_type, head.last_offset_delta, *times)
@@ -150,14 +150,14 @@ def _of_nobody(batch: Batch) -> bytes:
 
 
 def signed(data: bytes, producer: int, sequence: int) -> bytes:
-    """The batch with a producer's id and sequence number, by which Kafka recognizes duplicates."""
+    """Return the batch with a producer's id and sequence number, by which Kafka recognizes duplicates."""
     content = bytearray(data)
     struct.pack_into(">qhi", content, _PRODUCER_AT, producer, 0, sequence)
     return _checked(content)
 
 
 def _checked(content: bytearray) -> bytes:
-    """The batch with its length and checksum."""
+    """Return the batch with its length and checksum."""
     struct.pack_into(">i", content, _LENGTH_AT, len(content) - DefaultRecordBatch.AFTER_LEN_OFFSET)
     checksum = crc32c(memoryview(content)[DefaultRecordBatch.ATTRIBUTES_OFFSET :])
     struct.pack_into(">I", content, DefaultRecordBatch.CRC_OFFSET, checksum)
@@ -165,7 +165,7 @@ def _checked(content: bytearray) -> bytes:
 
 
 def _built(builder: Any, most: int) -> bytes:
-    """The finished batch, compressed if it is large: its topic may accept it in no other way."""
+    """Return the finished batch, compressed if it is large: its topic may accept it in no other way."""
     plain = bytes(builder.build())
     if len(plain) <= most:
         return plain
@@ -213,7 +213,7 @@ def schema_header(headers: Headers, side: int) -> tuple[str, bytes | None] | Non
 def _with_new_id(
     data: bytes | None, headers: Headers, side: int, ids: Mapping[int, int]
 ) -> tuple[bytes | None, Headers]:
-    """A key or value and the record's headers. If a header names the schema, the data has no id."""
+    """Return a key or value and the record's headers. If a header names the schema, the data has no id."""
     if not ids or not (headers and schema_header(headers, side)):
         return _renamed(data, ids), headers
     return data, [

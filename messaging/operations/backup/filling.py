@@ -4,23 +4,17 @@ A topic may have stored records that it would not take today: they have grown ol
 A limit is lifted only when Kafka refuses a batch, and is set back afterwards.
 """
 
-from __future__ import annotations
-
 import time
+from collections.abc import Callable
 from contextlib import ExitStack
-from typing import TYPE_CHECKING, Self
+from typing import Self
 
 from messaging.admin.alter import topic_setting
 from messaging.admin.alter.results import SECONDS
+from messaging.admin.cluster import KafkaReader
+from messaging.admin.model import PartitionId
 from messaging.admin.timed_reads import Deadline
-from messaging.operations.backup.log import TimestampError, TooLargeError
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from messaging.admin.cluster import KafkaReader
-    from messaging.admin.model import PartitionId
-    from messaging.operations.backup.log import Log
+from messaging.operations.backup.log import Log, TimestampError, TooLargeError
 
 _STAMPS, _SIZE = "message.timestamp.type", "max.message.bytes"
 _AGES = tuple(f"message.timestamp.{name}.max.ms" for name in ("before", "after", "difference"))

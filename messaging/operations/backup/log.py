@@ -1,24 +1,19 @@
 """Reads and writes record batches of partitions, each at the broker that leads it."""
 
-from __future__ import annotations
-
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from operator import not_
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
+from confluent_kafka.admin import BrokerMetadata
+
+from messaging.admin.cluster import KafkaReader
+from messaging.admin.model import PartitionId, Watermarks
 from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.kafka.protocol import CLIENT_ID, Address, Connection, NodeError, error_name
 from messaging.operations.backup import batches
+from messaging.operations.backup.batches import Batch
 from messaging.waiting import until
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
-
-    from confluent_kafka.admin import BrokerMetadata
-
-    from messaging.admin.cluster import KafkaReader
-    from messaging.admin.model import PartitionId, Watermarks
-    from messaging.operations.backup.batches import Batch
 
 BYTES = 16 * 1024 * 1024
 """Limit of one response; a larger batch still comes as a whole."""
@@ -65,7 +60,7 @@ class Fetched(NamedTuple):
 
 
 def watermarks(cluster: KafkaReader, partitions: Sequence[PartitionId]) -> dict[PartitionId, Watermarks]:
-    """First and next offset of all these partitions; waits while one has no leader."""
+    """Return first and next offset of all these partitions; waits while one has no leader."""
     marks: dict[PartitionId, Watermarks] = {}
 
     def read_missing() -> list[str]:
@@ -94,7 +89,7 @@ class Log:
         self._connections.clear()
 
     def read(self, partition: PartitionId, offset: int) -> Fetched:
-        """The committed batches from an offset on; waits while a quota holds them back."""
+        """Return the committed batches from an offset on; waits while a quota holds them back."""
 
         def fetch() -> Any:
             if (answer := self._fetch(partition, offset)) is None:
@@ -152,7 +147,7 @@ class Log:
         self._ask_leader(partition, request, ProduceResponse)
 
     def new_producer(self) -> int:
-        """A new producer id."""
+        """Return a new producer id."""
         from kafka.protocol.producer import InitProducerIdRequest, InitProducerIdResponse
 
         def ask() -> tuple[Any, int]:
@@ -180,7 +175,7 @@ class Log:
         return self._retry(f"{partition[0]}-{partition[1]}", ask)
 
     def _retry(self, what: str, ask: Callable[[], tuple[Any, int]]) -> Any:
-        """A response without an error. Temporary errors and broken connections are retried."""
+        """Return a response without an error. Temporary errors and broken connections are retried."""
 
         def attempt() -> tuple[Any, str | None]:
             try:

@@ -1,9 +1,8 @@
 """Fits the topics of a backup to a cluster: hosted services refuse some settings, and choose the replicas."""
 
-from __future__ import annotations
-
+from collections.abc import Mapping
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from confluent_kafka import KafkaError, KafkaException
 from confluent_kafka.admin import AdminClient, NewTopic
@@ -11,9 +10,6 @@ from confluent_kafka.admin import AdminClient, NewTopic
 from messaging.admin.alter.results import SECONDS, answer
 from messaging.admin.cluster import error_text
 from messaging.errors import MessagingError
-
-if TYPE_CHECKING:
-    from collections.abc import Mapping
 
 _LEAST = "min.insync.replicas"
 _ESSENTIAL = ("cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms")
@@ -49,7 +45,7 @@ class Planned:
         answer(self._request(admin, is_trial=False), f"{self.name} was not created")
 
     def refusal(self, admin: AdminClient) -> str:
-        """Why the cluster would not take the topic; empty if it would, or does not judge it."""
+        """Return why the cluster would not take the topic; empty if it would, or does not judge it."""
         try:
             self._request(admin, is_trial=True).result()
         except KafkaException as error:
@@ -62,7 +58,7 @@ class Planned:
 
 
 def plan(admin: AdminClient, topic: Mapping[str, Any], brokers: int) -> Planned:
-    """A backup's topic for a cluster with so many brokers; an error if it cannot have it."""
+    """Return a backup's topic for a cluster with so many brokers; an error if it cannot have it."""
     replicas = min(topic["replicas"], brokers)
     # A move of replicas leaves these settings, which name the old cluster's brokers.
     config = {

@@ -1,17 +1,12 @@
 """Client quotas, for which confluent-kafka has no API."""
 
-from __future__ import annotations
+from collections.abc import Callable, Sequence
+from typing import Any
 
-from typing import TYPE_CHECKING, Any
-
+from messaging.admin.cluster import KafkaReader
 from messaging.admin.timed_reads import Deadline
 from messaging.errors import MessagingError
 from messaging.kafka.protocol import Address, UnknownRequestError, call, error_name, first
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
-
-    from messaging.admin.cluster import KafkaReader
 
 _SECONDS = 20.0
 _NOT_OFFERED = (31, 35)

@@ -1,22 +1,17 @@
 """Copies the records of partitions into a backup, and names the offsets that it could not read."""
 
-from __future__ import annotations
-
 import time
+from collections.abc import Callable, Collection, Sequence
 from contextlib import closing, suppress
 from functools import cache
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
+from messaging.admin.cluster import KafkaReader
+from messaging.admin.model import PartitionId
 from messaging.admin.timed_reads import Deadline
 from messaging.errors import MessagingError
+from messaging.operations.backup.archive import Writer
 from messaging.operations.backup.log import GoneError, Log, watermarks
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Sequence
-
-    from messaging.admin.cluster import KafkaReader
-    from messaging.admin.model import PartitionId
-    from messaging.operations.backup.archive import Writer
 
 RECORDS = "records"
 LACKS = "lacks"
@@ -33,7 +28,7 @@ _PAUSE_SECONDS = 0.2
 
 
 def lost(names: Collection[str]) -> list[dict[str, Any]]:
-    """The offsets that a backup lacks, from the names of its members."""
+    """Return the offsets that a backup lacks, from the names of its members."""
     gaps = []
     for name in names:
         folder, _, rest = name.partition("/")
@@ -155,7 +150,7 @@ def _read(
 
 
 def _behind_gap(cluster: KafkaReader, log: Log, partition: PartitionId, missed: int) -> tuple[int, int]:
-    """The next offset with a record after a gap in a partition, and the offset to continue reading at.
+    """Return the next offset with a record after a gap in a partition, and the offset to continue reading at.
 
     The first is smaller if its batch begins within the gap.
     """
@@ -164,7 +159,7 @@ def _behind_gap(cluster: KafkaReader, log: Log, partition: PartitionId, missed: 
         if marks.low <= missed:
             raise MessagingError(
                 f"{partition[0]}-{partition[1]} ends at {marks.high}, and its backup was at {missed}: "
-                "it was made anew. Remove the .partial file and begin again"
+                "the topic was created again. Remove the .partial file and begin again"
             )
         with suppress(GoneError):
             batches = log.read(partition, marks.low).batches

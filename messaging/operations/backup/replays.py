@@ -1,31 +1,26 @@
 """Which dead letters were replayed: a backup has it, and a restore records it for the new offsets."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, Any
+from collections.abc import Callable, Collection, Iterable, Mapping
+from typing import Any
 
 from confluent_kafka import Producer
 
 from messaging.admin.alter.results import SECONDS
+from messaging.admin.cluster import KafkaReader
+from messaging.admin.model import PartitionId, Topic
 from messaging.admin.timed_reads import Deadline
 from messaging.errors import MessagingError
+from messaging.operations.backup.batches import Batch
 from messaging.operations.backup.log import watermarks
 from messaging.operations.replay import ledger
+from messaging.operations.replay.ledger import Ledger
 from messaging.streams.dead_letters import stream_of
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterable, Mapping
-
-    from messaging.admin.cluster import KafkaReader
-    from messaging.admin.model import PartitionId, Topic
-    from messaging.operations.backup.batches import Batch
-    from messaging.operations.replay.ledger import Ledger
 
 
 def read(
     cluster: KafkaReader, queue: Topic, groups: Collection[str], progress: Callable[[str], None]
 ) -> list[list[Any]]:
-    """By partition: the first letter that was not replayed, and a note of those after it."""
+    """Return the ledger of each partition of a queue."""
     # Kafka deletes the group of earlier releases after a week; the ledger's topic stays.
     is_noted = (
         ledger.group_of(queue.name) in groups or ledger.TOPIC in cluster.metadata(Deadline(SECONDS)).topics
@@ -38,11 +33,11 @@ def read(
     replays = ledger.read(
         cluster, queue.name, {partition: mark.low for partition, mark in marks.items()}, progress
     )
-    return [[*partition, *letters.summary()] for partition, letters in replays.partitions.items()]
+    return [[*partition, *dead_letters.summary()] for partition, dead_letters in replays.partitions.items()]
 
 
 def marks(batches: Iterable[Batch], start: int, old: Ledger) -> list[bool]:
-    """Whether each letter was replayed, in their order."""
+    """Return whether each dead letter was replayed, in their order."""
     offsets = (record.offset for batch in batches for record in batch.records())
     return [old.was_replayed(offset) for offset in offsets if offset >= start]
 
@@ -52,7 +47,7 @@ def write(
     replayed: Mapping[PartitionId, tuple[int, list[bool]]],
     progress: Callable[[str], None],
 ) -> None:
-    """Records which letters of restored partitions were replayed; each partition begins at its offset."""
+    """Records which messages of restored partitions were replayed; each partition begins at its offset."""
     producer = Producer({**cluster.client, "acks": "all", "message.max.bytes": ledger.LARGEST_RECORD})
     topics = cluster.metadata(Deadline(SECONDS)).topics
     errors: list[Any] = []
@@ -69,5 +64,5 @@ def write(
     if producer.flush(SECONDS) or any(errors):
         reason = next((error.str() for error in errors if error), "no answer in time")
         raise MessagingError(
-            f"{ledger.TOPIC} did not record the replayed letters: {reason}. Run the same command again"
+            f"{ledger.TOPIC} did not record the replayed dead letters: {reason}. Run the same command again"
         )

@@ -4,37 +4,32 @@ The end of a partition shows how much of it is restored, because nothing else wr
 which its restore began is kept as the committed offset of a temporary consumer group.
 """
 
-from __future__ import annotations
-
 import time
+from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import closing
 from functools import cache
 from itertools import groupby
-from typing import TYPE_CHECKING, Any
+from typing import Any
+
+from confluent_kafka.admin import AdminClient
 
 from messaging.admin.alter import groups
 from messaging.admin.alter.results import SECONDS
+from messaging.admin.cluster import KafkaReader
+from messaging.admin.model import PartitionId, Topic, Watermarks
 from messaging.admin.timed_reads import Deadline
 from messaging.errors import MessagingError
 from messaging.kafka.availability import is_internal
 from messaging.operations.backup import batches, new_topics, quotas, records, replays, retention, snapshot
+from messaging.operations.backup.archive import Reader
+from messaging.operations.backup.batches import Batch
 from messaging.operations.backup.filling import Filling
 from messaging.operations.backup.log import Log, watermarks
 from messaging.operations.backup.schema_ids import SchemaIds, subjects_of
 from messaging.operations.backup.schemas import NewIds, Schemas, needed
 from messaging.operations.replay.ledger import Ledger
+from messaging.registry.client import RegistryClient
 from messaging.waiting import until
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterator, Mapping
-
-    from confluent_kafka.admin import AdminClient
-
-    from messaging.admin.cluster import KafkaReader
-    from messaging.admin.model import PartitionId, Topic, Watermarks
-    from messaging.operations.backup.archive import Reader
-    from messaging.operations.backup.batches import Batch
-    from messaging.registry.client import RegistryClient
 
 PARTS = ("topics", "quotas", "schemas", "records", "offsets")
 GROUP = snapshot.RESTORE_GROUP
@@ -103,7 +98,7 @@ class Restore:
         self._groups = {group: partitions for group, partitions in committed.items() if partitions}
 
     def plan(self) -> list[dict[str, Any]]:
-        """The steps of the restore, by part; an error if it is impossible."""
+        """Return the steps of the restore, by part; an error if it is impossible."""
         existing = self._cluster.metadata(Deadline(SECONDS)).topics
         planned, faults = self._new_topics() if "topics" in self._parts else ([], [])
         steps = [("topics", topic.step, topic.partitions) for topic in planned]
@@ -137,7 +132,7 @@ class Restore:
         ]
 
     def _old(self) -> dict[str, int]:
-        """How many records are older than their topic's retention allows, by topic."""
+        """Return how many records are older than their topic's retention allows, by topic."""
         now, counts = int(time.time() * 1000), dict.fromkeys(self._topics, 0)
         for name, topic in self._topics.items():
             kept = retention.of_topic(self._cluster, name, topic["config"])
@@ -152,7 +147,7 @@ class Restore:
         return f"lose from {topic}, as Kafka deletes what is older than its retention: --keep-old keeps it"
 
     def _new_topics(self) -> tuple[list[new_topics.Planned], list[str]]:
-        """The topics that the cluster lacks, and why it refuses some."""
+        """Return the topics that the cluster lacks, and why it refuses some."""
         metadata = self._cluster.metadata(Deadline(SECONDS))
         planned, faults = [], []
         for name, topic in self._topics.items():
@@ -233,7 +228,7 @@ class Restore:
         )
 
     def _new_ids(self, topic: str, side: int) -> Mapping[int, int]:
-        """New schema ids for the keys (0) or values (1) of a topic, by the old ones."""
+        """Return new schema ids for the keys (0) or values (1) of a topic, by the old ones."""
         ids = self._schemas.ids if self._schemas else {}
         is_same = self._options["clusterId"] == self._cluster.metadata(Deadline(SECONDS)).cluster_id
         if not self._schemas or (is_same and all(old == new for old, new in ids.items())):
@@ -248,7 +243,7 @@ class Restore:
             yield from batches.split(self._archive.read(name))
 
     def _begun(self) -> dict[PartitionId, int]:
-        """Where an interrupted restore began to fill each partition."""
+        """Return where an interrupted restore began to fill each partition."""
         return self._cluster.committed([GROUP], Deadline(SECONDS)).get(GROUP, {})
 
     def _marks(self, partition: PartitionId) -> Watermarks:
@@ -258,7 +253,7 @@ class Restore:
         return self._marks(partition).high
 
     def _done(self, partition: PartitionId, begun: Mapping[PartitionId, int]) -> tuple[int, str]:
-        """How many records of a partition are restored, and the reason if it cannot be restored."""
+        """Return how many records of a partition are restored, and the reason if it cannot be restored."""
         name, total = f"{partition[0]}-{partition[1]}", self._totals[partition]
         marks = self._marks(partition)
         if partition in begun:
@@ -327,7 +322,7 @@ class Restore:
             replays.write(self._cluster, replayed, self._progress)
 
     def _new_offset(self, partition: PartitionId, offset: int, begun: Mapping[PartitionId, int]) -> int:
-        """The restored offset that corresponds to an offset of the backup."""
+        """Return the restored offset that corresponds to an offset of the backup."""
         if "records" not in self._parts:
             return offset
         if partition not in begun:

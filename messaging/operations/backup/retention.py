@@ -1,19 +1,14 @@
 """Records older than their topic's retention, which Kafka would delete soon after they are restored."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, Any
+from collections.abc import Iterable, Mapping
+from typing import Any
 
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, ResourceType
 
 from messaging.admin.alter.results import SECONDS, answer
+from messaging.admin.cluster import KafkaReader
 from messaging.admin.timed_reads import Deadline, attempt
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
-
-    from messaging.admin.cluster import KafkaReader
-    from messaging.operations.backup.batches import Batch
+from messaging.operations.backup.batches import Batch
 
 _SETTING = "retention.ms"
 _UNITS = {"log.retention.ms": 1, "log.retention.minutes": 60_000, "log.retention.hours": 3_600_000}
@@ -43,7 +38,7 @@ def _of_brokers(cluster: KafkaReader) -> int:
 
 
 def expired(batches: Iterable[Batch], before: int) -> int:
-    """How many records are in batches that end before this time, in ms since 1970."""
+    """Return how many records are in batches that end before this time, in ms since 1970."""
     return sum(batch.head.records_count for batch in batches if batch.head.max_timestamp < before)
 
 

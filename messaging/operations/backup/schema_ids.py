@@ -27,7 +27,7 @@ _LONG = 8
 
 
 def subjects_of(topic: str) -> tuple[str, str]:
-    """The subjects of a topic's keys and values; dead letter queues use those of their stream."""
+    """Return the subjects of a topic's keys and values; dead letter queues use those of their stream."""
     stream, _ = stream_of(topic) or (topic, "")
     return f"{stream}-key", f"{stream}-value"
 
@@ -57,7 +57,7 @@ class SchemaIds:
         """Finds what may be a known id, faster than records are parsed."""
 
     def has_subject(self, subject: str) -> bool:
-        """Whether the backup has this subject."""
+        """Return whether the backup has this subject."""
         return subject in self._names
 
     def used(self, topic: str, stored: Iterable[Batch]) -> tuple[set[int], set[int], set[int]]:
@@ -93,7 +93,7 @@ class SchemaIds:
         return True
 
     def _check_of(self, number: int) -> Callable[[bytes], object]:
-        """A function that raises an error for a message of another schema."""
+        """Return a function that raises an error for a message of another schema."""
         schema = self._by_id[number]
         if kind_of(schema) == JSON:
             return lambda part: json.loads(part[wire.HEADER :])

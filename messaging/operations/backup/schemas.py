@@ -4,12 +4,10 @@ A subject gets its whole history, whatever its compatibility level. A subject th
 history stays as it is: the missing schemas are registered and deleted again, so that their ids stay readable.
 """
 
-from __future__ import annotations
-
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from messaging.registry.client import (
     AVRO,
@@ -23,9 +21,6 @@ from messaging.registry.client import (
     UnreachableError,
     same,
 )
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterator, Sequence
 
 DELETED = "messaging-deleted-schemas"
 """The subject of schemas that only old records use; it is itself deleted after each restore."""
@@ -75,7 +70,7 @@ def needed(
 
 
 def kind_of(version: dict[str, Any]) -> str:
-    """The language of a schema, which early backups do not name."""
+    """Return the language of a schema, which early backups do not name."""
     text = version["schema"]
     guessed = AVRO if text.lstrip()[:1] in {"{", "[", '"'} else PROTOBUF
     return str(version.get("type") or (JSON if guessed == AVRO and '"$schema"' in text else guessed))
@@ -175,7 +170,7 @@ class Schemas:
                     raise
 
     def _has_another_history(self, subject: dict[str, Any]) -> bool:
-        """Whether the registry's history is anything but the beginning of the backup's."""
+        """Return whether the registry's history is anything but the beginning of the backup's."""
         name = subject["subject"]
         if name not in self._known:
             return False
@@ -190,7 +185,7 @@ class Schemas:
         return DELETED if subject in self._keeps else subject
 
     def _find(self, subject: str, version: dict[str, Any]) -> tuple[str, RegisteredSchema] | None:
-        """The subject that has the schema in the registry, and its entry there."""
+        """Return the subject that has the schema in the registry, and its entry there."""
         text, references, kind = version["schema"], self._references(version), kind_of(version)
         if subject in self._known and (schema := self._registry.find(subject, text, references, kind=kind)):
             return subject, schema

@@ -1,28 +1,23 @@
 """Takes a backup: first offsets, topics, quotas and schemas, then the records that existed when it began."""
 
-from __future__ import annotations
-
 import time
+from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import partial
 from itertools import chain
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import Any, TypeVar
 
 from messaging.admin import groups, topics
 from messaging.admin.alter import topic_setting
+from messaging.admin.cluster import KafkaReader
+from messaging.admin.model import Topic
 from messaging.admin.timed_reads import Deadline
 from messaging.errors import MessagingError
 from messaging.kafka.protocol import call, first
 from messaging.operations.backup import quotas, replays
 from messaging.operations.backup import records as partitions
+from messaging.operations.backup.archive import Reader, Writer
 from messaging.operations.backup.log import watermarks
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterator, Sequence
-
-    from messaging.admin.cluster import KafkaReader
-    from messaging.admin.model import Topic
-    from messaging.operations.backup.archive import Reader, Writer
-    from messaging.registry.client import RegistryClient
+from messaging.registry.client import RegistryClient
 
 Answer = TypeVar("Answer")
 
@@ -37,7 +32,7 @@ REPLAYS = "replays.json"
 RESTORE_GROUP = "messaging-restore"
 """This group has the offset where the restore of each partition began, and the id of its producer."""
 OF_SERVICES = ("__", "_schemas", "_messaging-", "_confluent", "_redpanda")
-"""How the topics begin that Kafka, registries and this project keep for themselves."""
+"""Prefixes of the internal topics of Kafka, registries and this project."""
 _SECONDS = 60.0
 _MOST_GROUPS = 100_000
 _GAP = 50
@@ -45,11 +40,11 @@ _GAP = 50
 
 
 def about(archive: Reader) -> dict[str, Any]:
-    """The description of a backup; an error if a later release wrote it."""
+    """Return the description of a backup; an error if a later release wrote it."""
     description: dict[str, Any] = archive.document(PLATFORM)
     if description["format"] > FORMAT:
         raise MessagingError(
-            f"the backup has format {description['format']}: a later release made it, and restores it"
+            f"the backup has format {description['format']}: restore it with the later release that wrote it"
         )
     return description
 
@@ -145,7 +140,7 @@ def _of_each(
     ask: Callable[[Topic], Answer],
     progress: Callable[[str], None],
 ) -> Iterator[Answer]:
-    """The answer for each topic; topics that are deleted in the meantime are left out."""
+    """Yield the answer for each topic; topics that are deleted in the meantime are left out."""
     for topic in wanted:
         try:
             yield ask(topic)
@@ -156,7 +151,7 @@ def _of_each(
 
 
 def _topic_ids(cluster: KafkaReader) -> dict[str, str]:
-    """The id of each topic, if the cluster gives them ids."""
+    """Return the id of each topic, if the cluster gives them ids."""
     ask = partial(
         call, name="Metadata", topics=None, allow_auto_topic_creation=False, version=10, timeout=_SECONDS / 6
     )

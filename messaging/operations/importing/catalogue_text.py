@@ -15,7 +15,7 @@ _USUAL_INDENT = 2
 
 
 class InsertError(MessagingError):
-    """There is no safe place for new entries; the message says what to change."""
+    """New entries cannot be inserted safely; the message says what to change."""
 
 
 @dataclass(slots=True)
@@ -28,7 +28,7 @@ class _Section:
 
 
 def added(text: str, entries: Mapping[str, Mapping[str, Any]]) -> str:
-    """The text with more entries below top-level keys such as `streams`; raises an InsertError."""
+    """Return the text with more entries below top-level keys such as `streams`; raises an InsertError."""
     before = read_yaml_with_lines(text)[0]
     additions = {key: dict(more) for key, more in entries.items() if more}
     document = before if isinstance(before, dict) else {}
@@ -75,7 +75,7 @@ def _written(entries: Mapping[str, Any], indent: int) -> list[str]:
 
 
 def _sections(text: str) -> dict[str, _Section]:
-    """The top-level keys by name, each with its last line."""
+    """Return the top-level keys by name, each with its last line."""
     sections: dict[str, _Section] = {}
     current: _Section | None = None
     depth, is_key = 0, True

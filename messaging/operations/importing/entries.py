@@ -41,7 +41,7 @@ class FoundTopic:
 
 
 def topic_entry(topic: FoundTopic, owner: str, environment: str) -> dict[str, Any]:
-    """The entry below `topics`; it states the number of replicas for the given environment only."""
+    """Return the entry below `topics`; it states the number of replicas for the given environment only."""
     cleanup = topic.in_force[_CLEANUP]
     kept = "" if cleanup == "compact" else _duration(int(topic.in_force[_RETENTION]))
     sizes: dict[str, dict[str, Any]] = {
@@ -74,7 +74,7 @@ def stream_entry(entry: Mapping[str, Any], key: Subject | None, value: Subject) 
 
 
 def obstacles(topic: FoundTopic, entry: Mapping[str, Any], environment: str) -> Iterator[str]:
-    """Why the catalogue cannot describe a topic as it is."""
+    """Yield why the catalogue cannot describe a topic as it is."""
     settings = entry.get("settings", {})
     if unknown := sorted(settings.keys() - SETTING_NAMES):
         yield (
@@ -113,7 +113,7 @@ def policy_remark(topic: FoundTopic, environment: str) -> str:
 
 
 def _duration(milliseconds: int) -> str:
-    """A time as a value of `retention`; empty if that key cannot express it."""
+    """Return a time as a value of `retention`; empty if that key cannot express it."""
     if milliseconds == FOREVER:
         return "forever"
     for unit, seconds in reversed(DURATION_SECONDS.items()):
@@ -124,7 +124,7 @@ def _duration(milliseconds: int) -> str:
 
 
 def _plain(value: str) -> int | bool | str:
-    """A setting's value in YAML."""
+    """Return a setting's value in YAML."""
     if value in ("true", "false"):
         return value == "true"
     return int(value) if value.lstrip("-").isdecimal() else value

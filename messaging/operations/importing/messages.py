@@ -14,7 +14,7 @@ _IDS = 2**31
 
 
 def newest_records(cluster: KafkaReader, topics: Iterable[Topic]) -> dict[str, Record]:
-    """The newest message with a value, by topic."""
+    """Return the newest message with a value, by topic."""
     marks = cluster.watermarks(
         [partition for topic in topics for partition in topic.online_partitions], deadline()
     )
@@ -34,7 +34,7 @@ def newest_records(cluster: KafkaReader, topics: Iterable[Topic]) -> dict[str, R
 def stream_remarks(
     registry: RegistryClient, schemas: FoundSchemas, record: Record, *, has_key_schema: bool
 ) -> Iterator[str]:
-    """What is wrong with the value and the key of a stream's message."""
+    """Yield what is wrong with the value and the key of a stream's message."""
     value_subject, key_subject = f"{record.topic}-value", f"{record.topic}-key"
     if not _is_version(registry, schemas, value_subject, id_of(record.value)):
         yield f"its newest message was not written with {value_subject}: clients may not be able to read it"
@@ -53,7 +53,7 @@ def stream_remarks(
 
 
 def plain_remark(registry: RegistryClient, record: Record) -> str:
-    """A remark if a message of a topic without subjects has a schema, as with RecordNameStrategy."""
+    """Return a remark if a message of a topic without subjects has a schema, as with RecordNameStrategy."""
     number = id_of(record.value)
     if number is None or number >= _IDS or registry.by_id(number) is None:
         return ""

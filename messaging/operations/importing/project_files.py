@@ -23,7 +23,7 @@ _NO_TEXT = re.compile(r"true|false|0|[-1-9]\d*")
 
 
 def load_catalogue(folder: Path | None) -> Catalogue:
-    """The project's catalogue; a new project may have none."""
+    """Return the project's catalogue; a new project may have none."""
     if folder and (file := folder / catalogue.FILE).exists():
         document = project.document(file)
         if document.get("streams") or document.get("topics"):

@@ -1,21 +1,14 @@
 """Registered schemas of existing topics, as files for the catalogue."""
 
-from __future__ import annotations
-
+from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
-from typing import TYPE_CHECKING
 
 from messaging.avro import schema as avro
 from messaging.avro.compatibility import LEVELS
 from messaging.errors import MessagingError
+from messaging.registry.client import RegisteredSchema, RegistryClient, SchemaReference
 from messaging.registry.subject import Pin, Subject
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable
-
-    from messaging.avro.schema import AvroSchema
-    from messaging.registry.client import RegisteredSchema, RegistryClient, SchemaReference
-    from messaging.streams.model import Catalogue
+from messaging.streams.model import Catalogue
 
 _AT_ONCE = 8
 _LONGEST_STEM = 200
@@ -48,7 +41,7 @@ class FoundSchemas:
             list(pool.map(self._latest, subjects))
 
     def newest_id(self, name: str) -> int | None:
-        """The id of a subject's newest schema, which messages contain."""
+        """Return the id of a subject's newest schema, which messages contain."""
         newest, _ = self._latest(name)
         return newest.id if newest else None
 
@@ -64,7 +57,7 @@ class FoundSchemas:
             raise UnfitError(f"{name} is {version.kind}, and streams are Avro")
         if level not in LEVELS:
             raise UnfitError(f"{name} has the compatibility level {level}")
-        types: dict[str, AvroSchema] = {}
+        types: dict[str, avro.AvroSchema] = {}
         for reference in version.references:
             shared = self._shared(reference)
             types |= {**shared.references, shared.name: shared.schema}
@@ -86,7 +79,7 @@ class FoundSchemas:
         return self._newest[name]
 
     def _shared(self, reference: SchemaReference) -> Subject:
-        """A referenced type. The catalogue has one version of each."""
+        """Return a referenced type. The catalogue has one version of each."""
         name, pin = reference.name, Pin(subject=reference.subject, version=reference.version)
         newest, level = self._latest(pin.subject)
         is_newest = newest is not None and newest.version == pin.version
@@ -111,7 +104,7 @@ class FoundSchemas:
         return shared
 
     def _unused_name(self, file: str) -> str:
-        """A file name that is not taken, also where case does not count."""
+        """Return a file name that is not taken, also where case does not count."""
         stem = file.removesuffix(".avsc").lstrip(".")[:_LONGEST_STEM] or "schema"
         number, name = 1, f"{stem}.avsc"
         while name.lower() in self._files:

@@ -68,7 +68,7 @@ class Import:
         return [subject for name, subject in self.types.items() if name in needed]
 
     def entries(self, owner: str) -> dict[str, dict[str, Any]]:
-        """The entries for the catalogue, by its top-level keys."""
+        """Return the entries for the catalogue, by its top-level keys."""
         types = {
             subject.file: {"owner": owner, "compatibility": subject.compatibility}
             | (asdict(self.pins[subject.name]) if subject.name in self.pins else {})
@@ -166,7 +166,7 @@ def _remark_on_messages(
 
 
 def _described(cluster: KafkaReader, chosen: Iterable[Topic], ignored: Collection[str]) -> list[FoundTopic]:
-    """Topics with their settings, with one request for each kind."""
+    """Return topics with their settings, with one request for each kind."""
     by_name = {topic.name: topic for topic in chosen}
     ask = partial(nodes.configuration, kind=nodes.TOPIC, names=by_name, timeout=SECONDS)
     addresses = cluster.addresses(deadline())
@@ -188,7 +188,7 @@ def _described(cluster: KafkaReader, chosen: Iterable[Topic], ignored: Collectio
 def _subjects(
     schemas: FoundSchemas, topic: str, registered: frozenset[str], streams: Mapping[str, str]
 ) -> tuple[Subject | None, Subject] | None:
-    """The schemas of a topic's keys and values; None if it has no subjects.
+    """Return the schemas of a topic's keys and values; None if it has no subjects.
 
     ``streams`` has the other streams by their names in lower case.
     """

@@ -24,7 +24,7 @@ Record = TypeVar("Record")
 
 @contextmanager
 def source(file: Path | None) -> Iterator[IO[bytes]]:
-    """The bytes of a file, which can be read twice, or of standard input."""
+    """Return the bytes of a file, which can be read twice, or of standard input."""
     if file is None:
         if sys.stdin is None:
             raise CommandError("standard input is closed: name a file with --file")
@@ -71,7 +71,7 @@ def _record(number: int, line: bytes, make: Callable[[str | bytes], Record], *, 
 
 
 def _lines(stream: IO[bytes], *, raw: bool) -> Iterator[tuple[int, bytes]]:
-    """Non-empty lines with their numbers, as UTF-8 unless `raw`. Only line feeds end a line."""
+    """Yield non-empty lines with their numbers, as UTF-8 unless `raw`. Only line feeds end a line."""
     pieces: Iterator[bytes] = iter(partial(stream.readline, MIB), b"")
     if not raw:
         first = next(pieces, b"")
@@ -91,7 +91,7 @@ def _lines(stream: IO[bytes], *, raw: bool) -> Iterator[tuple[int, bytes]]:
 
 
 def _from_utf16(pieces: Iterable[bytes]) -> Iterator[bytes]:
-    """The same text as UTF-8, in pieces that have a line feed only at their end."""
+    """Yield the same text as UTF-8, in pieces that have a line feed only at their end."""
     try:
         for text in codecs.iterdecode(pieces, "utf-16"):
             yield from io.BytesIO(text.encode())

@@ -50,7 +50,7 @@ class Outgoing:
             raise unknown("schema", subject, codec.registry.subjects())
 
     def typed(self, text: str | bytes | None) -> dict[str, Any]:
-        """The message for JSON or plain text; None is a tombstone."""
+        """Return the message for JSON or plain text; None is a tombstone."""
         of_value = None if text is None else self._value_schema
         message = self._with_key(message_of(text, self._key, of_value, self._key_schema))
         if message["key"] is None and self._key_schema:  # it takes null, which the clients encode, too
@@ -58,7 +58,7 @@ class Outgoing:
         return message
 
     def saved(self, text: str | bytes) -> dict[str, Any]:
-        """The message for a line of `consume -o json` or of another tool, with the same bytes."""
+        """Return the message for a line of `consume -o json` or of another tool, with the same bytes."""
         codec = None if self.raw else self._codec
         message = record.arguments(other_tools.document(_json(text), codec), codec)
         if message["key"] is None and self._key is not None:
@@ -99,7 +99,7 @@ class Outgoing:
             self._warn(f"{problem}, but plain text is written: there is no subject {self._subject}")
 
     def _record_subjects(self) -> list[str]:
-        """The topic's subjects by TopicRecordNameStrategy."""
+        """Return the topic's subjects by TopicRecordNameStrategy."""
         if self._codec is None:
             return []
         names, _ = attempt(self._codec.registry.subjects)  # a user may lack the right to list them
@@ -176,7 +176,7 @@ class Outgoing:
 
 
 def _newest_schema_ids(cluster: KafkaReader, topic: str) -> set[int | None]:
-    """The schema ids in a topic's newest values, None for plain ones; empty if they cannot be read."""
+    """Return the schema ids in a topic's newest values, None for plain ones; empty if they cannot be read."""
     numbers: set[int | None] = set()
 
     def sample() -> None:
@@ -198,7 +198,7 @@ def _newest_schema_ids(cluster: KafkaReader, topic: str) -> set[int | None]:
 def message_of(
     text: str | bytes | None, key: str | None, of_value: Schema | None, of_key: Schema | None
 ) -> dict[str, Any]:
-    """Arguments for a producer, encoded by the schemas, if any. No text is a tombstone."""
+    """Return arguments for a producer, encoded by the schemas, if any. No text is a tombstone."""
     value: Any = _json(text) if of_value and text is not None else None
     data = of_value.write_json(value) if of_value and text is not None else encoded(text)
     if of_key is None:
@@ -213,7 +213,7 @@ def message_of(
 
 
 def _key(text: str, schema: Schema) -> bytes:
-    """A key as typed: JSON, or the plain value of its only field."""
+    """Return a key as typed: JSON, or the plain value of its only field."""
     fields = schema.fields
     if fields is not None and (len(fields) != 1 or text.lstrip().startswith("{")):
         return schema.write_json(_json(text))
@@ -242,5 +242,5 @@ def _json(text: str | bytes) -> Any:
 
 
 def encoded(text: str | bytes | None) -> bytes | None:
-    """The original bytes, even if a terminal sends invalid UTF-8."""
+    """Return the original bytes, even if a terminal sends invalid UTF-8."""
     return os.fsencode(text) if isinstance(text, str) else text

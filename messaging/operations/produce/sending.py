@@ -74,7 +74,7 @@ class TopicSettings(NamedTuple):
 
 
 def settings_of(cluster: KafkaReader, topic: str) -> TopicSettings:
-    """A topic's settings; Kafka's defaults if the user may not read them."""
+    """Return a topic's settings; Kafka's defaults if the user may not read them."""
     entries, _ = attempt(lambda: cluster.topic_config(topic, deadline()))
     settings = {entry.name: entry.value or "" for entry in entries or ()}
     needs_keys = "compact" in settings.get("cleanup.policy", "")
@@ -124,7 +124,7 @@ def send(cluster: KafkaReader, topic: str, messages: Iterable[dict[str, Any]], l
 
 
 def producer_of(cluster: KafkaReader, largest: int = _BATCH, **more: Any) -> Producer:
-    """A producer without data loss, with the same partitioner as the platform's applications.
+    """Return a producer without data loss, with the same partitioner as the platform's applications.
 
     Batches have at most this many bytes; a larger message is sent alone.
     """

@@ -1,28 +1,23 @@
 """Which dead letters may be replayed to a compacted stream.
 
-Kafka keeps only the last record of a key there, so a replayed letter replaces whatever its key has. A letter
+Kafka keeps only the last record of a key there, so a replayed message replaces the key's value. A message
 is therefore replayed only while it is its key's newest record, and for all consumer groups.
 """
 
-from __future__ import annotations
-
 import hashlib
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from confluent_kafka import IsolationLevel, KafkaException
 from confluent_kafka.admin import AdminClient
 
 from messaging.admin.cluster import error_text
+from messaging.admin.model import PartitionId, Record, Topic
 from messaging.admin.scan import scan
 from messaging.operations.replay import ledger, messages
 from messaging.operations.replay.ledger import ReplayError
 from messaging.operations.replay.messages import Fate
-
-if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Mapping
-
-    from messaging.admin.model import PartitionId, Record, Topic
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -51,25 +46,25 @@ class NewestRecords:
         in_order = sorted(last.items(), key=lambda item: item[1].timestamp)
         self._newest = {key: version for (key, _), version in in_order}
 
-    def fate(self, letter: Record) -> Fate:
-        """What happens to a letter; one that goes becomes its key's newest record."""
-        if letter.key is None:
+    def fate(self, dead_letter: Record) -> Fate:
+        """Decide on a dead letter. If it is replayed, it becomes its key's newest record."""
+        if dead_letter.key is None:
             return Fate.NO_KEY
-        newest, own = self._newest.get(letter.key), _version(letter)
+        newest, own = self._newest.get(dead_letter.key), _version(dead_letter)
         if newest is None:
-            # Kafka removes a tombstone after some time, and the letter would bring the key back.
-            return Fate.REPLAYED if letter.value is None else Fate.DELETED
+            # Kafka removes a tombstone after some time, and the dead letter would bring the key back.
+            return Fate.REPLAYED if dead_letter.value is None else Fate.DELETED
         # Offsets alone do not identify the original: a restore changes them.
-        is_at_source = messages.header(letter, "dlq.source.offset") == b"%d" % newest.offset
+        is_at_source = messages.header(dead_letter, "dlq.source.offset") == b"%d" % newest.offset
         if newest.value != own.value or not (newest.headers == own.headers or is_at_source):
             return Fate.OUTDATED
         if newest.replays > own.replays:
             return Fate.REPLAYED_WITH_OTHER
-        self._newest[letter.key] = replace(newest, replays=own.replays + 1)
+        self._newest[dead_letter.key] = replace(newest, replays=own.replays + 1)
         return Fate.REPLAYED
 
     def partition(self, key: bytes | None) -> int | None:
-        """The partition of a key's newest record."""
+        """Return the partition of a key's newest record."""
         return self._newest[key].partition if key in self._newest else None
 
 
@@ -90,15 +85,15 @@ class CompactedStream:
         if keys:
             self.catch_up()
 
-    def fate(self, letter: Record) -> Fate:
-        """What happens to a letter, unless its key is written before the replay is committed."""
-        fate = self._newest.fate(letter)
-        return Fate.UNDECIDED if letter.key in self.written and fate is not Fate.OUTDATED else fate
+    def fate(self, dead_letter: Record) -> Fate:
+        """Return what happens to a dead letter, unless its key is written before the replay is committed."""
+        fate = self._newest.fate(dead_letter)
+        return Fate.UNDECIDED if dead_letter.key in self.written and fate is not Fate.OUTDATED else fate
 
-    def message(self, letter: Record) -> dict[str, Any]:
-        """The message for a letter: for all groups, and in the partition where its key is."""
-        message = messages.message(letter, len(self._stream.partitions))
-        if (partition := self._newest.partition(letter.key)) is not None:
+    def message(self, dead_letter: Record) -> dict[str, Any]:
+        """Return the message for a dead letter: for all groups, and in the partition where its key is."""
+        message = messages.message(dead_letter, len(self._stream.partitions))
+        if (partition := self._newest.partition(dead_letter.key)) is not None:
             message["partition"] = partition
         return message | {"on_delivery": self._delivered}
 
@@ -125,7 +120,7 @@ class CompactedStream:
 
 
 def _is_for_one_group(record: Record) -> bool:
-    """Whether the clients of all groups but one skip a record."""
+    """Return whether the clients of all groups but one skip a record."""
     is_here = messages.header(record, "dlq.source.topic") in (None, record.topic.encode())
     return (
         is_here

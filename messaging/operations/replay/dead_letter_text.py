@@ -1,4 +1,4 @@
-"""A dead letter as a person reads it: why it was given up, where it comes from, what is in it. Pure."""
+"""Formats a dead letter for a terminal: its error, source and content. Pure."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -8,31 +8,31 @@ from messaging.admin.record import name_of
 from messaging.operations import consume
 
 MOST_CHARACTERS = 2_000
-"""Of each part: `-o json` has all of it."""
+"""The limit for each key, value and header; `-o json` has none."""
 _WIDTH = 9
 
 
-def text_of(letter: Mapping[str, Any]) -> str:
-    """Several lines for the document of a record in a dead letter queue."""
-    headers = {header["name"]: consume.text_of(header, "value") for header in letter.get("headers", ())}
+def text_of(dead_letter: Mapping[str, Any]) -> str:
+    """Format a decoded dead letter on several lines."""
+    headers = {header["name"]: consume.text_of(header, "value") for header in dead_letter.get("headers", ())}
     ours = {name: headers.pop(name) for name in list(headers) if name.startswith("dlq.")}
     reasons = (ours.pop("dlq.error.class", ""), ours.pop("dlq.error.message", ""))
-    key = {**letter, "key": name_of(letter["key"])} if "key" in letter else letter
+    key = {**dead_letter, "key": name_of(dead_letter["key"])} if "key" in dead_letter else dead_letter
     rows = [
         ("error", ": ".join(filter(None, reasons))),
         ("from", _source(ours)),
         *((name.removeprefix("dlq."), value) for name, value in ours.items()),
         ("key", consume.text_of(key, "key")),
-        ("value", consume.text_of(letter, "value") or "(empty)"),
-        ("problem", letter.get("valueProblem", "")),
+        ("value", consume.text_of(dead_letter, "value") or "(empty)"),
+        ("problem", dead_letter.get("valueProblem", "")),
         *headers.items(),
     ]
-    position = f"{letter['partition']}:{letter['offset']}  {letter['timestamp'] or '-'}"
+    position = f"{dead_letter['partition']}:{dead_letter['offset']}  {dead_letter['timestamp'] or '-'}"
     return "\n".join([position, *(f"  {name:{_WIDTH}} {_shown(text)}" for name, text in rows if text)])
 
 
 def _source(headers: dict[str, str]) -> str:
-    """Where a letter was before, taken out of its headers."""
+    """Remove the headers about the original message, and format them."""
     topic, partition, offset, time = (
         headers.pop(f"dlq.source.{name}", "") for name in ("topic", "partition", "offset", "timestamp")
     )
@@ -42,7 +42,7 @@ def _source(headers: dict[str, str]) -> str:
 
 
 def _shown(text: str) -> str:
-    """Text that does nothing to a terminal, with its lines below each other."""
+    """Shorten a text, escape its control characters, and indent its lines."""
     cut = text[:MOST_CHARACTERS]
     safe = "".join(
         char if char.isprintable() or char == "\n" else char.encode("unicode_escape").decode() for char in cut

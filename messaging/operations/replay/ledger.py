@@ -1,17 +1,16 @@
 """Which dead letters of a queue were replayed.
 
-A compacted topic has one record for each partition of a queue: all letters before its ``first`` were
+A compacted topic has one record for each partition of a queue: all messages before its ``first`` were
 replayed, and its ``note`` has the state of those after it. The record names the queue's topic id, because a
 queue that is deleted and created again starts anew. Earlier releases kept this as committed offsets of a
 consumer group, which Kafka deletes after a week; they count where a queue has no record yet.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import zlib
-from typing import TYPE_CHECKING, Any
+from collections.abc import Callable, Iterable, Mapping
+from typing import Any
 
 from confluent_kafka import (
     Consumer,
@@ -23,21 +22,16 @@ from confluent_kafka import (
 )
 from confluent_kafka.admin import AdminClient, NewTopic, OffsetSpec
 
-from messaging.admin.cluster import error_text
+from messaging.admin.cluster import KafkaReader, error_text
+from messaging.admin.model import PartitionId, Topic
 from messaging.admin.scan import scan
 from messaging.admin.timed_reads import Deadline
 from messaging.errors import MessagingError
 from messaging.waiting import until
 
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Mapping
-
-    from messaging.admin.cluster import KafkaReader
-    from messaging.admin.model import PartitionId, Topic
-
 TOPIC = "_messaging-replays"
 LARGEST_RECORD = 8 * 1024 * 1024
-"""Bytes, the most that MSK Serverless allows. Ten million letters, half of them replayed, take under 2 MB."""
+"""Bytes, the most that MSK Serverless allows. Ten million messages, half replayed, take under 2 MB."""
 _SECONDS = 20.0
 _STABLE_SECONDS = 90.0
 """Longer than the timeout of a transaction that a killed replay left open."""
@@ -47,39 +41,39 @@ _REFUSED_SETTING = (KafkaError.INVALID_CONFIG, KafkaError.POLICY_VIOLATION, Kafk
 
 
 class ReplayError(MessagingError):
-    """A replay failed; letters that were acknowledged are recorded."""
+    """A replay failed; dead letters that were acknowledged are recorded."""
 
 
 class Ledger:
-    """Which letters of one partition were replayed."""
+    """Which dead letters of one partition were replayed."""
 
     def __init__(self, first: int, note: str = "") -> None:
-        """All before `first` were replayed; the note has a byte for each letter after it, 1 if replayed."""
+        """All before `first` were replayed; the note has a byte for each message after it, 1 if replayed."""
         marks = zlib.decompress(base64.b64decode(note)) if note else b""
         self._next = first + len(marks)
         self._left = {first + partition for partition, done in enumerate(marks) if not done}
 
     @property
     def first(self) -> int:
-        """All letters before this offset were replayed."""
+        """All dead letters before this offset were replayed."""
         return min(self._left, default=self._next)
 
     def was_replayed(self, offset: int) -> bool:
-        """Whether a letter was replayed."""
+        """Return whether a dead letter was replayed."""
         return offset < self._next and offset not in self._left
 
     def mark(self, offset: int, *, done: bool) -> None:
-        """Records the state of a letter; offsets without a letter need none."""
+        """Records the state of a dead letter; offsets without a dead letter need none."""
         (self._left.discard if done else self._left.add)(offset)
         self._next = max(self._next, offset + 1)
 
     def start(self, offset: int) -> None:
-        """Drops the letters before the partition's first offset, which retention deleted."""
+        """Drops the dead letters before the partition's first offset, which retention deleted."""
         self._left = {left for left in self._left if left >= offset}
         self._next = max(self._next, offset)
 
     def summary(self) -> tuple[int, str]:
-        """The ledger as `first` and `note`."""
+        """Return the ledger as `first` and `note`."""
         first = self.first
         if not self._left:
             return first, ""
@@ -103,21 +97,21 @@ class QueueLedger:
         return {partition: ledger.first for partition, ledger in self.partitions.items()}
 
     def record(self, partition: PartitionId) -> dict[str, Any]:
-        """The record for one partition."""
+        """Return the record for one partition."""
         first, note = self.partitions[partition].summary()
         content = {"queueId": self._queue_id, "first": first, "note": note}
         return {"key": _key(partition), "value": json.dumps(content).encode()}
 
 
 def group_of(queue: str) -> str:
-    """The consumer group in which earlier releases recorded the replays of a queue."""
+    """Return the consumer group in which earlier releases recorded the replays of a queue."""
     return f"messaging-replay.{queue}"
 
 
 def read(
     cluster: KafkaReader, queue: str, starts: Mapping[PartitionId, int], progress: Callable[[str], None]
 ) -> QueueLedger:
-    """The ledger of a queue whose partitions begin at these offsets."""
+    """Return the ledger of a queue whose partitions begin at these offsets."""
     admin = AdminClient(cluster.client)
     try:
         (described,) = admin.describe_topics(TopicCollection([queue]), request_timeout=_SECONDS).values()
@@ -170,7 +164,7 @@ def create_topic(cluster: KafkaReader, queue: Topic) -> None:
 def ends(
     admin: AdminClient, partitions: Iterable[PartitionId], isolation: IsolationLevel
 ) -> dict[PartitionId, int]:
-    """The end offsets of partitions; for READ_COMMITTED, where the first open transaction begins."""
+    """Return the end offsets of partitions; for READ_COMMITTED, where the first open transaction begins."""
     query = {TopicPartition(*partition): OffsetSpec.latest() for partition in partitions}
     answers = admin.list_offsets(query, isolation_level=isolation, request_timeout=_SECONDS)
     return {(at.topic, at.partition): int(answer.result().offset) for at, answer in answers.items()}
@@ -184,7 +178,7 @@ def _key(partition_id: PartitionId) -> bytes:
 def _records(
     cluster: KafkaReader, admin: AdminClient, progress: Callable[[str], None]
 ) -> dict[bytes | None, dict[str, Any]]:
-    """The topic's latest records, by key."""
+    """Return the topic's latest records, by key."""
     if TOPIC not in cluster.metadata(Deadline(_SECONDS), fresh=True).topics:
         return {}
     partition = (TOPIC, 0)

@@ -36,18 +36,18 @@ class Fate(Enum):
 
 
 def header(record: Record, name: str) -> bytes | None:
-    """The value of the last header with this name."""
+    """Return the value of the last header with this name."""
     return dict(record.headers).get(name)
 
 
 def replays(record: Record) -> int:
-    """How often a message was replayed."""
+    """Return how often a message was replayed."""
     count = header(record, COUNT_HEADER) or b""
     return int(count) if count.isdigit() else 0
 
 
 def group_of(record: Record, readers: Collection[str]) -> str:
-    """The consumer group that gave a letter up, if it still reads the stream; only that one gets it again."""
+    """Return the consumer group that failed on a message, if it still reads the stream."""
     group = (header(record, "dlq.group") or b"").decode(errors="replace")
     return group if group in readers else ""
 
@@ -69,7 +69,7 @@ def message(record: Record, partitions: int, readers: Collection[str] = ()) -> d
 
 
 def needed_limit(message: Mapping[str, Any], limit: int) -> int:
-    """The `max.message.bytes` that a topic needs for a message: its present limit, or more.
+    """Return the `max.message.bytes` that a topic needs for a message: its present limit, or more.
 
     A replayed message has one header more than the original, and may be compressed differently.
     """
