@@ -25,10 +25,10 @@ _PLATFORM = "the-platform"
 
 
 class Users(pulumi.ComponentResource):
-    """Users and their rights. Kafka allows nothing else to anybody but the nodes."""
+    """The users of the stack's own cluster, with their ACLs. Kafka denies everything else."""
 
     service_acls: list[pulumi.Resource]
-    """The rules of the platform's own services, which wait for them."""
+    """The ACLs of the platform's own services, which depend on them."""
 
     def __init__(
         self,
@@ -39,11 +39,11 @@ class Users(pulumi.ComponentResource):
         own: Sequence[Rule],
         rules: Iterable[Rule],
     ) -> None:
-        """Declares them; ``own`` are the rules of the platform's services, ``rules`` those of all others."""
+        """Declares the users. ``own`` are the rules of the platform's services, ``rules`` all others."""
         super().__init__(tokens.USERS, name, None, pulumi.ResourceOptions(providers=[cluster.provider]))
         options = pulumi.ResourceOptions(parent=self, deleted_with=cluster.identity)
-        made = {rule: _acl(rule, f"User:{rule.user}", options) for rule in (*own, *rules)}
-        self.service_acls = [made[rule] for rule in own]
+        acls = {rule: _acl(rule, f"User:{rule.user}", options) for rule in (*own, *rules)}
+        self.service_acls = [acls[rule] for rule in own]
         for user, login in certificates.logins.items() if certificates.profile == SCRAM else ():
             kafka.UserScramCredential(
                 f"{user}-credential",
@@ -57,12 +57,12 @@ class Users(pulumi.ComponentResource):
 
 
 class Rights(pulumi.ComponentResource):
-    """What the catalogue allows services, as ACLs. `pulumi destroy` removes them."""
+    """The catalogue's access rules as ACLs in an existing cluster. `pulumi destroy` removes them."""
 
     def __init__(self, name: str, cluster: ExistingCluster, existing: Cluster, rules: Sequence[Rule]) -> None:
         super().__init__(tokens.RIGHTS, name, None, pulumi.ResourceOptions(parent=cluster))
         inside = pulumi.ResourceOptions(parent=self, provider=cluster.provider)
-        # Where a topic without rules is open, its first rule shuts out everybody else, this program, too.
+        # A topic's first ACL can lock out every client that has none, including this program.
         own = [
             _acl(replace(rule, user=_PLATFORM, operation="All"), existing.own_principal, inside)
             for rule in {(rule.kind, rule.name, rule.pattern): rule for rule in rules}.values()
@@ -74,9 +74,9 @@ class Rights(pulumi.ComponentResource):
 
 
 def _acl(rule: Rule, principal: str, options: pulumi.ResourceOptions) -> kafka.Acl:
-    """The rule for whom the cluster calls so."""
+    """Declares the ACL that grants a rule to a principal."""
     if rule.former_words:
-        # Under a new name it would be created, and then deleted with the old resource.
+        # Without the alias, Pulumi would create the ACL again and then delete it with the old resource.
         alias = pulumi.ResourceOptions(aliases=[pulumi.Alias(name=rule.former_words)])
         options = pulumi.ResourceOptions.merge(options, alias)
     return kafka.Acl(

@@ -1,7 +1,4 @@
-"""Certificates: everything with which containers and users of a platform prove who they are.
-
-Containers have theirs on a volume of each. There is nothing of it for a platform that is open to everybody.
-"""
+"""Certificates: the certificate authorities, certificates and passwords of a secured platform."""
 
 import base64
 from collections.abc import Iterable, Mapping, Sequence
@@ -26,57 +23,55 @@ from messaging.security import certificates, own_users
 from messaging.security.credentials import OWN_FILE, OWN_TRUST_FILE
 
 DAYS = 365
-"""Of what applications see and users show, which is renewed while brokers run."""
+"""Validity of the certificates that applications see or present. They are renewed while brokers run."""
 OWN_DAYS = 3650
-"""Of what the platform's containers and programs show each other. Its authority signs nothing else, and no
-container and no provider has to take up another one.
-"""
+"""Validity of the internal certificates, which are never renewed. Their authority signs nothing else."""
 ENDS_FILE = "certificates.prom"
-"""For Prometheus: when each of those ends that are renewed."""
-_REGISTRY_DOOR = ports.SCHEMA_REGISTRY + SECURE
+"""Prometheus metrics with the expiry time of each certificate that is renewed."""
+_REGISTRY_TLS_PORT = ports.SCHEMA_REGISTRY + SECURE
 
 
 class Certificates(pulumi.ComponentResource):
-    """Authorities, a certificate for each container, logins, and the volumes with containers' files."""
+    """The authorities, the logins, and a volume with keys and certificates for each container."""
 
     profile: str
     trust: pulumi.Output[str]
-    """Whom applications are to trust, as PEM."""
+    """The certificate authorities that applications must trust, as PEM."""
     own: Authority
-    """Signs what the platform's own programs show."""
+    """Signs the internal certificates."""
     operator: Certificate
-    """With which Pulumi gets in."""
+    """The client certificate with which Pulumi logs in."""
     logins: dict[str, pulumi.Output[dict[str, Any]]]
     password: pulumi.Output[str] | None = None
-    """The operator's, for pages in a browser; None where those ask nobody."""
+    """The operator's password for the web pages; None if they require no login."""
     files: list[pulumi.Resource]
-    """What every container waits for."""
+    """Every container depends on these."""
 
-    def __init__(self, name: str, planned: Platform, users: Iterable[str], hosts: DockerHosts) -> None:
+    def __init__(self, name: str, plan: Platform, users: Iterable[str], hosts: DockerHosts) -> None:
         """Declares the certificates of all containers, and a login for each of ``users``."""
         super().__init__(tokens.CERTIFICATES, name, None, hosts.options)
         self._providers = hosts.providers
-        self._planned, self._below, self.files = planned, pulumi.ResourceOptions(parent=self), []
-        self._security, self.profile = planned.settings.security, planned.settings.security.profile
-        self._ends: dict[str, pulumi.Output[str]] = {}
+        self._plan, self._child, self.files = plan, pulumi.ResourceOptions(parent=self), []
+        self._security, self.profile = plan.settings.security, plan.settings.security.profile
+        self._expiring: dict[str, pulumi.Output[str]] = {}
         self._signer, *others = (self._authority(authority) for authority in self._security.authorities)
-        self._trusted = pulumi.Output.concat(*(one.certificate for one in (self._signer, *others)))
+        self._trusted = pulumi.Output.concat(*(ca.certificate for ca in (self._signer, *others)))
         self.trust = pulumi.Output.from_input(self._security.given_trust or self._trusted)
         self.own = self._authority("own")
         self.operator = self._certificate("operator", own_users.NODE, (), self.own, OWN_DAYS)
         self.logins = {user: self._login(user) for user in users}
         if self._security.has_users:
-            self.password = Password("operator-password", {}, self._below).value
-        # Those that watch are last, and are told of all others.
-        for blueprint in planned.containers:
+            self.password = Password("operator-password", {}, self._child).value
+        # Monitoring comes last, so its metrics include the expiry of all other certificates.
+        for blueprint in plan.containers:
             if blueprint.user:
-                self._give(blueprint)
+                self._write_files(blueprint)
         self.register_outputs({})
 
     @property
     def exports(self) -> dict[str, Any]:
         """The outputs that a secured stack has in addition."""
-        plan = self._planned
+        plan = self._plan
         servers = ",".join(plan.topology.published(OPERATOR))
         logins = (
             {"logins": self.logins, "operatorPassword": self.password} if self._security.has_users else {}
@@ -85,8 +80,8 @@ class Certificates(pulumi.ComponentResource):
         return {**logins, "authorities": self.trust, "operators": operators}
 
     def _authority(self, name: str) -> Authority:
-        common_name = f"{self._planned.topology.network} {name}"
-        return Authority(f"{name}-authority", {"commonName": common_name}, self._below)
+        common_name = f"{self._plan.topology.network} {name}"
+        return Authority(f"{name}-authority", {"commonName": common_name}, self._child)
 
     def _certificate(
         self, name: str, common_name: str, names: Sequence[str], signer: Authority, days: int
@@ -98,101 +93,103 @@ class Certificates(pulumi.ComponentResource):
             "signerCertificate": signer.certificate,
             "signerKey": signer.key,
         }
-        made = Certificate(f"{name}-certificate", inputs, self._below)
+        issued = Certificate(f"{name}-certificate", inputs, self._child)
         if signer is self._signer:
-            self._ends[name] = made.certificate
-        return made
+            self._expiring[name] = issued.certificate
+        return issued
 
     def _login(self, user: str) -> pulumi.Output[dict[str, Any]]:
         if self._security.profile == MTLS:
-            made = self._certificate(f"{user}-user", user, (), self._signer, DAYS)
-            return pulumi.Output.secret({"certificate": made.certificate, "key": made.key})
-        said = self._security.users.get(user)
+            issued = self._certificate(f"{user}-user", user, (), self._signer, DAYS)
+            return pulumi.Output.secret({"certificate": issued.certificate, "key": issued.key})
+        configured = self._security.users.get(user)
         password: pulumi.Input[str] = (
-            said.password if said and said.password else Password(f"{user}-password", {}, self._below).value
+            configured.password
+            if configured and configured.password
+            else Password(f"{user}-password", {}, self._child).value
         )
         return pulumi.Output.secret({"username": user, "password": password})
 
-    def _give(self, blueprint: Blueprint) -> None:
-        """Makes a container's files; one after another, so that no two brokers take up new ones at once."""
-        name, planned, suffix = blueprint.name, self._planned, blueprint.host.suffix
-        node = next((broker for broker in planned.topology.brokers if broker.name == name), None)
-        # Where it can be seen which certificate a container shows to applications, if it does.
+    def _write_files(self, blueprint: Blueprint) -> None:
+        """Writes a container's secret files, after the previous one's: brokers reload one at a time."""
+        name, plan, suffix = blueprint.name, self._plan, blueprint.host.suffix
+        node = next((broker for broker in plan.topology.brokers if broker.name == name), None)
+        # The address at which applications see this container's certificate, if there is one.
         listener: dict[str, Any] | None = None
         if node:
             listener = {"host": node.advertised_host, "port": node.external_port + SECURE}
         elif blueprint.role == LOAD_BALANCER:
-            # All of its doors show the same.
-            listener = {"host": blueprint.host.address, "port": blueprint.ports[_REGISTRY_DOOR]}
+            # All of its TLS ports present the same certificate.
+            listener = {"host": blueprint.host.address, "port": blueprint.ports[_REGISTRY_TLS_PORT]}
         names = [name]
         if listener:
-            settings = planned.settings
-            # A node may move to each of several hosts.
+            settings = plan.settings
+            # A node can move to any of the hosts.
             hosts = [host.address for host in settings.hosts] if settings.other_hosts else []
             names += ["localhost", "127.0.0.1", *hosts, listener["host"]]
         names = list(dict.fromkeys(names))
         own = self._certificate(name, blueprint.user, tuple(names), self.own, OWN_DAYS)
         files: dict[str, pulumi.Input[str]] = {OWN_FILE: own.together, OWN_TRUST_FILE: self.own.certificate}
         if listener:
-            files |= {CLIENTS_FILE: self._shown(name), CLIENTS_TRUST_FILE: self._trusted}
+            files |= {CLIENTS_FILE: self._server_certificate(name), CLIENTS_TRUST_FILE: self._trusted}
         if blueprint.role == LOAD_BALANCER:
             operator = {"username": own_users.OPERATOR, "password": self.password}
             files |= {OPERATORS_FILE: _passwords([operator]), USERS_FILE: _passwords(self.logins.values())}
         if blueprint.role == MONITORING:
-            files[ENDS_FILE] = pulumi.Output.all(**self._ends).apply(certificates.ends)
-        kept = volume(
+            files[ENDS_FILE] = pulumi.Output.all(**self._expiring).apply(certificates.ends)
+        secrets = volume(
             f"{name}-secrets{suffix}",
             blueprint.secrets_volume,
-            planned.settings.owner,
+            plan.settings.owner,
             SECRETS,
             parent=self,
             provider=self._providers.get(blueprint.host.name),
         )
         inputs = {
             **blueprint.reference,
-            "volume": kept.name,
+            "volume": secrets.name,
             "image": blueprint.image,
             "files": files,
             "listener": listener,
             "broker": {"id": node.id, "port": node.external_port + OPERATOR} if node else None,
         }
-        options = pulumi.ResourceOptions(parent=self, depends_on=[kept, *self.files[-1:]])
+        options = pulumi.ResourceOptions(parent=self, depends_on=[secrets, *self.files[-1:]])
         self.files.append(SecretFiles(f"{name}-files{suffix}", inputs, options))
 
-    def _shown(self, name: str) -> pulumi.Output[str]:
-        """What applications see: the certificate that the stack names, or one that is made here."""
+    def _server_certificate(self, name: str) -> pulumi.Output[str]:
+        """Returns the certificate that applications see: the configured one, or a new one."""
         if given := self._security.given:
-            self._ends["given"] = pulumi.Output.secret(given)
-            return self._ends["given"]
-        # Bootstrap goes to any broker, by any way.
-        balancers = (one.name for one in self._planned.containers_of(LOAD_BALANCER))
-        names = tuple(dict.fromkeys((name, "localhost", "127.0.0.1", *_hosts(self._planned), *balancers)))
+            self._expiring["given"] = pulumi.Output.secret(given)
+            return self._expiring["given"]
+        # A client can bootstrap from any broker, through any of these names.
+        balancers = (balancer.name for balancer in self._plan.containers_of(LOAD_BALANCER))
+        names = tuple(dict.fromkeys((name, "localhost", "127.0.0.1", *_hosts(self._plan), *balancers)))
         return self._certificate(f"{name}-clients", own_users.NODE, names, self._signer, DAYS).together
 
 
 def _passwords(logins: Iterable[pulumi.Input[Mapping[str, Any]]]) -> pulumi.Output[str]:
-    """What clients send that log in like this; certificates need no list."""
+    """Returns the ``Authorization`` header of each login that has a password, one on each line."""
     return pulumi.Output.all(*logins).apply(
-        lambda found: "".join(
-            f"Basic {base64.b64encode('{username}:{password}'.format(**one).encode()).decode()}\n"
-            for one in found
-            if one.get("password")
+        lambda resolved: "".join(
+            f"Basic {base64.b64encode('{username}:{password}'.format(**login).encode()).decode()}\n"
+            for login in resolved
+            if login.get("password")
         )
     )
 
 
-def check_given_certificate(planned: Platform) -> None:
-    """Returns if applications will take what the platform is to show them; before that ends, it warns."""
-    security = planned.topology.security
+def check_given_certificate(plan: Platform) -> None:
+    """Raises if applications would reject the configured certificate. Warns if it expires soon."""
+    security = plan.topology.security
     if not security.given:
         return
-    if faults := list(certificates.faults(security.given, security.given_trust, _hosts(planned))):
+    if faults := list(certificates.faults(security.given, security.given_trust, _hosts(plan))):
         raise MessagingError(f"messaging:security.certificate {'; it '.join(faults)}")
-    if (left := certificates.days_left(security.given)) <= DUE_DAYS:
-        pulumi.warn(f"the certificate that messaging:security.certificate names ends in {left} days")
+    if (days := certificates.days_left(security.given)) <= DUE_DAYS:
+        pulumi.warn(f"the certificate in messaging:security.certificate expires in {days} days")
 
 
-def _hosts(planned: Platform) -> tuple[str, ...]:
-    """How applications beyond the Docker network call the brokers."""
-    hosts = (broker.advertised_host for broker in planned.topology.brokers)
-    return tuple(dict.fromkeys((*(host.address for host in planned.settings.hosts), *hosts)))
+def _hosts(plan: Platform) -> tuple[str, ...]:
+    """Returns the brokers' host names outside the Docker network."""
+    hosts = (broker.advertised_host for broker in plan.topology.brokers)
+    return tuple(dict.fromkeys((*(host.address for host in plan.settings.hosts), *hosts)))

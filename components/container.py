@@ -1,7 +1,7 @@
-"""Turns a blueprint into a container, the same way for every role, and makes the volumes.
+"""Declares containers and volumes, in the same way for every component.
 
-What a container is given is decided in :mod:`components.plan.blueprint` alone: an argument that is added here
-is in no fingerprint, and no gate would see that it replaces the container.
+:mod:`components.plan.blueprint` decides all of a container's arguments. An argument added here would be
+missing from the fingerprint, so no gate would notice that it replaces the container.
 """
 
 from collections.abc import Mapping, Sequence
@@ -19,13 +19,13 @@ from messaging.naming import DATA, Owner
 
 @dataclass(frozen=True, slots=True)
 class ServiceArgs:
-    """What a component is given that runs a service."""
+    """The arguments of a component that runs a service."""
 
     service: Service
     settings: Settings
     depends_on: Sequence[pulumi.Resource]
     providers: Mapping[str, docker.Provider] = field(default_factory=dict)
-    """Who makes the containers of each host, by its name; the component's own for those of others."""
+    """The Docker provider of each host, by host name. Other hosts use the component's provider."""
 
     def container(
         self,
@@ -36,7 +36,7 @@ class ServiceArgs:
         data: str = "",
         depends_on: Sequence[pulumi.Resource] | None = None,
     ) -> docker.Container:
-        """One of its containers, on its host. It waits for what the service does, unless told otherwise."""
+        """Declares one of the service's containers. ``depends_on`` defaults to the service's."""
         return container(
             logical_name,
             blueprint,
@@ -55,7 +55,7 @@ class ServiceArgs:
 
     @property
     def url(self) -> str:
-        """Where people find its page."""
+        """The URL of the service's web page."""
         return self.service.pages[0].url(self.settings)
 
 
@@ -79,14 +79,14 @@ def container(
     protect: bool | None = None,
     provider: docker.Provider | None = None,
 ) -> docker.Container:
-    """The container of a blueprint. Order comes from ``depends_on`` alone.
+    """Declares the container of a blueprint, and its data volume. Only ``depends_on`` orders it.
 
-    ``data`` is the logical name of its volume, where that is not its own, and ``protect`` keeps the volume.
+    ``data`` overrides the volume's logical name. ``protect`` keeps Pulumi from deleting the volume.
     """
     host = blueprint.host
-    given = arguments(blueprint, owner)
+    inputs = arguments(blueprint, owner)
     for path, text in blueprint.secret_files.items():
-        given.setdefault("uploads", []).append({"file": path, "content": pulumi.Output.secret(text)})
+        inputs.setdefault("uploads", []).append({"file": path, "content": pulumi.Output.secret(text)})
     if blueprint.data_volume:
         data = f"{data or f'{logical_name}-data'}{host.suffix}"
         holder, opts = parent, pulumi.ResourceOptions(protect=protect)
@@ -98,9 +98,9 @@ def container(
         depends_on = [*depends_on, disk]
     return docker.Container(
         logical_name,
-        **given,
-        # In no fingerprint, because it replaces nothing. Without it, the official plugin forgets the ports of
-        # a container that is stopped during a refresh, and replaces it later.
+        **inputs,
+        # Not in the fingerprint, because it replaces nothing. Without it, the official plugin forgets the
+        # ports of a container that is stopped during a refresh, and replaces it later.
         must_run=False,
         opts=pulumi.ResourceOptions(
             parent=parent,
@@ -108,7 +108,7 @@ def container(
             depends_on=depends_on,
             # The provider changes these in its state and leaves the running container as it was.
             replace_on_changes=["healthcheck", "init", "tmpfs"],
-            # The plugins read back different words for the same one, Docker's default.
+            # The plugins report Docker's default under different names.
             ignore_changes=["networkMode"],
             delete_before_replace=True,
         ),
@@ -125,7 +125,7 @@ def volume(
     provider: docker.Provider | None = None,
     opts: pulumi.ResourceOptions | None = None,
 ) -> docker.Volume:
-    """A named volume. It is replaced by deleting it first: no other label is worth the data."""
+    """Declares a named volume. Changes of its labels are ignored, because they would delete the data."""
     options = pulumi.ResourceOptions(parent=parent, provider=provider, ignore_changes=["labels"])
     labels = label_list(owner.labels(role))
     return docker.Volume(
@@ -134,9 +134,9 @@ def volume(
 
 
 class RetainedVolume(pulumi.ComponentResource):
-    """A volume that its engine keeps when the stack lets go of it, as of a node that moves to another host.
+    """Holds a volume that stays on its host when the stack drops it, as when a node moves.
 
-    `messaging reclaim --volumes` removes it. A protected one would keep the node from moving.
+    `messaging reclaim --volumes` removes it. A protected volume would keep the node from moving.
     """
 
     def __init__(self, name: str, parent: pulumi.Resource) -> None:

@@ -1,4 +1,4 @@
-"""The Docker hosts of a platform, each ready to run its share of the containers."""
+"""DockerHosts: the Docker engines of a platform, with their preflight checks, providers and networks."""
 
 from __future__ import annotations
 
@@ -39,22 +39,22 @@ class DockerHost(pulumi.ComponentResource):
     """A Docker engine that is ready to run this stack's containers."""
 
     provider: docker.Provider
-    """For everything on this host. It waits for the preflight check, and so does everything that uses it."""
+    """Creates everything on this host, after the preflight check."""
     ready: list[pulumi.Resource]
-    """What every container of this host waits for."""
+    """Every container on this host depends on these."""
     preflight: Preflight
     network: docker.Network
     names: NodeNames | None = None
     """None for a platform on a single host."""
 
     def __init__(
-        self, name: str, planned: Platform, host: Host, depends_on: Sequence[pulumi.Resource] = ()
+        self, name: str, plan: Platform, host: Host, depends_on: Sequence[pulumi.Resource] = ()
     ) -> None:
         tolerant = pulumi.ResourceOptions(transformations=absent_engine.transformations(host.engine))
         super().__init__(tokens.DOCKER_HOST, name, None, tolerant)
-        settings = planned.settings
+        settings = plan.settings
         waiting = pulumi.ResourceOptions(parent=self, depends_on=depends_on)
-        self.preflight = preflight = Preflight(f"{name}-preflight", _preflight(planned, host), waiting)
+        self.preflight = preflight = Preflight(f"{name}-preflight", _preflight_inputs(plan, host), waiting)
         with _without_docker_host():
             self.provider = docker.Provider(
                 f"{name}-provider",
@@ -64,41 +64,43 @@ class DockerHost(pulumi.ComponentResource):
             )
         self.network = network = docker.Network(
             f"{name}-network",
-            name=planned.topology.network,
+            name=plan.topology.network,
             driver="bridge",
             labels=label_list(settings.owner.labels(NETWORK)),
-            # Every container would lose its peers with it.
+            # Without the network, no container reaches another.
             opts=pulumi.ResourceOptions(
                 parent=self, provider=self.provider, protect=settings.level.protect_data
             ),
         )
         self.ready = [network]
-        if settings.spread != PLAIN and planned.nodes:
-            self.names = NodeNames(f"{name}-node-names", planned, host, self)
+        if settings.spread != PLAIN and plan.nodes:
+            self.names = NodeNames(f"{name}-node-names", plan, host, self)
             self.ready.append(self.names.written)
-        self.register_outputs({"networkName": planned.topology.network})
+        self.register_outputs({"networkName": plan.topology.network})
 
 
 class NodeNames(pulumi.ComponentResource):
-    """Where a host's Kafka nodes find those of other hosts."""
+    """The hosts files in which this host's Kafka nodes look up the nodes on other hosts."""
 
     written: HostNames
-    """With all hosts of each node, for nodes that are yet to move."""
+    """The files with every host's address for each node, so that nodes can still move."""
 
-    def __init__(self, name: str, planned: Platform, host: Host, parent: DockerHost) -> None:
+    def __init__(self, name: str, plan: Platform, host: Host, parent: DockerHost) -> None:
         super().__init__(tokens.NODE_NAMES, name, None, pulumi.ResourceOptions(parent=parent))
-        cluster, settings = planned.topology, planned.settings
-        called = hosts_file.volume(cluster)
-        kept = volume(f"{name}-volume", called, settings.owner, NAMES, parent=self, provider=parent.provider)
+        cluster, settings = plan.topology, plan.settings
+        volume_name = hosts_file.volume(cluster)
+        files_volume = volume(
+            f"{name}-volume", volume_name, settings.owner, NAMES, parent=self, provider=parent.provider
+        )
         self._name = name
-        self._inputs = {"dockerHost": host.engine, "volume": called, "image": settings.images.kafka}
+        self._inputs = {"dockerHost": host.engine, "volume": volume_name, "image": settings.images.kafka}
         files = {"files": hosts_file.files(cluster, settings.hosts)}
-        options = pulumi.ResourceOptions(parent=self, depends_on=[kept])
+        options = pulumi.ResourceOptions(parent=self, depends_on=[files_volume])
         self.written = HostNames(name, self._inputs | files, options)
         self.register_outputs({})
 
     def pin(self, cluster: Topology, ready: pulumi.Resource) -> None:
-        """Leaves only the host on which each node is, once all of them have moved."""
+        """Rewrites the files with only each node's own host, once ``ready`` exists."""
         options = pulumi.ResourceOptions(parent=self, depends_on=[self.written, ready])
         HostNames(f"{self._name}-settled", self._inputs | {"files": hosts_file.files(cluster)}, options)
 
@@ -115,21 +117,21 @@ def _without_docker_host() -> Iterator[None]:
 
 
 async def _all_but_guards() -> list[pulumi.Resource]:
-    """The stack's resources. A coroutine begins only when the program has declared all of them."""
+    """Returns the stack's resources. As a coroutine, it runs after the program has declared them all."""
     return [resource for resource in sdk_tuning.declared if not isinstance(resource, EngineGuard)]
 
 
-def _preflight(planned: Platform, host: Host) -> dict[str, Any]:
-    """What the check of a host is given: of the first one, that of the others, too."""
-    settings = planned.settings
+def _preflight_inputs(plan: Platform, host: Host) -> dict[str, Any]:
+    """Returns the inputs of a host's preflight check. The first host's check covers all hosts."""
+    settings = plan.settings
     if host.name != settings.host.name:
-        return claim(planned, host) | {CHECKED_WITH: settings.host.name}
-    probe = settings.images.kafka if planned.nodes else ""
+        return claim(plan, host) | {CHECKED_WITH: settings.host.name}
+    probe = settings.images.kafka if plan.nodes else ""
     first, *others = (
-        claim(planned, one) | {"images": images(planned, one), "probe": probe} for one in settings.hosts
+        claim(plan, other) | {"images": images(plan, other), "probe": probe} for other in settings.hosts
     )
-    unkept = {PREVIEWING: pulumi.runtime.is_dry_run(), FROM_SITE: dict(settings.from_site)}
-    return first | ({"others": others} if others else {}) | unkept
+    this_run = {PREVIEWING: pulumi.runtime.is_dry_run(), FROM_SITE: dict(settings.from_site)}
+    return first | ({"others": others} if others else {}) | this_run
 
 
 class DockerHosts:
@@ -142,17 +144,17 @@ class DockerHosts:
     options: pulumi.ResourceOptions
     """Gives a component the first host's provider as its default."""
 
-    def __init__(self, name: str, planned: Platform) -> None:
-        """Declares them; the first is called as the only one is."""
-        self._plan, settings = planned, planned.settings
+    def __init__(self, name: str, plan: Platform) -> None:
+        """Declares the hosts. The first one's names have no suffix, as on a single host."""
+        self._plan, settings = plan, plan.settings
         self._hosts: dict[str, DockerHost] = {}
-        # The first host's preflight checks all of them, with an image that must be there.
+        # The first host's preflight checks all hosts, and needs an image on each of them.
         before: list[pulumi.Resource] = [
             HostImages(
                 f"{name}{host.suffix}-images",
                 {
                     "dockerHost": host.engine,
-                    "images": images(planned, host),
+                    "images": images(plan, host),
                     PREVIEWING: pulumi.runtime.is_dry_run(),
                 },
                 pulumi.ResourceOptions(),
@@ -161,8 +163,8 @@ class DockerHosts:
             if settings.images.source == LOCAL and is_elsewhere(host.engine)
         ]
         for host in settings.hosts:
-            self._hosts[host.name] = made = DockerHost(f"{name}{host.suffix}", planned, host, before)
-            before = [made.preflight]
+            self._hosts[host.name] = docker_host = DockerHost(f"{name}{host.suffix}", plan, host, before)
+            before = [docker_host.preflight]
         self.ready = [resource for host in self._hosts.values() for resource in host.ready]
         self.providers = {name: host.provider for name, host in self._hosts.items()}
         self.options = pulumi.ResourceOptions(providers=[self.providers[settings.host.name]])

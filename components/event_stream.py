@@ -1,4 +1,4 @@
-"""EventStream: a stream or a plain topic. StreamCatalogue: all of them, checked before all else."""
+"""EventStream: a topic with its dead letter queues and schemas. StreamCatalogue checks all streams first."""
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
@@ -22,46 +22,47 @@ from messaging.streams.dead_letters import DeadLetterClass
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Target:
-    """Where topics and schemas go."""
+    """The cluster and the Schema Registry in which streams are created."""
 
     provider: kafka.Provider
     registry: RegistryAccess
     identity: pulumi.Resource | None
-    """When it is deleted, nobody asks the cluster to delete what is in it: the data went with the containers,
-    or the cluster is somebody else's and keeps it. None: each topic is deleted by itself."""
+    """When this is deleted, topics and schemas only leave the state: their data went with the containers, or
+    stays in a cluster that somebody else runs. With None, each topic is deleted by itself.
+    """
     depends_on: Sequence[pulumi.Resource]
-    """What schemas wait for."""
+    """Schemas depend on these."""
     protect_data: bool
     adopted: Collection[str] = ()
-    """Topics that exist already: the first update takes them over, and shows what it changes."""
+    """Existing topics. The first update imports them and shows what it changes."""
     without: Collection[str] = ()
-    """Settings of topics that the cluster decides alone, whatever it shows."""
+    """Topic settings that the cluster controls. Their changes are ignored."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class EventStreamArgs:
-    """What there is to make, and where."""
+    """The arguments of an :class:`EventStream`."""
 
     stream: model.Stream
     topics: Sequence[model.Topic]
     target: Target
     depends_on: Sequence[pulumi.Resource] = ()
-    """What its schemas wait for, beside what all of the target's do."""
+    """The stream's schemas depend on these, in addition to the target's."""
     cluster: KafkaCluster | None = None
-    """The cluster, if it was not told of the stream's topics: they are checked beside the stream then."""
+    """Set it if the cluster's arguments lack these topics. The stream then checks them itself."""
 
 
 class EventStream(pulumi.ComponentResource):
-    """A stream of events that one team owns. It is given a Kafka provider that waits for the cluster.
+    """A stream of events that one team owns. Pass it a Kafka provider that waits for the cluster.
 
-    Plain topics are streams without queues and schemas: one that gets a schema later is the same resource.
+    A plain topic is a stream without queues and schemas, so adding a schema later replaces nothing.
     """
 
     def __init__(self, name: str, args: EventStreamArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        about: dict[str, Any] = {"owner": args.stream.owner, "purpose": args.stream.purpose}
+        summary: dict[str, Any] = {"owner": args.stream.owner, "purpose": args.stream.purpose}
         if has_fewer_queues(args.stream):
-            about["queues"] = queue_classes(args.stream)
-        super().__init__(tokens.EVENT_STREAM, name, about, opts)
+            summary["queues"] = queue_classes(args.stream)
+        super().__init__(tokens.EVENT_STREAM, name, summary, opts)
         target = args.target
         checks = []
         if args.cluster:
@@ -69,10 +70,10 @@ class EventStream(pulumi.ComponentResource):
                 "partitions": {topic.name: topic.partitions for topic in args.topics},
                 PREVIEWING: pulumi.runtime.is_dry_run(),
             }
-            own = pulumi.ResourceOptions(
+            after_cluster = pulumi.ResourceOptions(
                 parent=self, depends_on=[args.cluster.ready], deleted_with=target.identity
             )
-            checks.append(TopicCheck(f"{name}-check", inputs, own))
+            checks.append(TopicCheck(f"{name}-check", inputs, after_cluster))
         topics = [
             kafka.Topic(
                 f"{topic.name}-topic",
@@ -97,13 +98,13 @@ class EventStream(pulumi.ComponentResource):
                 entity_name=quota.client,
                 entity_type="client-id",
                 config=dict(quota.config),
-                # Changed in place, Kafka's provider erases it.
+                # The Kafka provider erases a quota that it updates in place.
                 opts=pulumi.ResourceOptions(
                     parent=self, deleted_with=target.identity, delete_before_replace=True
                 ),
             )
-        # A subject may wait for its registry, and an engine does only so many things at once: those that wait
-        # must not keep the topics from being made.
+        # Subjects come after the topics. The engine runs a limited number of operations at once, and subjects
+        # that wait for the registry would block the topics.
         options = pulumi.ResourceOptions(
             parent=self,
             deleted_with=target.identity,
@@ -114,15 +115,15 @@ class EventStream(pulumi.ComponentResource):
             inputs = target.registry.to_inputs() | wanted_inputs(subject)
             Subject(f"{subject.name}-subject", inputs, options)
         outputs = {"topics": [topic.name for topic in args.topics]}
-        # Policies about the whole stack are given outputs.
-        self.register_outputs(outputs | ({"queues": about["queues"]} if "queues" in about else {}))
+        # Stack policies see outputs, not inputs.
+        self.register_outputs(outputs | ({"queues": summary["queues"]} if "queues" in summary else {}))
 
 
 class SharedTypes(pulumi.ComponentResource):
     """The types that several schemas share."""
 
     registered: list[pulumi.Resource]
-    """What a schema that references any of them depends on."""
+    """A schema that references a shared type depends on these."""
 
     def __init__(self, name: str, types: Sequence[DeclaredSubject], target: Target) -> None:
         super().__init__(tokens.SHARED_TYPES, name)
@@ -141,10 +142,10 @@ class SharedTypes(pulumi.ComponentResource):
 
 
 class StreamCatalogue(pulumi.ComponentResource):
-    """The streams that there are, and the consent to remove others."""
+    """The list of streams, and of those whose deletion is confirmed."""
 
     checked: CatalogueCheck
-    """Whatever touches the cluster depends on it."""
+    """Every resource that changes the cluster depends on this."""
 
     def __init__(
         self, name: str, catalogue: model.Catalogue, registry: RegistryAccess, *, is_external: bool = False
@@ -158,26 +159,26 @@ class StreamCatalogue(pulumi.ComponentResource):
         }
         if is_external:
             inputs[REGISTRY_MUST_ANSWER] = True
-        if queues := {one.name: queue_classes(one) for one in catalogue.entries if has_fewer_queues(one)}:
-            inputs["queues"] = queues
+        if fewer := [entry for entry in catalogue.entries if has_fewer_queues(entry)]:
+            inputs["queues"] = {entry.name: queue_classes(entry) for entry in fewer}
         self.checked = CatalogueCheck(f"{name}-check", inputs, pulumi.ResourceOptions(parent=self))
         self.register_outputs({"streams": streams})
 
 
 def has_fewer_queues(stream: model.Stream) -> bool:
-    """Whether the state must say which dead letter queues a stream has; most have all."""
+    """Returns whether a stream lacks a dead letter queue. Only then does the state list its queues."""
     return len(stream.queues) < len(DeadLetterClass)
 
 
 def queue_classes(stream: model.Stream) -> list[str]:
-    """The classes of errors that have a queue, as the state has them."""
+    """Returns the error classes that have a dead letter queue."""
     return [str(error_class) for error_class in stream.queues]
 
 
 def make_streams(
     catalogue: model.Catalogue, topics: Mapping[str, Sequence[model.Topic]], target: Target
 ) -> None:
-    """Makes the shared types and then each stream and plain topic, as components of the stack."""
+    """Declares the shared types, and then each stream and plain topic."""
     types = SharedTypes("types", catalogue.types, target).registered if catalogue.types else []
     options = pulumi.ResourceOptions(providers=[target.provider])
     for stream in catalogue.entries:

@@ -14,14 +14,14 @@ from messaging.security.credentials import PasswordAccount
 from messaging.streams.model import Catalogue, Topic
 
 _MECHANISMS = {"PLAIN": "plain", "SCRAM-SHA-256": "scram-sha256", "SCRAM-SHA-512": "scram-sha512"}
-"""The Kafka provider's names of logins, by SASL's."""
+"""The Kafka provider's name for each SASL mechanism."""
 
 
 class ExistingCluster(pulumi.ComponentResource):
-    """What streams need of a cluster: which one it is, and a provider that logs in there."""
+    """The cluster's identity, and a Kafka provider that logs in to it."""
 
     identity: ExistingIdentity
-    """Whatever the stack has in the cluster is ``deleted_with`` it, and so stays there."""
+    """The stack's topics and schemas are ``deleted_with`` it, so `pulumi destroy` leaves them."""
     provider: kafka.Provider
 
     def __init__(
@@ -35,15 +35,15 @@ class ExistingCluster(pulumi.ComponentResource):
             "mustBeNamed": plan.settings.level.durable,
             "adopted": list(cluster.adopted),
             "without": list(cluster.without),
-            "topics": {topic.name: _inputs(topic) for topic in plan.topics},
+            "topics": {topic.name: _topic_inputs(topic) for topic in plan.topics},
             "overruled": {
                 entry.name: values for entry in entries if (values := entry.overruled(environment))
             },
             "quotas": sorted(quota.client for entry in entries for quota in entry.quotas),
             "login": pulumi.Output.secret(login_inputs(cluster.credentials)),
         }
-        own = pulumi.ResourceOptions(parent=self, depends_on=[after])
-        self.identity = ExistingIdentity(f"{name}-identity", inputs, own)
+        options = pulumi.ResourceOptions(parent=self, depends_on=[after])
+        self.identity = ExistingIdentity(f"{name}-identity", inputs, options)
         self.provider = kafka.Provider(
             f"{name}-provider",
             bootstrap_servers=cluster.brokers.split(","),
@@ -53,7 +53,7 @@ class ExistingCluster(pulumi.ComponentResource):
         self.register_outputs({"bootstrapServers": cluster.brokers})
 
 
-def _inputs(topic: Topic) -> Mapping[str, object]:
+def _topic_inputs(topic: Topic) -> Mapping[str, object]:
     return {
         "partitions": topic.partitions,
         "replicationFactor": topic.replication_factor,
@@ -62,22 +62,22 @@ def _inputs(topic: Topic) -> Mapping[str, object]:
 
 
 def _login(cluster: Cluster) -> dict[str, pulumi.Input[str] | pulumi.Input[bool]]:
-    """How the Kafka provider logs in."""
+    """Returns the Kafka provider's TLS and SASL arguments."""
     login = cluster.credentials
     if login is None:
         return {"tls_enabled": False}
-    found: dict[str, pulumi.Input[str] | pulumi.Input[bool]] = {"tls_enabled": login.is_encrypted}
+    arguments: dict[str, pulumi.Input[str] | pulumi.Input[bool]] = {"tls_enabled": login.is_encrypted}
     if login.trust:
-        found["ca_cert"] = login.trust
+        arguments["ca_cert"] = login.trust
     if login.pair:
         key, begin, certificate = login.pair.partition("-----BEGIN CERTIFICATE-----")
-        found |= {"client_cert": begin + certificate, "client_key": pulumi.Output.secret(key)}
+        arguments |= {"client_cert": begin + certificate, "client_key": pulumi.Output.secret(key)}
     if isinstance(account := login.account, PasswordAccount):
-        found |= {
+        arguments |= {
             "sasl_mechanism": _MECHANISMS[account.mechanism],
             "sasl_username": account.user,
             "sasl_password": pulumi.Output.secret(account.password),
         }
     elif account:
-        found |= {"sasl_mechanism": "aws-iam", "sasl_aws_region": aws.region_of(cluster.brokers)}
-    return found
+        arguments |= {"sasl_mechanism": "aws-iam", "sasl_aws_region": aws.region_of(cluster.brokers)}
+    return arguments

@@ -1,4 +1,4 @@
-"""KafkaCluster: the nodes, the gate that waits for all of them, and who may use what is inside."""
+"""KafkaCluster: the brokers and their KRaft quorum, with the gates that make a rolling restart safe."""
 
 from __future__ import annotations
 
@@ -39,32 +39,32 @@ _REGISTRY_TOPICS = ("_schemas", "_schemas-snapshots", "_schemas-events")
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class KafkaClusterArgs:
-    """One cluster."""
+    """The arguments of a :class:`KafkaCluster`."""
 
     settings: Settings
     topology: Topology
     nodes: Sequence[Blueprint]
     """The nodes' containers, in the order of the topology's nodes."""
     topics: Sequence[Topic]
-    """All that will be made in it: a change that they would not survive is refused."""
+    """The topics that the cluster will have. It refuses a change that would damage them."""
     depends_on: Sequence[pulumi.Resource]
     certificates: Certificates | None = None
-    """With which the platform's own programs get in; None for a cluster that is open to everybody."""
+    """Pulumi logs in with these. None for a cluster without security."""
     providers: Mapping[str, docker.Provider] = field(default_factory=dict)
-    """Who makes the containers of each host, by its name; the component's own for those of others."""
+    """The Docker provider of each host, by host name. Other hosts use the component's provider."""
 
 
 class KafkaCluster(pulumi.ComponentResource):
-    """A Kafka cluster in KRaft mode."""
+    """A Kafka cluster in KRaft mode. Its controllers run in the brokers, or as nodes of their own."""
 
     identity: ClusterIdentity
-    """Whatever lives inside Kafka is ``deleted_with`` it."""
+    """Topics, ACLs and other resources inside Kafka are ``deleted_with`` it."""
     ready: ClusterReady
-    """Whatever needs a complete cluster depends on it."""
+    """Resources that need all brokers and the quorum depend on this."""
     started: Sequence[pulumi.Resource]
-    """What services depend on that wait for a broker by themselves."""
+    """Services that wait for a broker by themselves depend on these."""
     provider: kafka.Provider
-    """For topics and the like; it waits for :attr:`ready`."""
+    """Creates topics, quotas and ACLs, after :attr:`ready`."""
     connection_inputs: dict[str, Any]
     """The cluster's id and the brokers' addresses, as inputs for dynamic resources."""
 
@@ -136,9 +136,9 @@ class KafkaCluster(pulumi.ComponentResource):
 
 
 class KafkaNode(pulumi.ComponentResource):
-    """A node with its gate and guard, its container and the volume that keeps its data.
+    """A broker or controller: its container, data volume, gate and guard.
 
-    Its health says that it listens, not that the cluster is complete.
+    A healthy container only means that the node listens, not that the cluster is complete.
     """
 
     container: docker.Container
@@ -156,33 +156,33 @@ class KafkaNode(pulumi.ComponentResource):
         provider: docker.Provider | None = None,
     ) -> None:
         super().__init__(tokens.KAFKA_NODE, name, None, pulumi.ResourceOptions(parent=cluster))
-        own = pulumi.ResourceOptions(parent=self, depends_on=depends_on, deleted_with=cluster.identity)
+        options = pulumi.ResourceOptions(parent=self, depends_on=depends_on, deleted_with=cluster.identity)
         self.container = container(
             f"{name}-container",
             blueprint,
             settings.owner,
             parent=self,
-            depends_on=[*depends_on, BrokerGate(f"{name}-gate", gate, own)],
+            depends_on=[*depends_on, BrokerGate(f"{name}-gate", gate, options)],
             data=f"{name}-data",
             protect=settings.level.protect_data,
             provider=provider,
         )
         if guard:
-            own = pulumi.ResourceOptions(
+            options = pulumi.ResourceOptions(
                 parent=self, depends_on=[self.container], deleted_with=cluster.identity
             )
-            BrokerGuard(f"{name}-guard", guard, own)
+            BrokerGuard(f"{name}-guard", guard, options)
         self.register_outputs({"containerName": blueprint.name})
 
 
 def _identity_inputs(args: KafkaClusterArgs) -> dict[str, Any]:
     topology, settings = args.topology, args.settings
-    facts = {
+    inputs = {
         "clusterId": topology.cluster_id,
         "voters": topology.voters,
         "processRoles": COMBINED if all(node.is_broker for node in topology.nodes) else DEDICATED,
         "brokers": {str(node.id): node.name for node in topology.brokers},
-        "data": {one.name: {one.data_folder: one.data_volume} for one in args.nodes},
+        "data": {node.name: {node.data_folder: node.data_volume} for node in args.nodes},
         "imageSource": settings.images.source,
         "kafkaRelease": kafka_release(args.nodes[0].image),
         "topics": {
@@ -193,15 +193,15 @@ def _identity_inputs(args: KafkaClusterArgs) -> dict[str, Any]:
         "dockerHost": settings.host.engine,
     }
     if settings.other_hosts:
-        facts |= {"spread": topology.spread, "otherEngines": [host.engine for host in settings.other_hosts]}
+        inputs |= {"spread": topology.spread, "otherEngines": [host.engine for host in settings.other_hosts]}
     if topology.security.is_on:
-        # A platform that is open to everybody says nothing, as it always did.
-        facts |= {"security": topology.security.step, "authorities": topology.security.authorities}
-    return facts
+        # Stacks without security have no such inputs in their state.
+        inputs |= {"security": topology.security.step, "authorities": topology.security.authorities}
+    return inputs
 
 
 def _node_inputs(args: KafkaClusterArgs) -> list[dict[str, Any]]:
-    """All nodes, as gates ask them."""
+    """Returns what the gates need to know about each node."""
     settings = args.settings
     is_secure = settings.security.step in SWITCHED
     return [
@@ -214,9 +214,9 @@ def _node_inputs(args: KafkaClusterArgs) -> list[dict[str, Any]]:
             "voter": node.is_controller,
             "wanted": built_from(arguments(blueprint, settings.owner)),
             "cpus": blueprint.cpus,
-            # On a single host, the gate itself says where that is.
+            # On a single host, the gate's own ``dockerHost`` applies.
             **({"dockerHost": blueprint.host.engine} if blueprint.host.name else {}),
-            # Where whoever asks it finds a certificate to show.
+            # The container from which a gate reads its client certificate.
             **({"login": blueprint.reference} if is_secure else {}),
         }
         for node, blueprint in zip(args.topology.nodes, args.nodes, strict=True)
@@ -270,9 +270,9 @@ def _addresses(nodes: _Inputs, *more_keys: str) -> list[dict[str, Any]]:
 
 
 def _in_restart_order(args: KafkaClusterArgs) -> list[tuple[Node, Blueprint]]:
-    """The nodes in the order in which they are replaced."""
+    """Returns the nodes in the order of a rolling restart."""
     first, names = args.settings.roll_first, [node.name for node in args.topology.nodes]
     if first and first not in names:
-        raise pulumi.RunError(f"messaging:rollFirst is {first!r}, which is no node: {', '.join(names)}")
+        raise pulumi.RunError(f"messaging:rollFirst is {first!r}, but the nodes are {', '.join(names)}")
     pairs = zip(args.topology.nodes, args.nodes, strict=True)
     return sorted(pairs, key=lambda pair: pair[0].name != first)

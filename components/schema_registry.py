@@ -1,4 +1,4 @@
-"""SchemaRegistry: keeps the schemas of messages in a Kafka topic, which several registries may share."""
+"""SchemaRegistry: stores the schemas of messages in a Kafka topic."""
 
 import pulumi
 import pulumi_docker as docker
@@ -9,25 +9,22 @@ from messaging import tokens
 
 
 class SchemaRegistry(pulumi.ComponentResource):
-    """One registry, of one container or several, which are replaced one after another.
-
-    It needs a complete cluster.
-    """
+    """One or more registry containers that share a topic. They are replaced one at a time."""
 
     containers: list[docker.Container]
-    """They answer seconds after their start; whoever registers something depends on them."""
+    """Subjects depend on these. A registry answers some seconds after its container starts."""
 
     def __init__(self, name: str, args: ServiceArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__(tokens.SCHEMA_REGISTRY, name, None, opts)
         blueprints = args.service.containers
         self.containers, before = [], list(args.depends_on)
         for number, blueprint in enumerate(blueprints, start=1):
-            # The first keeps the name that a platform with a single one has given it.
+            # The first container has no number, so adding a second one does not replace it.
             logical = f"{name}-container" if number == 1 else f"{name}-{number}-container"
-            made = args.container(logical, blueprint, parent=self, depends_on=before)
-            self.containers.append(made)
+            registry = args.container(logical, blueprint, parent=self, depends_on=before)
+            self.containers.append(registry)
             if number < len(blueprints):
-                inputs = blueprint.reference | {"containerId": made.id}
+                inputs = blueprint.reference | {"containerId": registry.id}
                 healthy = ContainerHealthy(
                     f"{name}-{number}-healthy", inputs, pulumi.ResourceOptions(parent=self)
                 )

@@ -1,4 +1,4 @@
-"""The components in a program of one's own: a few plain values become their arguments."""
+"""Standalone: builds the components' arguments from a few plain values, for your own Pulumi program."""
 
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -13,11 +13,11 @@ from components.schema_registry import SchemaRegistry
 from messaging.avro import schema as avro
 from messaging.config import settings
 from messaging.naming import SCHEMA_REGISTRY
-from messaging.registry.subject import Subject as DeclaredSubject
+from messaging.registry.subject import Subject
 from messaging.streams import model
 
 _DAY_MS = 86_400_000
-_MOST_COPIES = 3
+_MAX_REPLICAS = 3
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -25,29 +25,29 @@ class Standalone:
     """A Kafka cluster with its Schema Registry, on the Docker engine that the environment names."""
 
     name: str
-    """Begins the name of each container, volume and network."""
+    """The prefix of the names of all containers, volumes and networks."""
     brokers: int = 1
-    """From three on, each message has three copies, and one of them may be lost."""
+    """With three or more, each partition has three replicas and survives the loss of one."""
     port_offset: int = 0
     """Added to the published ports: 9092 and on for brokers, 8081 for the registry."""
     kafka: str = ""
-    """The brokers' image; empty for the one that ``messaging ready`` has chosen, or the public one."""
+    """The brokers' image. Defaults to the one that ``messaging ready`` chose, or the public one."""
     schema_registry: str = ""
     protect_data: bool = False
 
     @property
     def network(self) -> str:
-        """The Docker network that the program makes for them."""
+        """The name of the Docker network, which your program must create."""
         return self._plan().topology.network
 
     @property
     def addresses(self) -> dict[str, str]:
-        """Where clients on this machine connect, by the names that the platform's outputs have."""
+        """The addresses for clients on this machine, under the names of the platform's outputs."""
         outputs = self._plan().outputs
         return {name: outputs[name] for name in ("bootstrapServers", "schemaRegistryUrl")}
 
     def cluster(self, network: pulumi.Resource) -> KafkaClusterArgs:
-        """What a ``KafkaCluster`` takes."""
+        """Returns the arguments of a ``KafkaCluster``."""
         planned = self._plan()
         return KafkaClusterArgs(
             settings=planned.settings,
@@ -58,7 +58,7 @@ class Standalone:
         )
 
     def registry(self, cluster: KafkaCluster) -> ServiceArgs:
-        """What a ``SchemaRegistry`` takes."""
+        """Returns the arguments of a ``SchemaRegistry``."""
         planned = self._plan()
         return ServiceArgs(planned.services[SCHEMA_REGISTRY], planned.settings, cluster.started)
 
@@ -72,8 +72,8 @@ class Standalone:
         partitions: int = 1,
         retention_days: int = 7,
     ) -> EventStreamArgs:
-        """What an ``EventStream`` takes: a topic, its dead letter queues, the Avro schema of its values."""
-        value = DeclaredSubject(
+        """Returns the arguments of an ``EventStream``: a topic, its dead letter queues and its schema."""
+        value = Subject(
             name=f"{name}-value", schema=avro.parse(schema), compatibility="BACKWARD", file=""
         )
         size = model.Size(
@@ -102,8 +102,8 @@ class Standalone:
         return EventStreamArgs(stream=stream, topics=planned.topics, target=target, cluster=cluster)
 
     def _plan(self, *streams: model.Stream) -> platform.Platform:
-        copies = min(self.brokers, _MOST_COPIES)
-        said = settings.of(
+        replicas = min(self.brokers, _MAX_REPLICAS)
+        config = settings.of(
             {
                 "environment": "dev",
                 "instance": self.name,
@@ -111,19 +111,19 @@ class Standalone:
                 "images": {"kafka": self.kafka, "schemaRegistry": self.schema_registry},
                 "cluster": {
                     "brokers": self.brokers,
-                    "quorum": copies if copies == _MOST_COPIES else 1,
-                    "replicationFactor": copies,
-                    "minInsyncReplicas": max(copies - 1, 1),
+                    "quorum": replicas if replicas == _MAX_REPLICAS else 1,
+                    "replicationFactor": replicas,
+                    "minInsyncReplicas": max(replicas - 1, 1),
                 },
             },
             _site(),
         )
-        level = replace(said.level, suffix="", protect_data=self.protect_data)
-        said = replace(said, cluster=replace(said.cluster, level=level))
-        return platform.plan(said, model.Catalogue(streams=streams))
+        level = replace(config.level, suffix="", protect_data=self.protect_data)
+        config = replace(config, cluster=replace(config.cluster, level=level))
+        return platform.plan(config, model.Catalogue(streams=streams))
 
 
 def _site() -> Path:
-    """The nearest folder upwards in which `make` or `messaging ready` has noted this machine's images."""
+    """Returns the nearest folder, going up, that has a site file with this machine's images."""
     here = Path.cwd()
     return next((folder for folder in (here, *here.parents) if (folder / settings.SITE_FILE).is_file()), here)

@@ -1,8 +1,4 @@
-"""A container before it exists: everything that decides it, as plain values. Pure.
-
-Preflight looks at blueprints to see what the host must offer. What a container of one is given, and the hash
-of it that gates compare, are made here and nowhere else; :mod:`components.container` only passes it on.
-"""
+"""Blueprint: a container as plain values, and the Docker arguments and fingerprint that follow from it."""
 
 import hashlib
 import json
@@ -15,7 +11,7 @@ from messaging.naming import BUILT_FROM_LABEL, HOST_LABEL, Owner
 from messaging.security.credentials import FOLDER
 
 GRACE_SECONDS = 60
-"""Between SIGTERM and SIGKILL. Set from the first deployment on: a deletion takes it from the old state."""
+"""Time between SIGTERM and SIGKILL. Always set, because a deletion reads it from the old state."""
 ALWAYS = {
     "log_driver": "json-file",
     "log_opts": {"max-size": "20m", "max-file": "3"},
@@ -23,19 +19,19 @@ ALWAYS = {
     "stop_timeout": GRACE_SECONDS,
     "destroy_grace_seconds": GRACE_SECONDS,
 }
-# Failures do not count at the start: a broker may have to recover its log first. In Docker's spelling: the
-# official provider reads `60s` back as `1m0s`, and would replace the container for the difference.
+# Failures do not count during the start period, because a broker may have to recover its log. Durations use
+# Docker's spelling: the official provider reads `60s` back as `1m0s`, and would replace the container.
 _HEALTH_TIMES = {"interval": "5s", "timeout": "5s", "start_period": "1m0s", "retries": 12}
 _CONFINED = {
     "capabilities": {"drops": ["ALL"]},
     "security_opts": ["no-new-privileges:true"],
 }
 _SCRATCH = "exec,uid=1000"
-"""Of the images' user. Java unpacks what compresses messages into one, and runs it there."""
+"""Options of tmpfs mounts. Java unpacks its compression libraries there and must execute them."""
 NAMES_FOLDER = "/etc/messaging-hosts"
 IN_PLACE = frozenset({"memory", "memory_swap", "restart", "destroy_grace_seconds"})
-"""What changes while a container runs. Of these only is hashed whether they are there: a limit that is lifted
-takes a new container.
+"""Arguments that Docker changes in a running container. The fingerprint only records whether each is set,
+because removing a limit needs a new container.
 """
 
 
@@ -44,57 +40,57 @@ class Blueprint:
     """One container."""
 
     name: str
-    """Its name, its host name and its name on the network."""
+    """The container's name, host name and network alias."""
     role: str
     image: str
     network: str
     host: Host
     memory_mib: int
-    """Its limit, swap included."""
+    """The memory limit, including swap."""
     health: tuple[str, ...]
     environment: Mapping[str, str] = field(default_factory=dict)
     entrypoint: str = ""
-    """What is run with the command as its arguments; empty for the image's own."""
+    """Empty for the image's own entry point."""
     command: tuple[str, ...] = ()
     files: Mapping[str, str] = field(default_factory=dict)
-    """Texts by the paths that they get in the container: another text is another container."""
+    """File contents by path. A change replaces the container."""
     secret_files: Mapping[str, str] = field(default_factory=dict, repr=False)
-    """The same for secrets, of which no hash is told: no Kafka node may have any."""
+    """Like ``files``, but secret and not in the fingerprint, so Kafka nodes must have none."""
     ports: Mapping[int, int] = field(default_factory=dict)
-    """Those that the host passes on, each with its number there."""
+    """Maps container ports to published ports."""
     local_ports: Mapping[int, int] = field(default_factory=dict)
-    """The same for the host alone, whatever address the others are published on."""
+    """Like ``ports``, but always published on 127.0.0.1."""
     cpus: int = 0
     open_files: int | None = None
     data_volume: str | None = None
     data_folder: str | None = None
     names_volume: str = ""
-    """Where it finds on which hosts other nodes are; empty on a single host."""
+    """The volume with the hosts files. Empty on a single host."""
     user: str = ""
-    """Whom its certificate names, which is on a volume of secrets; empty for a container without any."""
+    """The common name of the container's certificate. Empty if it has none."""
     is_confined: bool = False
-    """Whether its image is known to need no privilege."""
+    """Whether the container runs without capabilities."""
     scratch: tuple[str, ...] = ()
-    """Folders that a confined one writes besides its volumes: nothing else in it can be changed then."""
+    """Folders that get a tmpfs. If a confined container has any, its root file system is read-only."""
 
     @property
     def secrets_volume(self) -> str:
-        """What that volume is called."""
+        """The name of the volume with the container's keys and certificates."""
         return f"{self.name}-secrets"
 
     @property
     def published(self) -> tuple[tuple[str, Mapping[int, int]], ...]:
-        """The ports by the host's address at which they are published."""
+        """The port mappings, each with the address that it binds to."""
         return (self.host.bind_address, self.ports), ("127.0.0.1", self.local_ports)
 
     @property
     def reference(self) -> dict[str, str]:
-        """Where to find the container, as inputs of a resource: its host's Docker engine, and its name."""
+        """The container's Docker engine and name, as inputs for a dynamic resource."""
         return {"dockerHost": self.host.engine, "container": self.name}
 
     @property
     def described(self) -> dict[str, str]:
-        """What a person may change about it, in words, so that two versions can be compared."""
+        """The settings that a user can change, as text, to show why a container is replaced."""
         return {
             "image": self.image,
             "command": " ".join(self.command),
@@ -104,13 +100,12 @@ class Blueprint:
 
 
 def arguments(blueprint: Blueprint, owner: Owner) -> dict[str, Any]:
-    """All that Docker's container is given, as plain values by the names of its arguments.
+    """Returns the arguments of ``docker.Container``, as plain values.
 
-    Nothing of it is another resource's output: an output in a property that forces a replacement would let
-    one container's replacement take others down.
+    None is another resource's output, or replacing one container could replace others.
     """
     limit = blueprint.open_files
-    given: dict[str, Any] = {
+    inputs: dict[str, Any] = {
         "name": blueprint.name,
         "hostname": blueprint.name,
         "image": blueprint.image,
@@ -128,7 +123,7 @@ def arguments(blueprint: Blueprint, owner: Owner) -> dict[str, Any]:
         "healthcheck": {"tests": list(blueprint.health), **_HEALTH_TIMES},
         "cpus": processors(blueprint.cpus) if blueprint.cpus else None,
         "memory": blueprint.memory_mib,
-        # Without it Docker adds as much swap again, and reports it back as a difference for ever.
+        # Without it, Docker adds as much swap again, and every preview shows a difference.
         "memory_swap": blueprint.memory_mib,
         "ulimits": [{"name": "nofile", "soft": limit, "hard": limit}] if limit else [],
         **ALWAYS,
@@ -138,50 +133,50 @@ def arguments(blueprint: Blueprint, owner: Owner) -> dict[str, Any]:
     }
     labels = owner.labels(blueprint.role)
     if blueprint.host.suffix:
-        # Without it, a container that is to be on another host would stay where it is. The first host has
-        # none, so a platform that gets more hosts keeps its containers.
+        # This label replaces a container that moves to another host. The first host has none, so a platform
+        # that gets more hosts keeps its containers.
         labels |= {HOST_LABEL: blueprint.host.name}
-    hashed = fingerprint(given | {"labels": label_list(labels)})
-    return _used(given | {"labels": label_list(labels | {BUILT_FROM_LABEL: hashed})})
+    hashed = fingerprint(inputs | {"labels": label_list(labels)})
+    return _used(inputs | {"labels": label_list(labels | {BUILT_FROM_LABEL: hashed})})
 
 
 def _volumes(blueprint: Blueprint) -> list[dict[str, Any]]:
-    found: list[dict[str, Any]] = []
+    mounts: list[dict[str, Any]] = []
     if blueprint.data_volume:
-        found.append({"volume_name": blueprint.data_volume, "container_path": blueprint.data_folder})
+        mounts.append({"volume_name": blueprint.data_volume, "container_path": blueprint.data_folder})
     if blueprint.names_volume:
-        found.append(
+        mounts.append(
             {"volume_name": blueprint.names_volume, "container_path": NAMES_FOLDER, "read_only": True}
         )
     if blueprint.user:
-        found.append({"volume_name": blueprint.secrets_volume, "container_path": FOLDER, "read_only": True})
-    return found
+        mounts.append({"volume_name": blueprint.secrets_volume, "container_path": FOLDER, "read_only": True})
+    return mounts
 
 
-def fingerprint(given: Mapping[str, Any]) -> str:
-    """A hash of all arguments of a container that make Docker replace it when they change."""
-    counted = {name: bool(value) if name in IN_PLACE else value for name, value in _used(given).items()}
+def fingerprint(inputs: Mapping[str, Any]) -> str:
+    """Returns a hash of the arguments whose change replaces the container."""
+    counted = {name: bool(value) if name in IN_PLACE else value for name, value in _used(inputs).items()}
     return hashlib.sha256(json.dumps(counted, sort_keys=True).encode()).hexdigest()[:16]
 
 
-def built_from(given: Mapping[str, Any]) -> str:
-    """The fingerprint that a container's label tells, which is that of everything else that it is given."""
-    return next(str(label["value"]) for label in given["labels"] if label["label"] == BUILT_FROM_LABEL)
+def built_from(inputs: Mapping[str, Any]) -> str:
+    """Returns the fingerprint in a container's labels."""
+    return next(str(label["value"]) for label in inputs["labels"] if label["label"] == BUILT_FROM_LABEL)
 
 
-def _used(given: Mapping[str, Any]) -> dict[str, Any]:
-    """What is given at all: nothing and none of many are the same to Docker."""
-    return {name: value for name, value in given.items() if value is not None and value not in ([], {}, ())}
+def _used(inputs: Mapping[str, Any]) -> dict[str, Any]:
+    """Drops empty arguments, which Docker treats as absent."""
+    return {name: value for name, value in inputs.items() if value is not None and value not in ([], {}, ())}
 
 
 def processors(number: int) -> str:
-    """A number of processors, spelled as the official provider reads it back: ``2.0`` for 2, ``10.`` for 10.
+    """Formats a CPU limit as the official provider reads it back: ``2.0`` for 2, ``10.`` for 10.
 
-    It compares spellings, and would replace the container at every run for another one.
+    The provider compares the text, and any other spelling would replace the container in every run.
     """
     return f"{number}." if "0" in str(number) else f"{number}.0"
 
 
 def label_list(labels: Mapping[str, str]) -> list[dict[str, str]]:
-    """Labels in the form that Docker's resources take them, sorted."""
+    """Returns labels in the form that Docker's resources take, sorted by name."""
     return [{"label": name, "value": value} for name, value in sorted(labels.items())]

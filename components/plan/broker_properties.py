@@ -1,7 +1,6 @@
-"""What a Kafka node is told: properties as environment, heap and JMX as start arguments. Pure.
+"""Builds a Kafka node's configuration: properties as environment variables, heap and JMX as arguments.
 
-Only what Kafka cannot change while it runs or would not take again when it starts, or what counts when a
-cluster is formed, is set here; the settings of topics are the topics' own.
+The environment has only what cannot change at run time, or is needed to start a node or form the cluster.
 """
 
 import json
@@ -22,17 +21,17 @@ DATA_FOLDER = "/var/lib/kafka/data"
 START_COMMAND = "/etc/confluent/docker/run"
 
 METRICS_PORT = 9404
-"""On the Docker network only: how a node is, whether or not anybody asks."""
+"""Serves Prometheus metrics on the Docker network, whether or not monitoring is enabled."""
 JMX_HOST = "localhost"
-"""Where JMX sends its clients: they are on the Docker host itself."""
+"""The host name that JMX advertises. Its clients run on the Docker host itself."""
 
 _ON_NETWORK = {"CLIENT": 0, "APPS": SECURE}
-"""Those for applications on the Docker network, and which published ones are for the same."""
+"""Maps each listener for the Docker network to the port offset of its published counterpart."""
 _MIB = 1024 * 1024
 _AGENT_SETTINGS = DATA / "monitoring" / "agent.yaml"
-# Always started, so that monitoring is switched on and off without a restart of Kafka.
-# All images have it there, each its own version; a stack's own image may have none. In the container's
-# environment, every tool that `docker exec` starts would try to open the port, too.
+# The metrics agent always runs, so enabling monitoring does not restart Kafka. Its version differs between
+# images, and a custom image may lack it. It is not in the container's environment, or every tool that `docker
+# exec` starts would try to open its port.
 _WITH_AGENT = f"""\
 printf %s "$0" >/tmp/agent.json
 for agent in /usr/share/java/cp-base-new/jmx_prometheus_javaagent*.jar; do
@@ -40,14 +39,14 @@ for agent in /usr/share/java/cp-base-new/jmx_prometheus_javaagent*.jar; do
 done
 exec "$@\""""
 
-_NOTICE_FAILURES = {
-    # A broker that died is noticed after so long; one that pauses longer is taken for dead. One that is
-    # stopped goes when the heartbeats of all others know of the new leaders: often, that is sooner, and of
-    # the last two that are stopped each is let go before the other, a second later, is no voter any more.
+_FAILURE_DETECTION = {
+    # The controller fences a dead or paused broker after this timeout. A controlled shutdown waits until all
+    # other brokers have reported the new leaders in a heartbeat. Frequent heartbeats speed that up, and let
+    # the last two nodes stop before the quorum is gone.
     "broker.session.timeout.ms": "4000",
     "broker.heartbeat.interval.ms": "200",
-    # If it was the active controller, too, another one is elected first, which then gives every broker a new
-    # session: these come before those 4 s.
+    # If the dead broker was the active controller, an election comes first and restarts all sessions. These
+    # timeouts then add to the 4 s.
     "controller.quorum.fetch.timeout.ms": "1500",
     "controller.quorum.election.timeout.ms": "500",
     "controller.quorum.election.backoff.max.ms": "500",
@@ -55,10 +54,10 @@ _NOTICE_FAILURES = {
 
 
 def environment(node: Node, topology: Topology, settings: Settings) -> dict[str, str]:
-    """The container's environment, sorted by name; of what the stack adds, what takes a roll.
+    """Returns the container's environment, sorted by name. A change needs a rolling restart.
 
-    ``KAFKA_A_B`` becomes the broker property ``a.b``; the images agree on that (and disagree on single
-    letters between underscores, so no such name may be used).
+    ``KAFKA_A_B`` becomes the broker property ``a.b``. The images treat single letters between underscores
+    differently, so no name may have one.
     """
     level = settings.level
     replication = str(level.replication_factor)
@@ -73,7 +72,7 @@ def environment(node: Node, topology: Topology, settings: Settings) -> dict[str,
         "log.cleaner.dedupe.buffer.size": str(level.cleaner_buffer_mib * _MIB),
         "auto.create.topics.enable": "false",
         "unclean.leader.election.enable": "false",
-        # These three count when the cluster is formed: the first controller takes them from its own settings.
+        # The first controller applies these three when the cluster is formed.
         "min.insync.replicas": min_insync,
         "default.replication.factor": replication,
         "num.partitions": "1",
@@ -90,24 +89,24 @@ def environment(node: Node, topology: Topology, settings: Settings) -> dict[str,
     if node.is_broker and node.rack:
         properties["broker.rack"] = node.rack
     if node.is_broker and level.cpus:
-        # As many threads as the processors of the limit can feed, never fewer than Kafka would start.
+        # Scale the threads with the CPU limit, but never below Kafka's defaults.
         properties |= {
             "num.network.threads": str(max(3, level.cpus + 1)),
             "num.io.threads": str(max(8, 4 * level.cpus)),
             "num.replica.fetchers": str(min(4, max(1, level.cpus // 2))),
         }
     if len(topology.nodes) > 1:
-        properties |= _NOTICE_FAILURES
+        properties |= _FAILURE_DETECTION
     if topology.spread != PLAIN:
-        # A broker also gives up waiting for an answer after so long, and networks are slower than one host.
+        # The interval is also the heartbeat's timeout, and a network is slower than one host.
         properties["broker.heartbeat.interval.ms"] = "500"
-        # A host that is lost does not refuse a connection, and elections must not wait for it.
+        # Connections to a lost host time out instead of failing, and elections must not wait long.
         properties["socket.connection.setup.timeout.ms"] = "1000"
         properties["socket.connection.setup.timeout.max.ms"] = "3000"
     if level.cpus:
         properties["num.recovery.threads.per.data.dir"] = str(max(2, level.cpus))
     properties |= {
-        # The images write it into a properties file as it is, where a backslash begins an escape.
+        # The images copy values into a properties file, where a backslash starts an escape.
         name: value.replace("\\", "\\\\")
         for name, value in settings.cluster.kafka_settings.items()
         if name not in DYNAMIC
@@ -118,89 +117,90 @@ def environment(node: Node, topology: Topology, settings: Settings) -> dict[str,
     }
     variables |= {
         "CLUSTER_ID": topology.cluster_id,
-        # One of the public images traces every state change of every partition unless told otherwise. Even
-        # one line for each keeps a broker that has just started busy when it becomes leader.
+        # One public image logs every state change of every partition by default. That slows down a broker
+        # that has just started and becomes leader.
         "KAFKA_LOG4J_LOGGERS": "kafka.controller=INFO,state.change.logger=WARN",
     }
     return dict(sorted(variables.items()))
 
 
 def dynamic(settings: Settings) -> dict[str, str]:
-    """What all brokers are told while they run, sorted by name."""
+    """Returns the cluster-wide dynamic configuration, sorted by name. A change needs no restart."""
     level = settings.level
-    told = {
+    config = {
         "log.segment.bytes": str(level.segment_mib * _MIB),
-        # What was set for all brokers counts more than their environment, and Kafka sets the first of these
-        # by itself when a cluster is formed. So both are set here, and what is changed by hand is seen.
+        # Dynamic values override the environment, and Kafka sets the first of these itself when a cluster is
+        # formed. Setting both here lets a refresh detect manual changes.
         "min.insync.replicas": str(level.min_insync_replicas),
         "unclean.leader.election.enable": "false",
     }
     if level.flush_messages:
-        told["log.flush.interval.messages"] = str(level.flush_messages)
-    told |= {name: value for name, value in settings.cluster.kafka_settings.items() if name in DYNAMIC}
-    return dict(sorted(told.items()))
+        config["log.flush.interval.messages"] = str(level.flush_messages)
+    config |= {name: value for name, value in settings.cluster.kafka_settings.items() if name in DYNAMIC}
+    return dict(sorted(config.items()))
 
 
 def start_command(node: Node, cluster: Topology, settings: Settings) -> tuple[str, ...]:
-    """The container's command: the images' start script with ``NAME=VALUE`` arguments.
+    """Returns the container's command: the image's start script with ``NAME=VALUE`` arguments.
 
-    What is given here reaches the broker alone. In the container's environment, every tool that ``docker
-    exec`` starts would take the broker's heap and try to open the broker's JMX port.
+    These variables reach only the broker. In the container's environment, they would give every tool that
+    ``docker exec`` starts the broker's heap and JMX port.
     """
-    # A public image holds an empty list of advertised addresses, which a controller must not have.
-    without = () if node.is_broker else ("env", "--unset=KAFKA_ADVERTISED_LISTENERS")
-    # Kafka keeps each PEM key in an encrypted store in memory. With Java's own number of iterations, a
-    # renewed certificate holds up the node for many seconds.
-    quick = " -Dkeystore.pkcs12.keyPbeIterationCount=1" if settings.security.is_on else ""
+    # A public image sets an empty list of advertised listeners, which a controller rejects.
+    unset = () if node.is_broker else ("env", "--unset=KAFKA_ADVERTISED_LISTENERS")
+    # Kafka keeps PEM keys in an encrypted in-memory store. With Java's default iteration count, reloading a
+    # certificate blocks the node for many seconds.
+    options = " -Dkeystore.pkcs12.keyPbeIterationCount=1" if settings.security.is_on else ""
     if cluster.is_spread:
-        quick += f" -Djdk.net.hosts.file={hosts_file.path(node)}"
+        options += f" -Djdk.net.hosts.file={hosts_file.path(node)}"
     heap = (settings.cluster.kafka if node.is_broker else settings.cluster.controller).heap_mib
     agent = yaml.safe_load(_AGENT_SETTINGS.read_text(encoding="utf-8"))
     return (
-        *without,
+        *unset,
         *("bash", "-c", _WITH_AGENT, json.dumps(agent, separators=(",", ":"))),
         START_COMMAND,
         f"KAFKA_HEAP_OPTS=-Xms{heap}m -Xmx{heap}m",
-        f"KAFKA_JVM_PERFORMANCE_OPTS={settings.level.jvm_options}{quick}",
+        f"KAFKA_JVM_PERFORMANCE_OPTS={settings.level.jvm_options}{options}",
         f"KAFKA_JMX_PORT={node.jmx_port}",
         f"KAFKA_JMX_HOSTNAME={JMX_HOST}",
-        # Without it, the start script of one of the public images writes logs of garbage
-        # collections that nobody removes.
+        # Without it, one public image writes garbage collection logs that are never deleted.
         "EXTRA_ARGS=-name kafkaServer",
     )
 
 
 def listener_properties(node: Node, cluster: Topology) -> dict[str, str]:
-    """A node's own listeners, and which of them the nodes use among themselves, by Kafka's names."""
-    security, every = cluster.security, cluster.listeners_of(node)
-    controllers = [listener.name for listener in every if listener.of_controllers]
+    """Returns the broker properties that define a node's listeners."""
+    security, all_listeners = cluster.security, cluster.listeners_of(node)
+    controllers = [listener.name for listener in all_listeners if listener.of_controllers]
     if SWITCH in (security.step, cluster.spread):
         controllers.reverse()
-    found = {
+    properties = {
         "controller.listener.names": ",".join(controllers),
         "listeners": ",".join(
             f"{listener.name}://{listener.host}:{listener.port}"
-            for listener in every
+            for listener in all_listeners
             if (node.is_controller if listener.of_controllers else node.is_broker)
         ),
-        "listener.security.protocol.map": ",".join(f"{one.name}:{one.protocol}" for one in every),
+        "listener.security.protocol.map": ",".join(
+            f"{listener.name}:{listener.protocol}" for listener in all_listeners
+        ),
     }
     if node.is_broker:
-        found["inter.broker.listener.name"] = "PEERS" if security.step in SWITCHED else "INTERNAL"
-        found["advertised.listeners"] = ",".join(
+        properties["inter.broker.listener.name"] = "PEERS" if security.step in SWITCHED else "INTERNAL"
+        properties["advertised.listeners"] = ",".join(
             f"{listener.name}://{_advertised(listener, node, cluster)}"
-            for listener in every
+            for listener in all_listeners
             if listener.port != HEALTH_PORT
-            # The active controller tells the others where it listens.
+            # Controllers advertise only the listener that other hosts reach.
             and (node.is_controller and listener.between_hosts if listener.of_controllers else True)
         )
-    return found | _security_properties(security, every)
+    return properties | _security_properties(security, all_listeners)
 
 
 def _advertised(listener: Listener, node: Node, cluster: Topology) -> str:
     if listener.between_hosts and not listener.of_controllers:
-        # A broker that copies from another one tries only one address of a name, and gets this one anew each
-        # time that the other registers.
+        # Followers try only one address of a name, so the host's address is advertised. They get the new one
+        # when a broker that moved registers again.
         return f"{node.host.address}:{listener.port}"
     outside = listener.outside
     if outside is None and cluster.is_spread and listener.name in _ON_NETWORK:
@@ -210,15 +210,15 @@ def _advertised(listener: Listener, node: Node, cluster: Topology) -> str:
     return f"{node.advertised_host}:{node.external_port + outside}"
 
 
-def _security_properties(security: Security, every: tuple[Listener, ...]) -> dict[str, str]:
-    """What secure listeners need beside their names and ports; nothing for a plain cluster."""
+def _security_properties(security: Security, all_listeners: tuple[Listener, ...]) -> dict[str, str]:
+    """Returns the TLS, SASL and authorizer properties; none for a cluster without security."""
     if security.step == PLAIN:
         return {}
-    found = {
+    properties = {
         "ssl.keystore.type": "PEM",
         "ssl.truststore.type": "PEM",
-        # Renewed while a node runs, a certificate never reaches the quorum's own client. So what nodes show
-        # each other lasts, and only what applications see is renewed.
+        # The quorum's client never reloads a certificate. So the nodes' internal certificates are long-lived,
+        # and only those that applications see are renewed.
         "ssl.keystore.location": f"{FOLDER}/{OWN_FILE}",
         "ssl.truststore.location": f"{FOLDER}/{OWN_TRUST_FILE}",
         "ssl.allow.san.changes": "true",
@@ -230,25 +230,25 @@ def _security_properties(security: Security, every: tuple[Listener, ...]) -> dic
         },
         **{
             f"listener.name.{listener.name.lower()}.ssl.client.auth": "required"
-            for listener in every
+            for listener in all_listeners
             if listener.needs_certificate
         },
     }
     if security.has_users:
-        # Until the plain listeners are gone, whoever comes through them may do what was always allowed.
-        nobody = "" if security.step == DONE else ";User:ANONYMOUS"
-        found |= {
+        # While plaintext listeners exist, their clients keep all permissions.
+        anonymous = "" if security.step == DONE else ";User:ANONYMOUS"
+        properties |= {
             "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-            "super.users": f"User:{NODE}{nobody}",
+            "super.users": f"User:{NODE}{anonymous}",
             "ssl.principal.mapping.rules": "RULE:^CN=([^,]+).*$/$1/,DEFAULT",
         }
     if security.profile == SCRAM:
         login = "org.apache.kafka.common.security.scram.ScramLoginModule required;"
-        found |= {
+        properties |= {
             "sasl.enabled.mechanisms": "SCRAM-SHA-512",
             "listener.name.apps.scram-sha-512.sasl.jaas.config": login,
             "listener.name.outside.scram-sha-512.sasl.jaas.config": login,
-            # Whoever was removed is out after so long.
+            # Disconnects a deleted user after this time at the latest.
             "connections.max.reauth.ms": "300000",
         }
-    return found
+    return properties

@@ -1,11 +1,10 @@
-"""The load balancer's configuration, as HAProxy reads it. Pure.
+"""Renders HAProxy's configuration.
 
-Two frontends serve bootstrap, one for each kind of client: whoever asks is answered by a broker's listener
-whose advertised addresses that client can reach. In proxy mode there is a port for each broker besides, and
-the brokers advertise those.
+Two frontends serve bootstrap, one for clients inside the Docker network and one for those outside. Each leads
+to the listener whose advertised addresses those clients can reach. Proxy mode adds a port for each broker.
 
-On a secured platform, pages have doors: each encrypts, and asks who comes where there are users. The
-platform's own programs have a port of their own there, and show their certificate.
+On a secured platform, each web page has two TLS ports. One is for people, and requires a login if the
+platform has users. The other is for the platform's own programs, and requires a client certificate.
 """
 
 import hashlib
@@ -26,16 +25,16 @@ from messaging.security.credentials import FOLDER as SECRETS
 from messaging.security.credentials import OWN_FILE, OWN_TRUST_FILE
 
 INSIDE_PORT = 9095
-"""Bootstrap for applications on the Docker network."""
+"""The bootstrap port for applications on the Docker network."""
 OUTSIDE_PORT = 19095
-"""Bootstrap for applications on the host and beyond; published under another number."""
+"""The bootstrap port for all other applications. It is published under another number."""
 HEALTH_PATH = "/healthz"
 VERSION_PATH = "/version"
 
 FOLDER = "/etc/kafka-lb"
-"""The volume's place: none of the image's own, so that nothing of the image is hidden."""
+"""The mount point of the configuration volume. It hides none of the image's folders."""
 FILE = f"{FOLDER}/haproxy.cfg"
-# Started before it has a configuration, it waits; afterwards HAProxy is process 1 and gets the signals.
+# Waits for the first configuration. Then HAProxy becomes process 1 and receives the signals.
 START_COMMAND = (
     "bash",
     "-c",
@@ -46,13 +45,13 @@ START_COMMAND = (
 )
 
 _FILES_OF_A_CONNECTION = 3
-"""Two sockets, and one to spare while an old process still serves what it has."""
+"""Two sockets, and a spare one for an old process that is still draining."""
 _HEADROOM = 400
 
 OPERATORS_FILE, USERS_FILE = "operators", "users"
-"""Whom doors let in: what each sends as ``Authorization``, a line each."""
-_WAYS = {PLAIN: (False,), DONE: (True,)}
-"""Whether clients get to the brokers by secure listeners; in between, both are there."""
+"""Files with the accepted ``Authorization`` headers, one on each line."""
+_TLS_BY_STEP = {PLAIN: (False,), DONE: (True,)}
+"""Whether clients reach the brokers over TLS, by security step. During a transition, both work."""
 
 
 class Config(NamedTuple):
@@ -66,14 +65,14 @@ def render(settings: Settings, cluster: Topology, services: Mapping[str, Service
     """Returns the configuration of a host's load balancer. ``services`` are by role."""
     registries = services[SCHEMA_REGISTRY].containers
     parts = [_general(settings)]
-    for secure in _WAYS.get(settings.security.step, (False, True)):
+    for secure in _TLS_BY_STEP.get(settings.security.step, (False, True)):
         parts += _brokers(cluster, settings, secure=secure)
     parts.append(_registry(registries, host, settings))
     if cluster.is_spread:
         parts += (_between_hosts(cluster, services, host), *_other_registry(registries, host, settings))
     if settings.security.is_on:
         pages = (page for service in services.values() for page in service.pages)
-        parts += (_door(page, settings.security) for page in pages if page.is_on(host))
+        parts += (_page_frontend(page, settings.security) for page in pages if page.is_on(host))
     body = "\n".join(parts)
     version = hashlib.sha256((body + _statistics("")).encode()).hexdigest()[:16]
     return Config(text=body + "\n" + _statistics(version), version=version)
@@ -131,31 +130,31 @@ _API_VERSIONS = """\
 
 
 def _brokers(cluster: Topology, settings: Settings, *, secure: bool) -> Iterator[str]:
-    """What clients say is passed on unread; only HAProxy's own checks need a certificate."""
-    above, suffix = (listeners.SECURE, "-secure") if secure else (0, "")
+    """Yields the brokers' frontends. TLS passes through, so only the health checks need a certificate."""
+    offset, suffix = (listeners.SECURE, "-secure") if secure else (0, "")
     check = _API_VERSIONS.replace("connect", "connect ssl", 1) if secure else _API_VERSIONS
 
     def server(node: Node, port: int) -> str:
-        address, checked = f"{node.name}:{port + above}", listeners.INTERNAL_PORT + above
+        address, check_port = f"{node.name}:{port + offset}", listeners.INTERNAL_PORT + offset
         if cluster.spread != PLAIN:
-            # The brokers' own ports change one by one.
-            checked = listeners.EXTERNAL_PORT + listeners.OPERATOR
+            # The inter-broker ports change one broker at a time, so check a stable one.
+            check_port = listeners.EXTERNAL_PORT + listeners.OPERATOR
         if cluster.is_spread:
-            # Those on other hosts have no name here.
-            address = f"{node.advertised_host}:{node.external_port + above}"
-            checked = node.external_port + listeners.OPERATOR
-        tls = f" port {checked} verify required ca-file {SECRETS}/{OWN_TRUST_FILE}"
+            # Docker cannot resolve the names of brokers on other hosts.
+            address = f"{node.advertised_host}:{node.external_port + offset}"
+            check_port = node.external_port + listeners.OPERATOR
+        tls = f" port {check_port} verify required ca-file {SECRETS}/{OWN_TRUST_FILE}"
         tls += f" verifyhost {node.name} crt {SECRETS}/{OWN_FILE}"
         return f"  server {node.name} {address} check{tls if secure else ''}"
 
-    for kind, port, behind in (
+    for kind, port, backend_port in (
         ("inside", INSIDE_PORT, listeners.CLIENT_PORT),
         ("outside", OUTSIDE_PORT, listeners.EXTERNAL_PORT),
     ):
-        servers = "".join(f"{server(node, behind)}\n" for node in cluster.brokers)
+        servers = "".join(f"{server(node, backend_port)}\n" for node in cluster.brokers)
         yield f"""\
 frontend bootstrap-{kind}{suffix}
-  bind :{port + above}
+  bind :{port + offset}
   option tcplog
   default_backend brokers-{kind}{suffix}
 
@@ -165,15 +164,15 @@ backend brokers-{kind}{suffix}
     for node in cluster.brokers if is_proxied(settings) else ():
         yield f"""\
 listen {node.name}{suffix}
-  bind :{node.external_port - settings.port_offset + above}
+  bind :{node.external_port - settings.port_offset + offset}
   option tcplog
 {check}{server(node, listeners.EXTERNAL_PORT)} on-marked-down shutdown-sessions
 """
 
 
 def _registry(registries: Sequence[Blueprint], host: Host, settings: Settings) -> str:
-    """One registry serves everyone as long as it can: who has just written reads the same one."""
-    # A request that failed is sent to the other one; shutting down sessions would end it first.
+    """Sends all requests to the first healthy registry, so that clients read their own writes."""
+    # A failed request is retried on the other registry. Shutting down sessions would abort it.
     watch = "check observe layer4 error-limit 1 on-error mark-down"
     servers = ""
     for number, registry in enumerate(registries):
@@ -227,7 +226,7 @@ _REGISTRIES = """\
 
 
 def _between_hosts(cluster: Topology, services: Mapping[str, Service], host: Host) -> str:
-    """What load balancers and Prometheus of other hosts reach here: this host's registries and metrics."""
+    """Returns the frontend through which other hosts reach this host's registries and metrics."""
     containers = [blueprint for service in services.values() for blueprint in service.containers]
     here = {blueprint.name for blueprint in containers if blueprint.host.name == host.name}
     here |= {node.name for node in cluster.nodes if node.host.name == host.name}
@@ -278,11 +277,11 @@ PAGE = """\
   stats refresh 10s
   stats show-legends
 """
-"""Its own page, as lines of a frontend."""
+"""HAProxy's statistics page, as lines of a frontend."""
 
-_WORDS = '{"error_code":40301,"message":"services register no schemas: pulumi up does, from git"}'
-_REFUSAL = f"status 403 content-type application/json string '{_WORDS}'"
-_OF_SERVICES = f"""\
+_FORBIDDEN = '{"error_code":40301,"message":"services register no schemas: pulumi up does, from git"}'
+_REFUSAL = f"status 403 content-type application/json string '{_FORBIDDEN}'"
+_REGISTRY_RULES = f"""\
   acl user req.fhdr(authorization) -m str -f {SECRETS}/{USERS_FILE}
   acl user ssl_c_used
   http-request auth unless operator or user
@@ -290,28 +289,28 @@ _OF_SERVICES = f"""\
   acl question path_reg ^/(subjects/[^/]+|compatibility/.+)$
   http-request return {_REFUSAL} unless operator or METH_GET or METH_POST question
 """
-_BEHIND = {
+_BUILT_IN = {
     ports.SCHEMA_REGISTRY: "  default_backend registries\n",
     ports.STATISTICS: PAGE,
 }
-"""What the load balancer has anyway."""
+"""Pages that need no backend of their own."""
 
 
-def _door(page: Page, security: Security) -> str:
+def _page_frontend(page: Page, security: Security) -> str:
     port, server = page.port, page.container
-    own = port + listeners.OPERATOR
-    asked = (
+    operator_port = port + listeners.OPERATOR
+    client_auth = (
         f" ca-file {SECRETS}/{listeners.CLIENTS_TRUST_FILE} verify optional"
         if security.profile == MTLS
         else ""
     )
-    allowed = _OF_SERVICES if port == ports.SCHEMA_REGISTRY else "  http-request auth unless operator\n"
+    allowed = _REGISTRY_RULES if port == ports.SCHEMA_REGISTRY else "  http-request auth unless operator\n"
     login = f"""\
-  acl operator dst_port {own}
+  acl operator dst_port {operator_port}
   acl operator req.fhdr(authorization) -m str -f {SECRETS}/{OPERATORS_FILE}
 {allowed}  http-request del-header authorization
 """
-    behind = f"""\
+    backend = f"""\
   default_backend page-{port}
 
 backend page-{port}
@@ -324,6 +323,6 @@ frontend door-{port}
   mode http
   option httplog
   timeout client 60s
-  bind :{port + listeners.SECURE} ssl crt {SECRETS}/{listeners.CLIENTS_FILE}{asked}
-  bind :{own} ssl crt {SECRETS}/{OWN_FILE} ca-file {SECRETS}/{OWN_TRUST_FILE} verify required
-{login if security.has_users else ""}{_BEHIND.get(port, behind)}"""
+  bind :{port + listeners.SECURE} ssl crt {SECRETS}/{listeners.CLIENTS_FILE}{client_auth}
+  bind :{operator_port} ssl crt {SECRETS}/{OWN_FILE} ca-file {SECRETS}/{OWN_TRUST_FILE} verify required
+{login if security.has_users else ""}{_BUILT_IN.get(port, backend)}"""

@@ -1,8 +1,7 @@
-"""Health checks: commands that say whether a container's process listens and answers. Pure.
+"""Builds Docker health checks that test whether a container's process answers.
 
-They start no Java, need no tool that one of the images lacks, and do not ask for a quorum: a node that cannot
-be healthy before its peers run would never let them start. Each is in Docker's form: ``CMD`` or ``CMD-SHELL``
-and what follows.
+They start no JVM and use only tools that every image has. They do not test the quorum: a node that cannot be
+healthy before its peers run would keep them from starting.
 """
 
 # Length 10, API 18 (ApiVersions, the first that every client sends), version 0, correlation id 1, no client
@@ -11,7 +10,7 @@ _REQUEST = r"printf '\0\0\0\x0a\0\x12\0\0\0\0\0\x01\xff\xff'"
 
 
 def kafka(port: int) -> tuple[str, ...]:
-    """A broker's plaintext listener answers an ApiVersions request."""
+    """Checks that a plaintext listener answers an ApiVersions request."""
     script = (
         f"exec 3<>/dev/tcp/127.0.0.1/{port} && {_REQUEST} >&3 && "
         "[ \"$(head -c 10 <&3 | tail -c 6 | od -An -tx1 | tr -d ' \\n')\" = 000000010000 ]"
@@ -20,7 +19,7 @@ def kafka(port: int) -> tuple[str, ...]:
 
 
 def kafka_tls(port: int, certificate: str) -> tuple[str, ...]:
-    """The same of a listener that wants a certificate; the file has its key, too."""
+    """Checks a listener that requires a client certificate. The file also contains the key."""
     client = f"openssl s_client -quiet -connect 127.0.0.1:{port} -cert {certificate} -key {certificate}"
     script = (
         f'[ "$({{ {_REQUEST}; sleep .3; }} | timeout 1 {client} 2>/dev/null | '
@@ -30,7 +29,7 @@ def kafka_tls(port: int, certificate: str) -> tuple[str, ...]:
 
 
 def http(port: int, path: str) -> tuple[str, ...]:
-    """A page answers with status 200, asked with nothing but bash."""
+    """Checks with bash alone that a page answers with status 200."""
     request = rf"GET {path} HTTP/1.0\r\nHost: localhost\r\n\r\n"
     script = (
         f"exec 3<>/dev/tcp/127.0.0.1/{port} && printf '{request}' >&3 && "
@@ -40,5 +39,5 @@ def http(port: int, path: str) -> tuple[str, ...]:
 
 
 def http_by_wget(port: int, path: str) -> tuple[str, ...]:
-    """A page answers with status 200, asked by wget: for images without bash."""
+    """Checks with wget that a page answers with status 200, for images without bash."""
     return "CMD-SHELL", f"wget -q -O /dev/null http://127.0.0.1:{port}{path}"

@@ -1,7 +1,7 @@
-"""What a stack claims of its Docker hosts, and what of that a host cannot give. Pure.
+"""Lists the names, ports, memory, disk and images that a stack needs, and which of them a host lacks.
 
-A claim is the preflight resource's inputs, as a state keeps them: numbers may have become floats. Looking at
-a host is done in :mod:`components.dynamic.preflight_facts`.
+A claim is the inputs of a preflight resource; in a state, its numbers may have become floats. ``wanted`` is
+the new claim, ``held`` the one in the state. :mod:`components.dynamic.preflight_facts` inspects the host.
 """
 
 from collections.abc import Iterable, Iterator, Mapping
@@ -30,43 +30,43 @@ class Port(NamedTuple):
     number: int
 
     def clashes(self, other: "Port") -> bool:
-        """Whether the two cannot be bound at the same time."""
+        """Returns whether the two ports cannot be bound at the same time."""
         everywhere = not _WILDCARDS.isdisjoint((self.address, other.address))
         return self.number == other.number and (everywhere or self.address == other.address)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class HostFacts:
-    """What a Docker host has and holds, as far as it matters to one claim."""
+    """The facts about a Docker host that matter to one claim."""
 
     engine: str = ""
     address: str = ""
     labels: Mapping[tuple[str, str], Mapping[str, str]] = field(default_factory=dict)
-    """Of containers, networks and volumes, by kind and name."""
+    """The labels of containers, networks and volumes, by kind and name."""
     published: Mapping[str, tuple[Port, ...]] = field(default_factory=dict)
     held: frozenset[Port] = frozenset()
-    """Claimed ports that something else than a container has."""
+    """Claimed ports that a process outside Docker uses."""
     free: frozenset[Port] = frozenset()
-    """Claimed ports that nobody has."""
+    """Claimed ports that are not in use."""
     missing_images: frozenset[str] = frozenset()
-    """Those that `pulumi up` does not bring there either."""
+    """Images that the host lacks and that `pulumi up` does not copy there."""
     memory_mib: int = 0
     data_root: str = ""
     free_disk_mib: int | None = None
     """None if the engine's disk cannot be seen from here."""
     clock: tuple[float, float] | None = None
-    """By how many seconds its clock is ahead of this machine's: at least, and at most."""
+    """Lower and upper bound of the seconds by which its clock is ahead of this machine's."""
     can_probe: bool = False
-    """Whether the image is there with which :mod:`components.dynamic.preflight_probe` looks around."""
+    """Whether the host has the image that :mod:`components.dynamic.preflight_probe` runs."""
     unseen: str = ""
-    """Why it failed to do so."""
+    """Why the probe failed."""
 
 
-def claim(planned: Platform, host: Host | None = None) -> dict[str, Any]:
-    """What a platform wants of one of its hosts: of its first one unless given."""
-    settings, owner = planned.settings, planned.settings.owner
+def claim(plan: Platform, host: Host | None = None) -> dict[str, Any]:
+    """Returns what a platform needs from a host, by default from its first one."""
+    settings, owner = plan.settings, plan.settings.owner
     host = host or settings.host
-    containers = [blueprint for blueprint in planned.containers if blueprint.host.name == host.name]
+    containers = [blueprint for blueprint in plan.containers if blueprint.host.name == host.name]
     return {
         # A stack with a single host gives it no name.
         **({"host": host.name} if host.name else {}),
@@ -75,7 +75,7 @@ def claim(planned: Platform, host: Host | None = None) -> dict[str, Any]:
         "instance": owner.instance,
         "dockerHost": host.engine,
         "containers": [container.name for container in containers],
-        "networks": [planned.topology.network],
+        "networks": [plan.topology.network],
         "volumes": [container.data_volume for container in containers if container.data_volume],
         "published": {
             container.name: [
@@ -85,37 +85,39 @@ def claim(planned: Platform, host: Host | None = None) -> dict[str, Any]:
             ]
             for container in containers
         },
-        "localImages": images(planned, host) if settings.images.source == LOCAL else [],
+        "localImages": images(plan, host) if settings.images.source == LOCAL else [],
         "memoryMib": {container.name: container.memory_mib for container in containers},
         "cpus": max((container.cpus for container in containers), default=0),
         "freeDiskMib": settings.free_disk_mib,
-        "engine": "",  # the id of the one that the stack was made on, once somebody has looked
-        **(_between_hosts(planned, host) if host.name else {}),
+        "engine": "",  # the preflight check fills in the engine's id
+        **(_between_hosts(plan, host) if host.name else {}),
     }
 
 
-def images(planned: Platform, host: Host) -> list[str]:
-    """What runs on a host, and on each of several what looks around there and writes files for Kafka."""
-    helping = {planned.settings.images.kafka} if host.name and planned.nodes else set()
-    return sorted(helping | {one.image for one in planned.containers if one.host.name == host.name})
+def images(plan: Platform, host: Host) -> list[str]:
+    """Returns a host's images. On several hosts, each needs Kafka's for the probe and the hosts files."""
+    tools = {plan.settings.images.kafka} if host.name and plan.nodes else set()
+    return sorted(
+        tools | {blueprint.image for blueprint in plan.containers if blueprint.host.name == host.name}
+    )
 
 
-def _between_hosts(planned: Platform, host: Host) -> dict[str, Any]:
-    """What other hosts want of one: the ports that they must reach there. And which Kafka nodes it has."""
-    nodes = [node for node in planned.nodes if node.host.name == host.name]
+def _between_hosts(plan: Platform, host: Host) -> dict[str, Any]:
+    """Returns a host's address, its Kafka nodes, and the ports that other hosts must reach there."""
+    nodes = [node for node in plan.nodes if node.host.name == host.name]
     reached = {port for node in nodes for port in node.ports.values()}
-    shared = numbers.BETWEEN_HOSTS + planned.settings.port_offset
-    for balancer in planned.containers_of(LOAD_BALANCER):
+    shared = numbers.BETWEEN_HOSTS + plan.settings.port_offset
+    for balancer in plan.containers_of(LOAD_BALANCER):
         if balancer.host.name == host.name:
             reached |= {shared} & set(balancer.ports.values())
     return {"address": host.address, "nodes": [node.name for node in nodes], "reached": sorted(reached)}
 
 
 def held_claim(wanted: Claim, olds: Claim) -> Claim | None:
-    """The claim of the same host in the inputs that the state has of the first one.
+    """Finds the same host's claim in the old inputs of the first host's preflight check.
 
-    It is empty for a host that the stack had not yet, and None for a new stack. A stack that has got several
-    hosts, or has only one again, has its first one where it was.
+    Returns None for a new stack, and an empty claim for a new host. When a stack goes from one host to
+    several or back, its first host stays the same.
     """
     if not olds:
         return None
@@ -128,46 +130,46 @@ def held_claim(wanted: Claim, olds: Claim) -> Claim | None:
 
 
 def ports(wanted: Claim) -> list[tuple[Port, str]]:
-    """All ports that are claimed, each with its container."""
+    """Returns all claimed ports, each with its container's name."""
     return [
-        (Port(one["address"], int(one["port"])), name)
+        (Port(port["address"], int(port["port"])), name)
         for name, published in wanted["published"].items()
-        for one in published
+        for port in published
     ]
 
 
 def open_ports(facts: HostFacts) -> set[int]:
-    """The claimed ports of a host that are published, or can be: not those of a container that restarts."""
+    """Returns the claimed ports that are published or free. A restarting container's are neither."""
     published = (port for ports in facts.published.values() for port in ports)
     return {port.number for port in (*facts.free, *published)}
 
 
 def is_at_home(held: Claim, facts: HostFacts) -> bool:
-    """Whether this is the engine that a stack was made on, as far as anybody knows.
+    """Returns whether the stack was created on this engine, as far as that is known.
 
-    One that was set up anew on the old data has another id, and some engines have another one in each answer:
-    so what is there of the stack counts as well.
+    An engine's id changes when it is reinstalled, and some engines report a new id in every answer. So
+    finding the stack's resources there counts, too.
     """
     return held["engine"] in {"", facts.engine} or has_any(held, facts)
 
 
 def has_any(claimed: Claim, facts: HostFacts) -> bool:
-    """Whether anything that is claimed is there, and the stack's own."""
+    """Returns whether the host has a claimed container, network or volume that belongs to the stack."""
     return any(_owner(claimed).owns(labels) for _, _, labels in _named(claimed, facts))
 
 
 def faults(wanted: Claim, held: Claim | None, facts: HostFacts) -> list[str]:
-    """Everything that the host cannot give, as sentences; ``held`` is the claim in the state, if any."""
+    """Returns a message for each requirement that the host does not meet."""
     return [
         *_names(wanted, held, facts),
         *_old_copies(wanted, held, facts),
         *_ports(wanted, held, facts),
-        *_room(wanted, held, facts),
+        *_capacity(wanted, held, facts),
     ]
 
 
 def was_replaced(wanted: Claim, held: Claim | None, facts: HostFacts) -> bool:
-    """Whether one of several hosts is another machine than before, with nothing of the stack."""
+    """Returns whether one of several hosts is a new machine that has none of the stack's resources."""
     if not (held and held.get("host") and wanted.get("host")):
         return False
     # A socket of the operator's own machine leads to another engine for each operator.
@@ -175,41 +177,41 @@ def was_replaced(wanted: Claim, held: Claim | None, facts: HostFacts) -> bool:
 
 
 def clocks_apart(clocks: Mapping[str, tuple[float, float]]) -> tuple[list[str], list[str]]:
-    """Which hosts' clocks differ too much, and which only more than they should, as sentences.
+    """Returns errors and warnings about hosts whose clocks differ from the median.
 
-    ``clocks`` are as in :class:`HostFacts`, by host. Each is compared with the one in the middle.
+    ``clocks`` maps host names to :attr:`HostFacts.clock`.
     """
-    usual = sorted(clocks, key=lambda name: sum(clocks[name]))[len(clocks) // 2] if clocks else ""
-    refused: list[str] = []
-    warned: list[str] = []
+    median = sorted(clocks, key=lambda name: sum(clocks[name]))[len(clocks) // 2] if clocks else ""
+    errors: list[str] = []
+    warnings: list[str] = []
     for name, (least, most) in clocks.items():
-        ahead, behind = least - clocks[usual][1], clocks[usual][0] - most
+        ahead, behind = least - clocks[median][1], clocks[median][0] - most
         seconds = max(ahead, behind)
         if seconds <= _CLOCK_WARNING_SECONDS:
             continue
-        told = (
+        message = (
             f"the clock of host {name} is {seconds:.0f} s {'ahead of' if ahead > 0 else 'behind'} that of "
-            f"host {usual}. Synchronize both by NTP: `timedatectl` shows whether they are"
+            f"host {median}. Synchronize both by NTP: `timedatectl` shows whether they are"
         )
-        (refused if seconds > _CLOCK_FAULT_SECONDS else warned).append(told)
-    return refused, warned
+        (errors if seconds > _CLOCK_FAULT_SECONDS else warnings).append(message)
+    return errors, warnings
 
 
 def unreached(claims: Iterable[Claim], filtered: Mapping[str, Iterable[tuple[str, int]]]) -> list[str]:
-    """Which hosts get no answer from others, as sentences; ``filtered`` are addresses and ports by host."""
-    found = []
+    """Returns a message for each blocked route. ``filtered`` has the silent endpoints by source host."""
+    messages = []
     addresses = {claim["address"]: claim["host"] for claim in claims}
-    for name, places in filtered.items():
+    for name, endpoints in filtered.items():
         silent: dict[str, list[int]] = {}
-        for address, port in places:
+        for address, port in endpoints:
             silent.setdefault(address, []).append(port)
         for address, closed in silent.items():
-            found.append(
+            messages.append(
                 f"host {name} gets no answer from host {addresses[address]} at {address}, TCP ports "
                 f"{', '.join(map(str, sorted(closed)))}. Open them in the firewalls between the two "
                 f"({_FIREWALL}), and check that hosts.{addresses[address]}.address is right"
             )
-    return found
+    return messages
 
 
 def _owner(wanted: Claim) -> Owner:
@@ -217,7 +219,7 @@ def _owner(wanted: Claim) -> Owner:
 
 
 def _named(wanted: Claim, facts: HostFacts) -> Iterator[tuple[str, str, Mapping[str, str]]]:
-    """Kind, name and labels of everything on the host that has a claimed name."""
+    """Yields kind, name and labels of everything on the host that has a claimed name."""
     for kind in ("container", "network", "volume"):
         for name in wanted[f"{kind}s"]:
             if (kind, name) in facts.labels:
@@ -251,9 +253,9 @@ def _names(wanted: Claim, held: Claim | None, facts: HostFacts) -> Iterator[str]
 
 
 def _old_copies(wanted: Claim, held: Claim | None, facts: HostFacts) -> Iterator[str]:
-    """A node that comes back to a host would begin with what it left there."""
+    """Yields a message for each stale volume, with which a returning node would start."""
     if held is None:
-        return  # no state knows any of it
+        return  # a new stack has moved no node
     claimed = {data_volume(node) for node in wanted.get("nodes", ())}
     for name in sorted(claimed.difference(held.get("volumes", ()))):
         if _owner(wanted).owns(facts.labels.get(("volume", name))):
@@ -264,27 +266,27 @@ def _old_copies(wanted: Claim, held: Claim | None, facts: HostFacts) -> Iterator
 
 
 def _ports(wanted: Claim, held: Claim | None, facts: HostFacts) -> Iterator[str]:
-    # A stack that is renamed still has its containers under the old name; what that means, others say.
-    owners = [_owner(one) for one in (wanted, held) if one]
-    strangers = {
+    # A renamed stack still owns the containers with its old name. Another check reports that.
+    owners = [_owner(version) for version in (wanted, held) if version]
+    other_containers = {
         name: published
         for name, published in facts.published.items()
         if not any(owner.owns(facts.labels["container", name]) for owner in owners)
     }
-    shift = "or use other ports for this stack: `pulumi config set messaging:portOffset NUMBER`"
+    advice = "or use other ports for this stack: `pulumi config set messaging:portOffset NUMBER`"
     claimed = ports(wanted)
-    for place, (port, name) in enumerate(claimed):
+    for index, (port, name) in enumerate(claimed):
         taken = f"port {port.number} on {port.address} is taken by"
         if port in facts.held:
-            yield f"{taken} another process: `ss -ltnp` shows which. End it, {shift}"
-        for other, published in strangers.items():
-            if other != name and any(port.clashes(one) for one in published):
-                yield f"{taken} the container {other}. Stop it: `docker stop {other}`, {shift}"
-        if twice := [other for one, other in claimed[:place] if port.clashes(one)]:
+            yield f"{taken} another process: `ss -ltnp` shows which. End it, {advice}"
+        for other, published in other_containers.items():
+            if other != name and any(map(port.clashes, published)):
+                yield f"{taken} the container {other}. Stop it: `docker stop {other}`, {advice}"
+        if twice := [other for earlier, other in claimed[:index] if port.clashes(earlier)]:
             yield f"{taken} both {twice[0]} and {name}. Change one of them in messaging:cluster.nodes"
 
 
-def _room(wanted: Claim, held: Claim | None, facts: HostFacts) -> Iterator[str]:
+def _capacity(wanted: Claim, held: Claim | None, facts: HostFacts) -> Iterator[str]:
     for image in sorted(facts.missing_images.intersection(wanted["localImages"])):
         build = "`MESSAGING_IMAGE_SOURCE=local messaging ready`"
         yield f"the image {image} is not on the Docker host, nor in a registry. Build it: {build}"
@@ -298,7 +300,7 @@ def _room(wanted: Claim, held: Claim | None, facts: HostFacts) -> Iterator[str]:
             "Desktop: Settings > Resources; `colima start --memory GIB`; `podman machine set --memory MIB`). "
             "Or lower messaging:cluster.memory"
         )
-    # Only for new volumes: a platform whose disk filled up must still be able to shrink what fills it.
+    # Check the disk only for new volumes: an update must still be able to free a full disk.
     is_new = set(wanted["volumes"]) - set(held["volumes"] if held else ())
     if is_new and facts.free_disk_mib is not None and facts.free_disk_mib < wanted["freeDiskMib"]:
         yield (

@@ -1,9 +1,8 @@
-"""On which host each Kafka node is found, as a file for Java. Pure.
+"""Builds the hosts file in which a Kafka node's JVM looks up the other nodes.
 
-Controllers are called by name, wherever they are, so no node's settings change when one moves. While nodes
-may move, each file has all hosts for every node, the right one first: as its port is its own, one that is yet
-to move is found, too. After that it has only the right one, for a host that is lost does not refuse a
-connection, and whoever tries it waits.
+Controllers are addressed by name, so no node's settings change when one moves. While nodes move, the file
+lists every host for each node, the target first; ports are unique, so a node that has not moved yet is found,
+too. Afterwards it lists only the node's host, because a connection to a lost host waits for a timeout.
 """
 
 from components.plan.blueprint import NAMES_FOLDER
@@ -12,19 +11,19 @@ from messaging.config.hosts import Host
 
 
 def volume(cluster: Topology) -> str:
-    """What the volume with the files is called, on each host."""
+    """Returns the name of the volume that holds the files on each host."""
     return f"{cluster.network}-names"
 
 
 def path(node: Node) -> str:
-    """Where a node finds its file."""
+    """Returns the path of a node's file in its container."""
     return f"{NAMES_FOLDER}/{node.name}"
 
 
 def files(cluster: Topology, hosts: tuple[Host, ...] = ()) -> dict[str, str]:
-    """The file of each node, by name, with all of these hosts for nodes that may still be there.
+    """Returns each node's file, by node name. ``hosts`` are listed for nodes that may not have moved yet.
 
-    The node itself is at home, whatever happens to its Docker engine.
+    A node's own name is always 127.0.0.1.
     """
     return {node.name: _file(node, cluster, hosts) for node in cluster.nodes}
 

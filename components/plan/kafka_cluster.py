@@ -1,4 +1,4 @@
-"""The container of each Kafka node. Pure."""
+"""Plans the container of each Kafka node."""
 
 from components.plan import broker_properties, health_checks, hosts_file, listeners, topology
 from components.plan.blueprint import Blueprint
@@ -13,7 +13,7 @@ from messaging.security.credentials import FOLDER, OWN_FILE
 
 
 def blueprint(node: Node, cluster: Topology, settings: Settings) -> Blueprint:
-    """What a node of the cluster runs in."""
+    """Returns the blueprint of a broker or controller."""
     proxied = topology.is_proxied(settings)
     published = {
         listener.port: node.external_port + listener.outside
@@ -29,7 +29,7 @@ def blueprint(node: Node, cluster: Topology, settings: Settings) -> Blueprint:
         if listener.between_hosts and (node.is_controller if listener.of_controllers else node.is_broker)
     }
     jmx = {node.jmx_port: node.jmx_port}
-    # JMX asks nobody for a login, and sends everybody on to localhost.
+    # JMX requires no login and advertises localhost, so it is published on loopback only.
     is_open = not is_loopback(node.host.bind_address)
     return Blueprint(
         name=node.name,

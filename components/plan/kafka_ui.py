@@ -1,4 +1,4 @@
-"""The web page for people: Kafka UI, or the project's own console, which takes the same environment. Pure."""
+"""Plans the container of Kafka UI, or of the project's console, which reads the same environment."""
 
 from components.plan import health_checks, login_files, monitoring, monitoring_files, pages, schema_registry
 from components.plan.blueprint import Blueprint
@@ -25,7 +25,7 @@ _RULES = (
 
 
 def service(settings: Settings, cluster: Topology) -> Service:
-    """The page that the settings ask for."""
+    """Returns the UI that the settings select."""
     page = _page(cluster, settings)
     return Service(
         containers=(page,),
@@ -58,7 +58,7 @@ def _page(cluster: Topology, settings: Settings) -> Blueprint:
 
 
 def _files(cluster: Topology, settings: Settings) -> dict[str, str]:
-    """How to log in to a cluster that runs elsewhere; nothing on a platform with its own."""
+    """Returns the login files for an existing cluster; none for the stack's own cluster."""
     if settings.existing is None:
         return {}
     has_prometheus = settings.ui_product == CONSOLE and settings.monitoring
@@ -81,7 +81,7 @@ def _variables(cluster: Topology, settings: Settings) -> dict[str, str]:
         if settings.monitoring:
             of_cluster["PROMETHEUS"] = monitoring.address(settings)
     elif settings.level.protect_data:
-        # It asks nobody who they are, and deletes a topic at two clicks.
+        # Kafka UI requires no login, and deletes a topic in two clicks.
         of_cluster["READONLY"] = "true"
     variables = {f"KAFKA_CLUSTERS_0_{name}": value for name, value in of_cluster.items()}
     return variables | (_KAFKA_UI if settings.ui_product == KAFKA_UI else {})

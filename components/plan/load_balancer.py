@@ -1,4 +1,4 @@
-"""HAProxy before brokers, Schema Registries and, on a secured platform, all web pages: one a host. Pure."""
+"""Plans the HAProxy containers, one on each host."""
 
 from collections.abc import Iterable
 from dataclasses import replace
@@ -17,19 +17,19 @@ from messaging.security import own_users
 
 
 def name(settings: Settings, host: Host) -> str:
-    """What the container on a host is called; empty for a platform without one."""
+    """Returns the name of a host's load balancer, or an empty string if the platform has none."""
     suffix = f"{settings.level.suffix}{host.suffix}"
     return settings.owner.name(f"kafka-lb{suffix}") if settings.load_balancer else ""
 
 
 def service(settings: Settings, cluster: Topology) -> Service | None:
-    """The load balancers that the settings ask for, one on each host, if any."""
+    """Returns the load balancers, or None if the settings have none."""
     if settings.load_balancer is None:
         return None
     hosts = settings.hosts if cluster.is_spread else (settings.host,)
     containers = tuple(_balancer(host, cluster, settings) for host in hosts)
     page = Page(port=ports.STATISTICS, container=containers[0].name, output="loadBalancerUrl", path="/stats")
-    metrics = {"load-balancer": tuple(f"{one.name}:{ports.STATISTICS}" for one in containers)}
+    metrics = {"load-balancer": tuple(f"{balancer.name}:{ports.STATISTICS}" for balancer in containers)}
     return Service(containers=containers, pages=(page,), metrics=metrics)
 
 
@@ -53,12 +53,12 @@ def _balancer(host: Host, cluster: Topology, settings: Settings) -> Blueprint:
 
 
 def with_page_ports(pages: Iterable[Page], balancer: Service, settings: Settings) -> Service:
-    """The load balancers with two encrypted ports for each web page: for people, and for the platform."""
+    """Adds two TLS ports for each web page: one for people, one for the platform's programs."""
     if not settings.security.is_on:
         return balancer
     pages = tuple(pages)
 
-    def with_doors(blueprint: Blueprint) -> Blueprint:
+    def with_ports(blueprint: Blueprint) -> Blueprint:
         numbers = [
             page.port + above
             for page in pages
@@ -68,13 +68,13 @@ def with_page_ports(pages: Iterable[Page], balancer: Service, settings: Settings
         published = {number: number + settings.port_offset for number in numbers}
         return replace(blueprint, ports={**blueprint.ports, **published})
 
-    return replace(balancer, containers=tuple(map(with_doors, balancer.containers)))
+    return replace(balancer, containers=tuple(map(with_ports, balancer.containers)))
 
 
 def _published(cluster: Topology, settings: Settings) -> dict[int, int]:
-    """The ports for clients of Kafka and, on a platform that is open to everybody, for pages."""
+    """Returns the ports for Kafka clients and, without security, for the registry and statistics."""
     offset = settings.port_offset
-    # The same number inside and outside, before the offset: it is what brokers advertise.
+    # Brokers advertise these ports, so they differ inside and outside only by the offset.
     is_proxied = topology.is_proxied(settings)
     proxied = [node.external_port - offset for node in cluster.brokers] if is_proxied else []
     published = {

@@ -1,6 +1,6 @@
-"""Files by which the web page and the lag exporter log in to a cluster that runs elsewhere. Pure.
+"""Builds the files with which the UI and the lag exporter log in to an existing cluster.
 
-They have the login, which neither a container's arguments nor its environment may show.
+They contain credentials, which must not appear in a container's arguments or environment.
 """
 
 import yaml
@@ -11,9 +11,9 @@ from messaging.security.java_settings import java
 
 _FOLDER = "/etc/messaging"
 CLUSTERS = f"{_FOLDER}/clusters.yaml"
-"""In Kafka UI's form, which the console reads, too."""
+"""Kafka UI's configuration, which the console reads, too."""
 EXPORTER = f"{_FOLDER}/exporter"
-"""The lag exporter's arguments, one a line."""
+"""The lag exporter's arguments, one on each line."""
 _REGISTRY_AUTHORITY = f"{_FOLDER}/registry-ca.pem"
 _AUTHORITY, _CERTIFICATE, _KEY = (f"{_FOLDER}/{name}.pem" for name in ("ca", "certificate", "key"))
 
@@ -21,12 +21,12 @@ _AUTHORITY, _CERTIFICATE, _KEY = (f"{_FOLDER}/{name}.pem" for name in ("ca", "ce
 def of_page(
     name: str, existing: ExistingCluster, access: RegistryAccess | None, prometheus: str
 ) -> dict[str, str]:
-    """What the web page reads, by the paths that the files get in its container."""
+    """Returns the UI's files, by path in the container."""
     login = existing.credentials
     cluster: dict[str, object] = {
         "name": name,
         "bootstrapServers": existing.brokers,
-        # The page asks nobody who they are.
+        # The UI requires no login.
         "readOnly": True,
         "properties": java(login.librdkafka()) if login else {},
     }
@@ -44,7 +44,7 @@ def of_page(
 
 
 def of_exporter(existing: ExistingCluster) -> dict[str, str]:
-    """What the lag exporter reads, by the paths that the files get in its container."""
+    """Returns the lag exporter's files, by path in the container."""
     arguments = [f"--kafka.server={server}" for server in existing.brokers.split(",")]
     files: dict[str, str] = {}
     if login := existing.credentials:

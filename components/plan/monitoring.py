@@ -1,4 +1,4 @@
-"""Monitoring: Prometheus, Alertmanager, exporters and, where there is an image, Grafana. Pure."""
+"""Plans the containers of Prometheus, Alertmanager, the exporters and Grafana."""
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
@@ -28,7 +28,7 @@ _TLS = (
     f"--tls.key-file={FOLDER}/{OWN_FILE}",
 )
 _GRAFANA_SETTINGS = {
-    # Whoever reaches it may look, and nobody may change anything: there is no password to lose.
+    # Anonymous, read-only access: there is no password to leak.
     "GF_AUTH_ANONYMOUS_ENABLED": "true",
     "GF_AUTH_ANONYMOUS_ORG_ROLE": "Viewer",
     "GF_AUTH_DISABLE_LOGIN_FORM": "true",
@@ -49,21 +49,21 @@ _GRAFANA_SETTINGS = {
 def service(
     settings: Settings, cluster: Topology, others: Collection[Service], topics: Sequence[str] = ()
 ) -> Service | None:
-    """What watches Kafka's nodes and the other services, Prometheus first; None where a stack wants none.
+    """Returns the monitoring of the Kafka nodes and the ``others``, or None if it is disabled.
 
-    ``topics`` are the only ones that it watches, where others may be in the cluster.
+    ``topics`` limits it to these topics, for a cluster that other teams use, too.
     """
-    chosen = settings.monitoring
-    if chosen is None:
+    monitoring = settings.monitoring
+    if monitoring is None:
         return None
     host = pages.host(settings)
     page = Page(
         port=ports.PROMETHEUS, container=_name("prometheus", settings), host=host, output="prometheusUrl"
     )
-    alertmanager = _alertmanager(chosen, page, cluster, settings)
-    # Only the disks of own brokers matter.
+    alertmanager = _alertmanager(monitoring, page, cluster, settings)
+    # Only the hosts of the stack's own brokers are monitored.
     watched = () if settings.existing else settings.hosts if cluster.is_spread else (host,)
-    exporters = tuple(_node_exporter(one, cluster, settings) for one in watched)
+    exporters = tuple(_node_exporter(machine, cluster, settings) for machine in watched)
     lag = _kafka_exporter(cluster, settings)
     targets: dict[str, Sequence[str]] = {
         "kafka": [f"{node.name}:{broker_properties.METRICS_PORT}" for node in cluster.nodes],
@@ -73,21 +73,21 @@ def service(
     }
     for other in others:
         targets |= other.metrics
-    places = {blueprint.name: blueprint.host for other in others for blueprint in other.containers}
-    places |= {node.name: node.host for node in cluster.nodes}
-    places |= {exporter.name: exporter.host for exporter in exporters}
+    hosts = {blueprint.name: blueprint.host for other in others for blueprint in other.containers}
+    hosts |= {node.name: node.host for node in cluster.nodes}
+    hosts |= {exporter.name: exporter.host for exporter in exporters}
     elsewhere = {
-        name: f"{place.address}:{ports.BETWEEN_HOSTS + settings.port_offset}"
-        for name, place in places.items()
-        if place.name != host.name
+        name: f"{location.address}:{ports.BETWEEN_HOSTS + settings.port_offset}"
+        for name, location in hosts.items()
+        if location.name != host.name
     }
     is_secure = settings.security.is_on
     config = monitoring_files.prometheus(
         cluster.network, targets, topics, elsewhere=elsewhere, is_secure=is_secure
     )
-    prometheus = _prometheus(chosen, config, page, cluster, settings)
+    prometheus = _prometheus(monitoring, config, page, cluster, settings)
     if elsewhere and is_secure:
-        # Other hosts ask it for a certificate.
+        # The other hosts' load balancers require a client certificate.
         prometheus = replace(prometheus, user=own_users.NOBODY)
     grafana = _grafana(cluster, settings)
     return Service(
@@ -98,27 +98,27 @@ def service(
 
 
 def address(settings: Settings) -> str:
-    """Where containers on the Docker network find Prometheus."""
+    """Returns Prometheus' URL on the Docker network."""
     return f"http://{_name('prometheus', settings)}:{_PROMETHEUS}"
 
 
 def _prometheus(
-    chosen: Monitoring, config: str, page: Page, cluster: Topology, settings: Settings
+    monitoring: Monitoring, config: str, page: Page, cluster: Topology, settings: Settings
 ) -> Blueprint:
     return replace(
         _base("prometheus", "prometheus", http_by_wget(_PROMETHEUS, "/-/ready"), cluster, settings),
-        memory_mib=chosen.memory_mib,
+        memory_mib=monitoring.memory_mib,
         entrypoint="/bin/prometheus",
         command=(
             "--config.file=/etc/prometheus/prometheus.yml",
             "--storage.tsdb.path=/prometheus",
-            f"--storage.tsdb.retention.time={chosen.retention_seconds}s",
-            f"--storage.tsdb.retention.size={chosen.disk_mib}MB",
+            f"--storage.tsdb.retention.time={monitoring.retention_seconds}s",
+            f"--storage.tsdb.retention.size={monitoring.disk_mib}MB",
             f"--web.external-url={page.url(settings)}",
         ),
         files={
             "/etc/prometheus/prometheus.yml": config,
-            "/etc/prometheus/rules/limits.yaml": monitoring_files.limits(chosen),
+            "/etc/prometheus/rules/limits.yaml": monitoring_files.limits(monitoring),
             "/etc/prometheus/rules/alerts.yaml": monitoring_files.alerts(are_own=settings.existing is None),
         },
         ports=pages.published(ports.PROMETHEUS, settings),
@@ -127,16 +127,16 @@ def _prometheus(
     )
 
 
-def _alertmanager(chosen: Monitoring, page: Page, cluster: Topology, settings: Settings) -> Blueprint:
-    receivers = chosen.receivers
+def _alertmanager(monitoring: Monitoring, page: Page, cluster: Topology, settings: Settings) -> Blueprint:
+    receivers = monitoring.receivers
     return replace(
         _base("alertmanager", "alertmanager", http_by_wget(_ALERTMANAGER, "/-/ready"), cluster, settings),
         entrypoint="/bin/alertmanager",
         command=(
             "--config.file=/etc/alertmanager/alertmanager.yml",
             "--storage.path=/alertmanager",
-            "--cluster.listen-address=",  # it is alone
-            # What people are sent has links, and of the two only Prometheus has a page for them.
+            "--cluster.listen-address=",  # disables clustering
+            # Notifications contain links, and only Prometheus has a published page.
             f"--web.external-url={page.url(settings)}/alerts",
             "--web.route-prefix=/",
         ),
@@ -158,14 +158,14 @@ def _node_exporter(host: Host, cluster: Topology, settings: Settings) -> Bluepri
         entrypoint="/bin/node_exporter",
         name=f"{_name('node-exporter', settings)}{host.suffix}",
         host=host,
-        # When certificates end is in a file among its secrets.
+        # The certificates' expiry times are in a file on its secrets volume.
         command=(f"--collector.textfile.directory={FOLDER}",) if secured else (),
         user=own_users.NOBODY if secured else "",
     )
 
 
 def _kafka_exporter(cluster: Topology, settings: Settings) -> tuple[Blueprint, ...]:
-    """Tells groups' offsets and lag where the console does not; none where there is no image."""
+    """Returns the consumer lag exporter, unless the console exports lag or there is no image."""
     if settings.ui_product == CONSOLE or "kafkaExporter" not in settings.images.monitoring:
         return ()
     arguments: tuple[str, ...] = tuple(f"--kafka.server={address}" for address in cluster.service_bootstrap)
@@ -188,7 +188,7 @@ def _kafka_exporter(cluster: Topology, settings: Settings) -> tuple[Blueprint, .
 
 
 def _grafana(cluster: Topology, settings: Settings) -> tuple[Blueprint, ...]:
-    """None where there is no image."""
+    """Returns Grafana, unless there is no image."""
     if "grafana" not in settings.images.monitoring:
         return ()
     grafana = replace(

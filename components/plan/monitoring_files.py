@@ -1,7 +1,7 @@
-"""The files that Prometheus, Alertmanager and Grafana read. Pure.
+"""Builds the configuration files of Prometheus, Alertmanager and Grafana.
 
-What they look at and when they alert is data in ``monitoring/``. What a stack chooses is added here, always
-as data, never as text in a language of theirs.
+Scrape jobs, alerts and dashboards are in ``monitoring/``. A stack's settings are added as data, never as text
+in a query or template.
 """
 
 import json
@@ -33,14 +33,14 @@ _HEARTBEAT = {"group_wait": "0s", "group_interval": "1m", "repeat_interval": "5m
 _OF_OWN_BROKERS = re.compile(
     r'kafka_(controller|log|network|server)_|jmx_|jvm_|process_|job="kafka"|node_|haproxy_|messaging_certificate'
 )
-"""Metrics that only a stack's own brokers, their host and their services have."""
-_TOLD = "{{ range .Alerts }}{{ .Annotations.summary }}. {{ .Annotations.action }}\n{{ end }}"
+"""Matches metrics that exist only if the stack runs its own brokers."""
+_SLACK_TEXT = "{{ range .Alerts }}{{ .Annotations.summary }}. {{ .Annotations.action }}\n{{ end }}"
 
 
 def dashboards(*, are_own: bool = True) -> dict[str, str]:
-    """All dashboards, by the paths that they get in a container.
+    """Returns the dashboards, by path in the container.
 
-    Where the brokers are not the stack's own, panels are left out that would have no data.
+    For an existing cluster, panels that would have no data are left out.
     """
     files = sorted((DATA / "dashboards").glob("*.json"))
     texts = {f"{DASHBOARDS}/{file.name}": file.read_text(encoding="utf-8") for file in files}
@@ -57,7 +57,7 @@ def dashboards(*, are_own: bool = True) -> dict[str, str]:
 
 
 def alerts(*, are_own: bool = True) -> str:
-    """All alerts; where the brokers are not the stack's own, those that other metrics suffice for."""
+    """Returns the alert rules. For an existing cluster, those that need broker metrics are left out."""
     if are_own:
         return (DATA / "alerts.yaml").read_text(encoding="utf-8")
     rules = _read("alerts.yaml")
@@ -74,20 +74,20 @@ def prometheus(
     elsewhere: Mapping[str, str] = MappingProxyType({}),
     is_secure: bool = False,
 ) -> str:
-    """Prometheus' configuration, with what it asks by the names of its jobs.
+    """Returns Prometheus' configuration. ``targets`` are addresses by job name.
 
-    With ``topics``, it keeps offsets and lag of these alone: a cluster may have others, of other teams.
-    Containers ``elsewhere`` are asked by way of their host's load balancer, whose address is there by name.
+    ``topics`` limits offsets and lag to these topics. ``elsewhere`` maps containers on other hosts to the
+    address of that host's load balancer, through which they are scraped.
     """
     config = _read("prometheus.yaml")
     config["global"]["external_labels"] = {"platform": platform}
     config["alerting"]["alertmanagers"] = [{"static_configs": [{"targets": targets["alertmanager"]}]}]
     known = {job["job_name"]: job for job in config["scrape_configs"]}
     if topics:
-        # Empty for what is not about a topic.
+        # The empty name matches metrics without a topic.
         names = "|".join(["", *(re.escape(topic) for topic in sorted(topics))])
-        kept = {"source_labels": ["topic"], "regex": names, "action": "keep"}
-        known["offsets"]["metric_relabel_configs"].append(kept)
+        topic_filter = {"source_labels": ["topic"], "regex": names, "action": "keep"}
+        known["offsets"]["metric_relabel_configs"].append(topic_filter)
     jobs = [*known, *(name for name in targets if name not in known)]
     config["scrape_configs"] = [known.get(name, {"job_name": name}) for name in jobs if targets.get(name)]
     for job in config["scrape_configs"]:
@@ -104,48 +104,50 @@ def _target(address: str, elsewhere: Mapping[str, str], *, scheme: str) -> dict[
     name = address.partition(":")[0]
     if name not in elsewhere:
         return {"targets": [address], "labels": {"instance": name}}
-    way = {"__scheme__": scheme, "__metrics_path__": f"/metrics/{name}"}
-    return {"targets": [elsewhere[name]], "labels": {"instance": name, **way}}
+    route = {"__scheme__": scheme, "__metrics_path__": f"/metrics/{name}"}
+    return {"targets": [elsewhere[name]], "labels": {"instance": name, **route}}
 
 
-def limits(chosen: Monitoring) -> str:
-    """What a stack chooses about alerts, as series that its rules compare with."""
-    limits = {"lag_seconds": chosen.lag_seconds, "free_disk_percent": chosen.free_disk_percent}
+def limits(monitoring: Monitoring) -> str:
+    """Returns the stack's alert thresholds as recording rules, which the alerts compare with."""
+    limits = {"lag_seconds": monitoring.lag_seconds, "free_disk_percent": monitoring.free_disk_percent}
     rules = [{"record": f"limit:{name}", "expr": f"vector({value})"} for name, value in limits.items()]
     return _dumped({"groups": [{"name": "limits", "rules": rules}]})
 
 
 def alertmanager(receivers: Sequence[Receiver]) -> str:
-    """Alertmanager's configuration, which tells these receivers."""
+    """Returns Alertmanager's configuration for these receivers."""
     config = _read("alertmanager.yaml")
     for receiver in receivers:
         route = {"receiver": receiver.name, "matchers": [_MATCHERS[receiver.alerts]], "continue": True}
         config["route"]["routes"].append(route | (_HEARTBEAT if receiver.alerts == WATCHDOG else {}))
-        config["receivers"].append({"name": receiver.name, f"{receiver.kind}_configs": [_way(receiver)]})
+        config["receivers"].append(
+            {"name": receiver.name, f"{receiver.kind}_configs": [_receiver_config(receiver)]}
+        )
     return _dumped(config)
 
 
-def _way(receiver: Receiver) -> dict[str, Any]:
+def _receiver_config(receiver: Receiver) -> dict[str, Any]:
     file, email = secret_file(receiver), receiver.email
     if receiver.kind == EMAIL:
-        way = {"to": email["to"], "from": email["from"], "smarthost": email["server"]}
+        config = {"to": email["to"], "from": email["from"], "smarthost": email["server"]}
         if "user" in email:
-            way |= {"auth_username": email["user"], "auth_password_file": file}
-        return way
+            config |= {"auth_username": email["user"], "auth_password_file": file}
+        return config
     return {
         WEBHOOK: {"url_file": file},
-        SLACK: {"api_url_file": file, "text": _TOLD},
+        SLACK: {"api_url_file": file, "text": _SLACK_TEXT},
         PAGERDUTY: {"routing_key_file": file},
     }[receiver.kind]
 
 
 def secret_file(receiver: Receiver) -> str:
-    """Where Alertmanager finds a receiver's secret."""
+    """Returns the path of a receiver's secret in Alertmanager's container."""
     return f"/etc/alertmanager/secrets/{receiver.name}"
 
 
 def grafana(prometheus: str) -> dict[str, str]:
-    """What Grafana shows, by the paths that the files get in its container."""
+    """Returns Grafana's provisioning files, by path in the container."""
     source = {"name": "Prometheus", "type": "prometheus", "uid": "prometheus", "url": prometheus}
     boards = {"name": "platform", "type": "file", "options": {"path": DASHBOARDS}}
     folder = "/etc/grafana/provisioning"

@@ -14,26 +14,25 @@ from messaging.config.settings import Settings
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Page:
-    """A web page, or what programs ask in the same way."""
+    """A web page or HTTP API."""
 
     port: int
-    """Its container's port, and the host's before the offset."""
+    """The container's port. The published port adds the stack's offset."""
     container: str
     host: Host | None = None
-    """Where it runs; None for what the load balancer of every host offers."""
+    """None if the load balancer of every host serves the page."""
     output: str = ""
-    """The stack's output that has its address."""
+    """The name of the stack output that has its URL."""
     path: str = ""
-    """Where it begins at that address."""
     is_for_tools: bool = True
-    """Whether the platform's own programs ask it, too."""
+    """Whether the platform's own programs use it, too."""
 
     def is_on(self, host: Host) -> bool:
-        """Whether the load balancer of a host offers it."""
+        """Returns whether a host's load balancer serves the page."""
         return self.host is None or self.host.name == host.name
 
     def url(self, settings: Settings, *, own: bool = False) -> str:
-        """Where people find it, or the platform's own programs."""
+        """Returns the URL for people or, with ``own``, for the platform's own programs."""
         secured = are_behind_balancer(settings)
         above = (OPERATOR if own else SECURE) if secured else 0
         port = self.port + above + settings.port_offset
@@ -41,17 +40,17 @@ class Page:
 
 
 def are_behind_balancer(settings: Settings) -> bool:
-    """Whether the load balancer is the only way to pages from beyond the Docker network."""
+    """Returns whether pages are published only through the load balancer."""
     return settings.load_balancer is not None and settings.security.step == DONE
 
 
 def published(port: int, settings: Settings) -> dict[int, int]:
-    """The host's port at which a page's own container publishes it, if at all."""
+    """Returns the port mapping of a page's own container; empty behind the load balancer."""
     return {} if are_behind_balancer(settings) else {port: port + settings.port_offset}
 
 
 def host(settings: Settings) -> Host:
-    """Their containers' host, which publishes them for itself alone if nothing there asks for a login."""
+    """Returns the host of the pages. With security but no load balancer, they bind to loopback only."""
     chosen = settings.page_host or settings.host
     if settings.security.is_on and settings.load_balancer is None:
         return replace(chosen, bind_address="127.0.0.1")

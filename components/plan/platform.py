@@ -1,4 +1,4 @@
-"""The whole platform before it exists: which containers and topics there are, what each is told. Pure."""
+"""Plans the whole platform: its Kafka nodes, services and topics."""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
@@ -32,21 +32,21 @@ SERVICES = {
     LOAD_BALANCER: load_balancer.service,
     UI: kafka_ui.service,
 }
-"""What there is beside Kafka's nodes and what watches all of them, by the role of its containers."""
+"""Plans each service except monitoring, by the role of its containers."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Platform:
-    """Everything that runs, before it runs."""
+    """All containers and topics of a stack, as plain values."""
 
     settings: Settings
     topology: Topology
     nodes: tuple[Blueprint, ...]
-    """Of Kafka, in the order of the topology's nodes."""
+    """The Kafka containers, in the order of the topology's nodes."""
     services: Mapping[str, Service]
     """By the role of their containers."""
     streams: Mapping[str, tuple[Topic, ...]]
-    """The topics of each, and of each plain topic."""
+    """The topics of each stream or plain topic, by its name."""
 
     @property
     def containers(self) -> tuple[Blueprint, ...]:
@@ -60,7 +60,7 @@ class Platform:
         return (*self.containers_of(LOAD_BALANCER), *self.nodes, *others)
 
     def containers_of(self, role: str) -> tuple[Blueprint, ...]:
-        """Those of one service; none where the platform does without it."""
+        """Returns a service's containers; none if the platform lacks that service."""
         return self.services[role].containers if role in self.services else ()
 
     @property
@@ -70,7 +70,7 @@ class Platform:
 
     @property
     def rules(self) -> tuple[Rule, ...]:
-        """What the platform's own services may do in Kafka."""
+        """The access rules of the platform's own services."""
         return tuple(rule for service in self.services.values() for rule in service.rules)
 
     @property
@@ -80,7 +80,7 @@ class Platform:
 
     @property
     def outputs(self) -> dict[str, Any]:
-        """What the stack tells its users, all addresses as clients outside the Docker network need them."""
+        """The stack's outputs. Addresses are for clients outside the Docker network."""
         settings, brokers = self.settings, ",".join(self.topology.external_bootstrap)
         kafka = {"bootstrapServers": brokers}
         if settings.load_balancer:
@@ -119,7 +119,7 @@ class Platform:
         )
 
     def _registries(self, *, own: bool = False) -> Iterator[str]:
-        """Where applications, or the platform's own programs, find a registry on any of several hosts."""
+        """Yields each host's registry URL for applications or, with ``own``, for the platform."""
         role = LOAD_BALANCER if are_behind_balancer(self.settings) else SCHEMA_REGISTRY
         (page,) = (page for page in self.pages if page.output == "schemaRegistryUrl")
         for container in self.containers_of(role):
@@ -127,7 +127,7 @@ class Platform:
 
     @property
     def login(self) -> Login:
-        """How the platform's own programs log in: with a certificate that a broker on each host has."""
+        """The brokers, one on each host, from which the platform's programs read a client certificate."""
         containers: dict[str, str] = {}
         for node in self.topology.brokers:
             containers.setdefault(node.host.engine, node.name)
@@ -135,9 +135,9 @@ class Platform:
 
     @property
     def own_urls(self) -> dict[str, str]:
-        """Where the platform's own programs find its pages, by the names of the outputs.
+        """The URLs of pages for the platform's own programs, by output name.
 
-        The Schema Registry has an address on each of several hosts, separated by commas.
+        On several hosts, the Schema Registry has a comma-separated list.
         """
         pages = (page for page in self.pages if page.output and page.is_for_tools)
         urls = {page.output: page.url(self.settings, own=True) for page in pages}
@@ -147,7 +147,7 @@ class Platform:
 
 
 def plan(settings: Settings, catalogue: Catalogue) -> Platform:
-    """The platform that the settings and the stream catalogue ask for."""
+    """Returns the platform that the settings and the stream catalogue describe."""
     cluster = topology.plan(settings)
     return Platform(
         settings=settings,
@@ -159,7 +159,11 @@ def plan(settings: Settings, catalogue: Catalogue) -> Platform:
 
 
 def _services(cluster: Topology, settings: Settings) -> dict[str, Service]:
-    services = {role: made for role, make in SERVICES.items() if (made := make(settings, cluster))}
+    services = {
+        role: planned
+        for role, plan_service in SERVICES.items()
+        if (planned := plan_service(settings, cluster))
+    }
     if watcher := monitoring.service(settings, cluster, services.values()):
         services[MONITORING] = watcher
     if LOAD_BALANCER in services:

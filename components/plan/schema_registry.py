@@ -1,4 +1,4 @@
-"""The Schema Registry: one container or several that share a topic. Pure."""
+"""Plans the Schema Registry's containers, which share one topic."""
 
 from collections.abc import Mapping, Sequence
 
@@ -19,13 +19,13 @@ from messaging.streams import rights
 from messaging.streams.rights import Rule
 
 _SHORTEST_SESSION_MS = 6000
-"""Of a consumer group's member, unless group.min.session.timeout.ms says otherwise."""
+"""Kafka's default of ``group.min.session.timeout.ms``."""
 _RULES = (
     *(
         Rule(own_users.REGISTRY, rights.TOPIC, "_schemas", operation, rights.PREFIXED)
         for operation in ("Read", "Write", "Create", "DescribeConfigs")
     ),
-    # Apicurio's groups have random names behind this; Confluent's registry calls its own like this.
+    # The prefixes of Apicurio's random group names and of Confluent's group.
     *(
         Rule(own_users.REGISTRY, rights.GROUP, name, "Read", rights.PREFIXED)
         for name in ("apicurio-", "schema-registry")
@@ -34,7 +34,7 @@ _RULES = (
 
 
 def service(settings: Settings, cluster: Topology) -> Service:
-    """The registries that the settings ask for."""
+    """Returns the Schema Registry service."""
     names = _names(settings)
     hosts = round_robin(settings.hosts if cluster.is_spread else (pages.host(settings),), len(names))
     return Service(
@@ -48,7 +48,7 @@ def service(settings: Settings, cluster: Topology) -> Service:
 
 
 def address(settings: Settings, host: Host) -> str:
-    """Where containers on the Docker network of a host find it."""
+    """Returns the registry's URL on a host's Docker network."""
     return f"http://{load_balancer.name(settings, host) or _names(settings)[0]}:{ports.SCHEMA_REGISTRY}"
 
 
@@ -106,8 +106,8 @@ def _registry(
         "SCHEMA_REGISTRY_SCHEMA_COMPATIBILITY_LEVEL": "backward",
     }
     if settings.images.source == REGISTRY and settings.level.registries > 1:
-        # Confluent's leave writing to one of them. When that one dies, another follows after the shortest
-        # time that brokers allow instead of 10 s.
+        # Only the leader of Confluent's registries writes. If it dies, another takes over after the shortest
+        # session timeout that the brokers allow, instead of 10 s.
         least = int(settings.cluster.kafka_settings.get("group.min.session.timeout.ms", 0))
         session = max(least, _SHORTEST_SESSION_MS)
         variables |= {

@@ -1,7 +1,6 @@
-"""A service: all that the rest of the platform knows of a kind of container beside Kafka's nodes. Pure.
+"""Service: what the platform knows about containers other than Kafka nodes.
 
-The load balancer's encrypted ports, the stack's outputs, Prometheus' targets and rights in Kafka follow from
-it.
+The load balancer's TLS ports, the stack's outputs, Prometheus' targets and the ACLs are derived from it.
 """
 
 from collections.abc import Mapping
@@ -20,9 +19,9 @@ class Service:
     containers: tuple[Blueprint, ...]
     pages: tuple[Page, ...] = ()
     metrics: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
-    """Where Prometheus asks, by its job; ``monitoring/prometheus.yaml`` has what is special about one."""
+    """Scrape addresses by job name. ``monitoring/prometheus.yaml`` has each job's own settings."""
     rules: tuple[Rule, ...] = ()
-    """What its users may do in Kafka."""
+    """The access rules of its Kafka users."""
 
 
 JAVA_TLS = {
@@ -32,4 +31,4 @@ JAVA_TLS = {
     "SSL_TRUSTSTORE_TYPE": "PEM",
     "SSL_TRUSTSTORE_LOCATION": f"{FOLDER}/{OWN_TRUST_FILE}",
 }
-"""With which a service that is written in Java reaches the brokers of a secured platform."""
+"""The client settings with which a Java service reaches the brokers of a secured platform."""

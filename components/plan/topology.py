@@ -1,7 +1,6 @@
-"""Which Kafka nodes there are, how they are called and where they are reached. Pure.
+"""Plans the Kafka nodes: their ids, names, hosts and ports.
 
-Every address is a plain string that is known before any container exists, so no container is built from
-another's output.
+Every address is known before any container exists, so no container depends on another's output.
 """
 
 from collections.abc import Iterator
@@ -17,7 +16,7 @@ from messaging.config.settings import Settings
 from messaging.naming import numbered
 
 FIRST_CONTROLLER_ID = 101
-"""``node.id`` of the first controller that is no broker: far enough for brokers to be added."""
+"""The ``node.id`` of the first dedicated controller. The gap leaves room for more brokers."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -25,21 +24,21 @@ class Node:
     """One process of Kafka: a broker, a controller, or both."""
 
     id: int
-    """Kafka's ``node.id``: brokers from 1, controllers of their own from :data:`FIRST_CONTROLLER_ID`."""
+    """Kafka's ``node.id``: brokers from 1, dedicated controllers from :data:`FIRST_CONTROLLER_ID`."""
     name: str
     is_broker: bool
     is_controller: bool
     advertised_host: str
     external_port: int
-    """The host's port that leads to the EXTERNAL listener; 0 for a node that is no broker."""
+    """The published port of the EXTERNAL listener; 0 for a dedicated controller."""
     jmx_port: int
-    """Remote JMX, the same number inside and outside: RMI tells clients which port to come back to."""
+    """The same in the container and on the host, because RMI advertises it."""
     rack: str
     host: Host
     peer_port: int = 0
-    """Where nodes on other hosts reach its INTERNAL listener, the same number inside; 0 on a single host."""
+    """The port of the inter-broker listener between hosts; 0 on a single host."""
     voter_port: int = 0
-    """The same for the listener of the quorum."""
+    """The port of the controller listener between hosts; 0 on a single host."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -48,16 +47,16 @@ class Topology:
 
     cluster_id: str
     network: str
-    """Of Docker; the platform is called so, too."""
+    """The name of the Docker network, which is also the platform's name."""
     nodes: tuple[Node, ...]
-    """In the order in which they are replaced: controllers of their own before the brokers."""
+    """In the order of a rolling restart: dedicated controllers first, then brokers."""
     security: Security = OPEN
     spread: str = PLAIN
-    """How far the nodes use listeners that other hosts reach, in the steps of security."""
+    """The step of the transition to listeners between hosts. It has the same steps as security."""
 
     @property
     def brokers(self) -> tuple[Node, ...]:
-        """The nodes that keep topics."""
+        """The nodes that store topics."""
         return tuple(node for node in self.nodes if node.is_broker)
 
     @property
@@ -70,7 +69,7 @@ class Topology:
         """The members of the quorum, each as ``id@host:port``."""
         usual = listeners.CONTROLLER_PORT
         return tuple(
-            f"{node.id}@{node.name}:{self._above + (node.voter_port if self.is_spread else usual)}"
+            f"{node.id}@{node.name}:{self._tls_offset + (node.voter_port if self.is_spread else usual)}"
             for node in self.controllers
         )
 
@@ -81,13 +80,13 @@ class Topology:
 
     @property
     def service_bootstrap(self) -> tuple[str, ...]:
-        """Where the platform's own services begin."""
+        """The bootstrap servers for the platform's own services."""
         if self.is_spread:  # there is no Docker network over all hosts
-            return self.published(listeners.OPERATOR if self._above else 0)
-        if not self._above:
+            return self.published(listeners.OPERATOR if self._tls_offset else 0)
+        if not self._tls_offset:
             return tuple(f"{node.name}:{listeners.CLIENT_PORT}" for node in self.brokers)
         return tuple(
-            f"{node.name}:{(node.peer_port or listeners.INTERNAL_PORT) + self._above}"
+            f"{node.name}:{(node.peer_port or listeners.INTERNAL_PORT) + self._tls_offset}"
             for node in self.brokers
         )
 
@@ -97,8 +96,8 @@ class Topology:
         return self.spread in SWITCHED
 
     @property
-    def _above(self) -> int:
-        """What the ports that are in use are above the plain ones."""
+    def _tls_offset(self) -> int:
+        """The offset of the ports in use from the plaintext ports."""
         return listeners.SECURE if self.security.step in SWITCHED else 0
 
     def listeners_of(self, node: Node) -> tuple[listeners.Listener, ...]:
@@ -113,7 +112,7 @@ class Topology:
 
 
 def plan(settings: Settings) -> Topology:
-    """The nodes that the settings ask for."""
+    """Returns the nodes that the settings describe."""
     return Topology(
         cluster_id=settings.owner.cluster_id(),
         network=settings.owner.name(f"iot-platform-{settings.environment}"),
@@ -124,32 +123,32 @@ def plan(settings: Settings) -> Topology:
 
 
 def is_proxied(settings: Settings) -> bool:
-    """Whether everything that clients on the host send and receive goes through the load balancer."""
+    """Returns whether all traffic of clients outside the Docker network goes through the load balancer."""
     return settings.load_balancer is not None and settings.load_balancer.mode == PROXY
 
 
 def _brokers(settings: Settings) -> Iterator[Node]:
-    """All brokers; the first ones are controllers, too, and those added later leave the quorum as it was."""
+    """Yields the brokers. The first ones are also controllers, so adding brokers keeps the quorum."""
     level, offset, proxied = settings.level, settings.port_offset, is_proxied(settings)
     voters = 0 if settings.cluster.dedicated else level.controllers
     names = numbered("kafka", level.brokers, level.suffix)
-    for number, (name, place) in enumerate(zip(names, settings.cluster.addresses, strict=True), start=1):
+    for number, (name, address) in enumerate(zip(names, settings.cluster.addresses, strict=True), start=1):
         yield Node(
             id=number,
             name=settings.owner.name(name),
             is_broker=True,
             is_controller=number <= voters,
-            advertised_host=place.advertised_host,
-            external_port=(ports.FIRST_PROXIED + number - 1 if proxied else place.port) + offset,
-            jmx_port=place.jmx_port + offset,
-            rack=place.rack,
-            host=place.host if settings.other_hosts else settings.host,
+            advertised_host=address.advertised_host,
+            external_port=(ports.FIRST_PROXIED + number - 1 if proxied else address.port) + offset,
+            jmx_port=address.jmx_port + offset,
+            rack=address.rack,
+            host=address.host if settings.other_hosts else settings.host,
             **_between_hosts(number, settings),
         )
 
 
 def _controllers(settings: Settings) -> Iterator[Node]:
-    """Those that are no brokers."""
+    """Yields the dedicated controllers."""
     level = settings.level
     count = level.controllers if settings.cluster.dedicated else 0
     hosts = (
@@ -172,8 +171,8 @@ def _controllers(settings: Settings) -> Iterator[Node]:
 
 
 def _between_hosts(number: int, settings: Settings) -> dict[str, int]:
-    """The ports of a node's own that other hosts reach; none on a single host."""
+    """Returns the ports at which other hosts reach a node; none on a single host."""
     if settings.spread == PLAIN:
         return {}
-    place = number - 1 + settings.port_offset
-    return {"peer_port": ports.FIRST_PEER + place, "voter_port": ports.FIRST_VOTER + place}
+    offset = number - 1 + settings.port_offset
+    return {"peer_port": ports.FIRST_PEER + offset, "voter_port": ports.FIRST_VOTER + offset}

@@ -1,4 +1,4 @@
-"""Lets a run go on without a Docker engine that it does not need; the preflight decides whether it does."""
+"""Lets a run continue while a Docker engine is down. The preflight check decides whether it is needed."""
 
 import atexit
 from contextlib import ExitStack
@@ -13,7 +13,7 @@ _PING_SECONDS = 15
 
 
 def transformations(engine: str) -> list[pulumi.ResourceTransformation]:
-    """For the provider of an engine that would fail the docker plugin's ping; none if the engine answers."""
+    """Returns transformations that skip the docker plugin's ping, or none if the engine answers."""
     if is_mocked() or not engine_ping.is_absent(engine, seconds=_PING_SECONDS):
         return []
     # An update stores its providers, and a later refresh needs the real address. Pulumi's own plugin pings in
@@ -30,7 +30,7 @@ def transformations(engine: str) -> list[pulumi.ResourceTransformation]:
 
 
 def _stand_in(engine: str) -> str:
-    """An address that answers pings for as long as the program runs."""
+    """Returns an address that answers pings until the program ends."""
     serving = ExitStack()
     atexit.register(serving.close)
     address = serving.enter_context(engine_ping.stand_in())

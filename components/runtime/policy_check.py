@@ -27,7 +27,7 @@ from messaging.documents import load_json
 from messaging.text import read_text
 
 ERROR_WAS_SHOWN = 32
-"""The exit code that tells Pulumi's language host that the user knows why the program ended."""
+"""The exit code that tells Pulumi's language host that the error was already printed."""
 _LOADED = "PULUMI_OPTION_POLICY_PACK"
 """The CLI's option as a variable, which the program inherits. The flag itself cannot be seen from here."""
 _LEVELS = {
@@ -59,8 +59,8 @@ def enforce(project: Path, stack: Settings) -> None:
     pack = _start(folder)
     levels = folder / f"{stack.environment}.json"
     try:
-        given = load_json(read_text(levels)) if levels.is_file() else {}
-        configured = _configuration(pack.GetAnalyzerInfo(empty_pb2.Empty()), given)
+        entries = load_json(read_text(levels)) if levels.is_file() else {}
+        configured = _configuration(pack.GetAnalyzerInfo(empty_pb2.Empty()), entries)
     except (OSError, ValueError, KeyError, TypeError, AttributeError) as error:
         raise pulumi.RunError(
             f"{levels} cannot be used: {error}. It must map names of policies to one of "
@@ -85,8 +85,8 @@ def _start(folder: Path) -> Any:
     return analyzer_pb2_grpc.AnalyzerStub(channel)
 
 
-def _configuration(info: Any, given: Mapping[str, Any]) -> Any:
-    """Each policy's level and thresholds: the pack's defaults, then the file's ``all``, then its entry."""
+def _configuration(info: Any, entries: Mapping[str, Any]) -> Any:
+    """Merges each policy's settings: the pack's defaults, then the file's ``all``, then its entry."""
     request = analyzer_pb2.ConfigureAnalyzerRequest()
     for policy in info.policies:
         schema = json_format.MessageToDict(policy.configSchema.properties)
@@ -95,7 +95,7 @@ def _configuration(info: Any, given: Mapping[str, Any]) -> Any:
         if policy.name in info.initialConfig:
             level = info.initialConfig[policy.name].enforcementLevel
             values |= json_format.MessageToDict(info.initialConfig[policy.name].properties)
-        for entry in (given.get("all", {}), given.get(policy.name, {})):
+        for entry in (entries.get("all", {}), entries.get(policy.name, {})):
             values |= {"enforcementLevel": entry} if isinstance(entry, str) else entry
         if "enforcementLevel" in values:
             level = _LEVELS[values.pop("enforcementLevel")]
@@ -105,9 +105,9 @@ def _configuration(info: Any, given: Mapping[str, Any]) -> Any:
 
 
 class _CheckingMonitor:
-    """The program's connection to the engine, with the pack in between.
+    """Wraps the connection to the engine, and shows each resource to the policy pack first.
 
-    A preview goes on after a violation, to report all of them. An update stops before the resource.
+    A preview continues after a violation, to report all of them. An update stops before the resource.
     """
 
     def __init__(self, monitor: Any, pack: Any, command: str) -> None:
@@ -139,12 +139,12 @@ class _CheckingMonitor:
                 "parent": request.parent,
             },
         }
-        self._ask(self._pack.Analyze, analyzer_pb2.AnalyzeRequest(**resource), request.name)
+        self._analyze(self._pack.Analyze, analyzer_pb2.AnalyzeRequest(**resource), request.name)
         response = self._monitor.RegisterResource(request)
         if request.type == tokens.EXISTING_IDENTITY and response.object.fields:
             # Its provider adds the cluster's settings to the inputs. It changes nothing in the cluster.
             resource["properties"] = response.object
-            self._ask(self._pack.Analyze, analyzer_pb2.AnalyzeRequest(**resource), request.name)
+            self._analyze(self._pack.Analyze, analyzer_pb2.AnalyzeRequest(**resource), request.name)
         sources = {
             key: analyzer_pb2.AnalyzerPropertyDependencies(urns=value.urns)
             for key, value in request.propertyDependencies.items()
@@ -156,26 +156,26 @@ class _CheckingMonitor:
     def SignalAndWaitForShutdown(self, request: Any) -> Any:  # noqa: N802 - the protocol's name
         """Checks the whole stack, before the engine deletes what is no longer declared."""
         whole = analyzer_pb2.AnalyzeStackRequest(resources=self._resources)
-        self._ask(self._pack.AnalyzeStack, whole, "the stack")
-        self._refuse()
+        self._analyze(self._pack.AnalyzeStack, whole, "the stack")
+        self._stop_if_violated()
         return self._monitor.SignalAndWaitForShutdown(request)
 
-    def _ask(self, method: Any, request: Any, name: str) -> None:
+    def _analyze(self, method: Any, request: Any, name: str) -> None:
         try:
             self._violations |= dict.fromkeys(_mandatory(method(request).diagnostics, name))
         except grpc.RpcError as error:
             self._end(f"the policy pack failed on {name}: {error.details()}. `{self._command}` shows more")
         if not self._is_preview:
-            self._refuse()
+            self._stop_if_violated()
 
-    def _refuse(self) -> None:
+    def _stop_if_violated(self) -> None:
         if self._violations:
             advice = f"`{self._command}` also shows the advisory ones."
             self._end("\n".join(["mandatory policies are violated:", *self._violations, advice]))
 
     def _end(self, reason: str) -> NoReturn:
         """Ends the program from one of the SDK's threads, where an exception would become a traceback."""
-        with self._ending:  # never released: of threads that fail together, one speaks
+        with self._ending:  # never released: if several threads fail, only the first reports
             pulumi.log.error(reason)
             atexit._run_exitfuncs()  # noqa: SLF001 - what os._exit leaves out
             os._exit(ERROR_WAS_SHOWN)

@@ -1,9 +1,7 @@
-"""Takes work out of Pulumi's Python SDK that no stack needs, and that grows with the number of resources.
+"""Removes needless work from Pulumi's Python SDK, and records the declared resources for the engine guard.
 
-It also lists the declared resources, for the one that depends on all others.
-
-The SDK has no settings for any of it, so this module uses its private names. Its version is pinned, and the
-tests of this module fail when a newer one behaves differently.
+The SDK has no settings for this, so the module uses its private names. The SDK's version is pinned, and this
+module's tests fail if a newer one behaves differently.
 """
 
 import asyncio
@@ -18,14 +16,14 @@ declared: list[pulumi.CustomResource] = []
 
 
 def tune() -> None:
-    """Call it before the first resource is declared."""
+    """Patches the SDK. Call it before the first resource is declared."""
     # The SDK waits for an answer to each of its messages for `--debug`, several for each resource.
     pulumi.log.debug = lambda *_, **__: None
     # Call stacks would be two fifths of a state, and their paths differ between operators.
     resource._get_stack_trace = source_pb2.StackTrace  # noqa: SLF001
     _forget_position_of_stack()
     declared.clear()
-    pulumi.runtime.register_stack_transformation(_note)
+    pulumi.runtime.register_stack_transformation(_record)
     # After the program, the SDK waits for pending calls, and then for outputs. No registration has begun by
     # then, so it finds no call, and looks at all outputs again whenever one of them resolves: the time is
     # quadratic. With one pending call it lets the registrations begin, and waits for those.
@@ -33,12 +31,12 @@ def tune() -> None:
 
 
 def is_mocked() -> bool:
-    """Whether the program runs in a unit test, with Pulumi's mocks instead of an engine."""
+    """Returns whether the program runs with Pulumi's mocks instead of an engine."""
     return isinstance(settings.get_monitor(), mocks.MockMonitor)
 
 
 def _forget_position_of_stack() -> None:
-    """The SDK has taken the call stack of the stack's own resource already, but has not sent it yet."""
+    """Drops the call stack of the root resource, which the SDK has recorded but not yet sent."""
     monitor: Any = settings.get_monitor()
     register = monitor.RegisterResource
 
@@ -50,6 +48,6 @@ def _forget_position_of_stack() -> None:
     monitor.RegisterResource = without_position
 
 
-def _note(args: pulumi.ResourceTransformationArgs) -> None:
+def _record(args: pulumi.ResourceTransformationArgs) -> None:
     if isinstance(args.resource, pulumi.CustomResource):
         declared.append(args.resource)

@@ -85,7 +85,7 @@ def test_a_volume_is_never_replaced_for_its_labels(three):
 
 
 def test_an_order_that_begins_with_a_stranger_is_refused(engine, prod):
-    with pytest.raises(pulumi.RunError, match="rollFirst is 'kafka-9', which is no node: kafka-1"):
+    with pytest.raises(pulumi.RunError, match="rollFirst is 'kafka-9', but the nodes are kafka-1"):
         cluster(engine, prod, roll_first="kafka-9")
 
 
