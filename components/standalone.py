@@ -12,6 +12,7 @@ from components.plan import platform
 from components.schema_registry import SchemaRegistry
 from messaging.avro import schema as avro
 from messaging.config import settings
+from messaging.config.sources import SITE_FILE
 from messaging.naming import SCHEMA_REGISTRY
 from messaging.registry.subject import Subject
 from messaging.streams import model
@@ -126,4 +127,4 @@ class Standalone:
 def _site() -> Path:
     """Returns the nearest folder, going up, that has a site file with this machine's images."""
     here = Path.cwd()
-    return next((folder for folder in (here, *here.parents) if (folder / settings.SITE_FILE).is_file()), here)
+    return next((folder for folder in (here, *here.parents) if (folder / SITE_FILE).is_file()), here)

@@ -1,4 +1,4 @@
-"""The Docker hosts' resources: what the state gets of the operator's machine, and what is deleted first."""
+"""Tests the Docker hosts' resources: their inputs, and the order of deletion."""
 
 import base64
 import json
@@ -8,7 +8,7 @@ from tests.conftest import IMAGES
 
 
 def test_the_guard_depends_on_every_other_resource(production):
-    others = {one.name for one in production.registered if one.custom} - {"docker-guard"}
+    others = {resource.name for resource in production.registered if resource.custom} - {"docker-guard"}
 
     assert production.named("docker-guard").depends_on() == others
 

@@ -1,4 +1,4 @@
-"""Streams and plain topics as resources: what becomes of a topic when its entry changes its kind."""
+"""Tests that a topic stays the same resource when its entry becomes a stream."""
 
 from dataclasses import replace
 
@@ -16,7 +16,7 @@ PLAIN = replace(STREAM, subjects=(), queues=())
 REGISTRY = RegistryAccess(url="http://registry:8081")
 
 
-def made(engine, wanted):
+def declare(engine, wanted):
     """What a program registers for a catalogue."""
 
     def program():
@@ -37,7 +37,7 @@ def topic_of(engine):
 
 
 def test_a_plain_topic_is_protected_like_a_stream(engine):
-    made(engine, Catalogue(streams=(), topics=(PLAIN,)))
+    declare(engine, Catalogue(streams=(), topics=(PLAIN,)))
 
     (topic,) = engine.of_type("topic:Topic")
     assert topic.options["protect"] is True
@@ -46,7 +46,7 @@ def test_a_plain_topic_is_protected_like_a_stream(engine):
 
 
 def test_a_topic_that_becomes_a_stream_is_the_same_resource(recording_engine):
-    before = topic_of(made(recording_engine("dev"), Catalogue(streams=(), topics=(PLAIN,))))
-    after = topic_of(made(recording_engine("dev"), Catalogue(streams=(STREAM,))))
+    before = topic_of(declare(recording_engine("dev"), Catalogue(streams=(), topics=(PLAIN,))))
+    after = topic_of(declare(recording_engine("dev"), Catalogue(streams=(STREAM,))))
 
     assert before == after, "another one would be made, and this one deleted with its messages"

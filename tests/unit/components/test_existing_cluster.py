@@ -1,4 +1,4 @@
-"""What the program makes on a cluster that somebody else runs."""
+"""Tests the resources that the program declares for an existing cluster."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ def test_a_registry_is_needed_for_schemas_alone(dev: Settings, engine: Engine) -
     plain = replace(whole, streams=(), topics=(replace(whole.streams[0], subjects=(), queues=()),))
 
     engine.run(lambda: _existing_cluster(dev, existing, plain))
-    assert [one.inputs["name"] for one in engine.of_type("topic:Topic")] == [plain.topics[0].name]
+    assert [resource.inputs["name"] for resource in engine.of_type("topic:Topic")] == [plain.topics[0].name]
     with pytest.raises(MessagingError, match="schemaRegistry"):
         _existing_cluster(dev, existing, whole)
 
@@ -67,13 +67,17 @@ def test_only_what_is_inside_the_cluster_is_made(run: Callable[..., Engine], env
     engine = run(environment)
 
     assert not [
-        one.type for one in engine.registered if one.type.startswith(("docker:", "pulumi:providers:d"))
+        resource.type
+        for resource in engine.registered
+        if resource.type.startswith(("docker:", "pulumi:providers:d"))
     ]
     topics = engine.of_type("topic:Topic")
     assert topics
     identity = engine.named("kafka-identity")
-    for one in (*topics, *engine.of_type("messaging:Subject")):
-        assert one.options["deletedWith"].endswith(f"::{identity.name}"), "`pulumi destroy` would remove it"
+    for resource in (*topics, *engine.of_type("messaging:Subject")):
+        assert resource.options["deletedWith"].endswith(f"::{identity.name}"), (
+            "`pulumi destroy` would remove it"
+        )
 
 
 def test_what_the_service_decides_is_neither_sent_nor_compared(run: Callable[..., Engine]) -> None:
@@ -87,23 +91,26 @@ def test_what_the_service_decides_is_neither_sent_nor_compared(run: Callable[...
 def test_only_adopted_topics_are_imported(run: Callable[..., Engine]) -> None:
     engine = run(adopt=["metrics"])
 
-    imported = {one.inputs["name"]: one.options.get("importId") for one in engine.of_type("topic:Topic")}
-    assert {name: found for name, found in imported.items() if found} == {"metrics": "metrics"}
+    imported = {
+        resource.inputs["name"]: resource.options.get("importId")
+        for resource in engine.of_type("topic:Topic")
+    }
+    assert {name: import_id for name, import_id in imported.items() if import_id} == {"metrics": "metrics"}
 
 
 def test_rights_let_the_platform_in_before_they_shut_others_out(run: Callable[..., Engine]) -> None:
     engine = run(rights=True, principals={"platform": "User:sa-1", "sensor-gateway": "User:sa-2"})
 
     rules = engine.of_type("acl:Acl")
-    own = {one.name for one in rules if one.inputs["aclPrincipal"] == "User:sa-1"}
-    others = [one for one in rules if one.name not in own]
-    assert "User:sa-2" in {one.inputs["aclPrincipal"] for one in others}
-    place = ("aclResourceType", "aclResourceName", "resourcePatternTypeFilter")
-    opened = {tuple(one.inputs[part] for part in place) for one in rules if one.name in own}
-    for one in others:
-        assert tuple(one.inputs[part] for part in place) in opened
-        assert own <= one.depends_on()
-        assert "deletedWith" not in one.options, "`pulumi destroy` would leave it behind"
+    own = {resource.name for resource in rules if resource.inputs["aclPrincipal"] == "User:sa-1"}
+    others = [resource for resource in rules if resource.name not in own]
+    assert "User:sa-2" in {resource.inputs["aclPrincipal"] for resource in others}
+    keys = ("aclResourceType", "aclResourceName", "resourcePatternTypeFilter")
+    opened = {tuple(resource.inputs[part] for part in keys) for resource in rules if resource.name in own}
+    for resource in others:
+        assert tuple(resource.inputs[part] for part in keys) in opened
+        assert own <= resource.depends_on()
+        assert "deletedWith" not in resource.options, "`pulumi destroy` would leave it behind"
 
 
 def test_iam_takes_the_region_of_the_brokers_and_no_secret(
@@ -117,7 +124,7 @@ def test_iam_takes_the_region_of_the_brokers_and_no_secret(
 
     provider = engine.named("kafka-provider").inputs
     assert (provider["saslMechanism"], provider["saslAwsRegion"]) == ("aws-iam", "eu-west-1")
-    assert "token for" not in str([one.inputs for one in engine.registered])
+    assert "token for" not in str([resource.inputs for resource in engine.registered])
 
 
 BESIDE = {"ui": '{"product": "console"}', "monitoring": '{"enabled": true}'}
@@ -136,7 +143,7 @@ def uploads(engine: Engine, name: str) -> dict[str, str]:
     given = engine.named(name).inputs["uploads"]
     # One secret among them makes all of them secret: then they are wrapped.
     files = given["value"] if isinstance(given, dict) else given
-    return {one["file"]: one["content"] for one in files}
+    return {file["file"]: file["content"] for file in files}
 
 
 @pytest.fixture
@@ -145,7 +152,7 @@ def beside(run: Callable[..., Engine]) -> Engine:
 
 
 def test_a_page_and_prometheus_run_beside_it_if_asked(beside: Engine) -> None:
-    names = {one.inputs["name"] for one in beside.of_type("container:Container")}
+    names = {resource.inputs["name"] for resource in beside.of_type("container:Container")}
 
     assert names == {"kafka-ui", "prometheus", "alertmanager"}
     assert {"uiUrl", "prometheusUrl"} <= beside.outputs["messaging-prod"].keys()
@@ -155,8 +162,8 @@ def test_the_login_of_the_page_is_in_a_secret_file_alone(beside: Engine) -> None
     assert "secret-word" in str(uploads(beside, "kafka-ui-container"))
     assert "value" in beside.named("kafka-ui-container").inputs["uploads"], "it is no secret in the state"
 
-    containers = [one.inputs for one in beside.of_type("container:Container")]
-    others = [{name: one for name, one in given.items() if name != "uploads"} for given in containers]
+    containers = [resource.inputs for resource in beside.of_type("container:Container")]
+    others = [{name: value for name, value in given.items() if name != "uploads"} for given in containers]
     assert "secret-word" not in str(others)
 
 
@@ -168,7 +175,7 @@ def test_prometheus_watches_the_stacks_topics_alone_and_promises_no_more(beside:
     (kept,) = [
         rule["regex"] for rule in offsets["metric_relabel_configs"] if rule["source_labels"] == ["topic"]
     ]
-    topics = [one.inputs["name"] for one in beside.of_type("topic:Topic")]
+    topics = [resource.inputs["name"] for resource in beside.of_type("topic:Topic")]
     assert all(re.fullmatch(kept, name) for name in ("", *topics))
     assert not re.fullmatch(kept, "orders")
     alerts = yaml.safe_load(files["/etc/prometheus/rules/alerts.yaml"])["groups"]

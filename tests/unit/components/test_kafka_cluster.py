@@ -1,4 +1,4 @@
-"""KafkaCluster with several nodes and with data that is to be kept, which the dev platform does not show."""
+"""Tests KafkaCluster with several nodes and protected volumes, which the dev platform lacks."""
 
 from dataclasses import replace
 
@@ -54,12 +54,12 @@ def test_a_gate_stands_before_each_node_and_behind_the_one_replaced_before(three
 
 
 def test_the_order_can_begin_with_a_certain_node(engine, prod):
-    made = cluster(engine, prod, roll_first="kafka-3")
+    declared = cluster(engine, prod, roll_first="kafka-3")
 
-    assert made.named("kafka-3-gate").depends_on() == {"kafka-identity"}
-    assert "kafka-3-container" in made.named("kafka-1-gate").depends_on()
-    assert "kafka-1-container" in made.named("kafka-2-gate").depends_on()
-    containers = made.named("kafka-ready").inputs["containers"]
+    assert declared.named("kafka-3-gate").depends_on() == {"kafka-identity"}
+    assert "kafka-3-container" in declared.named("kafka-1-gate").depends_on()
+    assert "kafka-1-container" in declared.named("kafka-2-gate").depends_on()
+    containers = declared.named("kafka-ready").inputs["containers"]
     assert containers == [f"kafka-{number}-container-id" for number in (1, 2, 3)], (
         "no change for the order's sake"
     )

@@ -1,4 +1,4 @@
-"""What holds for every resource of the program, whichever component made it."""
+"""Tests the rules that hold for every resource of the program."""
 
 import json
 from pathlib import Path

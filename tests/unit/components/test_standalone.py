@@ -11,10 +11,13 @@ def test_the_example_makes_a_cluster_a_registry_and_a_stream(engine, configure, 
 
     engine.run(lambda: runpy.run_path(str(program)))
 
-    containers = {one.inputs["name"]: one.inputs["image"] for one in engine.of_type("container:Container")}
+    containers = {
+        resource.inputs["name"]: resource.inputs["image"]
+        for resource in engine.of_type("container:Container")
+    }
     assert containers.keys() == {"shop-kafka", "shop-schema-registry"}
     assert all(containers.values())
-    topics = [one.inputs["name"] for one in engine.of_type("topic:Topic")]
+    topics = [resource.inputs["name"] for resource in engine.of_type("topic:Topic")]
     assert len(topics) == 5
     assert "orders" in topics
     assert engine.named("orders-check").inputs["partitions"] == dict.fromkeys(topics, 3)

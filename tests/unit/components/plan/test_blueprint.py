@@ -1,4 +1,4 @@
-"""What a container is given and its fingerprint: whatever makes Docker replace it is in both."""
+"""Tests that every argument whose change replaces a container is in its fingerprint."""
 
 import inspect
 import re
@@ -31,10 +31,10 @@ def node(settings):
 def camel(value):
     """Arguments as Docker's provider gets them."""
     if isinstance(value, list):
-        return [camel(one) for one in value]
+        return [camel(item) for item in value]
     if not isinstance(value, dict):
         return value
-    return {re.sub(r"_([a-z])", lambda found: found[1].upper(), name): camel(value[name]) for name in value}
+    return {re.sub(r"_([a-z])", lambda match: match[1].upper(), name): camel(value[name]) for name in value}
 
 
 def test_a_container_is_given_what_its_fingerprint_is_made_of_and_nothing_else(engine, prod):
@@ -42,14 +42,14 @@ def test_a_container_is_given_what_its_fingerprint_is_made_of_and_nothing_else(e
 
     def program():
         parent = pulumi.ComponentResource("test:index:Parent", "parent")
-        for one in planned:
-            container(one.name, one, prod.owner, parent=parent, depends_on=())
+        for blueprint in planned:
+            container(blueprint.name, blueprint, prod.owner, parent=parent, depends_on=())
 
     engine.run(program)
 
-    for one in planned:
-        given = arguments(one, prod.owner)
-        assert engine.named(one.name).inputs == camel(given) | {"mustRun": False}
+    for blueprint in planned:
+        given = arguments(blueprint, prod.owner)
+        assert engine.named(blueprint.name).inputs == camel(given) | {"mustRun": False}
         without = [label for label in given["labels"] if label["label"] != BUILT_FROM_LABEL]
         assert fingerprint(given | {"labels": without}) == built_from(given)
 

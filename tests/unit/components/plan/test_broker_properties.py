@@ -1,4 +1,4 @@
-"""What a broker is told. That Kafka accepts it is shown by the tests on a real one."""
+"""Tests a node's configuration. The platform tests show that Kafka accepts it."""
 
 import re
 from dataclasses import replace
@@ -13,8 +13,8 @@ def of(settings, number=0):
     return broker_properties.environment(planned.nodes[number], planned, settings)
 
 
-def told(settings, added):
-    """Settings of a stack that says more about Kafka."""
+def with_properties(settings, added):
+    """Returns the settings with additional broker properties."""
     return replace(settings, cluster=replace(settings.cluster, kafka_settings=added))
 
 
@@ -60,8 +60,8 @@ def test_heap_and_jmx_are_arguments_of_the_start_command(dev):
 def test_what_kafka_changes_while_it_runs_is_not_in_the_environment(dev):
     added = {"log.retention.ms": "1000", "num.io.threads": "4", "queued.max.requests": "700"}
 
-    variables = of(told(dev, added))
-    dynamic = broker_properties.dynamic(told(dev, added))
+    variables = of(with_properties(dev, added))
+    dynamic = broker_properties.dynamic(with_properties(dev, added))
 
     assert variables["KAFKA_QUEUED_MAX_REQUESTS"] == "700"
     assert variables["KAFKA_NUM_IO_THREADS"] == "4", "a broker that starts does not take any number of them"
@@ -85,23 +85,25 @@ def test_what_kafka_changes_while_it_runs_is_not_in_the_environment(dev):
 def test_a_value_reaches_a_broker_as_the_stack_wrote_it(dev, value, written):
     added = {"config.providers": value, "max.connections.per.ip.overrides": value}
 
-    assert of(told(dev, added))["KAFKA_CONFIG_PROVIDERS"] == written, "read from a properties file"
-    assert broker_properties.dynamic(told(dev, added))["max.connections.per.ip.overrides"] == value
+    assert of(with_properties(dev, added))["KAFKA_CONFIG_PROVIDERS"] == written, "read from a properties file"
+    assert broker_properties.dynamic(with_properties(dev, added))["max.connections.per.ip.overrides"] == value
 
 
 def test_what_production_acknowledges_is_on_a_disk_unless_the_stack_says_otherwise(dev, prod):
     flush = "log.flush.interval.messages"
 
     assert broker_properties.dynamic(prod)[flush] == "1"
-    assert broker_properties.dynamic(told(prod, {flush: "10000"}))[flush] == "10000"
+    assert broker_properties.dynamic(with_properties(prod, {flush: "10000"}))[flush] == "10000"
     assert flush not in broker_properties.dynamic(dev)
 
 
 def test_three_nodes_keep_three_copies_of_everything_and_need_two(prod):
-    found = of(prod)
+    variables = of(prod)
 
-    factors = {value for name, value in found.items() if "REPLICATION_FACTOR" in name}
-    in_sync = {value for name, value in found.items() if name.endswith(("MIN_ISR", "MIN_INSYNC_REPLICAS"))}
+    factors = {value for name, value in variables.items() if "REPLICATION_FACTOR" in name}
+    in_sync = {
+        value for name, value in variables.items() if name.endswith(("MIN_ISR", "MIN_INSYNC_REPLICAS"))
+    }
     assert (factors, in_sync) == ({"3"}, {"2"})
 
 
@@ -109,21 +111,24 @@ def test_three_nodes_keep_three_copies_of_everything_and_need_two(prod):
 def test_threads_follow_from_the_limit_of_processors(prod, cpus, network, io):
     cluster = replace(prod.cluster, level=replace(prod.level, cpus=cpus))
 
-    found = of(replace(prod, cluster=cluster))
+    variables = of(replace(prod, cluster=cluster))
 
-    assert (found["KAFKA_NUM_NETWORK_THREADS"], found["KAFKA_NUM_IO_THREADS"]) == (str(network), str(io))
+    assert (variables["KAFKA_NUM_NETWORK_THREADS"], variables["KAFKA_NUM_IO_THREADS"]) == (
+        str(network),
+        str(io),
+    )
 
 
 def test_a_controller_of_its_own_is_told_nothing_about_clients(prod):
     dedicated = replace(prod, cluster=replace(prod.cluster, dedicated=True))
     planned = topology.plan(dedicated)
 
-    found = of(dedicated)
+    variables = of(dedicated)
 
-    assert found["KAFKA_PROCESS_ROLES"] == "controller"
-    assert found["KAFKA_LISTENERS"] == "CONTROLLER://0.0.0.0:9093"
-    assert "KAFKA_ADVERTISED_LISTENERS" not in found
-    assert found["KAFKA_MIN_INSYNC_REPLICAS"] == "2"
+    assert variables["KAFKA_PROCESS_ROLES"] == "controller"
+    assert variables["KAFKA_LISTENERS"] == "CONTROLLER://0.0.0.0:9093"
+    assert "KAFKA_ADVERTISED_LISTENERS" not in variables
+    assert variables["KAFKA_MIN_INSYNC_REPLICAS"] == "2"
     command = broker_properties.start_command(planned.nodes[0], planned, dedicated)
     assert command[:2] == ("env", "--unset=KAFKA_ADVERTISED_LISTENERS")
     assert "/etc/confluent/docker/run" in command

@@ -1,4 +1,4 @@
-"""What the load balancer is told. That HAProxy takes it and does it is shown by the tests on a real one."""
+"""Tests HAProxy's configuration. The production tests run it on a real HAProxy."""
 
 import re
 from dataclasses import replace

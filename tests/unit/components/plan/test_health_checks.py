@@ -28,11 +28,11 @@ def serve():
                 return
             with connection:
                 # Bash sends line by line; closing before all was read would reset the connection.
-                asked = b""
-                while len(asked) < len(API_VERSIONS) or (
-                    asked.startswith(b"GET") and not asked.endswith(b"\r\n\r\n")
+                received = b""
+                while len(received) < len(API_VERSIONS) or (
+                    received.startswith(b"GET") and not received.endswith(b"\r\n\r\n")
                 ):
-                    asked += connection.recv(1024)
+                    received += connection.recv(1024)
                 connection.sendall(answer)
 
         thread = threading.Thread(target=answer_once)

@@ -1,4 +1,4 @@
-"""The decision table of the preflight: wanted and observed facts, and what is said about them."""
+"""Tests the preflight check's decisions: which claims and host facts give which message."""
 
 from dataclasses import replace
 
@@ -31,9 +31,9 @@ def wanted(dev):
     return claim(platform.plan(dev, NO_STREAMS))
 
 
-def only(found):
-    assert len(found) == 1, found
-    return found[0]
+def only(messages):
+    assert len(messages) == 1, messages
+    return messages[0]
 
 
 def holding(name, labels, port=REGISTRY_PORT):
@@ -49,11 +49,11 @@ def test_another_engine_that_has_nothing_of_the_stack_is_refused_with_the_ways_o
     monkeypatch.setenv("DOCKER_HOST", "tcp://other:2375")
     elsewhere = replace(ROOMY, engine="theirs")
 
-    told = only(faults(wanted, wanted | {"engine": "ours"}, elsewhere))
+    message = only(faults(wanted, wanted | {"engine": "ours"}, elsewhere))
 
     for words in ("tcp://other:2375", "messaging:docker.host", "docs/production.md"):
-        assert words in told
-    assert "stack rm" not in told, "the state may be a colleague's, too"
+        assert words in message
+    assert "stack rm" not in message, "the state may be a colleague's, too"
 
 
 @pytest.mark.parametrize(
@@ -74,15 +74,15 @@ def test_the_engine_that_has_the_stack_is_taken(wanted, known, facts):
 def test_a_name_that_someone_else_has_is_refused_with_the_way_out(wanted, labels, held):
     names = [("container", "kafka-dev"), ("network", "iot-platform-dev"), ("volume", "kafka-dev-data")]
 
-    found = faults(wanted, wanted if held else None, replace(ROOMY, labels=dict.fromkeys(names, labels)))
+    messages = faults(wanted, wanted if held else None, replace(ROOMY, labels=dict.fromkeys(names, labels)))
 
     ways_out = [
         "docker rm -f kafka-dev",
         "docker network rm iot-platform-dev",
         "docker volume rm kafka-dev-data",
     ]
-    assert all(way in fault for way, fault in zip(ways_out, found, strict=True))
-    assert all("messaging:instance" in fault for fault in found)
+    assert all(way in fault for way, fault in zip(ways_out, messages, strict=True))
+    assert all("messaging:instance" in fault for fault in messages)
 
 
 def test_what_a_stack_holds_is_its_own_and_what_no_state_knows_is_named(wanted):
@@ -90,24 +90,24 @@ def test_what_a_stack_holds_is_its_own_and_what_no_state_knows_is_named(wanted):
     facts = replace(facts, labels={**facts.labels, ("volume", "kafka-dev-data"): OURS})
 
     assert faults(wanted, wanted, facts) == []
-    told = only(faults(wanted, None, facts))
+    message = only(faults(wanted, None, facts))
     for words in (
         "container schema-registry-dev, volume kafka-dev-data",
         "make reclaim STACK=dev VOLUMES=yes",
     ):
-        assert words in told
+        assert words in message
 
 
 @pytest.mark.parametrize("address", ["127.0.0.1", "0.0.0.0", "::"])  # noqa: S104 - compared, not bound
 def test_a_port_that_another_container_publishes_is_refused_by_its_name(wanted, address):
-    told = only(faults(wanted, None, holding("web", {}, Port(address, 8081))))
+    message = only(faults(wanted, None, holding("web", {}, Port(address, 8081))))
 
     for words in ("port 8081 on 127.0.0.1", "docker stop web", "messaging:portOffset"):
-        assert words in told
+        assert words in message
 
 
 def test_a_port_that_two_containers_are_to_publish_is_refused(prod):
-    nodes = [replace(one, jmx_port=8404) for one in prod.cluster.addresses[:1]]
+    nodes = [replace(address, jmx_port=8404) for address in prod.cluster.addresses[:1]]
     cluster = replace(prod.cluster, addresses=(*nodes, *prod.cluster.addresses[1:]))
 
     wanted = claim(platform.plan(replace(prod, cluster=cluster), NO_STREAMS))
@@ -122,9 +122,9 @@ def test_the_same_port_of_another_address_is_free_and_so_is_a_renamed_stack_s_ow
 
 
 def test_a_port_that_a_process_holds_is_refused_with_the_way_to_find_it(wanted):
-    told = only(faults(wanted, wanted, replace(ROOMY, held=frozenset({REGISTRY_PORT}))))
+    message = only(faults(wanted, wanted, replace(ROOMY, held=frozenset({REGISTRY_PORT}))))
 
-    assert "8081 on 127.0.0.1 is taken by another process: `ss -ltnp`" in told
+    assert "8081 on 127.0.0.1 is taken by another process: `ss -ltnp`" in message
 
 
 @pytest.mark.parametrize(
@@ -137,9 +137,9 @@ def test_a_port_that_a_process_holds_is_refused_with_the_way_to_find_it(wanted):
     ids=["memory", "disk", "image"],
 )
 def test_too_little_of_something_is_refused_with_both_numbers(wanted, lacking, words):
-    told = only(faults(wanted, None, replace(ROOMY, **lacking)))
+    message = only(faults(wanted, None, replace(ROOMY, **lacking)))
 
-    assert all(word in told for word in words)
+    assert all(word in message for word in words)
 
 
 def test_just_enough_is_enough_and_a_full_disk_does_not_stop_the_change_that_may_empty_it(wanted):
@@ -196,9 +196,9 @@ def test_an_old_copy_of_a_node_that_comes_back_is_refused(load):
     left = replace(ROOMY, labels={("volume", "kafka-dev-2-data"): OURS})
 
     for held in ({}, second | {"volumes": ["kafka-dev-3-data"]}):
-        told = only(faults(second, held, left))
-        assert "kafka-dev-2-data" in told
-        assert "messaging reclaim --volumes" in told
+        message = only(faults(second, held, left))
+        assert "kafka-dev-2-data" in message
+        assert "messaging reclaim --volumes" in message
 
     assert faults(second, second, left) == []
 
@@ -225,13 +225,15 @@ def test_a_machine_that_was_replaced_is_no_fault_on_several_hosts(wanted, load):
     ids=["usual", "a little apart", "far apart", "a slow answer", "only one is known"],
 )
 def test_clocks_of_hosts_that_differ_are_named(clocks, refused, warned):
-    for found, words in zip(clocks_apart(clocks), (refused, warned), strict=True):
-        assert words in only(found) if words else not found
+    for messages, words in zip(clocks_apart(clocks), (refused, warned), strict=True):
+        assert words in only(messages) if words else not messages
 
 
 def test_hosts_that_do_not_answer_others_are_named_with_their_ports(load):
     several = on_several(load)
 
-    told = unreached([several, *several["others"]], {"a": [("10.0.0.2", 29093), ("10.0.0.2", 9093)], "b": []})
+    message = unreached(
+        [several, *several["others"]], {"a": [("10.0.0.2", 29093), ("10.0.0.2", 9093)], "b": []}
+    )
 
-    assert "host a gets no answer from host b at 10.0.0.2, TCP ports 9093, 29093" in only(told)
+    assert "host a gets no answer from host b at 10.0.0.2, TCP ports 9093, 29093" in only(message)

@@ -1,4 +1,4 @@
-"""What watches a platform, as plain values."""
+"""Tests the plan of the monitoring containers."""
 
 import re
 from dataclasses import replace
@@ -17,8 +17,8 @@ HOSTILE = 'x"}} {{ .Env }}\n- evil: true'
 
 
 def planned(settings):
-    made = platform.plan(settings, Catalogue(streams=()))
-    return made, {one.name: one for one in made.containers}
+    whole = platform.plan(settings, Catalogue(streams=()))
+    return whole, {blueprint.name: blueprint for blueprint in whole.containers}
 
 
 def with_public_images(settings, ui):
@@ -49,12 +49,12 @@ def test_every_node_and_service_is_looked_at(prod):
 
 
 def test_switching_it_on_replaces_no_container_but_the_console(prod):
-    made, on = planned(prod)
+    whole, on = planned(prod)
     _, off = planned(replace(prod, monitoring=None))
 
     changed = {name for name in off if arguments(off[name], prod.owner) != arguments(on[name], prod.owner)}
     assert changed == {"kafka-ui"}
-    assert on.keys() - off.keys() == {one.name for one in made.containers_of("monitoring")}
+    assert on.keys() - off.keys() == {blueprint.name for blueprint in whole.containers_of("monitoring")}
 
 
 @pytest.mark.parametrize("source", ["kafka-ui", "console"])
@@ -99,14 +99,16 @@ def test_what_people_write_stays_data_and_their_secrets_stay_files(prod):
     settings = replace(prod, monitoring=replace(prod.monitoring, receivers=receivers))
     _, containers = planned(settings)
 
-    one = containers["alertmanager"]
-    config = yaml.safe_load(one.files["/etc/alertmanager/alertmanager.yml"])
-    assert [found["name"] for found in config["receivers"]] == ["nobody", "webhook", "slack", "email"]
+    blueprint = containers["alertmanager"]
+    config = yaml.safe_load(blueprint.files["/etc/alertmanager/alertmanager.yml"])
+    assert [entry["name"] for entry in config["receivers"]] == ["nobody", "webhook", "slack", "email"]
     assert config["receivers"][-1]["email_configs"][0]["auth_username"] == HOSTILE
     assert config["receivers"][1]["webhook_configs"] == [{"url_file": "/etc/alertmanager/secrets/webhook"}]
-    assert set(one.secret_files.values()) == {HOSTILE}
-    other = replace(one, secret_files={})
-    assert arguments(one, prod.owner) == arguments(other, prod.owner), "a hash in a label would tell of it"
+    assert set(blueprint.secret_files.values()) == {HOSTILE}
+    other = replace(blueprint, secret_files={})
+    assert arguments(blueprint, prod.owner) == arguments(other, prod.owner), (
+        "a hash in a label would tell of it"
+    )
 
 
 def test_every_alert_says_what_to_do_and_where_that_is_told():

@@ -23,13 +23,13 @@ def by_role(settings):
 def test_the_development_platform_is_three_containers_on_the_ports_that_people_know(dev):
     containers = platform.plan(dev, NO_STREAMS).containers
 
-    assert {one.name: list(one.ports.values()) for one in containers} == {
+    assert {blueprint.name: list(blueprint.ports.values()) for blueprint in containers} == {
         "kafka-dev": [9092, 9101],
         "schema-registry-dev": [8081],
         "kafka-ui-dev": [8080],
     }
-    assert {one.network for one in containers} == {"iot-platform-dev"}
-    assert {one.host.bind_address for one in containers} == {"127.0.0.1"}
+    assert {blueprint.network for blueprint in containers} == {"iot-platform-dev"}
+    assert {blueprint.host.bind_address for blueprint in containers} == {"127.0.0.1"}
 
 
 def test_an_instance_with_an_offset_shares_no_name_and_no_port(dev):
@@ -37,11 +37,16 @@ def test_an_instance_with_an_offset_shares_no_name_and_no_port(dev):
 
     def claimed(settings):
         planned = platform.plan(settings, NO_STREAMS)
-        names = {name for one in planned.containers for name in (one.name, one.data_volume) if name}
+        names = {
+            name
+            for blueprint in planned.containers
+            for name in (blueprint.name, blueprint.data_volume)
+            if name
+        }
         return {
             planned.topology.network,
             *names,
-            *(port for one in planned.containers for port in one.ports.values()),
+            *(port for blueprint in planned.containers for port in blueprint.ports.values()),
         }
 
     assert not claimed(dev) & claimed(other)
@@ -83,7 +88,7 @@ def test_the_urls_name_the_advertised_host_and_the_published_port(dev):
 def test_the_production_platform_is_on_the_ports_that_people_know(prod):
     containers = platform.plan(prod, NO_STREAMS).containers
 
-    assert {one.name: list(one.ports.values()) for one in containers} == {
+    assert {blueprint.name: list(blueprint.ports.values()) for blueprint in containers} == {
         "kafka-lb": [9095, 8081, 8404],
         "kafka-1": [9092, 9101],
         "kafka-2": [9093, 9102],
@@ -95,7 +100,7 @@ def test_the_production_platform_is_on_the_ports_that_people_know(prod):
         "alertmanager": [],
         "node-exporter": [],
     }
-    assert {one.network for one in containers} == {"iot-platform-prod"}
+    assert {blueprint.network for blueprint in containers} == {"iot-platform-prod"}
 
 
 def test_of_public_registries_another_one_soon_writes_when_one_dies(dev, prod):
@@ -151,7 +156,7 @@ def test_in_proxy_mode_brokers_publish_no_port_for_clients(prod):
         replace(prod, load_balancer=replace(prod.load_balancer, mode="proxy")), NO_STREAMS
     )
 
-    ports = {one.name: one.ports for one in planned.containers}
+    ports = {blueprint.name: blueprint.ports for blueprint in planned.containers}
     assert ports["kafka-2"] == {9102: 9102}
     assert ports["kafka-lb"].items() >= {9201: 9201, 9202: 9202, 9203: 9203}.items()
     assert "EXTERNAL://localhost:9202" in planned.nodes[1].environment["KAFKA_ADVERTISED_LISTENERS"]
@@ -160,9 +165,10 @@ def test_in_proxy_mode_brokers_publish_no_port_for_clients(prod):
 def test_both_environments_fit_on_one_host(dev, prod):
     first, second = platform.plan(dev, NO_STREAMS), platform.plan(replace(prod, port_offset=1000), NO_STREAMS)
 
-    names = [{one.name for one in planned.containers} for planned in (first, second)]
+    names = [{blueprint.name for blueprint in planned.containers} for planned in (first, second)]
     ports = [
-        {port for one in planned.containers for port in one.ports.values()} for planned in (first, second)
+        {port for blueprint in planned.containers for port in blueprint.ports.values()}
+        for planned in (first, second)
     ]
     assert not names[0] & names[1]
     assert not ports[0] & ports[1]

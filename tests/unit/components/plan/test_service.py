@@ -1,4 +1,4 @@
-"""What is forgotten when a service is added shows here, and not when somebody misses it."""
+"""Tests what is easy to forget when adding a service."""
 
 import json
 from dataclasses import replace

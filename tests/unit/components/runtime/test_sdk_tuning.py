@@ -1,4 +1,4 @@
-"""What the program takes out of Pulumi's SDK; these fail when a newer SDK works differently."""
+"""Tests the patches of Pulumi's SDK. They fail if a newer SDK works differently."""
 
 import asyncio
 
