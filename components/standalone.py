@@ -74,9 +74,7 @@ class Standalone:
         retention_days: int = 7,
     ) -> EventStreamArgs:
         """Returns the arguments of an ``EventStream``: a topic, its dead letter queues and its schema."""
-        value = Subject(
-            name=f"{name}-value", schema=avro.parse(schema), compatibility="BACKWARD", file=""
-        )
+        value = Subject(name=f"{name}-value", schema=avro.parse(schema), compatibility="BACKWARD", file="")
         size = model.Size(
             partitions=partitions,
             retention_ms=retention_days * _DAY_MS,
