@@ -27,7 +27,7 @@ one, and then rejects every other dynamic change, too.
 """
 
 RULE = re.compile(r"[a-z][a-z0-9]*(\.[a-z0-9]{2,})+")
-"""What a setting's name must match: images read single letters between dots in different ways."""
+"""The pattern of a setting's name. It excludes single letters between dots, which images read differently."""
 
 _OWNED = {
     "the program decides it from the topology": (

@@ -38,7 +38,7 @@ class Key:
     means: str
     """Part of a sentence, for the documentation and for editors."""
     default: Any = ""
-    """In every environment, or a mapping by those that know the key; None for one that must be there."""
+    """One value, or a mapping by the environments that have the key; None for a required key."""
     level: str = ""
     """The field of ``Level`` that holds its default and receives its value."""
     follows: str = field(default="", kw_only=True)

@@ -30,7 +30,7 @@ class User:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Security:
-    """Who may reach the brokers."""
+    """A stack's security profile, with its users and certificates."""
 
     profile: str
     step: str

@@ -1,4 +1,4 @@
-"""What a production stack leaves to ``.site.yaml``, and how to move it to the stack's file. Pure.
+"""Finds the settings that a production stack takes from ``.site.yaml``, and says how to move them. Pure.
 
 That file is not in git, so its values differ between operators. A production stack may use them as long as
 they are the deployed ones; otherwise one operator's update would restart what another has deployed.

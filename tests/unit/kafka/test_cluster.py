@@ -1,4 +1,4 @@
-"""The one request that this project speaks itself, against a socket that answers as Kafka does."""
+"""DescribeQuorum, against a socket that answers as Kafka does."""
 
 import socket
 import struct
