@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 _NUMBER = re.compile(r"[+-]?\d+(\.\d+)?([eE][+-]?\d+)?", re.ASCII)
 _AMOUNT = re.compile(r"\d[.,]\d\d", re.ASCII)
-"""Bytes hardly ever have this inside; "£12.34" does."""
+"""Matches amounts such as "£12.34", and hardly ever a decimal's bytes."""
 
 
 class JsonEncoder(Encoder):

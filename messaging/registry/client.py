@@ -36,7 +36,7 @@ _NOT_FOUND = 404
 _CONFLICT = 409
 _DENIED = (401, 403)
 _RATE_LIMITED = 429
-_PATIENCE = 3
+_RATE_LIMIT_TIMEOUTS = 3
 """How long a request waits for a rate limit, in multiples of the time that an answer may take."""
 _FIRST_PAUSE_SECONDS, _LONGEST_PAUSE_SECONDS = 0.1, 5.0
 _TRANSIENT = (502, 503, 504)
@@ -44,11 +44,11 @@ _WITHOUT_LEADER = (50002, 50003, 50004)
 """Error codes of Confluent's registry while its leader is unavailable."""
 _CODES_OF_ABSENCE = range(40400, 40500)
 """Error codes for missing subjects, versions and schemas; a 404 without one comes from something else."""
-_WORDS = 300
+_MAX_MESSAGE_LENGTH = 300
 
 
 class RegistryError(MessagingError):
-    """The registry refused a request; the message has its code and words."""
+    """The registry refused a request; the message has its code and text."""
 
     def __init__(self, message: str, *, status: int = 0, code: int = 0) -> None:
         super().__init__(message)
@@ -283,7 +283,7 @@ class RegistryClient:
 
     def _send_within_limit(self, method: str, path: str, body: dict[str, Any] | None) -> "Response":
         """Sends a request again for as long as the registry asks for that, up to a deadline."""
-        timeout = _PATIENCE * self._timeout[1]
+        timeout = _RATE_LIMIT_TIMEOUTS * self._timeout[1]
         deadline, pause = time.monotonic() + timeout, _FIRST_PAUSE_SECONDS
         while (answer := self._send(method, path, body)).status_code == _RATE_LIMITED:
             # At random, so that threads that were refused together do not return together.
@@ -306,7 +306,7 @@ class RegistryClient:
         try:
             content = answer.json()
         except ValueError:
-            content = {"message": answer.text.strip()[:_WORDS] or answer.reason}
+            content = {"message": answer.text.strip()[:_MAX_MESSAGE_LENGTH] or answer.reason}
             if answer.ok:
                 raise RegistryError(f"{self._url} is no Schema Registry: no JSON at {path}") from None
         document: dict[str, Any] = content if isinstance(content, dict) else {"items": content}

@@ -39,16 +39,16 @@ export class Decoders {
 
   of(writer: Type, reader: Type): Decode {
     const known = this.#known.get(writer) ?? new Map<Type, Decode>();
-    let made = known.get(reader);
-    if (made) return made;
-    this.#known.set(writer, known.set(reader, (input) => made!(input))); // a record may contain itself
+    let decoder = known.get(reader);
+    if (decoder) return decoder;
+    this.#known.set(writer, known.set(reader, (input) => decoder!(input))); // a record may contain itself
     const stored = this.#stored(writer, reader);
     const wanted = this.isLogical && writer.kind !== "union" && logicalOf(reader);
     // The data keeps the scale or the unit that it was written with.
     const logical = wanted && (logicalOf(writer)?.kind === wanted.kind ? logicalOf(writer) : wanted);
-    made = logical ? (input) => fromStored(logical, stored(input)) : stored;
-    known.set(reader, made);
-    return made;
+    decoder = logical ? (input) => fromStored(logical, stored(input)) : stored;
+    known.set(reader, decoder);
+    return decoder;
   }
 
   #stored(writer: Type, reader: Type): Decode {

@@ -106,12 +106,12 @@ function fromJson(type: Type, json: unknown): unknown {
 }
 
 function encoderOf(type: Type): Encode {
-  let made = encoders.get(type);
-  if (made) return made;
-  encoders.set(type, (out, value) => made!(out, value)); // a record may contain itself
-  made = withLogical(type, plainEncoder(type));
-  encoders.set(type, made);
-  return made;
+  let encoder = encoders.get(type);
+  if (encoder) return encoder;
+  encoders.set(type, (out, value) => encoder!(out, value)); // a record may contain itself
+  encoder = withLogical(type, plainEncoder(type));
+  encoders.set(type, encoder);
+  return encoder;
 }
 
 function plainEncoder(type: Type): Encode {

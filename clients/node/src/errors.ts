@@ -31,7 +31,7 @@ export class RegistryError extends Named {
   }
 }
 
-/** What only a person can mend: a wrong setting or login, a missing topic, a right that is not given. */
+/** An operator must act: a setting or login is wrong, or a topic or a right is missing. */
 export class SettingsError extends Named {
   constructor(message: string, options?: ErrorOptions) {
     super(message, options);

@@ -8,13 +8,13 @@ import type { KafkaError, Settings } from "./transport";
 /** Severities are those of syslog: 3 is an error, 4 a warning, 7 for debugging. */
 export type Log = (severity: number, text: string) => void;
 
-export interface Place {
+export interface TopicPartition {
   topic: string;
   partition: number;
   offset?: number;
 }
 export type RawHeaders = Record<string, Buffer | string>[];
-export interface Consumed extends Required<Place> {
+export interface Consumed extends Required<TopicPartition> {
   timestamp: number;
   key: Buffer | null;
   value: Buffer | null;
@@ -30,7 +30,7 @@ type Done<Result = unknown> = (error: KafkaError | null | undefined, result: Res
 export interface Client {
   on(event: "event.log", listener: (line: { severity: number; fac: string; message: string }) => void): this;
   on(event: "event.error" | "error", listener: (error: Error) => void): this;
-  on(event: "partition.eof", listener: (end: Required<Place>) => void): this;
+  on(event: "partition.eof", listener: (end: Required<TopicPartition>) => void): this;
   on(event: "delivery-report", listener: Done<Report>): this;
   on(event: "event.stats", listener: (statistics: { message: string }) => void): this;
   connect(options: object, done: Done): void;
@@ -57,14 +57,14 @@ export interface KafkaConsumer extends Client {
   subscribe(topics: string[]): void;
   consume(most: number, done: Done<Consumed[]>): void;
   setDefaultConsumeTimeout(milliseconds: number): void;
-  pause(places: Place[]): void;
-  resume(places: Place[]): void;
-  offsetsStore(places: Place[]): void;
+  pause(places: TopicPartition[]): void;
+  resume(places: TopicPartition[]): void;
+  offsetsStore(places: TopicPartition[]): void;
   rebalanceProtocol(): string;
-  assign(places: Place[]): void;
+  assign(places: TopicPartition[]): void;
   unassign(): void;
-  incrementalAssign(places: Place[]): void;
-  incrementalUnassign(places: Place[]): void;
+  incrementalAssign(places: TopicPartition[]): void;
+  incrementalUnassign(places: TopicPartition[]): void;
 }
 interface Binding {
   Producer: new (settings: Settings) => Producer;
@@ -86,16 +86,16 @@ const MOST_LINES = 100;
 
 export const binding = (): Binding => library() as unknown as Binding;
 
-/** A client that has not begun yet, or a SettingsError with every setting that librdkafka does not take. */
-export function made<Kind extends "Producer" | "KafkaConsumer">(
+/** Creates a client without connecting; throws a SettingsError with every setting that librdkafka rejects. */
+export function createClient<Kind extends "Producer" | "KafkaConsumer">(
   kind: Kind,
   given: Settings,
 ): InstanceType<Binding[Kind]> {
   const settings = Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined));
-  const Made = binding()[kind] as new (settings: Settings) => InstanceType<Binding[Kind]>;
+  const Constructor = binding()[kind] as new (settings: Settings) => InstanceType<Binding[Kind]>;
   const faultOf = ([name, value]: [string, unknown]): string[] => {
     try {
-      new Made({ [name]: value });
+      new Constructor({ [name]: value });
       return [];
     } catch (error) {
       // librdkafka may have another name for it.
@@ -104,7 +104,7 @@ export function made<Kind extends "Producer" | "KafkaConsumer">(
     }
   };
   try {
-    return new Made(settings);
+    return new Constructor(settings);
   } catch (error) {
     throw new SettingsError(Object.entries(settings).flatMap(faultOf).join("; ") || (error as Error).message);
   }

@@ -2,7 +2,7 @@
 
 import { setImmediate as breathe } from "node:timers/promises";
 
-import type { Place } from "./librdkafka";
+import type { TopicPartition } from "./librdkafka";
 import type { Rec, Take } from "./transport";
 
 /** Milliseconds that all partitions may take before other work of the process gets its turn. */
@@ -28,7 +28,7 @@ export class Partition {
 
   /** `rested` is called when no record waits here any more. */
   constructor(
-    readonly place: Place,
+    readonly place: TopicPartition,
     private readonly take: Take,
     private readonly rested: () => void,
     private readonly all: { size: number },

@@ -70,7 +70,7 @@ export class Processor {
         if (!isWaiting && (attempt >= attempts || !mayPass(error))) return this.#giveUp(record, gone, error, attempt);
         if (!isWaiting) attempt++;
         worked = breaker.worked;
-        this.#tell(isWaiting ? "waiting" : "retry", record, error);
+        this.#report(isWaiting ? "waiting" : "retry", record, error);
         await pause(delay(failures++), gone);
       }
       const ticket = await this.#admitted(gone);
@@ -140,17 +140,17 @@ export class Processor {
     for (let failures = 0; !gone.aborted; failures++) {
       try {
         await letters.send(dead);
-        this.#tell("dead letter", record, error);
+        this.#report("dead letter", record, error);
         return true;
       } catch (refusal) {
-        this.#tell("stuck", record, `${dead.topic} refuses the dead letter, which blocks the partition: ${String(refusal)}`);
+        this.#report("stuck", record, `${dead.topic} refuses the dead letter, which blocks the partition: ${String(refusal)}`);
         await pause(delay(failures), gone);
       }
     }
     return false;
   }
 
-  #tell(kind: Event["kind"], { topic, partition, offset }: Rec, error: unknown): void {
+  #report(kind: Event["kind"], { topic, partition, offset }: Rec, error: unknown): void {
     const event = { kind, topic, partition, offset: String(offset), reason: String(error) };
     try {
       this.work.watch?.(event);

@@ -6,7 +6,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
 import * as librdkafka from "./librdkafka";
-import type { Consumed, KafkaConsumer, Log, Place, RawHeaders } from "./librdkafka";
+import type { Consumed, KafkaConsumer, Log, TopicPartition, RawHeaders } from "./librdkafka";
 import { Partition } from "./partition";
 import { hiddenTopics, refusedConsumer } from "./refusals";
 import { Signal } from "./signal";
@@ -30,7 +30,7 @@ const NONE: Header[] = [];
 /** What the group has decided. librdkafka waits until it is carried out. */
 interface Change {
   isRevoked: boolean;
-  places: Place[];
+  places: TopicPartition[];
   isReady: boolean;
 }
 
@@ -39,7 +39,7 @@ export class LibrdkafkaReader implements Reader {
   readonly #partitions = new Map<string, Partition>();
   readonly #changes: Change[] = [];
   /** Where partitions end for now, as told with the records that were asked for last. */
-  readonly #ends: Required<Place>[] = [];
+  readonly #ends: Required<TopicPartition>[] = [];
   readonly #news = new Signal();
   readonly #rested = new Signal();
   #take: Take = () => false;
@@ -61,9 +61,9 @@ export class LibrdkafkaReader implements Reader {
     private readonly settings: Settings,
     private readonly log: Log,
   ) {
-    this.#consumer = librdkafka.made("KafkaConsumer", {
+    this.#consumer = librdkafka.createClient("KafkaConsumer", {
       ...settings,
-      rebalance_cb: (change: KafkaError, places: Place[]) => this.#decided(change.code === REVOKE_PARTITIONS, places),
+      rebalance_cb: (change: KafkaError, places: TopicPartition[]) => this.#onRebalance(change.code === REVOKE_PARTITIONS, places),
       // Known to the binding's own consumers alone: without it, records wait for the end of a rest.
       queue_non_empty_cb: () => this.#news.give(),
     });
@@ -127,7 +127,7 @@ export class LibrdkafkaReader implements Reader {
       this.#store();
       // Records that wait for long cost more than they need, so the next ones come when a partition has none left.
       await (records.length ? this.#rested : this.#news).wait(REST_MS);
-      this.#pressBack();
+      this.#applyBackpressure();
     }
     clearInterval(work);
   }
@@ -173,7 +173,7 @@ export class LibrdkafkaReader implements Reader {
   }
 
   /** Fetches no more for partitions that have enough. */
-  #pressBack(): void {
+  #applyBackpressure(): void {
     for (const partition of this.#partitions.values()) {
       if (partition.error) this.#fail(partition.error);
       if (!partition.isPaused && partition.held > MOST_HELD) {
@@ -198,7 +198,7 @@ export class LibrdkafkaReader implements Reader {
     }
   }
 
-  #decided(isRevoked: boolean, places: Place[]): void {
+  #onRebalance(isRevoked: boolean, places: TopicPartition[]): void {
     const change = { isRevoked, places, isReady: !isRevoked };
     this.#changes.push(change);
     const leaving = isRevoked ? places.map((place) => this.#partitions.get(nameOf(place))?.leave()) : [];
@@ -251,6 +251,6 @@ function pairs(headers: RawHeaders): Header[] {
   return headers.flatMap((header) => Object.entries(header));
 }
 
-function nameOf({ topic, partition }: Place): string {
+function nameOf({ topic, partition }: TopicPartition): string {
   return `${topic}|${partition}`;
 }

@@ -5,7 +5,7 @@ import type { Kafka } from "kafkajs";
 import { readPem } from "./authorities";
 import { SettingsError } from "./errors";
 import { isKafka, settingsOf } from "./kafkajs";
-import { type Log, made } from "./librdkafka";
+import { type Log, createClient } from "./librdkafka";
 import type { RegistrySettings } from "./registry";
 import type { Settings } from "./transport";
 
@@ -79,7 +79,7 @@ export function connection(
 
 /** A SettingsError with all that librdkafka does not take. Those of a Kafka are known only when it is used. */
 export function check(kafka: Kafka | Settings | undefined): void {
-  if (!isKafka(kafka)) made("KafkaConsumer", ofConsumer(complete(kafka), "check"));
+  if (!isKafka(kafka)) createClient("KafkaConsumer", ofConsumer(complete(kafka), "check"));
 }
 
 function complete(kafka: Settings = {}): Settings {

@@ -1,4 +1,4 @@
-/** All that the rest needs of a Kafka client: `reader.ts` and `writer.ts` have it over librdkafka. */
+/** The interface of a Kafka client; `reader.ts` and `writer.ts` implement it with librdkafka. */
 
 /** By librdkafka's names, such as `bootstrap.servers`. */
 export type Settings = Record<string, unknown>;

@@ -49,26 +49,26 @@ export function classOf(type: RecordType): RecordClass {
     name === "__proto__" ? `setOwn(this, "__proto__", v${place});` : `this[${JSON.stringify(name)}] = v${place};`,
   );
   const source = `return function (${type.fields.map((_, place) => `v${place}`).join()}) { ${assignments.join(" ")} }`;
-  const made = new Function("setOwn", source)(setOwn) as RecordClass;
+  const recordClass = new Function("setOwn", source)(setOwn) as RecordClass;
   const name = shortName(type.name).replace(/^./, (first) => first.toUpperCase());
-  Object.defineProperty(made, "name", { value: name });
-  if (type.isError) Object.setPrototypeOf(made.prototype, Object.assign(Object.create(Error.prototype), { name }));
-  addAvscMethods(made, type);
-  classes.set(type, made);
-  return made;
+  Object.defineProperty(recordClass, "name", { value: name });
+  if (type.isError) Object.setPrototypeOf(recordClass.prototype, Object.assign(Object.create(Error.prototype), { name }));
+  addAvscMethods(recordClass, type);
+  classes.set(type, recordClass);
+  return recordClass;
 }
 
 /** Gives records what those of avsc have, such as `clone` and a `toString` that returns JSON. */
-function addAvscMethods(made: RecordClass, type: RecordType): void {
+function addAvscMethods(recordClass: RecordClass, type: RecordType): void {
   let avscType: AvscType | undefined;
   const getType = (): AvscType =>
     (avscType ??= (require("avsc") as typeof import("avsc")).Type.forSchema(plainSchema(type, new Set()) as Schema));
-  Object.defineProperties(made, { type: { get: getType }, getType: { value: getType } });
+  Object.defineProperties(recordClass, { type: { get: getType }, getType: { value: getType } });
   for (const method of METHODS) {
     function value(this: object, ...more: unknown[]): unknown {
       return Reflect.apply(getType()[method], getType(), [this, ...more]);
     }
-    Object.defineProperty(made.prototype, method, { value, writable: true, configurable: true });
+    Object.defineProperty(recordClass.prototype, method, { value, writable: true, configurable: true });
   }
 }
 

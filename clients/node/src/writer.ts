@@ -89,7 +89,7 @@ export class LibrdkafkaWriter implements Writer {
     private readonly log: Log,
     private readonly isApart = false,
   ) {
-    this.#run = this.#made();
+    this.#run = this.#createRun();
   }
 
   send(record: Outgoing): Promise<string> {
@@ -115,12 +115,12 @@ export class LibrdkafkaWriter implements Writer {
     entry(this.#waiting, topic, () => new Set()).add(message);
   }
 
-  #made(): Run {
+  #createRun(): Run {
     const isIdempotent = /^(true|t|1)$/i.test(String(this.settings["enable.idempotence"]));
     // Without it, librdkafka sends later batches before it reports a refused one.
     const gapless = isIdempotent && { "enable.gapless.guarantee": true, "statistics.interval.ms": STATISTICS_MS };
-    const run = new Run(librdkafka.made("Producer", { ...this.settings, ...gapless, dr_cb: true }));
-    run.producer.on("delivery-report", (error, report) => this.#settle(run, error, report));
+    const run = new Run(librdkafka.createClient("Producer", { ...this.settings, ...gapless, dr_cb: true }));
+    run.producer.on("delivery-report", (error, report) => this.#onReport(run, error, report));
     run.producer.on("event.stats", ({ message }) => this.#abandon(run, message));
     return run;
   }
@@ -171,7 +171,7 @@ export class LibrdkafkaWriter implements Writer {
     return true;
   }
 
-  #settle(run: Run, error: KafkaError | null | undefined, { opaque, partition, offset }: Report): void {
+  #onReport(run: Run, error: KafkaError | null | undefined, { opaque, partition, offset }: Report): void {
     const message = run.underWay.get(opaque as number);
     if (!message) return;
     const { record } = message;
@@ -267,7 +267,7 @@ export class LibrdkafkaWriter implements Writer {
   #renew(): Promise<void> {
     const { look, producer } = this.#run;
     clearInterval(look);
-    this.#run = this.#made();
+    this.#run = this.#createRun();
     return librdkafka.stop(producer);
   }
 
