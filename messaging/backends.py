@@ -24,7 +24,7 @@ PERSONAL = "dev"
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Backends:
-    """The places where a project's states may be."""
+    """The backends that may hold a project's states."""
 
     project: str
     checkout: str
@@ -37,9 +37,9 @@ class Backends:
     """Whether only `pulumi login` has chosen it."""
 
     def of(self, stack: str) -> str | None:
-        """The backend of a stack; None if the checkout has a state that may be an old copy.
+        """Return a stack's backend; None if the checkout has a state that may be an old copy.
 
-        It is one if the chosen backend has the stack, too. If it does not, call :meth:`keep`.
+        The state is an old copy if the chosen backend also has the stack. Otherwise, call :meth:`keep`.
         """
         if self.chosen == self.checkout or not self._may_stay(stack) or not self.in_checkout(stack):
             return self.chosen
@@ -55,13 +55,13 @@ class Backends:
         return any(Path(f"{file}{compressed}").is_file() for compressed in ("", ".gz", ".zst"))
 
     def keep(self, stack: str) -> None:
-        """Records that the checkout's state of a stack is the real one."""
-        with suppress(OSError):  # then the question is asked again
+        """Record that the checkout's state of a stack is the real one."""
+        with suppress(OSError):  # then the next command checks again
             self._mark(stack).parent.mkdir(parents=True, exist_ok=True)
             self._mark(stack).touch()
 
     def state_file(self, backend: str, stack: str) -> Path:
-        """Where a folder backend has a stack's uncompressed state."""
+        """Return the path of a stack's uncompressed state in a folder backend."""
         return folder_of(backend) / "stacks" / self.project / f"{short_name(stack)}.json"
 
     def _may_stay(self, stack: str) -> bool:
@@ -73,7 +73,7 @@ class Backends:
 
 
 def find(folder: Path, settings: Mapping[str, Any], environment: Mapping[str, str]) -> Backends:
-    """The backends of the project in a folder; `settings` is the content of its Pulumi.yaml."""
+    """Find the backends of the project in a folder; `settings` is the content of its Pulumi.yaml."""
     section = settings.get("backend")
     named = environment.get("PULUMI_BACKEND_URL") or (section.get("url") if isinstance(section, dict) else "")
     login = "" if named else _login(environment)

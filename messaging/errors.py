@@ -1,4 +1,4 @@
-"""The base class of this package's errors."""
+"""The errors that the command line shows without a traceback."""
 
 import difflib
 from collections.abc import Iterable

@@ -50,7 +50,7 @@ class StackEngine:
 
     @classmethod
     def of(cls, inputs: Mapping[str, Any]) -> StackEngine:
-        """Reads it from what a resource has stored about a host."""
+        """Read the engine from a resource's inputs."""
         return cls(
             owner=Owner(project=inputs["project"], stack=inputs["stack"], instance=inputs["instance"]),
             host=inputs.get("host", ""),
@@ -61,7 +61,7 @@ class StackEngine:
         )
 
     def judge(self, engine_id: str, network_ids: Collection[str], *, has_objects: bool) -> Finding:
-        """Judges an engine by its id, and by the networks and other objects that have the stack's labels.
+        """Judge an engine by its id, and by the networks and other objects that have the stack's labels.
 
         The id alone is not enough: an engine that was installed again on the old data has a new one, and
         Podman has a new one in each answer.
@@ -73,7 +73,7 @@ class StackEngine:
         return Finding.OWN if has_objects or not self.id else Finding.EMPTY
 
     def look(self) -> Finding | EngineError:
-        """Asks the engine that answers at its address now."""
+        """Judge the engine that now answers at the address."""
         labels: dict[str, Any] = {"label": [f"{key}={value}" for key, value in self.owner.labels().items()]}
         try:
             with connected(self.address) as client:
@@ -91,7 +91,7 @@ class StackEngine:
         return self.judge(engine_id, networks, has_objects=has_objects)
 
     def refusal(self, finding: Finding) -> str:
-        """Says that the stack is on another engine, and what to do."""
+        """Say that the stack is on another engine, and what to do."""
         host = f"host {self.host} of " if self.host else ""
         namesake = ", which has a different stack of the same name" if finding is Finding.NAMESAKE else ""
         way = (
@@ -129,9 +129,9 @@ def is_elsewhere(address: str) -> bool:
 
 
 def refusals(findings: Mapping[StackEngine, Finding]) -> list[str]:
-    """Why a command must not work on the engines that answer; empty if it may.
+    """Return why a command must not work on the engines that answer; empty if it may.
 
-    One of several hosts may be empty: its machine was replaced. That is believed only if another host is the
+    One of several hosts may be empty: its machine was replaced. This is accepted only if another host is the
     stack's own, and if the address means the same machine for every operator.
     """
     has_own = Finding.OWN in findings.values()
@@ -145,7 +145,7 @@ def refusals(findings: Mapping[StackEngine, Finding]) -> list[str]:
 
 
 def check(engines: Sequence[StackEngine], *, must_answer: bool) -> list[str]:
-    """Asks all engines of a stack, and returns why a command must not work on them."""
+    """Ask all engines of a stack, and return why a command must not work on them."""
     engines = [engine for engine in engines if not is_given_up(engine.owner.stack)]
     with ThreadPoolExecutor(len(engines) or 1) as pool:
         answers = dict(zip(engines, pool.map(StackEngine.look, engines), strict=True))

@@ -1,41 +1,78 @@
 """Gives a command its stack, or the cluster of ``--brokers``, from typer's context."""
 
+import os
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import cached_property
+from pathlib import Path
+
 import typer
 
-from messaging.cli import output
-from messaging.cli.output import Options, options
-from messaging.stack import Stack, connection, project
+from messaging.errors import CommandError
+from messaging.security import client_settings
+from messaging.stack import Stack
 from messaging.stack.connection import Connection, Platform
+from messaging.stack.project import text_in
 from messaging.stack.state_file import find_project
 
 
-def target(ctx: typer.Context) -> Options:
+@dataclass
+class Target:
+    """The global options that choose a stack, or a cluster without one."""
+
+    stack: str
+    brokers: str = ""
+    registry: str = ""
+    client_config: str = ""
+    """A file with client settings for that cluster."""
+    properties: Sequence[str] = ()
+    """Further client settings, each NAME=VALUE."""
+
+    @cached_property
+    def opened_stack(self) -> Stack:
+        """The stack in the nearest project."""
+        return Stack(find_project(), self.stack)
+
+    def settings(self) -> Mapping[str, str]:
+        """Return the client settings of a cluster without a stack; empty if the command uses a stack."""
+        variables = client_settings.in_environment(os.environ)
+        if not (self.brokers or self.client_config or self.properties):
+            if "bootstrap.servers" not in variables:
+                return {}
+            with suppress(CommandError):
+                find_project()
+                return {}  # in a project, the stack wins over the environment
+        settings = {}
+        if self.client_config:
+            settings = client_settings.parse(text_in(Path(self.client_config).expanduser()))
+        settings |= client_settings.options(self.properties)
+        if self.brokers:
+            settings["bootstrap.servers"] = self.brokers
+        if self.registry:
+            settings[f"{client_settings.REGISTRY}url"] = self.registry
+        return client_settings.joined(settings, variables)
+
+
+def target(ctx: typer.Context) -> Target:
     """Return the options that choose the stack or the cluster."""
-    del ctx
-    return options
+    root = ctx.find_root()
+    if not isinstance(root.obj, Target):  # shell completion does not run the main callback
+        root.obj = Target(root.params.get("stack") or "dev")
+    return root.obj
 
 
 def stack(ctx: typer.Context) -> Stack:
     """Return the command's stack."""
-    return Stack(find_project(), target(ctx).stack)
+    return target(ctx).opened_stack
 
 
 def platform(ctx: typer.Context) -> Platform:
     """Return the addresses and logins of the command's cluster, without connecting."""
-    return project.platform_of(target(ctx).stack)
+    settings = target(ctx).settings()
+    return Platform.of_settings(settings) if settings else stack(ctx).platform
 
 
 def connect(ctx: typer.Context) -> Connection:
     """Connect to the command's cluster."""
-    del ctx
-    return connection.connect()
-
-
-def confirm_change(platform: Platform, topic: str, *, yes: bool) -> None:
-    """Ask before changing a topic that the stack has not created, in a cluster with other users."""
-    if not platform.stack_name:
-        warning = f"This changes {topic} in {platform.name}, which no stack of this project has created"
-        output.ask_for(topic, warning, yes=yes)
-    elif platform.is_existing and topic not in platform.topics:
-        warning = f"This changes {topic}, which the stack {platform.stack_name} has not made"
-        output.ask_for(topic, warning, yes=yes)
+    return platform(ctx).connect()

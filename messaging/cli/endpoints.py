@@ -7,12 +7,9 @@ from pathlib import Path
 
 import typer
 
-from messaging.cli import output
-from messaging.cli.output import options
-from messaging.errors import CommandError
+from messaging.cli import context, output
 from messaging.naming import BROKER
-from messaging.stack import project
-from messaging.stack import state as states
+from messaging.stack.connection import not_deployed
 
 ADDRESSES = {
     "bootstrapServers": "Kafka",
@@ -24,40 +21,41 @@ ADDRESSES = {
     "brokers": "Brokers",
     "jmx": "JMX",
 }
-"""Outputs of the program that are addresses, with what is there."""
+"""Outputs of the program that are addresses, with their labels."""
 
 app = typer.Typer(add_completion=False)
 
 
 @app.command()
-def endpoints() -> None:
+def endpoints(ctx: typer.Context) -> None:
     """Show where to connect to a stack, and what to try next."""
-    stack = f"--stack {options.stack}"
-    state = states.read(options.stack)
-    is_elsewhere = project.runs_elsewhere(options.stack)
+    stack = context.stack(ctx)
+    state, option = stack.state, f"--stack {stack.name}"
     addresses = {name: str(state.outputs[name]) for name in ADDRESSES if name in state.outputs}
-    if not addresses or not (is_elsewhere or state.names("container", BROKER)):
-        raise CommandError(f"the stack {options.stack} is not there yet. Make it: `pulumi up {stack}`")
-    own, pulumi = _command("messaging"), _command("pulumi")
+    if not addresses or not (stack.uses_existing_cluster or state.names("container", BROKER)):
+        raise not_deployed(stack.name)
+    messaging, pulumi = _command("messaging"), _command("pulumi")
     topics = state.outputs.get("topics") or ["TOPIC"]
     commands = {
-        "list the topics": f"{own} topic list {stack}",
-        "see what is in one": f"{own} topic consume {topics[0]} {stack}",
-        "see whether all is well": f"{own} health {stack}",
+        "list the topics": f"{messaging} topic list {option}",
+        "see what is in one": f"{messaging} topic consume {topics[0]} {option}",
+        "see whether all is well": f"{messaging} health {option}",
     }
     # Only behind a load balancer do web pages ask for a login.
     if state.outputs.keys() >= {"operatorPassword", "loadBalancerUrl"}:
-        commands["log in as operator with"] = f"{pulumi} stack output operatorPassword --show-secrets {stack}"
-    if is_elsewhere:
-        commands["let go of its topics"] = f"{pulumi} destroy {stack}"
-    elif not any(one.is_protected for one in state.objects):
-        commands["remove it with its data"] = f"{pulumi} destroy {stack}"
+        commands["log in as operator with"] = (
+            f"{pulumi} stack output operatorPassword --show-secrets {option}"
+        )
+    if stack.uses_existing_cluster:
+        commands["let go of its topics"] = f"{pulumi} destroy {option}"
+    elif not any(item.is_protected for item in state.objects):
+        commands["remove it with its data"] = f"{pulumi} destroy {option}"
     lines = [f"{ADDRESSES[name]:16} {address}" for name, address in addresses.items()]
-    lines += ["", *(f"{does + ':':25} {command}" for does, command in commands.items())]
-    output.show_result("\n".join(lines), stack=options.stack, addresses=addresses, commands=commands)
+    lines += ["", *(f"{purpose + ':':25} {command}" for purpose, command in commands.items())]
+    output.show_result("\n".join(lines), stack=stack.name, addresses=addresses, commands=commands)
 
 
 def _command(name: str) -> str:
-    """How to call a command of the virtual environment from here: another one may come first on PATH."""
+    """Return a command's name, or its path if another one comes first on PATH."""
     own = Path(sys.executable).with_name(name)
     return name if shutil.which(name) == str(own) else os.path.relpath(own)

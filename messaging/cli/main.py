@@ -1,6 +1,6 @@
 """``messaging``: the operators' command line. Each command says what it does in ``--help``.
 
-A command's module is loaded when the command is named: who lists topics does not wait for Docker's client.
+A command's module is loaded when the command is used, so that listing topics does not load Docker's client.
 """
 
 import logging
@@ -11,6 +11,7 @@ from typing import Annotated, Any
 import typer
 
 from host import context
+from messaging.cli.context import Target
 from messaging.cli.output import OUTPUT, STACK, Commands, Form, note, options, show_json
 from messaging.errors import MessagingError
 
@@ -45,7 +46,7 @@ class _All(Commands):
     modules = _MODULES
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
-        """Translates ``--json`` of earlier releases."""
+        """Translate ``--json`` of earlier releases."""
         return super().parse_args(ctx, ["--output=json" if word == "--json" else word for word in args])
 
 
@@ -62,8 +63,8 @@ class _Progress(logging.Handler):
 _PROGRESS = _Progress()
 
 
-def _print_version(is_asked: bool) -> None:
-    if is_asked:
+def _print_version(is_given: bool) -> None:
+    if is_given:
         from importlib.metadata import version  # loaded late: no command needs it
 
         typer.echo(f"messaging {version('iot-platform-messaging')}")
@@ -72,6 +73,7 @@ def _print_version(is_asked: bool) -> None:
 
 @app.callback()
 def messaging(
+    ctx: typer.Context,
     stack: Annotated[str, typer.Option(*STACK, help="The stack.", envvar="PULUMI_STACK")] = "dev",
     output: Annotated[
         Form, typer.Option(*OUTPUT, help="Output format.", envvar="MESSAGING_OUTPUT")
@@ -111,8 +113,8 @@ def messaging(
 
     You can also give the stack and the output format after the command.
     """
-    vars(options).update(stack=stack, output=output, brokers=brokers, registry=registry, quiet=quiet)
-    vars(options).update(client_config=client_config, properties=properties or ())
+    ctx.obj = Target(stack, brokers, registry, client_config, properties or ())
+    options.output, options.quiet = output, quiet
     for package in ("admin", "operations", "stack"):
         log = logging.getLogger(f"messaging.{package}")
         log.setLevel(logging.INFO)
@@ -120,7 +122,7 @@ def messaging(
 
 
 def main() -> None:
-    """Runs the command line; a known error exits with 1 and one message, with JSON output also as JSON."""
+    """Run the command line; a known error exits with 1 and one message, with JSON output also as JSON."""
     context.follow(os.environ)
     try:
         app()

@@ -4,7 +4,6 @@ Results go to standard output, everything else to standard error.
 """
 
 import json
-import os
 import re
 import sys
 import time
@@ -20,6 +19,7 @@ import typer
 from typer.core import TyperGroup, TyperOption
 
 from messaging.admin import formats
+from messaging.cli import context
 from messaging.errors import MessagingError
 
 
@@ -34,27 +34,19 @@ class Form(StrEnum):
 
 @dataclass
 class Options:
-    """The global options of all commands."""
+    """The global options for printing."""
 
-    stack: str = os.environ.get("PULUMI_STACK") or "dev"  # the only source for shell completion
     output: Form = Form.TABLE
-    brokers: str = ""
-    """Bootstrap servers of a cluster without a stack."""
-    registry: str = ""
-    client_config: str = ""
-    """A file with client settings for that cluster."""
-    properties: Sequence[str] = ()
-    """Further client settings, each NAME=VALUE."""
     quiet: bool = False
 
 
 options = Options()
 
 
-def _override(_: typer.Context, option: typer.CallbackParam, value: Any) -> None:
-    """Takes a global option behind a command, which overrides the same one before it."""
+def _override(ctx: typer.Context, option: typer.CallbackParam, value: Any) -> None:
+    """Take a global option after a command; it overrides the same option before the command."""
     if value:
-        setattr(options, str(option.name), value)
+        setattr(context.target(ctx) if option.name == "stack" else options, str(option.name), value)
 
 
 STACK, OUTPUT = ("--stack", "-s", "--env", "-e"), ("--output", "-o")
@@ -74,7 +66,7 @@ Execute = Annotated[
     bool, typer.Option("--execute", help="Do it. Without this, the command only prints what it would do.")
 ]
 
-_ALSO = {"ls": "list", "rm": "delete", "info": "describe", "seek": "reset-offsets"}
+_ALIASES = {"ls": "list", "rm": "delete", "info": "describe", "seek": "reset-offsets"}
 """Verbs of other tools."""
 
 
@@ -82,7 +74,7 @@ class Commands(TyperGroup):
     """A group of commands. A command's module is loaded when it is used, so that the others start fast."""
 
     modules: ClassVar[Mapping[str, str]] = {}
-    """By command, the module of this package whose ``app`` has it."""
+    """The module of this package that defines each command."""
 
     def __init__(self, **settings: Any) -> None:
         super().__init__(**settings)
@@ -90,7 +82,7 @@ class Commands(TyperGroup):
         self.commands.update(names)
 
     def get_command(self, ctx: Any, cmd_name: str) -> Any:
-        """The command, also by the verb of another tool."""
+        """Return a command by its name or an alias."""
         command: Any
         if cmd_name in self.modules:
             module = import_module(f"messaging.cli.{self.modules[cmd_name]}")
@@ -99,7 +91,7 @@ class Commands(TyperGroup):
                 command = command.commands[cmd_name]
             command.name = cmd_name
         else:
-            command = super().get_command(ctx, _ALSO.get(cmd_name, cmd_name))
+            command = super().get_command(ctx, _ALIASES.get(cmd_name, cmd_name))
         if command and not isinstance(command, TyperGroup):
             flags = {word for param in command.params for word in param.opts}
             command.params += [option for option in _EVERYWHERE if flags.isdisjoint(option.opts)]
@@ -112,13 +104,10 @@ def verbs(name: str, text: str, **modules: str) -> typer.Typer:
     return typer.Typer(name=name, help=text, cls=kind, no_args_is_help=True)
 
 
-def known_topics(incomplete: str) -> list[str]:
-    """Topics for shell completion, without asking a broker."""
-    from messaging.stack import project
-
+def known_topics(ctx: typer.Context, incomplete: str) -> list[str]:
+    """Return topics for shell completion, without asking a broker."""
     with suppress(MessagingError):
-        names = project.platform_of(options.stack).topics
-        return [name for name in names if name.startswith(incomplete)]
+        return [name for name in context.platform(ctx).topics if name.startswith(incomplete)]
     return []
 
 
@@ -127,12 +116,12 @@ TopicNames = Annotated[list[str], typer.Argument(help="The topics.", autocomplet
 
 
 def show_json(content: object) -> None:
-    """Prints a document as JSON."""
+    """Print a document as JSON."""
     typer.echo(json.dumps(content, indent=2, ensure_ascii=False, default=str))
 
 
 def show(rows: Sequence[Mapping[str, Any]]) -> None:
-    """Prints rows in the chosen format; their first member is their name."""
+    """Print rows in the chosen format; their first member is their name."""
     if options.output is Form.JSON:
         show_json(rows)
     elif options.output is Form.NAME:
@@ -155,7 +144,7 @@ def _table(rows: Sequence[Mapping[str, Any]]) -> Iterator[str]:
 
 
 def show_steps(steps: Sequence[Mapping[str, Any]], *, execute: bool, none: str) -> None:
-    """Prints steps that were carried out, or would be."""
+    """Print steps that were carried out, or would be."""
     show(steps)
     if not steps:
         note(none)
@@ -164,19 +153,19 @@ def show_steps(steps: Sequence[Mapping[str, Any]], *, execute: bool, none: str) 
 
 
 def show_below(*tables: Sequence[Mapping[str, Any]]) -> None:
-    """Prints tables one below the other; empty ones are left out."""
+    """Print tables one below the other; empty ones are left out."""
     for rows in filter(None, tables):
         typer.echo("\n".join(_table(rows)) + "\n")
 
 
 def note(line: str) -> None:
-    """Prints a message for people to standard error."""
+    """Print a message for people to standard error."""
     if not options.quiet:
         typer.echo(line, err=True)
 
 
 def ask_for(name: str, loss: str, *, yes: bool) -> None:
-    """Shows what a deletion would lose, and asks the user to type the name of the object."""
+    """Show what a deletion would lose, and ask the user to type the name of the object."""
     if yes:
         return
     if not sys.stdin.isatty():
@@ -187,7 +176,7 @@ def ask_for(name: str, loss: str, *, yes: bool) -> None:
 
 
 def show_result(text: str, **facts: object) -> None:
-    """Prints a result: a text for people, or its `facts` as JSON."""
+    """Print a result: a text for people, or its `facts` as JSON."""
     if options.output is Form.JSON:
         show_json(facts)
     else:
@@ -197,34 +186,34 @@ def show_result(text: str, **facts: object) -> None:
 def each(
     done: str, names: Iterable[str], act: Callable[[str], object], verb: str = "", **members: object
 ) -> None:
-    """Acts on all names, then reports all failures. JSON has the other names under `done`, and `members`."""
-    well, failures = [], []
+    """Act on all names, then report all failures. JSON has the other names under `done`, and `members`."""
+    succeeded, failures = [], []
     for name in names:
         try:
             act(name)
         except MessagingError as error:
             failures.append(str(error))
             continue
-        well.append(name)
+        succeeded.append(name)
         if options.output is not Form.JSON:
             typer.echo(f"{verb or done} {name}")
     if options.output is Form.JSON:
-        show_json({done: well, **members})
+        show_json({done: succeeded, **members})
     if failures:
         raise MessagingError("\n".join(failures))
 
 
-def repeat(look: Callable[[], None], seconds: float | None) -> None:
-    """Runs `look` once, or repeatedly until Ctrl-C."""
+def repeat(action: Callable[[], None], seconds: float | None) -> None:
+    """Run `action` once, or repeatedly until Ctrl-C."""
     while seconds:
         typer.echo("\x1b[H\x1b[2J" if sys.stdout.isatty() else "", nl=False)
         typer.echo(f"{datetime.now(UTC):%H:%M:%S} UTC, every {seconds:g} s; Ctrl-C ends")
-        look()
+        action()
         try:
             time.sleep(seconds)
         except KeyboardInterrupt:
             return
-    look()
+    action()
 
 
 def _cell(name: str, value: object) -> str:

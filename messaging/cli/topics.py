@@ -15,7 +15,7 @@ from messaging.cli.output import DryRun, Form, Internal, TopicName, TopicNames, 
 from messaging.errors import CommandError
 from messaging.operations import topics
 from messaging.stack import declared
-from messaging.stack.connection import Connection
+from messaging.stack.connection import Connection, Platform
 
 app = output.verbs(
     "topic", "Topics and their messages.", consume="messages", produce="messages", release="release"
@@ -152,7 +152,7 @@ def alter(
     before = len(topic.partitions)
     changes = _assignments(config)
     admin = connection.admin_client()
-    context.confirm_change(platform, name, yes=yes)
+    _confirm_change(platform, name, yes=yes)
     if partitions is not None:
         alter_topics.add_partitions(admin, topic, partitions)
         output.note("new messages of a key may go to another partition than the old ones")
@@ -177,7 +177,7 @@ def config_(
     lookup.topic(cluster, name)
     if change or unset:
         changes = _assignments(change) | dict.fromkeys(unset or ())
-        context.confirm_change(platform, name, yes=yes)
+        _confirm_change(platform, name, yes=yes)
         output.show_result("\n".join(_configure(connection, name, changes)), topic=name, settings=changes)
         return
     entries = cluster.topic_config(name, deadline())
@@ -263,3 +263,14 @@ def _configure(connection: Connection, name: str, changes: Mapping[str, str | No
     if name in connection.platform.topics:
         output.note("change the catalogue, too, or an update after `pulumi refresh` reverts it")
     return [f"{name}: {key} {'is the default' if value is None else value}" for key, value in changes.items()]
+
+
+def _confirm_change(platform: Platform, topic: str, *, yes: bool) -> None:
+    """Ask before changing a topic that the stack has not created, in a cluster with other users."""
+    if not platform.stack:
+        warning = f"This changes {topic} in {platform.name}, which no stack of this project has created"
+        output.ask_for(topic, warning, yes=yes)
+    elif platform.is_existing and topic not in platform.topics:
+        output.ask_for(
+            topic, f"This changes {topic}, which the stack {platform.stack.name} has not made", yes=yes
+        )

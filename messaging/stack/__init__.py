@@ -1,4 +1,7 @@
-"""One deployed stack: its files, its state, its containers and the connection to its Kafka."""
+"""One deployed stack: its files, its state, its containers and the connection to its Kafka.
+
+The clients of Kafka and Docker are imported late, because shell completion waits for this module.
+"""
 
 from __future__ import annotations
 
@@ -8,87 +11,60 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
 from messaging.errors import CommandError
+from messaging.stack import pulumi_cli, state_file
+from messaging.stack import state as states
+from messaging.stack.project import StackFiles
 
 if TYPE_CHECKING:
-    from pathlib import Path
-
-    from messaging.naming import Owner
     from messaging.stack.connection import Connection, Platform
     from messaging.stack.containers import StackContainers
-    from messaging.stack.state import State
 
 
-class Stack:
-    """A stack of the project in a folder. Each property is read once."""
-
-    def __init__(self, folder: Path, name: str) -> None:
-        self.folder = folder
-        self.name = name
-
-    @cached_property
-    def config(self) -> Mapping[str, Any]:
-        """The configuration, by keys without prefix."""
-        from messaging.stack import project
-
-        return project.configuration_of(self.name)
-
-    @cached_property
-    def owner(self) -> Owner:
-        """The owner of the stack's Docker objects."""
-        from messaging.stack import project
-
-        return project.owner_of(self.name)
-
-    @property
-    def uses_existing_cluster(self) -> bool:
-        """Whether somebody else runs the brokers."""
-        from messaging.stack import project
-
-        return project.runs_elsewhere(self.name)
+class Stack(StackFiles):
+    """A stack with what is deployed of it. Each property is read once."""
 
     @cached_property
     def resources(self) -> Sequence[Mapping[str, Any]]:
-        """The resources in the state; empty if the stack was never deployed."""
-        from messaging.stack import project
+        """The resources in the state; empty if the stack was never deployed.
 
-        return project.resources_of(self.name)
+        A state file is read directly, because starting Pulumi takes longer than most commands.
+        """
+        if (resources := state_file.read_file(self.folder, self.name)) is not None:
+            return resources
+        self.require_file()
+        return (pulumi_cli.deployment(self.name) or {}).get("resources") or ()
 
     @cached_property
     def outputs(self) -> Mapping[str, Any]:
         """The outputs; empty if the stack was never deployed."""
-        from messaging.stack import project
-
-        return project.outputs_of(self.name)
+        return state_file.outputs_in(self.resources)
 
     @cached_property
-    def state(self) -> State:
-        """The state as Pulumi exports it."""
-        from messaging.stack import state
+    def state(self) -> states.State:
+        """The state as Pulumi exports it, with the operations that a run has left pending."""
+        return states.read(self.name)
 
-        return state.read(self.name)
+    def read_unlocked(self) -> states.State:
+        """Read the state anew; raise an error if a run holds the stack's lock."""
+        return states.read_unlocked(self.name, self.owner.project)
+
+    def reloaded(self) -> Stack:
+        """Return the same stack with nothing cached but its secrets."""
+        stack = Stack(self.folder, self.name)
+        if "secrets" in vars(self):
+            stack.secrets = self.secrets
+        return stack
 
     @cached_property
     def platform(self) -> Platform:
         """The addresses and logins of the stack's Kafka and Schema Registry."""
-        from messaging.stack import project
+        from messaging.stack.connection import Platform
 
-        return project.platform_of(self.name)
-
-    def read_unlocked(self) -> State:
-        """Read the state anew; raise an error if a run holds the stack's lock."""
-        from messaging.stack import state
-
-        return state.settled(self.name)
-
-    def reloaded(self) -> Stack:
-        """Return the same stack with nothing cached."""
-        return Stack(self.folder, self.name)
+        return Platform.of_stack(self, self.outputs)
 
     def connect(self) -> Connection:
         """Connect to the stack's Kafka."""
-        from messaging.stack import connection
-
-        return connection.connect()
+        return self.platform.connect()
 
     @contextmanager
     def containers(self, *, partly: bool = False) -> Iterator[StackContainers]:
@@ -101,7 +77,9 @@ class Stack:
                 f"the brokers of the stack {self.name} are run by somebody else (messaging:kafka.brokers). "
                 "Ask the cluster's operator to do this. `messaging health` shows its status"
             )
-        with engines.connected_to(engines.engines_of(self.name)) as (connected, silent):
+        # A stack on one host needs no state for this.
+        addresses = engines.addresses(self, self.resources if self.section("hosts") else ())
+        with engines.connected_to(addresses) as (connected, silent):
             if silent and not partly:
                 raise CommandError("; ".join(containers.unanswered(silent)))
             yield containers.StackContainers(connected, owner, silent, self.name)

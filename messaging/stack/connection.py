@@ -1,47 +1,144 @@
-"""The Kafka cluster of a command; only the cluster of the command's stack may be changed."""
+"""Connects to a Kafka cluster and its Schema Registry: a stack's own, an existing one, or one by address."""
 
 from __future__ import annotations
 
+import os
 import socket
-from typing import TYPE_CHECKING, NamedTuple
+from collections.abc import Iterator, Mapping
+from contextlib import AbstractContextManager, closing, contextmanager, nullcontext
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from confluent_kafka.admin import AdminClient
 
-from messaging.admin.alter.results import SECONDS
 from messaging.admin.cluster import KafkaReader
+from messaging.admin.lookup import deadline
 from messaging.admin.timed_reads import Deadline, ReadError
-from messaging.cli import output
-from messaging.cli.output import options
+from messaging.config import existing_cluster, keys
+from messaging.config.fields import Fault, Fields
 from messaging.errors import CommandError
 from messaging.kafka.protocol import AccessError, Address, NodeError, enter_first
-from messaging.stack import project
-from messaging.stack.project import Platform as Platform  # noqa: PLC0414, TC001
+from messaging.registry.client import RegistryClient
+from messaging.security import client_settings
+from messaging.security.credentials import Credentials, Login
+from messaging.stack.pulumi_cli import PulumiError
+from messaging.stack.state_file import operator_url
 
 if TYPE_CHECKING:
     from messaging.admin.model import Metadata
-    from messaging.security.credentials import Credentials
+    from messaging.stack.project import StackFiles
 
 CALL_SECONDS = 10.0
-LOOK_SECONDS = 1.0
-ENTER_SECONDS = 5.0
-"""For each step of a login, which may be far away."""
+PROBE_SECONDS = 1.0
+LOGIN_SECONDS = 5.0
+"""The limit for each step of a login to a remote cluster."""
+
+_REGISTRY_PASSWORD = "schemaRegistryPassword"  # noqa: S105 - the name of the key
+_KAFKA_SECTION = next(key for key in keys.TREE if key.path == "kafka")
+_REGISTRY_URL = next(key for key in keys.KEYS if key.path == "schemaRegistry.url")
 
 
-def _way_out() -> str:
-    return (
-        f"`messaging health --stack {options.stack}` says what is wrong; if the platform was stopped, "
-        f"`messaging start --stack {options.stack}` starts it"
-    )
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Platform:
+    """The addresses and logins of a Kafka cluster and its Schema Registry."""
 
+    name: str
+    brokers: str
+    """Bootstrap servers: ``host:port``, separated by commas."""
+    operators: str = ""
+    """Bootstrap servers for the platform's own programs, if they have a listener of their own."""
+    login: Credentials | Login | None = None
+    registry: str = ""
+    """The Schema Registry's address; empty if there is none."""
+    registry_login: Credentials | Login | None = None
+    registry_user: tuple[str, str] | None = field(default=None, repr=False)
+    """User and password for the registry."""
+    stack: StackFiles | None = None
+    """None for a cluster that is named by its address."""
+    is_existing: bool = False
+    """Whether the stack uses an existing cluster."""
+    cluster_id: str = ""
+    topics: tuple[str, ...] = ()
+    """The topics of the catalogue."""
 
-class _StackReader(KafkaReader):
-    """The cluster of a stack. If it does not answer, the error also says how to start it."""
+    @classmethod
+    def of_settings(cls, settings: Mapping[str, str]) -> Platform:
+        """Build the platform that a Kafka client's settings describe."""
+        access = client_settings.access(settings)
+        return cls(
+            name=access.brokers,
+            brokers=access.brokers,
+            login=access.login,
+            registry=access.registry,
+            registry_login=access.registry_login,
+            registry_user=access.registry_user,
+        )
 
-    def metadata(self, deadline: Deadline, *, fresh: bool = False) -> Metadata:
-        try:
-            return super().metadata(deadline, fresh=fresh)
-        except ReadError as error:
-            raise ReadError(f"{error}. {_way_out()}") from error
+    @classmethod
+    def of_stack(cls, stack: StackFiles, outputs: Mapping[str, Any]) -> Platform:
+        """Build a stack's platform. For an existing cluster, this works before the first update."""
+        topics = tuple(outputs.get("topics", ()))
+        if stack.uses_existing_cluster:
+            cluster = _existing_cluster(stack)
+            with _checked(stack, stack.config.get("schemaRegistry"), "schemaRegistry") as section:
+                registry = str(_REGISTRY_URL.rule.read(section, "url", ""))
+            return cls(
+                name=f"the cluster that the stack {stack.name} works on",
+                brokers=cluster.brokers,
+                login=cluster.credentials,
+                registry=registry,
+                stack=stack,
+                is_existing=True,
+                cluster_id=str(outputs.get("clusterId", cluster.cluster_id)),
+                topics=topics,
+            )
+        if "bootstrapServers" not in outputs:
+            raise not_deployed(stack.name)
+        operators = outputs.get("operators") or {}
+        return cls(
+            name=f"the stack {stack.name}",
+            brokers=str(outputs["bootstrapServers"]),
+            operators=operators.get("servers", ""),
+            login=Login.of(operators),
+            registry=operator_url("schemaRegistryUrl", outputs),
+            stack=stack,
+            cluster_id=str(outputs.get("clusterId", "")),
+            topics=topics,
+        )
+
+    @property
+    def stack_name(self) -> str:
+        """The name of the stack; empty for a cluster that is named by its address."""
+        return self.stack.name if self.stack else ""
+
+    def connect(self) -> Connection:
+        """Connect to the brokers; fail at once if they are down or refuse the login."""
+        login = self.login.credentials() if self.login else None
+        bootstrap = self.operators or self.brokers
+        servers = [server.rpartition(":") for server in bootstrap.split(",")]
+        brokers = [Address(host=host.strip("[]"), port=int(port), login=login) for host, _, port in servers]
+        if self.stack is None or self.is_existing:
+            _check_login(brokers)
+            return Connection(self, KafkaReader(bootstrap, login, call_seconds=CALL_SECONDS))
+        advice = (
+            f"`messaging health --stack {self.stack.name}` says what is wrong; if the platform was stopped, "
+            f"`messaging start --stack {self.stack.name}` starts it"
+        )
+        if all(map(_refuses_connections, brokers)):  # librdkafka would retry until its timeout
+            raise CommandError(f"Kafka does not listen at {bootstrap}. {advice}")
+        return Connection(self, _StackReader(bootstrap, login, advice))
+
+    def registry_client(self) -> AbstractContextManager[RegistryClient | None]:
+        """Return a client for the Schema Registry, to be closed by `with`; None if there is no registry."""
+        if not self.registry:
+            return nullcontext()
+        user, login = self.registry_user, self.registry_login or (None if self.is_existing else self.login)
+        if self.stack and _REGISTRY_PASSWORD in self.stack.config:
+            name = self.stack.section("schemaRegistry").get("user") or ""
+            user = str(name), self.stack.secrets.get(_REGISTRY_PASSWORD, "")
+        if self.stack and (trust := registry_trust(self.stack)):
+            login = Credentials(trust=trust, trusts_system=True)
+        return closing(RegistryClient(self.registry, user=user, login=login))
 
 
 class Connection(NamedTuple):
@@ -51,40 +148,55 @@ class Connection(NamedTuple):
     cluster: KafkaReader
 
     def admin_client(self) -> AdminClient:
-        """Return a client that can change the cluster; raise an error if another cluster answers."""
-        return own(self.platform, self.cluster)
+        """Return a client that can change the cluster; raise an error if it is not the stack's cluster."""
+        platform, cluster_id = self.platform, self.cluster.metadata(deadline()).cluster_id
+        if platform.cluster_id and cluster_id != platform.cluster_id:
+            raise CommandError(
+                f"nothing was changed: the Kafka cluster at {platform.brokers} has the id {cluster_id}, "
+                f"but {platform.name} has {platform.cluster_id}"
+            )
+        return AdminClient(self.cluster.client)
 
 
-def connect() -> Connection:
-    """The platform of the command, and a client to read its cluster."""
-    platform = project.platform_of(options.stack)
-    login = platform.login.credentials() if platform.login else None
-    bootstrap = platform.operators or platform.brokers
-    if platform.is_foreign or platform.is_existing:
-        _enter(bootstrap, login)
-        return Connection(platform, KafkaReader(bootstrap, login, call_seconds=CALL_SECONDS))
-    if all(_refuses(server) for server in bootstrap.split(",")):
-        # librdkafka would try again until its time is over.
-        raise CommandError(f"Kafka does not listen at {bootstrap}. {_way_out()}")
-    return Connection(platform, _StackReader(bootstrap, login, call_seconds=CALL_SECONDS))
+class _StackReader(KafkaReader):
+    """Reads a stack's own cluster. If it does not answer, the error also says how to start it."""
+
+    def __init__(self, bootstrap: str, login: Credentials | None, advice: str) -> None:
+        super().__init__(bootstrap, login, call_seconds=CALL_SECONDS)
+        self._advice = advice
+
+    def metadata(self, deadline: Deadline, *, fresh: bool = False) -> Metadata:
+        try:
+            return super().metadata(deadline, fresh=fresh)
+        except ReadError as error:
+            raise ReadError(f"{error}. {self._advice}") from error
 
 
-def _refuses(server: str) -> bool:
-    """Whether nothing listens there; False if that is not certain."""
-    host, _, port = server.rpartition(":")
+def not_deployed(stack: str) -> CommandError:
+    """Return the error for a stack that has not been deployed."""
+    return CommandError(f"the stack {stack} is not there yet. Make it: `pulumi up --stack {stack}`")
+
+
+def registry_trust(stack: StackFiles) -> str:
+    """Read the CA certificates of a stack's external registry; empty if it names none."""
+    if not (file := stack.section("schemaRegistry").get("authority")):
+        return ""
+    with _checked(stack, {}) as config:
+        return existing_cluster.certificate_file(str(file), "schemaRegistry.authority", config, stack.folder)
+
+
+def _refuses_connections(broker: Address) -> bool:
     try:
-        socket.create_connection((host.strip("[]"), int(port)), LOOK_SECONDS).close()
+        socket.create_connection((broker.host, broker.port), PROBE_SECONDS).close()
     except OSError as error:
         return isinstance(error, ConnectionRefusedError)
     return False
 
 
-def _enter(bootstrap: str, login: Credentials | None) -> None:
-    """Returns if the brokers accept this client. librdkafka would retry for long, and hide the reason."""
-    places = [server.rpartition(":") for server in bootstrap.split(",")]
-    brokers = [Address(host=host.strip("[]"), port=int(port), login=login) for host, _, port in places]
+def _check_login(brokers: list[Address]) -> None:
+    """Raise an error unless a broker accepts the login. librdkafka would retry, and hide the reason."""
     try:
-        enter_first(brokers, timeout=ENTER_SECONDS)
+        enter_first(brokers, timeout=LOGIN_SECONDS)
     except AccessError as error:
         raise CommandError(str(error)) from None
     except NodeError as error:
@@ -93,27 +205,41 @@ def _enter(bootstrap: str, login: Credentials | None) -> None:
         ) from None
 
 
-def confirm_change(platform: Platform, name: str, *, yes: bool) -> None:
-    """Asks before the change of a topic that the stack has not created, in a cluster with other users."""
-    if platform.is_foreign:
-        output.ask_for(
-            name,
-            f"This changes {name} in {platform.name}, which no stack of this project has created",
-            yes=yes,
-        )
-    elif platform.is_existing and name not in platform.topics:
-        output.ask_for(name, f"This changes {name}, which the stack {options.stack} has not made", yes=yes)
+@contextmanager
+def _checked(stack: StackFiles, values: object, *path: str) -> Iterator[Fields]:
+    """Yield configuration values to read; afterwards, raise one error with all their faults."""
+    faults: list[Fault] = []
+    yield Fields(values, faults, path)
+    if faults:
+        lines = "".join(f"\n  - {'.'.join(fault.path)} {fault.problem}" for fault in faults)
+        raise CommandError(f"the stack {stack.name} does not say how to reach its cluster:{lines}")
 
 
-def deadline() -> Deadline:
-    """The time at which all requests of a command must end."""
-    return Deadline(SECONDS)
+def _existing_cluster(stack: StackFiles) -> existing_cluster.ExistingCluster:
+    stack.require_file()
+    with _checked(stack, {"kafka": stack.config.get("kafka")}) as config:
+        settings = _KAFKA_SECTION.rule.read(config, "kafka", None)
+        password = _password(stack, settings["user"]) if settings["user"] else ""
+        key = _secret(stack, existing_cluster.KEY) if settings["certificate"] else ""
+        cluster = existing_cluster.read(settings, config, stack.folder, password=password, key=key)
+    if cluster is None:
+        raise CommandError(f"the stack {stack.name} names no cluster in messaging:kafka.brokers")
+    return cluster
 
 
-def own(platform: Platform, cluster: KafkaReader) -> AdminClient:
-    """A client that can change the cluster; an error if it is not the stack's cluster."""
-    cluster_id = cluster.metadata(deadline()).cluster_id
-    if platform.cluster_id and cluster_id != platform.cluster_id:
-        problem = f"at {platform.brokers} answers the Kafka cluster {cluster_id}"
-        raise CommandError(f"nothing was changed: {problem}, and not {platform.name}, {platform.cluster_id}")
-    return AdminClient(cluster.client)
+def _password(stack: StackFiles, user: str) -> str:
+    """Return the user's password from the environment, or else from Pulumi, which is slower."""
+    variables = client_settings.in_environment(os.environ)
+    if variables.get("sasl.username") == user and "sasl.password" in variables:
+        return variables["sasl.password"]
+    return _secret(stack, existing_cluster.PASSWORD)
+
+
+def _secret(stack: StackFiles, key: str) -> str:
+    try:
+        return stack.secrets[key]
+    except KeyError:
+        command = f"pulumi config set --secret messaging:{key} --stack {stack.name}"
+        raise CommandError(f"messaging:{key} is missing. Set it: {command}") from None
+    except PulumiError as error:
+        raise CommandError(f"messaging:{key} cannot be read: {error}") from None

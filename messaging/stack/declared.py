@@ -5,13 +5,11 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from messaging import tokens
 from messaging.security.credentials import Credentials, Login, of_registry
 
-_IN_KAFKA = "kafka:index/"
-_TOPIC = "kafka:index/topic:Topic"
-_DYNAMIC = "pulumi-python:dynamic/messaging:"
 SCHEMAS_TOPIC = "_schemas"
-"""Where the platform's own Schema Registry keeps everything."""
+"""The topic in which the platform's own Schema Registry stores its data."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -26,54 +24,67 @@ class DeployedTopic:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Declared:
-    """What there must be; all of it is empty for a state that says nothing."""
+    """What Kafka and the Schema Registry should hold."""
 
     topics: Mapping[str, int]
-    """Those that were made, with the number of their copies."""
+    """The replication factor of each topic that was created."""
     wanted_topics: frozenset[str]
-    """Those that the last update was to make or keep: a refresh does not forget them."""
+    """The topics that the last update declared; a refresh does not remove them."""
     subjects: frozenset[str]
     wanted_subjects: frozenset[str]
     registry: str
     """The address of the Schema Registry; empty if no schema is registered."""
     registry_user: str
-    """Who it lets in; empty for everyone."""
+    """Empty if the registry needs no login."""
     registry_login: Credentials | Login | None
-    """Whom to trust there, and the certificate that the platform's own asks for; None for neither."""
+    """The registry's CA and the client certificate; None without TLS."""
     brokers: Mapping[int, str]
     voters: frozenset[str]
     complete: bool
     """Whether the cluster was complete once, so that it may hold more than is declared."""
     urns: tuple[str, ...]
-    """Of everything that Kafka or the registry holds."""
+    """The URNs of all resources in Kafka and the registry."""
     deployed_topics: tuple[DeployedTopic, ...] = ()
     subject_inputs: tuple[Mapping[str, Any], ...] = ()
     """The inputs of each subject. Shared types come before the subjects that reference them."""
 
     @property
     def nodes(self) -> set[str]:
-        """The names of all of Kafka's containers, made or not."""
+        """The names of all of Kafka's containers, created or not."""
         return {*self.brokers.values(), *self.voters}
 
 
 def read(resources: Iterable[Mapping[str, Any]]) -> Declared:
-    """What a state declares, by the resources that it holds."""
+    """Read it from a state's resources."""
     urns = []
     inputs: dict[str, list[Mapping[str, Any]]] = defaultdict(list)
-    for found in resources:
-        if found.get("delete"):
+    for resource in resources:
+        if resource.get("delete"):
             continue
-        kind = str(found.get("type")).removeprefix(_DYNAMIC)
-        inputs[kind].append(found.get("inputs") or {})
-        if kind.startswith(_IN_KAFKA) or kind == "Subject":
-            urns.append(str(found.get("urn")))
-    identity, check = (next(iter(inputs[kind]), {}) for kind in ("ClusterIdentity", "CatalogueCheck"))
-    topics = {str(one.get("name")): int(one.get("replicationFactor") or 1) for one in inputs[_TOPIC]}
-    subjects = frozenset(str(one.get("subject")) for one in inputs["Subject"])
+        kind = str(resource.get("type"))
+        inputs[kind].append(resource.get("inputs") or {})
+        if kind.startswith(tokens.KAFKA_PREFIX) or kind == tokens.SUBJECT:
+            urns.append(str(resource.get("urn")))
+    identity, check = (
+        next(iter(inputs[kind]), {}) for kind in (tokens.CLUSTER_IDENTITY, tokens.CATALOGUE_CHECK)
+    )
+    deployed = tuple(
+        DeployedTopic(
+            name=str(topic.get("name")),
+            partitions=int(topic.get("partitions") or 1),
+            replicas=int(topic.get("replicationFactor") or 1),
+            config=topic.get("config") or {},
+        )
+        for topic in inputs[tokens.TOPIC]
+    )
+    topics = {topic.name: topic.replicas for topic in deployed}
+    subjects = frozenset(str(subject.get("subject")) for subject in inputs[tokens.SUBJECT])
     wanted_subjects = subjects | (check.get("subjects") or {}).keys()
-    registry = next(iter(inputs["Subject"]), check) if wanted_subjects else {}
-    brokers = {int(one): str(name) for one, name in (identity.get("brokers") or {}).items()}
-    voters = frozenset(str(one).partition("@")[2].rpartition(":")[0] for one in identity.get("voters") or ())
+    registry = next(iter(inputs[tokens.SUBJECT]), check) if wanted_subjects else {}
+    brokers = {int(node): str(name) for node, name in (identity.get("brokers") or {}).items()}
+    voters = frozenset(
+        str(voter).partition("@")[2].rpartition(":")[0] for voter in identity.get("voters") or ()
+    )
     return Declared(
         topics=topics,
         wanted_topics=frozenset(topics) | (identity.get("topics") or {}).keys(),
@@ -84,20 +95,12 @@ def read(resources: Iterable[Mapping[str, Any]]) -> Declared:
         registry_login=of_registry(registry),
         brokers=brokers,
         voters=voters,
-        complete=bool(inputs["ClusterReady"]),
+        complete=bool(inputs[tokens.CLUSTER_READY]),
         urns=tuple(urns),
-        deployed_topics=tuple(
-            DeployedTopic(
-                name=str(topic.get("name")),
-                partitions=int(topic.get("partitions") or 1),
-                replicas=int(topic.get("replicationFactor") or 1),
-                config=topic.get("config") or {},
-            )
-            for topic in inputs[_TOPIC]
-        ),
-        subject_inputs=tuple(inputs["Subject"]),
+        deployed_topics=deployed,
+        subject_inputs=tuple(inputs[tokens.SUBJECT]),
     )
 
 
 NOTHING = read(())
-"""What a state declares that says nothing."""
+"""What an empty state declares."""

@@ -1,16 +1,17 @@
-"""The Docker hosts of a stack: where their engines are, and a connection to each one that answers."""
+"""Finds the Docker engines of a stack's hosts, and connects to them."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from dataclasses import dataclass
+from typing import Any
 
 import docker
 import requests
 
 from messaging.docker_engine import EngineError, NoAnswerError, connected
-from messaging.stack.project import configured, engine_of, mapping, resources_of
-from messaging.stack.state_hosts import hosts_in
+from messaging.stack.project import StackFiles, mapping
+from messaging.stack.state import hosts_in
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -19,35 +20,33 @@ class Engine:
 
     client: docker.APIClient
     host: str = ""
-    """What the stack calls the host; empty for its only one."""
+    """The host's name; empty if the stack has a single host."""
     address: str = ""
     """Empty for the one that the environment names."""
 
 
-def engines_of(stack: str) -> dict[str, str]:
-    """The addresses of the Docker engines that a stack is on, by host; its only host has no name.
+def addresses(stack: StackFiles, resources: Sequence[Mapping[str, Any]]) -> dict[str, str]:
+    """Return the addresses of a stack's Docker engines by host; a single host has no name.
 
-    Of several hosts, the state says where the stack is: its settings may have changed since.
+    The state wins over the configuration, which may have changed since the last update.
     """
-    wanted = {
-        str(name): str(mapping(values).get("docker", ""))
-        for name, values in mapping(configured(stack, "hosts")[1]).items()
-    }
-    if not wanted:
-        return {"": engine_of(stack)}
-    made = {name: host.address for name, host in hosts_in(resources_of(stack)).items()}
-    if not made:
-        made = wanted if len(wanted) > 1 else {"": ""}
-    if made.get("", "known") == "":
-        made[""] = engine_of(stack) or next(iter(wanted.values()))
-    return made
+    hosts = stack.section("hosts")
+    configured = {str(name): str(mapping(values).get("docker", "")) for name, values in hosts.items()}
+    if not configured:
+        return {"": stack.docker_host}
+    deployed = {name: host.address for name, host in hosts_in(resources).items()}
+    if not deployed:
+        deployed = configured if len(configured) > 1 else {"": ""}
+    if deployed.get("") == "":
+        deployed[""] = stack.docker_host or next(iter(configured.values()))
+    return deployed
 
 
 @contextmanager
 def connected_to(addresses: Mapping[str, str]) -> Iterator[tuple[list[Engine], dict[str, str]]]:
-    """Connects to engines by host: those that answer, and why each of the others does not.
+    """Connect to engines by host; yield those that answer, and the error of each other host.
 
-    It is an EngineError if none of them answers.
+    Raise an EngineError if none of them answers.
     """
     engines: list[Engine] = []
     silent: dict[str, EngineError] = {}
@@ -68,7 +67,7 @@ def connected_to(addresses: Mapping[str, str]) -> Iterator[tuple[list[Engine], d
         except (docker.errors.DockerException, requests.RequestException) as error:
             if len(engines) == 1 or isinstance(error, docker.errors.APIError):
                 raise
-            # Each connection would take it for a fault of its own engine.
+            # Otherwise the first connection to close would blame its own engine.
             raise NoAnswerError(
                 f"the Docker engine of a host stopped answering ({error}). `messaging health` says which one"
             ) from None

@@ -12,7 +12,7 @@ _HOLDER = re.compile(r"created by (.+)")
 
 
 def refuse_locked(stack: str, project: str, backend: str) -> None:
-    """Raises an error if the stack is locked, or if its backend cannot tell."""
+    """Raise an error if the stack is locked, or if its backend cannot tell."""
     if backend.startswith(FOLDER):
         folder = folder_of(backend) / "locks" / "organization" / project / short_name(stack)
         holders = [str(lock) for lock in folder.glob("*.json")]
@@ -26,7 +26,7 @@ def refuse_locked(stack: str, project: str, backend: str) -> None:
 
 
 def _in_storage(stack: str) -> list[str]:
-    """Who holds a lock in a database or a bucket.
+    """Return the holders of a lock in a database or a bucket.
 
     Renaming a stack to its own name always fails: at the lock, or after that because the name is taken. It
     needs no passphrase and writes no state.
@@ -43,7 +43,7 @@ def _in_storage(stack: str) -> list[str]:
 
 
 def _in_cloud(stack: str) -> list[str]:
-    """The update that Pulumi Cloud lists as in progress."""
+    """Return the update that Pulumi Cloud lists as in progress."""
     stacks = json.loads(pulumi_cli.ask("stack", "ls", "--json", PULUMI_STACK=stack))
     return [
         f"the update at {listed.get('url', 'Pulumi Cloud')}"

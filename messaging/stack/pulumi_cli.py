@@ -1,19 +1,19 @@
 """Runs the ``pulumi`` command in the current folder, so that it uses the same project and backend."""
 
-import functools
 import json
 import os
 import subprocess
 import sys
+import tempfile
 from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 from subprocess import CompletedProcess
+from typing import Any
 
 from messaging.errors import CommandError
 from messaging.report import preview as events
 from messaging.report.redact import Redactor
-from messaging.stack.project import owner_of
 
 NO_SUCH_STACK = 6
 """The Pulumi CLI's exit code for a stack that does not exist."""
@@ -29,7 +29,7 @@ class PulumiError(CommandError):
 
 
 def run(*arguments: str, shown: bool = False, **variables: str) -> CompletedProcess[str]:
-    """Runs Pulumi without prompts. If `shown`, its output goes to standard error."""
+    """Run Pulumi without prompts. If `shown`, its output goes to standard error."""
     return subprocess.run(
         [Path(sys.executable).with_name("pulumi"), *arguments],
         check=False,
@@ -42,7 +42,7 @@ def run(*arguments: str, shown: bool = False, **variables: str) -> CompletedProc
 
 
 def ask(*arguments: str, shown: bool = False, **variables: str) -> str:
-    """Pulumi's output, unless it is `shown`; raises an error if it fails."""
+    """Run Pulumi and return its output, unless it is `shown`; raise an error if it fails."""
     done = run(*arguments, shown=shown, **variables)
     if done.returncode:
         # An update reports errors at the end of its progress, other commands on standard error.
@@ -51,18 +51,37 @@ def ask(*arguments: str, shown: bool = False, **variables: str) -> str:
     return done.stdout
 
 
-@functools.cache
-def configuration(stack: str) -> Mapping[str, str]:
-    """A stack's values by keys without prefix, secrets decrypted. Cached, since Pulumi is slow to start."""
-    values = json.loads(ask("config", "--show-secrets", "--json", "--stack", stack))
-    prefix = f"{owner_of(stack).project}:"
-    return {
-        key.removeprefix(prefix): str(value["value"]) for key, value in values.items() if "value" in value
-    }
+def configuration(stack: str, project: str) -> Mapping[str, str]:
+    """Return a stack's values by keys without prefix, with secrets decrypted."""
+    entries = json.loads(ask("config", "--show-secrets", "--json", "--stack", stack)).items()
+    return {key.removeprefix(f"{project}:"): str(item["value"]) for key, item in entries if "value" in item}
+
+
+def export_state(stack: str) -> dict[str, Any]:
+    """Export a stack's state."""
+    return dict(json.loads(ask("stack", "export", "--stack", stack)))
+
+
+def import_state(stack: str, exported: Mapping[str, Any]) -> None:
+    """Replace a stack's state with an edited export."""
+    with tempfile.NamedTemporaryFile("w", suffix=".json") as file:
+        json.dump(exported, file)
+        file.flush()
+        ask("stack", "import", "--file", file.name, "--stack", stack)
+
+
+def deployment(stack: str) -> Mapping[str, Any] | None:
+    """Return a stack's resources and pending operations; None if there is no such stack."""
+    try:
+        return export_state(stack).get("deployment") or {}
+    except PulumiError as error:
+        if error.code == NO_SUCH_STACK:
+            return None
+        raise
 
 
 def preview(stack: str, *options: str) -> events.Preview:
-    """Runs a preview; raises an error with all reasons if it fails."""
+    """Run a preview; raise an error with all reasons if it fails."""
     done = run("preview", "--json", *options, "--stack", stack, PULUMI_ENABLE_STREAMING_JSON_PREVIEW="true")
     if not done.returncode:
         return events.read(done.stdout.splitlines(), "what `pulumi preview` printed")
@@ -73,5 +92,5 @@ def preview(stack: str, *options: str) -> events.Preview:
 
 
 def public(text: str) -> str:
-    """A text without passwords in addresses."""
+    """Remove passwords from the addresses in a text."""
     return Redactor({}).text(text.strip())

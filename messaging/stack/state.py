@@ -1,25 +1,24 @@
-"""What a stack's state knows of a Docker host and of Kafka: Pulumi is asked, wherever it keeps the state.
+"""Reads the Docker hosts and objects in a stack's state, from any backend.
 
-People remove what a state does not know. So only Pulumi's clear word that there is no such stack counts as a
-state that knows nothing.
+Commands remove what a state does not know. So a state counts as empty only if Pulumi says that there is no
+such stack; any other failure is an error.
 """
 
 import json
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from messaging import tokens
 from messaging.backends import FOLDER, folder_of
 from messaging.naming import ROLE_LABEL
 from messaging.stack import locks, pulumi_cli
 from messaging.stack.declared import NOTHING, Declared
 from messaging.stack.declared import read as read_declared
-from messaging.stack.project import owner_of
-from messaging.stack.state_file import STACK
-from messaging.stack.state_hosts import KnownHost, by_provider, files_on_volumes, host_of, hosts_in
+from messaging.stack.state_file import outputs_in
 from messaging.stack_files import short_name
 
-_KINDS = {f"docker:index/{kind}:{kind.title()}": kind for kind in ("container", "network", "volume")}
+_KINDS = {tokens.CONTAINER: "container", tokens.NETWORK: "network", tokens.VOLUME: "volume"}
 
 
 @dataclass(frozen=True, kw_only=True, slots=True, order=True)
@@ -30,9 +29,9 @@ class Item:
     """``container``, ``network`` or ``volume``."""
     name: str
     role: str
-    """What it is for; empty if nobody says."""
+    """The value of its role label; empty if it has none."""
     id: str
-    """Docker's own; empty as long as it is only being made."""
+    """Docker's id; empty while its creation is pending."""
     urn: str = ""
     is_protected: bool = False
     host: str = ""
@@ -40,45 +39,59 @@ class Item:
 
     @property
     def key(self) -> tuple[str, str, str]:
-        """What no two objects of a stack have in common: each host may have a volume of the same name."""
+        """A key that is unique in the stack; volumes on different hosts may have the same name."""
         return self.kind, self.name, self.host
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
+class KnownHost:
+    """A Docker host as the state has it."""
+
+    name: str
+    """Empty for the only host of a stack."""
+    address: str
+    """Of its Docker engine; empty for the one that the environment names."""
+    engine: str
+    """The engine's id; empty if it was never checked."""
+    prepared_by: tuple[str, ...] = ()
+    """URNs of the resources that checked and prepared the machine; a new machine needs them again."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
 class State:
-    """What one state says."""
+    """The contents of a stack's state."""
 
     there: bool = False
     place: str = ""
-    """Where it is: a file, or a backend's address. Empty if nobody asked."""
+    """The state's file or its backend's address; only `read_unlocked` sets it."""
     objects: Sequence[Item] = ()
     """The Docker objects that it holds, pending ones included."""
     declared: Declared = NOTHING
-    """What it says that Kafka and the Schema Registry hold."""
+    """What Kafka and the Schema Registry should hold."""
     outputs: Mapping[str, Any] = field(default_factory=dict)
     is_pending: bool = False
     """Whether a run was creating something that no later run has created."""
     hosts: Mapping[str, KnownHost] = field(default_factory=dict)
-    """By name; a stack's only one has none."""
+    """By name; a single host has an empty name."""
     files: Mapping[str, tuple[str, str]] = field(default_factory=dict)
     """Where resources have written files, by URN: the Docker engine's address, and the volume."""
 
     def names(self, kind: str, *roles: str) -> list[str]:
-        """Its objects of a kind with one of these roles."""
-        return [part.name for part in self.objects if part.kind == kind and part.role in roles]
+        """Return the names of its objects of a kind that have one of these roles."""
+        return [item.name for item in self.objects if item.kind == kind and item.role in roles]
 
     def knows(self, kind: str, name: str, host: str = "") -> bool:
         """Whether it holds this object."""
         return any(item.key == (kind, name, host) for item in self.objects)
 
     def made(self, ids: Collection[str]) -> bool:
-        """Whether any of these is its own, and not just called so: each checkout has the same names."""
-        return any(part.id in ids for part in self.objects)
+        """Whether it holds any of these Docker ids. Names do not tell: every checkout uses the same."""
+        return any(item.id in ids for item in self.objects)
 
 
 def read(stack: str) -> State:
-    """The state as it was last written; a run may go on since."""
-    state = deployment(stack)
+    """Read the state as it was last written, even while a run is changing it."""
+    state = pulumi_cli.deployment(stack)
     if state is None:
         return State()
     resources = state.get("resources") or []
@@ -92,29 +105,15 @@ def read(stack: str) -> State:
         hosts=hosts_in(resources),
         files=files_on_volumes(resources),
         declared=read_declared(resources),
-        outputs=next(
-            (resource.get("outputs") or {} for resource in resources if resource["type"] == STACK), {}
-        ),
+        outputs=outputs_in(resources),
         is_pending=bool(
             {resource["urn"] for resource in pending} - {resource["urn"] for resource in resources}
         ),
     )
 
 
-def deployment(stack: str) -> Mapping[str, Any] | None:
-    """All that Pulumi exports of a stack; None if there is no such stack."""
-    try:
-        exported = pulumi_cli.ask("stack", "export", "--stack", stack)
-    except pulumi_cli.PulumiError as error:
-        if error.code == pulumi_cli.NO_SUCH_STACK:
-            return None
-        raise
-    return json.loads(exported).get("deployment") or {}
-
-
-def settled(stack: str) -> State:
-    """The state, for those who remove or make something by it; an error while a run may be changing it."""
-    project = owner_of(stack).project
+def read_unlocked(stack: str, project: str) -> State:
+    """Read the state in order to act on it; raise an error if a run holds the stack's lock."""
     backend = str(json.loads(pulumi_cli.ask("whoami", "--json", PULUMI_STACK=stack))["url"])
     locks.refuse_locked(stack, project, backend)
     if not backend.startswith(FOLDER):
@@ -125,9 +124,9 @@ def settled(stack: str) -> State:
 
 
 def _object(resource: Mapping[str, Any], providers: Mapping[str, str]) -> Item:
-    """The Docker object of a resource, given the host on which each provider works."""
+    """Build the Docker object of a resource, given the host on which each provider works."""
     inputs = resource.get("inputs") or {}
-    # What was only looked up has no inputs.
+    # A resource that was only looked up has no inputs.
     name = inputs.get("name") or (resource.get("outputs") or {}).get("name")
     return Item(
         kind=_KINDS[resource["type"]],
@@ -138,3 +137,57 @@ def _object(resource: Mapping[str, Any], providers: Mapping[str, str]) -> Item:
         is_protected=bool(resource.get("protect")),
         host=host_of(resource, providers),
     )
+
+
+def hosts_in(resources: Iterable[Mapping[str, Any]]) -> dict[str, KnownHost]:
+    """Return all hosts by name."""
+    return {host.name: host for host in _by_component(resources).values()}
+
+
+def by_provider(resources: Sequence[Mapping[str, Any]]) -> dict[str, str]:
+    """Return the name of the host on which each docker provider works, by the provider's URN."""
+    hosts = _by_component(resources)
+    return {
+        str(resource["urn"]): hosts[component].name
+        for resource in resources
+        if resource["type"] == tokens.DOCKER_PROVIDER and (component := str(resource.get("parent"))) in hosts
+    }
+
+
+def host_of(resource: Mapping[str, Any], providers: Mapping[str, str]) -> str:
+    """Return the name of a Docker resource's host, given those of the providers."""
+    # A resource names its provider by URN and id.
+    return providers.get(str(resource.get("provider")).rpartition("::")[0], "")
+
+
+def files_on_volumes(resources: Iterable[Mapping[str, Any]]) -> dict[str, tuple[str, str]]:
+    """Return the engine's address and the volume of each resource that has written files, by URN."""
+    return {
+        str(resource["urn"]): (str(inputs.get("dockerHost", "")), str(inputs["volume"]))
+        for resource in resources
+        if resource["type"].startswith(tokens.DYNAMIC_PREFIX)
+        and "files" in (inputs := resource.get("inputs") or {})
+        and "volume" in inputs
+    }
+
+
+def _by_component(resources: Iterable[Mapping[str, Any]]) -> dict[str, KnownHost]:
+    """Return the hosts by the URN of their component."""
+    dynamic = [
+        resource
+        for resource in resources
+        if resource["type"].startswith(tokens.DYNAMIC_PREFIX)
+        and resource["type"] != tokens.ENGINE_GUARD
+        and not resource.get("delete")
+    ]
+    hosts = {}
+    for resource in dynamic:
+        if resource["type"] == tokens.PREFLIGHT:
+            claim, component = resource.get("inputs") or {}, resource.get("parent")
+            hosts[str(component)] = KnownHost(
+                name=str(claim.get("host", "")),
+                address=str(claim.get("dockerHost", "")),
+                engine=str(claim.get("engine") or ""),
+                prepared_by=tuple(str(child["urn"]) for child in dynamic if child.get("parent") == component),
+            )
+    return hosts

@@ -1,4 +1,4 @@
-"""The forms in which applications take their settings: what `messaging client-config` prints. Pure."""
+"""Formats an application's settings for its client library."""
 
 import json
 from collections.abc import Callable, Mapping
@@ -11,7 +11,7 @@ from messaging.security.java_settings import escaped, java
 Setting = str | int | bool
 
 _MURMUR = {"partitioner": "murmur2_random"}
-"""Java's clients place keys like this; librdkafka's would not without being told."""
+"""The partitioner of Java's clients. librdkafka's default differs."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -20,33 +20,33 @@ class Registry:
 
     url: str
     user_info: str = field(default="", repr=False)
-    """Who logs in there, as `user:password`; empty if nobody has to."""
+    """The login, as `user:password`; empty if none is needed."""
     is_like_brokers: bool = False
-    """Whether it takes and shows the brokers' certificates."""
+    """Whether it uses the same CA and client certificates as the brokers."""
     trust: str = ""
-    """Who signs its certificate, if that is an authority of its own. PEM."""
+    """Its CA certificates as PEM, if they differ from the brokers'."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Connection:
-    """How an application connects, and as whom."""
+class ClientConfig:
+    """The settings with which an application connects."""
 
     settings: Mapping[str, Setting] = field(repr=False)
-    """Of a producer, by librdkafka's names."""
+    """Producer settings, by librdkafka's names."""
     registry: Registry
     group: str = ""
-    """The consumer group that its user may have; empty if it may have any, or none."""
+    """The consumer group that the user's ACLs allow; empty if no ACL names one."""
 
     @property
     def kafka(self) -> dict[str, Setting]:
-        """What the platform's own clients need: all else they choose themselves."""
+        """The connection settings; the platform's own clients choose all others themselves."""
         return {name: self.settings[name] for name in CONNECTION if name in self.settings}
 
 
-def _env(connection: Connection) -> str:
-    registry = connection.registry
+def _env(config: ClientConfig) -> str:
+    registry = config.registry
     values = {
-        f"KAFKA_{name.replace('.', '_').upper()}": str(connection.settings.get(name, "")).strip()
+        f"KAFKA_{name.replace('.', '_').upper()}": str(config.settings.get(name, "")).strip()
         for name in CONNECTION
     }
     values["SCHEMA_REGISTRY_URL"] = registry.url
@@ -58,52 +58,54 @@ def _env(connection: Connection) -> str:
     return "\n".join([f"unset {others}", *exports])
 
 
-def groups(connection: Connection) -> str:
-    """How the consumer groups of the user must be named."""
-    return f"consumer groups of this user must be named {connection.group} or {connection.group}-..."
+def group_rule(config: ClientConfig) -> str:
+    """Say how the user's consumer groups must be named."""
+    return f"consumer groups of this user must be named {config.group} or {config.group}-..."
 
 
-def _comment(connection: Connection) -> list[str]:
-    """For files that producers read, too, and tools that choose a group for each call."""
-    return [f"# {groups(connection)}"] if connection.group else []
+def _comment(config: ClientConfig) -> list[str]:
+    """Return the group rule as a comment, for files that cannot set a group."""
+    return [f"# {group_rule(config)}"] if config.group else []
 
 
 def _quoted(text: str) -> str:
-    """For a POSIX shell."""
+    """Quote a text for a POSIX shell."""
     return "'" + text.replace("'", "'\"'\"'") + "'"
 
 
-def _java(connection: Connection) -> str:
-    registry, lines = connection.registry, java(connection.settings)
-    asked = {"schema.registry.url": registry.url} if registry.url else {}
+def _java(config: ClientConfig) -> str:
+    registry, lines = config.registry, java(config.settings)
+    extra = {"schema.registry.url": registry.url} if registry.url else {}
     if registry.is_like_brokers:
-        asked |= {f"schema.registry.{name}": one for name, one in lines.items() if name.startswith("ssl.")}
+        extra |= {
+            f"schema.registry.{name}": value for name, value in lines.items() if name.startswith("ssl.")
+        }
     if registry.trust:
         of_registry = java({"ssl.ca.pem": registry.trust})
-        asked |= {f"schema.registry.{name}": value for name, value in of_registry.items()}
+        extra |= {f"schema.registry.{name}": value for name, value in of_registry.items()}
     if registry.user_info:
-        asked |= {"basic.auth.credentials.source": "USER_INFO", "basic.auth.user.info": registry.user_info}
-    # In a file of properties, a line's end is written as two characters.
-    written = [f"{name}={escaped(value)}" for name, value in (lines | asked).items()]
-    return "\n".join([*written, *_comment(connection)])
+        extra |= {"basic.auth.credentials.source": "USER_INFO", "basic.auth.user.info": registry.user_info}
+    # In a file of properties, a newline must be escaped.
+    written = [f"{name}={escaped(value)}" for name, value in (lines | extra).items()]
+    return "\n".join([*written, *_comment(config)])
 
 
-def _kcat(connection: Connection) -> str:
-    settings = connection.settings
-    # It takes no line's end in a value, so each certificate is a file of its own.
+def _kcat(config: ClientConfig) -> str:
+    settings = config.settings
+    # kcat takes no newline in a value, so each certificate is a file of its own.
     texts = {name: str(value).strip() for name, value in settings.items() if name.endswith(".pem")}
     lines = {name: _plain(value) for name, value in settings.items() if name not in texts}
     lines |= {name.replace(".pem", ".location"): name[4:] for name in texts} | _MURMUR
     files = [f"# The file {name[4:]}:\n{text}".replace("\n", "\n# ") for name, text in texts.items()]
-    return "\n".join((*(f"{name}={value}" for name, value in lines.items()), *_comment(connection), *files))
+    return "\n".join((*(f"{name}={value}" for name, value in lines.items()), *_comment(config), *files))
 
 
-def _python(connection: Connection) -> str:
-    settings, registry = connection.settings, connection.registry
-    more = {name: value for name, value in {**settings, **_MURMUR}.items() if name not in connection.kafka}
+def _python(config: ClientConfig) -> str:
+    settings, registry = config.settings, config.registry
+    more = {name: value for name, value in {**settings, **_MURMUR}.items() if name not in config.kafka}
     lines = [
         "# The platform's own clients: Producer(kafka, schema_registry)",
-        f"kafka = {{\n{_entries(connection.kafka)}}}",
+        f"kafka = {{\n{_entries(config.kafka)}}}",
         "# confluent-kafka:",
         f"producer = {{\n    **kafka,\n{_entries(more)}}}",
     ]
@@ -119,8 +121,8 @@ def _python(connection: Connection) -> str:
     if registry.user_info:
         address["basic.auth.user.info"] = registry.user_info
     lines.append(f"schema_registry = {address}")
-    if connection.group:
-        lines.append(f"group = {connection.group!r}")
+    if config.group:
+        lines.append(f"group = {config.group!r}")
     return "\n".join(["import pathlib\n"] * any("pathlib" in line for line in lines) + lines)
 
 
@@ -128,36 +130,36 @@ def _entries(settings: Mapping[str, Setting]) -> str:
     return "".join(f"    {name!r}: {value!r},\n" for name, value in settings.items())
 
 
-def _nodejs(connection: Connection) -> str:
-    settings, registry = connection.settings, connection.registry
-    surely = bool(settings["enable.idempotence"])
+def _nodejs(config: ClientConfig) -> str:
+    settings, registry = config.settings, config.registry
+    is_durable = bool(settings["enable.idempotence"])
     client: dict[str, Any] = {
         "brokers": str(settings["bootstrap.servers"]).split(","),
         "retry": {"initialRetryTime": 100, "retries": 8},
     }
     names = {"ca": "ssl.ca.pem", "cert": "ssl.certificate.pem", "key": "ssl.key.pem"}
-    shown = {ours: settings[theirs] for ours, theirs in names.items() if theirs in settings}
+    certificates = {ours: settings[theirs] for ours, theirs in names.items() if theirs in settings}
     if str(settings.get("security.protocol", "")).endswith("SSL"):
-        client["ssl"] = shown or True
+        client["ssl"] = certificates or True
     if "sasl.username" in settings:
         account = {"username": settings["sasl.username"], "password": settings["sasl.password"]}
         client["sasl"] = {"mechanism": str(settings["sasl.mechanism"]).lower(), **account}
-    access: dict[str, Any] = {"ssl": shown} if registry.is_like_brokers and shown else {}
+    access: dict[str, Any] = {"ssl": certificates} if registry.is_like_brokers and certificates else {}
     if registry.trust:
         access["ssl"] = {"ca": registry.trust}
     if registry.user_info:
         user, _, password = registry.user_info.partition(":")
         access["auth"] = {"username": user, "password": password}
-    in_flight = settings.get("max.in.flight.requests.per.connection", 5)
+    in_flight = settings.get("max.in.flight.requests.per.config", 5)
     parts: dict[str, Any] = {
         "client": client,
-        "producer": {"idempotent": surely, "maxInFlightRequests": in_flight},
-        "send": {"acks": -1 if surely else 1},
+        "producer": {"idempotent": is_durable, "maxInFlightRequests": in_flight},
+        "send": {"acks": -1 if is_durable else 1},
         "schemaRegistry": {"host": registry.url} | access,
-        "librdkafka": connection.kafka,
+        "librdkafka": config.kafka,
     }
-    if connection.group:
-        parts["group"] = connection.group
+    if config.group:
+        parts["group"] = config.group
     lines = [f"const {name} = {json.dumps(part)};" for name, part in parts.items()]
     own = "// The platform's own clients: new Producer(librdkafka, { schemaRegistry }). Else: kafkajs"
     return "\n".join([own, *lines])
@@ -167,11 +169,11 @@ def _plain(value: str | int | bool) -> str:
     return str(value).lower() if isinstance(value, bool) else str(value)
 
 
-FORMATS: Mapping[str, Callable[[Connection], str]] = {
+FORMATS: Mapping[str, Callable[[ClientConfig], str]] = {
     "env": _env,
     "python": _python,
     "java": _java,
     "nodejs": _nodejs,
     "kcat": _kcat,
 }
-"""By what the application is written with."""
+"""Formats by the value of ``--for``."""

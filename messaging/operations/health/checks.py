@@ -10,15 +10,16 @@ import requests
 
 from messaging import tokens
 from messaging.admin import formats, groups
+from messaging.admin.lookup import deadline
 from messaging.admin.prometheus import Prometheus
 from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.errors import MessagingError
 from messaging.security.credentials import Login
 from messaging.security.http import session
 from messaging.stack import Stack
-from messaging.stack.connection import Connection, deadline
+from messaging.stack.connection import Connection
 from messaging.stack.containers import StackContainers
-from messaging.stack.project import page
+from messaging.stack.state_file import operator_url
 from messaging.text import SHOWN
 
 DATA_FOLDER = "/var/lib/kafka/data"
@@ -90,7 +91,7 @@ def lag(target: Target) -> Finding | None:
 
 def load_balancer(target: Target) -> Finding | None:
     """Asks the load balancer which backends it has marked as down."""
-    if not (address := page("loadBalancerUrl", target.outputs)):
+    if not (address := operator_url("loadBalancerUrl", target.outputs)):
         return None
     try:
         answer = session(target.login).get(f"{address};csv", timeout=_ANSWER_SECONDS)
@@ -120,7 +121,7 @@ def certificates(target: Target) -> Finding | None:
 
 def monitoring(target: Target) -> Finding | None:
     """Asks Prometheus which targets it could not scrape for two minutes."""
-    if not (address := page("prometheusUrl", target.outputs)):
+    if not (address := operator_url("prometheusUrl", target.outputs)):
         return None
     try:
         series = Prometheus(address, target.login).now(_UNSCRAPED, Deadline(_ANSWER_SECONDS))

@@ -8,10 +8,11 @@ from typing import NamedTuple
 
 import docker
 
+from messaging.admin.lookup import deadline
 from messaging.errors import MessagingError
 from messaging.naming import PROJECT_LABEL, Owner
 from messaging.stack import Stack, pulumi_cli
-from messaging.stack.connection import Connection, Platform, deadline
+from messaging.stack.connection import Connection, Platform
 from messaging.stack.containers import unanswered
 from messaging.text import root_cause
 

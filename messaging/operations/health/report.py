@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterable
 from contextlib import closing, suppress
 from dataclasses import replace
 
+from messaging.admin.lookup import deadline
 from messaging.errors import CommandError
 from messaging.kafka import cluster, observe
 from messaging.kafka.protocol import Address, NodeError
@@ -16,7 +17,7 @@ from messaging.operations.upgrade import released_levels
 from messaging.registry.client import RegistryClient, RegistryError
 from messaging.security.credentials import Login
 from messaging.stack import Stack
-from messaging.stack.connection import Connection, deadline
+from messaging.stack.connection import Connection
 from messaging.stack.containers import StackContainers, unanswered
 from messaging.stack.state import State
 

@@ -25,7 +25,7 @@ _NO_TEXT = re.compile(r"true|false|0|[-1-9]\d*")
 def load_catalogue(folder: Path | None) -> Catalogue:
     """Return the project's catalogue; a new project may have none."""
     if folder and (file := folder / catalogue.FILE).exists():
-        document = project.document(file)
+        document = project.read_mapping(file)
         if document.get("streams") or document.get("topics"):
             return catalogue.load(folder)
     return Catalogue(streams=())
@@ -67,7 +67,7 @@ def write(folder: Path, plan: Import, owner: str) -> None:
 
 def adopt(stack: Stack, names: list[str]) -> int:
     """Add topics to the stack's list of adopted ones, and return how many were new."""
-    present = project.mapping(stack.config.get("kafka")).get("adopt") or []
+    present = stack.section("kafka").get("adopt") or []
     more = [name for name in names if name not in present]
     keys = {f"{ADOPT}[{index}]": name for index, name in enumerate(more, len(present))}
     values = [f"--plaintext={key}={name}" for key, name in keys.items()]

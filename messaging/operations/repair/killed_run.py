@@ -5,16 +5,13 @@ taken. So topics are added to the state with their messages, and containers and 
 container's data is on its volumes.
 """
 
-import json
-import tempfile
 from collections.abc import Collection, Mapping
 from typing import Any
 
 from messaging import tokens
 from messaging.operations.repair.plan import CleanUp
 from messaging.stack import pulumi_cli
-from messaging.stack.state import Item
-from messaging.stack.state_hosts import by_provider, host_of
+from messaging.stack.state import Item, by_provider, host_of
 
 _REMOVED = {tokens.CONTAINER: "container", tokens.NETWORK: "network"}
 
@@ -62,9 +59,6 @@ def with_topics(deployment: Mapping[str, Any], topics: Collection[str]) -> dict[
 
 def add_topics(stack: str, topics: Collection[str]) -> None:
     """Adds unfinished topics to the state."""
-    exported = json.loads(pulumi_cli.ask("stack", "export", "--stack", stack))
+    exported = pulumi_cli.export_state(stack)
     exported["deployment"] = with_topics(exported["deployment"], topics)
-    with tempfile.NamedTemporaryFile("w", suffix=".json") as file:
-        json.dump(exported, file)
-        file.flush()
-        pulumi_cli.ask("stack", "import", "--file", file.name, "--stack", stack)
+    pulumi_cli.import_state(stack, exported)

@@ -9,8 +9,7 @@ from messaging.kafka import cluster
 from messaging.kafka.availability import NO_LEADER
 from messaging.kafka.protocol import NodeError
 from messaging.stack.containers import HEALTHY_SECONDS, StackContainers
-from messaging.stack.state import Item, State
-from messaging.stack.state_hosts import KnownHost
+from messaging.stack.state import Item, KnownHost, State
 from messaging.stack_engine import Finding, StackEngine
 from messaging.waiting import until
 

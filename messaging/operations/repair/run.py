@@ -21,7 +21,7 @@ from messaging.operations.repair.loss import Key, Loss, assess, electable, leade
 from messaging.report.preview import CREATE, DELETE, REPLACE, UPDATE
 from messaging.stack import Stack, pulumi_cli
 from messaging.stack.containers import StackContainers, unanswered
-from messaging.stack.state import Item, State, deployment
+from messaging.stack.state import Item, State
 from messaging.text import some
 
 log = logging.getLogger(__name__)
@@ -54,7 +54,7 @@ def prepare(stack: Stack, containers: StackContainers, *, accept_loss: bool = Fa
         topics: set[str] = set()
         with suppress(NodeError):
             topics = {partition.topic for partition in containers.nodes(broker=False).look()[1].partitions}
-        clean_up = killed_run.leftovers(deployment(stack.name) or {}, items, topics)
+        clean_up = killed_run.leftovers(pulumi_cli.deployment(stack.name) or {}, items, topics)
         if clean_up.items or clean_up.topics:
             return [clean_up]
     missing = _missing(containers, state, items)

@@ -151,3 +151,17 @@ def test_commands_for_topics_start_without_libraries_that_they_do_not_use():
 
     assert "confluent_kafka" in loaded
     assert not loaded & {"docker", "requests", "kafka", "rich"}
+
+
+@pytest.mark.parametrize(
+    ("words", "chosen"),
+    [
+        (["endpoints"], "dev"),
+        (["-s", "before", "endpoints"], "before"),
+        (["-s", "before", "endpoints", "--stack", "after"], "after"),
+        (["-s", "before", "topic", "list", "-e", "after"], "after"),
+    ],
+)
+def test_the_stack_after_a_command_wins_over_the_one_before_it(pulumi, words, chosen):
+    with pytest.raises(CommandError, match=rf"stack {chosen}\b"):
+        run(*words)

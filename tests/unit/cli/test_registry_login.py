@@ -67,6 +67,6 @@ def test_a_stack_logs_in_to_the_registry_that_it_uses(listed, registry, project,
         "  messaging:schemaRegistryPassword: { secure: v1:abc }\n"
     )
     passwords = {"schemaRegistryPassword": "s3:cret"}
-    monkeypatch.setattr(pulumi_command, "configuration", lambda _: passwords)
+    monkeypatch.setattr(pulumi_command, "configuration", lambda *_: passwords)
 
     assert listed().output == "orders-value\n"

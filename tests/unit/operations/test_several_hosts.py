@@ -15,9 +15,7 @@ from messaging.kafka.protocol import NodeError
 from messaging.operations.health.report import report
 from messaging.operations.repair import lost_hosts
 from messaging.stack import Stack, containers, engines
-from messaging.stack import project as projects
 from messaging.stack.containers import StackContainers
-from messaging.stack.engines import engines_of
 from messaging.stack.state_file import find_project
 from tests.fakes.docker_containers import Engine
 from tests.fakes.lost_kafka import Kafka
@@ -111,15 +109,19 @@ def run(*arguments):
 
 
 def test_the_state_says_where_a_stack_is_and_its_settings_until_there_is_one(project, pulumi, machines):
+    def addresses():
+        stack = Stack(project.folder, "dev")
+        return engines.addresses(stack, stack.resources)
+
     settings = project.folder / "Pulumi.dev.yaml"
-    assert engines_of("dev") == PLACES
+    assert addresses() == PLACES
     settings.write_text("config:\n  messaging:hosts: {a: {docker: 'ssh://new'}, d: {docker: 'ssh://d'}}\n")
-    assert engines_of("dev") == PLACES
+    assert addresses() == PLACES
 
     (pulumi.folder / "state").unlink()
-    assert engines_of("dev") == {"a": "ssh://new", "d": "ssh://d"}
+    assert addresses() == {"a": "ssh://new", "d": "ssh://d"}
     settings.write_text("config:\n  messaging:hosts: {a: {docker: 'ssh://new'}}\n")
-    assert engines_of("dev") == {"": "ssh://new"}
+    assert addresses() == {"": "ssh://new"}
 
 
 @pytest.mark.usefixtures("silent_kafka")
@@ -248,7 +250,7 @@ def test_what_a_killed_run_left_is_removed_on_its_host_alone(machines, pulumi):
 
 def test_kafkas_tools_run_on_the_host_of_the_broker(machines, monkeypatch):
     outputs = {"bootstrapServers": "10.0.0.1:9092"}
-    monkeypatch.setattr(projects, "outputs_of", lambda _: outputs)
+    monkeypatch.setattr(Stack, "outputs", outputs)
     with (find_project() / "Pulumi.dev.yaml").open("a") as settings:
         settings.write("  messaging:environment: dev\n")
 

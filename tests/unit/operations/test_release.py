@@ -3,8 +3,8 @@
 import pytest
 
 from components.dynamic.catalogue import CatalogueCheckProvider
-from messaging.cli.release import released
 from messaging.errors import CommandError
+from messaging.operations.release import without_entry
 
 DYNAMIC = "pulumi-python:dynamic/messaging:"
 
@@ -45,7 +45,7 @@ def test_the_entry_may_go_once_the_state_has_nothing_of_it():
     (refusal,) = removal_of_a(state()["resources"][0]["inputs"])
     assert "messaging topic release a" in refusal
 
-    after, topics = released(state(), "a")
+    after, topics = without_entry(state(), "a", "dev")
 
     check, identity, *others = after["resources"]
     assert topics == ["a", "a.dlq"]
@@ -64,12 +64,12 @@ def test_the_entry_may_go_once_the_state_has_nothing_of_it():
 )
 def test_a_release_that_would_break_the_state_is_refused(before, name, words):
     with pytest.raises(CommandError, match=words):
-        released(before, name)
+        without_entry(before, name, "dev")
 
 
 def test_what_depends_on_the_topic_stays_in_the_state():
     guard = resource(f"{DYNAMIC}EngineGuard", "guard") | {"dependencies": ["urn::a-topic", "urn::b-topic"]}
 
-    after, _ = released(state(guard), "a")
+    after, _ = without_entry(state(guard), "a", "dev")
 
     assert after["resources"][-1] == guard | {"dependencies": ["urn::b-topic"]}

@@ -1,16 +1,18 @@
-"""The command line in a project whose stack works on a Kafka cluster of somebody else."""
+"""Connections to a stack's own cluster, and to an existing one."""
+
+import socket
+from dataclasses import replace
+from pathlib import Path
 
 import pytest
 import yaml
 from typer.testing import CliRunner
 
-from messaging.cli import output
 from messaging.cli.main import app
-from messaging.cli.output import options
-from messaging.errors import CommandError
+from messaging.cli.topics import _confirm_change
+from messaging.errors import CommandError, MessagingError
 from messaging.security.credentials import PasswordAccount
-from messaging.stack import connection, pulumi_cli
-from messaging.stack import project as projects
+from messaging.stack import Stack, pulumi_cli
 
 SECTION = {"brokers": "b-1.example.org:9096", "login": "scram-sha-512", "user": "platform"}
 
@@ -20,7 +22,7 @@ def stack(project, monkeypatch):
     """Writes the stack's file, of which nothing was made yet; Pulumi has one password."""
     monkeypatch.setenv("PULUMI_BACKEND_URL", project.folder.as_uri())
     passwords = {f"{name}Password": "of pulumi" for name in ("kafka", "schemaRegistry")}
-    monkeypatch.setattr(pulumi_cli, "configuration", lambda _: passwords)
+    monkeypatch.setattr(pulumi_cli, "configuration", lambda *_: passwords)
     state = project.folder / ".pulumi" / "stacks" / "messaging" / "dev.json"
     state.parent.mkdir(parents=True)
     state.write_text('{"checkpoint": {"latest": {}}}')
@@ -36,8 +38,12 @@ def stack(project, monkeypatch):
     return write
 
 
+def platform():
+    return Stack(Path.cwd(), "dev").platform
+
+
 def test_the_stacks_file_says_how_to_log_in_before_the_first_update(stack, monkeypatch):
-    found = projects.platform_of("dev")
+    found = platform()
 
     assert (found.brokers, found.is_existing) == ("b-1.example.org:9096", True)
     expected = PasswordAccount(mechanism="SCRAM-SHA-512", user="platform", password="of pulumi")
@@ -45,9 +51,9 @@ def test_the_stacks_file_says_how_to_log_in_before_the_first_update(stack, monke
 
     monkeypatch.setenv("KAFKA_SASL_USERNAME", "platform")
     monkeypatch.setenv("KAFKA_SASL_PASSWORD", "of the shell")
-    assert projects.platform_of("dev").login.account.password == "of the shell"
+    assert platform().login.account.password == "of the shell"
     monkeypatch.setenv("KAFKA_SASL_USERNAME", "somebody")
-    assert projects.platform_of("dev").login.account.password == "of pulumi"
+    assert platform().login.account.password == "of pulumi"
 
 
 @pytest.mark.parametrize("url", [None, 8081, "registry:8081"])
@@ -55,21 +61,21 @@ def test_a_registry_without_an_address_is_refused(stack, url):
     stack({"url": url})
 
     with pytest.raises(CommandError, match=r"schemaRegistry\.url is"):
-        projects.platform_of("dev")
+        platform()
 
 
 def test_empty_brokers_are_refused_by_their_key(stack):
     stack(brokers=None)
 
     with pytest.raises(CommandError, match=r"kafka\.brokers is empty"):
-        projects.platform_of("dev")
+        platform()
 
 
 def test_all_mistakes_in_the_section_are_told(stack):
     stack(authority="missing.pem", login="kerberos")
 
     with pytest.raises(CommandError) as refused:
-        projects.platform_of("dev")
+        platform()
 
     assert "kafka.authority" in str(refused.value)
     assert "kafka.login" in str(refused.value)
@@ -105,12 +111,37 @@ def test_applications_get_the_authority_of_the_registry_beside_kafkas(stack, pro
     assert "ofKafka" in printed
 
 
-def test_a_topic_that_the_stack_has_not_made_changes_only_where_a_person_agrees(stack, monkeypatch):
-    asked = []
-    monkeypatch.setattr(output, "ask_for", lambda name, *_, **__: asked.append(name))
-    own = projects.Platform(name="theirs", brokers="b:1", is_existing=True, topics=("orders",))
+@pytest.fixture
+def listener():
+    """A port that is bound, but not listened on."""
+    with socket.socket() as bound:
+        bound.bind(("127.0.0.1", 0))
+        yield bound
 
-    connection.confirm_change(own, "orders", yes=False)
-    connection.confirm_change(own, "payments", yes=False)
 
-    assert (options.stack, asked) == ("dev", ["payments"])
+@pytest.fixture
+def deployed(project, listener):
+    """A stack whose only broker is at that port."""
+    stack = Stack(project.folder, "dev")
+    stack.outputs = {"bootstrapServers": f"127.0.0.1:{listener.getsockname()[1]}"}
+    return stack
+
+
+def test_where_nothing_listens_a_command_says_at_once_how_to_start_the_platform(deployed):
+    with pytest.raises(CommandError, match="messaging start --stack dev"):
+        deployed.connect()
+
+
+def test_a_broker_that_is_still_starting_is_waited_for(deployed, listener):
+    listener.listen()
+
+    assert deployed.connect().cluster.client["bootstrap.servers"] == deployed.outputs["bootstrapServers"]
+
+
+def test_a_topic_that_the_stack_has_not_created_changes_only_after_a_confirmation(stack):
+    existing = replace(platform(), topics=("orders",))
+
+    _confirm_change(existing, "orders", yes=False)
+    _confirm_change(existing, "payments", yes=True)
+    with pytest.raises(MessagingError, match="--yes"):
+        _confirm_change(existing, "payments", yes=False)

@@ -1,13 +1,11 @@
 """What the command line reads of a project: how it and its stacks are called."""
 
 from contextlib import nullcontext
-from pathlib import Path
 
 import pytest
 
 from messaging.errors import CommandError
 from messaging.stack import Stack, engines
-from messaging.stack.project import engine_of, owner_of, runs_elsewhere
 from messaging.stack.state_file import find_project
 
 
@@ -24,17 +22,18 @@ def test_labels_name_the_project_and_the_instance_of_the_stack_or_else_of_the_pr
     (project.folder / "Pulumi.yaml").write_text(
         "name: telemetry\nconfig:\n  telemetry:instance: { default: team-b }\n"
     )
-    assert (owner_of("dev").project, owner_of("dev").instance) == ("telemetry", "team-b")
+    owner = Stack(project.folder, "dev").owner
+    assert (owner.project, owner.instance) == ("telemetry", "team-b")
 
     (project.folder / "Pulumi.dev.yaml").write_text("config:\n  telemetry:instance: team-c\n")
-    assert owner_of("dev").instance == "team-c"
+    assert Stack(project.folder, "dev").owner.instance == "team-c"
 
 
 def test_an_instance_that_is_no_text_is_refused(project):
     (project.folder / "Pulumi.dev.yaml").write_text("config:\n  messaging:instance: {secure: v1:abc}\n")
 
     with pytest.raises(CommandError, match=r"messaging:instance is .*a text is needed"):
-        owner_of("dev")
+        _ = Stack(project.folder, "dev").owner
 
 
 def test_commands_ask_the_docker_engine_that_the_stack_is_on(project, monkeypatch):
@@ -42,7 +41,7 @@ def test_commands_ask_the_docker_engine_that_the_stack_is_on(project, monkeypatc
     monkeypatch.setattr(engines, "connected", lambda engine: asked.append(engine) or nullcontext())
     for config in ("messaging:docker: { host: 'tcp://10.0.0.7:2375' }", "messaging:environment: dev"):
         (project.folder / "Pulumi.dev.yaml").write_text(f"config:\n  {config}\n")
-        with Stack(Path.cwd(), "dev").containers():
+        with Stack(project.folder, "dev").containers():
             pass
 
     assert asked == ["tcp://10.0.0.7:2375", ""]
@@ -57,15 +56,24 @@ def test_keys_count_with_and_without_the_prefix_in_both_files(project, prefix, f
         config.write("config:\n" if file == "Pulumi.yaml" else "")
         config.writelines(f"  {prefix}{key}: {form.format(value)}\n" for key, value in values.items())
 
-    assert (owner_of("dev").instance, engine_of("dev"), runs_elsewhere("dev")) == (
-        "team-a",
-        "ssh://box",
-        True,
-    )
+    stack = Stack(project.folder, "dev")
+    assert (stack.owner.instance, stack.docker_host) == ("team-a", "ssh://box")
+    assert stack.uses_existing_cluster
+
+
+def test_a_stack_reads_its_own_folder_once_until_it_is_reloaded(project, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    stack = Stack(project.folder, "dev")
+    assert stack.config == {"environment": "dev"}
+
+    stack.file.write_text("config:\n  messaging:environment: prod\n")
+
+    assert stack.config == {"environment": "dev"}
+    assert stack.reloaded().config == {"environment": "prod"}
 
 
 def test_labels_and_files_have_the_last_part_of_a_full_name_and_pulumi_gets_all_of_it(project, monkeypatch):
     monkeypatch.setattr(engines, "connected", lambda _: nullcontext())
 
-    with Stack(Path.cwd(), "team/messaging/dev").containers() as host:
+    with Stack(project.folder, "team/messaging/dev").containers() as host:
         assert (host.owner.stack, host.stack) == ("dev", "team/messaging/dev")

@@ -1,0 +1,113 @@
+"""Works out the addresses, login and producer settings of an application."""
+
+import json
+from collections.abc import Iterable, Mapping
+
+from messaging import tokens
+from messaging.errors import CommandError
+from messaging.operations.client_config.formats import ClientConfig, Registry, Setting
+from messaging.security.credentials import Credentials, TokenAccount
+from messaging.stack import Stack, pulumi_cli
+from messaging.stack.connection import Platform, registry_trust
+from messaging.stack_files import short_name
+
+_PRODUCER: Mapping[str, Mapping[str, Setting]] = {
+    "dev": {"acks": "1", "retries": 3, "enable.idempotence": False},
+    "prod": {
+        "acks": "all",
+        "retries": 2147483647,
+        "enable.idempotence": True,
+        "max.in.flight.requests.per.connection": 5,
+        "compression.type": "snappy",
+    },
+}
+"""Producer settings by environment: fast in development, durable in production."""
+
+
+def for_application(platform: Platform, stack: Stack | None, user: str) -> ClientConfig:
+    """Return the settings with which an application connects as this user."""
+    login = platform.login if isinstance(platform.login, Credentials) else None
+    if login and isinstance(login.account, TokenAccount):
+        raise CommandError("this login has no settings to print: an application gets its tokens by code")
+    settings: dict[str, Setting] = {"bootstrap.servers": platform.brokers}
+    if stack is None:
+        settings |= {**_PRODUCER["prod"], **(login.librdkafka() if login else {})}
+        return ClientConfig(settings=settings, registry=_named_registry(platform, settings))
+    stack.require_file()
+    environment = str(stack.config.get("environment") or short_name(stack.name))
+    if environment not in _PRODUCER:
+        known = ", ".join(_PRODUCER)
+        raise CommandError(f"the stack {stack.name} has no messaging:environment. There are: {known}")
+    settings |= _PRODUCER[environment]
+    if platform.is_existing:
+        settings |= _placeholder_login(platform, user)
+        has_user = stack.section("schemaRegistry").get("user")
+        user_info = "YOUR-REGISTRY-USER:YOUR-REGISTRY-PASSWORD" if has_user else ""
+        registry = Registry(url=platform.registry, user_info=user_info, trust=registry_trust(stack))
+    else:
+        settings |= _login(stack, user)
+        outputs = stack.outputs
+        url = outputs.get("schemaRegistryUrls") or outputs.get("schemaRegistryUrl", platform.registry)
+        registry = _own_registry(settings, str(url))
+    return ClientConfig(settings=settings, registry=registry, group=readable(acls_of(stack, user), "Group"))
+
+
+def acls_of(stack: Stack, user: str) -> list[Mapping[str, str]]:
+    """Return a user's ACLs; empty if the cluster has no authorization."""
+    acls = [resource["inputs"] for resource in stack.resources if resource["type"] == tokens.ACL]
+    return [acl for acl in acls if acl["aclPrincipal"] == f"User:{user}"]
+
+
+def readable(acls: Iterable[Mapping[str, str]], kind: str) -> str:
+    """Return the first topic or group that these ACLs allow to be read; empty if there is none."""
+    wanted = {"aclResourceType": kind, "aclOperation": "Read", "resourcePatternTypeFilter": "Literal"}
+    return next((acl["aclResourceName"] for acl in acls if wanted.items() <= acl.items()), "")
+
+
+def _login(stack: Stack, user: str) -> dict[str, str]:
+    """Return librdkafka's settings for a user of a stack's own brokers; empty without TLS."""
+    if not stack.outputs.get("authorities"):
+        return {}
+    tls = {"security.protocol": "SSL", "ssl.ca.pem": str(stack.outputs["authorities"])}
+    if "logins" not in stack.outputs:
+        return tls
+    command = ("stack", "output", "logins", "--show-secrets", "--json", "--stack", stack.name)
+    logins = json.loads(pulumi_cli.ask(*command))
+    if user not in logins:
+        known = ", ".join(logins) or "none: schemas/streams.yaml says who may use a stream, in access"
+        raise CommandError(f"the brokers require a login: choose a user with --user. There are: {known}")
+    login = logins[user]
+    if "password" not in login:
+        return tls | {"ssl.certificate.pem": login["certificate"], "ssl.key.pem": login["key"]}
+    sasl = {"sasl.mechanism": "SCRAM-SHA-512", "sasl.username": user, "sasl.password": login["password"]}
+    return tls | {"security.protocol": "SASL_SSL"} | sasl
+
+
+def _placeholder_login(platform: Platform, user: str) -> dict[str, str]:
+    """Return the stack's login to an existing cluster, with placeholders for the application's account."""
+    login = platform.login.credentials().librdkafka() if platform.login else {}
+    placeholders = {
+        "sasl.username": user or "YOUR-USER",
+        "sasl.password": "YOUR-PASSWORD",
+        "ssl.certificate.pem": "YOUR-CERTIFICATE",
+        "ssl.key.pem": "YOUR-KEY",
+    }
+    return {name: placeholders.get(name, str(value)) for name, value in login.items()}
+
+
+def _own_registry(settings: Mapping[str, Setting], url: str) -> Registry:
+    """Describe a stack's own registry. With TLS, it takes the same login as the brokers."""
+    is_secured = url.startswith("https:")
+    has_user = is_secured and "sasl.username" in settings
+    user_info = f"{settings['sasl.username']}:{settings['sasl.password']}" if has_user else ""
+    return Registry(url=url, user_info=user_info, is_like_brokers=is_secured)
+
+
+def _named_registry(platform: Platform, settings: Mapping[str, Setting]) -> Registry:
+    """Describe a registry that is named by its address."""
+    trust = platform.registry_login.credentials().trust if platform.registry_login else ""
+    return Registry(
+        url=platform.registry,
+        user_info=":".join(platform.registry_user or ()),
+        trust="" if trust == settings.get("ssl.ca.pem") else trust,
+    )

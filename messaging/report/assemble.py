@@ -1,0 +1,126 @@
+"""Assembles the report of a change from the events of its previews."""
+
+import sys
+from dataclasses import asdict, replace
+from pathlib import Path
+
+from messaging.report import changes as classes
+from messaging.report import sources
+from messaging.report.changes import Case, Caution
+from messaging.report.preview import EventsError, Message, Preview, read
+from messaging.text import MAX_GENERATED_BYTES, read_stream, read_text, text_of
+
+_HAS_STATE = "Compared with the stack's state: with what is deployed."
+_IS_NEW = "There is no state to compare with, so everything would be new."
+_COMPARED = "There is no state: the plans of base and branch are compared. What is deployed may differ."
+_NOT_COMPARED = "There is no state to compare with, and no two plans: nothing is said of what would change."
+
+
+def read_events(events: str, exit_code: int = 0) -> Preview:
+    """Read a preview from a file, or from standard input for ``-``. A non-zero exit code marks it failed."""
+    try:
+        text = (
+            text_of(read_stream(sys.stdin.buffer, MAX_GENERATED_BYTES))
+            if events == "-"
+            else read_text(Path(events), MAX_GENERATED_BYTES)
+        )
+    except (OSError, ValueError) as error:
+        raise EventsError(f"{events} cannot be read: {error}") from None
+    preview = read(text.splitlines(), "stdin" if events == "-" else events)
+    if exit_code and not preview.failed:
+        text = f"The preview ended with exit code {exit_code}, and its events do not say why."
+        preview.messages.append(Message(severity="error", text=text))
+        preview.failed = True
+    return preview
+
+
+def _read_extra(file: Path) -> tuple[Preview, str]:
+    """Read an additional preview; also return why it is incomplete, if it is."""
+    if not file.is_file():
+        raise EventsError(f"{file} cannot be read: there is no such file")
+    try:
+        preview = read_events(str(file))
+    except EventsError as error:
+        return Preview(), str(error)
+    silence = "it failed and does not say why"
+    return preview, "" if preview.whole else next((error.text for error in preview.errors), silence)
+
+
+def compare(branch: Preview, base: Path | None, name: str) -> Case:
+    """Compare the change with the stack's state, or else with the base's plan."""
+    if base is None or branch.has_state:
+        changes = classes.changes(branch.steps, branch.messages)
+        return Case(preview=branch, changes=changes, compared=_HAS_STATE if branch.has_state else _IS_NEW)
+    planned, fault = _read_extra(base)
+    if fault or not branch.whole:
+        text = f"The base cannot be planned, so that the branch was compared with nothing: {fault}"
+        text = text if branch.whole else "The branch itself cannot be planned."
+        caution = Caution(text, "not compared")
+        return Case(preview=branch, compared=_NOT_COMPARED, is_compared=False, cautions=[caution])
+    changes = classes.changes(classes.between(planned, branch), branch.messages)
+    compared = f"{_COMPARED} The base is {name}." if name else _COMPARED
+    return Case(preview=branch, changes=changes, compared=compared, base=replace(planned, steps=()))
+
+
+def file_cautions(before: Path, after: Path, stack_file: str, *, secrets: bool) -> list[Caution]:
+    """Return cautions for changes that no plan shows: to policies, the environment and secrets."""
+    cautions = [Caution(policy, "policies change") for policy in sources.policies(before, after)]
+    files = before / stack_file, after / stack_file
+    old, new = map(sources.environment, files)
+    if old and old != new:
+        text = f"The environment, which decides every level, changes from {old} to {new or 'nothing'}."
+        cautions.append(Caution(text, "environment changes"))
+    for key in sources.changed_secrets(*files) if secrets else ():
+        text = f"The secret {key} is another one, or was encrypted anew; values are not compared."
+        cautions.append(Caution(text, "a secret changes"))
+    return cautions
+
+
+def add_base_violations(case: Case, events: Path) -> None:
+    """Add the violations that only the base's policies report."""
+    under_base, fault = _read_extra(events)
+    known = {
+        (violation.policy, violation.urn) for violation in case.preview.violations if violation.mandatory
+    }
+    case.by_base = [
+        violation
+        for violation in under_base.violations
+        if violation.mandatory and (violation.policy, violation.urn) not in known
+    ]
+    case.judged = replace(under_base, steps=())
+    if fault or not under_base.packs:
+        text = "This change alters what judges it, and the base's policies could not be asked about it."
+        case.cautions.append(Caution(text, "not judged by the base's policies"))
+
+
+def add_refusals(case: Case, events: Path) -> None:
+    """Add the errors and messages of checks that compare with a deployed stack's inputs."""
+    on_state, fault = _read_extra(events)
+    known = {(message.urn, message.text) for message in case.preview.messages}
+    added = [message for message in on_state.messages if (message.urn, message.text) not in known]
+    case.refusals = [message for message in added if message.severity == "error"]
+    if fault and not case.refusals:
+        text = f"What a preview of the deployed stack would refuse could not be asked: {fault}"
+        case.cautions.append(Caution(text, "not asked what would be refused"))
+    case.preview.messages += [message for message in added if message.severity != "error"]
+
+
+def as_json(case: Case, *, drift: bool) -> dict[str, object]:
+    """Return the report as a JSON document."""
+    preview = case.preview
+    by_own = [asdict(violation) | {"byBase": False} for violation in preview.violations]
+    return {
+        "failed": preview.failed if drift else case.blocked,
+        "verdict": case.verdict,
+        "compared": case.compared,
+        "cautions": [caution.text for caution in case.cautions],
+        "changes": [
+            {"class": change.kind.value, "operation": change.step.operation, "urn": change.step.urn}
+            for change in case.changes
+        ],
+        "violations": by_own + [asdict(violation) | {"byBase": True} for violation in case.by_base],
+        "drift": [
+            {"urn": item.urn, "gone": item.gone, "changed": list(item.changed)} for item in preview.drift
+        ],
+        "errors": [{"urn": error.urn, "message": error.text} for error in case.errors],
+    }
