@@ -17,8 +17,7 @@ FAILED = pytest.StashKey[str]()
 
 
 def pytest_itemcollected(item):
-    """Marks what is below this folder."""
-    item.add_marker(pytest.mark.e2e)
+    """Gives the tests below this folder a longer timeout."""
     if item.get_closest_marker("timeout") is None:
         item.add_marker(pytest.mark.timeout(300))
 

@@ -20,7 +20,6 @@ if TYPE_CHECKING:
     from plugins.provider.values import Values
     from tests.platform.plugins.driver import Driver
 
-pytestmark = pytest.mark.e2e
 
 LABELS = {"com.example.stack": "dev", "com.example.built-from": "1f"}
 KEPT = {

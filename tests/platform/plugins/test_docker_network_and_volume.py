@@ -16,7 +16,6 @@ if TYPE_CHECKING:
 
     from tests.platform.plugins.driver import Driver
 
-pytestmark = pytest.mark.e2e
 
 OURS = [{"label": "com.example.stack", "value": "dev"}]
 THEIRS = {"com.example.stack": "other"}

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
     from plugins.provider.values import Values
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(300)]
+pytestmark = pytest.mark.timeout(300)
 
 IMAGES = ("iot-platform/kafka", "confluentinc/cp-kafka")
 PASSWORD = "correct horse battery"
