@@ -65,9 +65,10 @@ parity: tools ## the same questions to Pulumi's docker and kafka plugins, where 
 public: ## what a user with internet access gets: public images, official plugins; build/public has the report
 	@.ci/public
 
-check: $(VENV)/.installed ## format, lint and types: what a change must pass before its tests
+check: $(VENV)/.installed ## format, lint, layers and types: what a change must pass before its tests
 	@$(BIN)/ruff format --check .
 	@$(BIN)/ruff check .
+	@PYTHONPATH=policies $(BIN)/lint-imports --no-cache
 	@$(BIN)/mypy
 
 docs: $(VENV)/.installed ## write the documentation that follows from the stream catalogue
