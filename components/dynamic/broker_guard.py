@@ -45,10 +45,8 @@ def removal_refusals(brokers: Mapping[int, str], props: Mapping[str, Any]) -> li
         for id_, name in brokers.items()
     }
     return [
-        (
-            f"{name} still has replicas of {len(partitions)} partitions ({some(partitions)}), which would "
-            f"be lost. Move them first: `messaging rebalance --without {name} --execute`, then `pulumi up`"
-        )
+        f"{name} still has replicas of {len(partitions)} partitions ({some(partitions)}), which would "
+        f"be lost. Move them first: `messaging rebalance --without {name} --execute`, then `pulumi up`"
         for name, partitions in held.items()
         if partitions
     ]

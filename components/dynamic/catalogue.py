@@ -4,24 +4,19 @@ It refuses unconfirmed deletions of streams, and schemas that the registry would
 because only a resource's check gets the old inputs in every preview. All streams depend on it.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from components.dynamic.provider import DynamicResource, EmptyProvider, notify
 from components.dynamic.subject import open_registry
 from messaging.avro import schema
 from messaging.avro.compatibility import LEVELS
 from messaging.registry.check import refusal, wanted_of
-from messaging.registry.client import RateLimitError, RegistryError, UnreachableError
+from messaging.registry.client import RateLimitError, RegistryClient, RegistryError, UnreachableError
 from messaging.streams.dead_letters import DeadLetterClass, queue_names
-
-if TYPE_CHECKING:
-    from messaging.registry.client import RegistryClient
 
 REGISTRY_MUST_ANSWER = "registryMustAnswer"
 """A check-only input: the registry is external, so no update will start it."""

@@ -35,10 +35,8 @@ class EngineGuardProvider(EmptyProvider):
             preflight_facts.engine(engine.address) or before.get(engine.network_id, "")
             for engine in _engines(news)
         ]
-        return {
-            "engines": ids,
-            "machines": [stack_engine.machine_at(host["dockerHost"]) for host in news["hosts"]],
-        }
+        machines = [stack_engine.machine_at(host["dockerHost"]) for host in news["hosts"]]
+        return {"engines": ids, "machines": machines}
 
     @without_traceback
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:

@@ -14,12 +14,9 @@ from messaging.docker_engine import EngineError, connected
 from messaging.kafka.release import older
 
 _START_OVER = "If the data may go: `pulumi state unprotect --all`, `pulumi destroy`, then `pulumi up`"
+_DELETED = "Kafka cannot remove partitions, so the topic would be deleted with its messages"
 _ONLY_GROWING = (
-    (
-        "partitions",
-        "partitions",
-        "Kafka cannot remove partitions, so the topic would be deleted with its messages",
-    ),
+    ("partitions", "partitions", _DELETED),
     ("replicationFactor", "replicas", "fewer brokers would have each message"),
 )
 

@@ -192,12 +192,8 @@ def _faults(host: _Host, facts: HostFacts, *, previewing: bool) -> list[str]:
     if facts.unseen:
         notify(host.prefixed(f"cannot check its ports and its free disk space: {facts.unseen}"))
     if host_requirements.was_replaced(claim, host.held, facts):
-        notify(
-            host.prefixed(
-                "its Docker engine is not the one that it had, and has nothing of this stack. If the machine "
-                "was replaced: `messaging repair`"
-            )
-        )
+        problem = "its Docker engine is not the one that it had, and has nothing of this stack"
+        notify(host.prefixed(f"{problem}. If the machine was replaced: `messaging repair`"))
     missing = sorted(facts.missing_images.difference(claim["localImages"]))
     if previewing and missing:
         notify(

@@ -1,23 +1,19 @@
 """Inspects a Docker host: its objects' names, free ports, memory and disk space."""
 
-from __future__ import annotations
-
 import errno
 import os
 import socket
 import time
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from datetime import datetime
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from components.dynamic import preflight_probe
 from components.dynamic.provider import notify
 from components.plan.host_requirements import HostFacts, Port, ports
 from messaging.docker_engine import EngineError, address_of, connected, has_image, pull_if_missing
 from messaging.stack_engine import is_elsewhere
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
 
 _MIB = 1024 * 1024
 
@@ -122,11 +118,9 @@ def pull(docker_host: str, image: str) -> None:
 
 def available_locally(images: Iterable[str]) -> frozenset[str]:
     """Return the images that the operator's own engine has, and can copy to other hosts."""
-    wanted = list(images)
-    with suppress(EngineError):
-        if wanted:
-            with connected() as client:
-                return frozenset(image for image in wanted if has_image(client, image))
+    if wanted := list(images):
+        with suppress(EngineError), connected() as client:
+            return frozenset(image for image in wanted if has_image(client, image))
     return frozenset()
 
 

@@ -7,6 +7,7 @@ checked afterwards.
 from __future__ import annotations
 
 import ssl
+from collections.abc import Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
@@ -20,8 +21,6 @@ from messaging.security.credentials import Login
 from messaging.waiting import until
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-
     import docker
 
 RELOAD_SECONDS = 60

@@ -142,9 +142,8 @@ def _kafka_settings(fields: Fields, *, durable: bool) -> dict[str, str]:
 def _check_replicas(config: Fields, level: Level) -> None:
     replicas, in_sync = level.replication_factor, level.min_insync_replicas
     if replicas > level.brokers:
-        config.fault(
-            "cluster.replicationFactor", f"is {replicas}, more than there are brokers ({level.brokers})"
-        )
+        problem = f"is {replicas}, more than there are brokers ({level.brokers})"
+        config.fault("cluster.replicationFactor", problem)
     if in_sync > replicas:
         problem = f"is {in_sync}, but there are only {replicas} replicas: nothing could ever be written"
         config.fault("cluster.minInsyncReplicas", problem)
@@ -153,8 +152,7 @@ def _check_replicas(config: Fields, level: Level) -> None:
         config.fault("cluster.minInsyncReplicas", f"{problem}. At most {replicas - 1} here")
     if level.durable and in_sync < _LEAST_DURABLE_MIN_INSYNC:
         problem = (
-            f"is {in_sync}: a message would be acknowledged when a single broker has it, and "
-            "lost with that broker"
+            f"is {in_sync}: a message would be acknowledged by a single broker, and lost with that broker"
         )
         config.fault("cluster.minInsyncReplicas", problem)
 
@@ -223,8 +221,5 @@ def _addresses(
     racks = sorted({address.rack for address in addresses})
     if level.durable and len(racks) < min(level.replication_factor, level.brokers):
         problem = f"are in the racks {', '.join(racks)}, fewer than the {level.replication_factor} replicas"
-        config.fault(
-            "cluster.nodes",
-            f"{problem}: the failure of one rack would take several replicas of a partition",
-        )
+        config.fault("cluster.nodes", f"{problem}: one rack's failure would take several of them")
     return tuple(addresses)

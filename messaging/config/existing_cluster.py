@@ -66,11 +66,9 @@ def read(section: Section, config: Fields, root: Path, *, password: str, key: st
     """Read the section and its secrets; None for a stack with brokers of its own."""
     # An invalid address has its own fault, and still means an existing cluster.
     if not section["brokers"] and not config.section("kafka").has_value("brokers"):
-        for name in config.section("kafka").names():
-            config.fault(f"kafka.{name}", "is for an existing cluster. Name it in kafka.brokers")
-        for name in (PASSWORD, KEY):
-            if config.has(name):
-                config.fault(name, "is for an existing cluster. Name it in kafka.brokers")
+        keys = [f"kafka.{name}" for name in config.section("kafka").names()]
+        for name in (*keys, *filter(config.has, (PASSWORD, KEY))):
+            config.fault(name, "is for an existing cluster. Name it in kafka.brokers")
         return None
     _refuse_containers(config)
     if section["rights"] and not section["user"]:
@@ -127,7 +125,8 @@ def _credentials(section: Section, config: Fields, root: Path, password: str, ke
             config.fault(name, f"is given, but kafka.login is {login}. Leave it out, or choose another login")
     if login in (CERTIFICATE, AWS_IAM) and not is_encrypted:
         config.fault("kafka.encrypted", f"is false, but the login {login} needs TLS")
-    trust, certificate = (certificate_file(section[name], f"kafka.{name}", config, root) for name in _FILES)
+    files = ("authority", "certificate")
+    trust, certificate = (certificate_file(section[name], f"kafka.{name}", config, root) for name in files)
     if not is_encrypted and not has_password:
         return None
     account: Account | None = None
@@ -140,9 +139,6 @@ def _credentials(section: Section, config: Fields, root: Path, password: str, ke
         account = PasswordAccount(mechanism=login.upper(), user=user, password=password)
     pair = f"{key.strip()}\n{certificate}" if has_certificate else ""
     return Credentials(trust=trust, pair=pair, account=account, is_encrypted=is_encrypted)
-
-
-_FILES = ("authority", "certificate")
 
 
 def certificate_file(name: str, key_path: str, config: Fields, root: Path) -> str:

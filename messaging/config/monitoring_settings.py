@@ -35,8 +35,8 @@ class Monitoring:
     receivers: tuple[Receiver, ...]
 
 
-def read(section: Section, secrets: Mapping[str, str], config: Fields) -> Monitoring | None:
-    """Read the sections ``monitoring`` and :data:`SECRETS`; None if monitoring is off."""
+def read_monitoring(section: Section, secrets: Section, config: Fields, *, is_off: bool) -> Monitoring | None:
+    """Read ``monitoring`` and :data:`SECRETS`; None if it is disabled, or ``is_off`` by default."""
     receivers = tuple(
         _receiver(name, receiver, secrets.get(name, ""), config)
         for name, receiver in section["receivers"].items()
@@ -44,7 +44,7 @@ def read(section: Section, secrets: Mapping[str, str], config: Fields) -> Monito
     for name in secrets.keys() - section["receivers"].keys():
         known = ", ".join(section["receivers"]) or "none"
         config.fault(f"{SECRETS}.{name}", f"belongs to no receiver. There are: {known}")
-    if not section["enabled"]:
+    if is_off or not section["enabled"]:
         return None
     return Monitoring(
         retention_seconds=section["retention"],

@@ -15,14 +15,14 @@ import pulumi
 from pulumi.runtime.config import CONFIG, get_config_env, is_config_secret
 
 import messaging
-from messaging.config import cluster_settings, existing_cluster, hosts, keys, monitoring_settings, rules
+from messaging.config import cluster_settings, existing_cluster, hosts, keys, rules
 from messaging.config.cluster_settings import Cluster, Java, java
 from messaging.config.environments import Level
 from messaging.config.existing_cluster import MONITORING, UI_PRODUCT, ExistingCluster
 from messaging.config.fields import Fields, Section
 from messaging.config.hosts import Host, is_loopback, read_hosts
 from messaging.config.keys import AWS_IAM, CONSOLE, KAFKA_UI, LOCAL, REGISTRY
-from messaging.config.monitoring_settings import SECRETS, Monitoring
+from messaging.config.monitoring_settings import SECRETS, Monitoring, read_monitoring
 from messaging.config.security import DONE, OPEN, PLAIN, Security, read_security
 from messaging.config.site import ADVERTISED_HOST, IMAGE_SOURCE, warning
 from messaging.config.sources import PINS_FILE, SITE_FILE, SITE_KEYS, Sources
@@ -187,7 +187,8 @@ def _read(sources: Sources) -> Settings:
     all_hosts = read_hosts(values, config, site_host=site["advertisedHost"])
     balancer = None if existing else read_load_balancer(values["loadBalancer"])
     overrides = read_overrides(values["overrides"])
-    monitoring = read_monitoring(values["monitoring"], values[SECRETS], config, existing)
+    is_off = bool(existing) and not existing_cluster.is_given(config, MONITORING)
+    monitoring = read_monitoring(values["monitoring"], values[SECRETS], config, is_off=is_off)
     is_secret = is_config_secret(f"{pulumi.get_project()}:security")
     security = read_security(values["security"], config, root, is_secret=is_secret)
     transition, offset = values["listeners"]["transition"], values["portOffset"]
@@ -203,6 +204,9 @@ def _read(sources: Sources) -> Settings:
         *(keys.MONITORING_ROLES if monitoring else ()),
     ]
     images = read_images(values["images"], sources, source, site["images"], roles)
+    cluster = values["cluster"]
+    if existing:  # it checks by itself whether it has enough brokers for the replicas
+        cluster = cluster | {"brokers": max(cluster["brokers"], cluster["replicationFactor"])}
     settings = Settings(
         owner=Owner(project=pulumi.get_project(), stack=pulumi.get_stack(), instance=values["instance"]),
         environment=values["environment"],
@@ -213,7 +217,7 @@ def _read(sources: Sources) -> Settings:
         spread=transition if len(all_hosts) > 1 else PLAIN,
         page_host=ui_host,
         cluster=cluster_settings.read(
-            _cluster_section(values["cluster"], existing),
+            cluster,
             config,
             overrides,
             hosts=all_hosts,
@@ -251,15 +255,6 @@ def read_load_balancer(section: Section) -> LoadBalancer | None:
 def read_overrides(section: Section) -> dict[str, str]:
     """Read ``overrides``: the reason for each allowed change."""
     return {change: f"{why['reason']} (approved by {why['approvedBy']})" for change, why in section.items()}
-
-
-def read_monitoring(
-    section: Section, secrets: Section, config: Fields, existing: ExistingCluster | None
-) -> Monitoring | None:
-    """Read ``monitoring``, which is off by default beside an existing cluster."""
-    if existing and not existing_cluster.is_given(config, MONITORING):
-        section = {**section, "enabled": False}
-    return monitoring_settings.read(section, secrets, config)
 
 
 def read_ui(
@@ -315,12 +310,6 @@ def check_containers(settings: Settings, existing: ExistingCluster, config: Fiel
         config.fault(MONITORING, problem)
     if product == KAFKA_UI and access and access.trust:
         config.fault(UI_PRODUCT, f"is {product}, which cannot use schemaRegistry.authority. Choose {CONSOLE}")
-
-
-def _cluster_section(section: Section, existing: ExistingCluster | None) -> Section:
-    """Assume that an existing cluster has enough brokers for the replicas: it checks that itself."""
-    brokers = max(section["brokers"], section["replicationFactor"])
-    return {**section, "brokers": brokers} if existing else section
 
 
 def _images(images: Mapping[str, str], source: str, product: str, *, named_kafka: str) -> Images:

@@ -2,7 +2,6 @@
 
 import os
 import re
-from collections.abc import Callable
 from importlib import import_module
 
 from messaging.security.credentials import TokenAccount
@@ -30,14 +29,9 @@ def account(brokers: str, faults: list[str]) -> TokenAccount | None:
     except ImportError:
         faults.append(f"sasl.mechanism is {MECHANISM}, which needs a library: pip install {LIBRARY}")
         return None
-    return TokenAccount(user="this machine's AWS credentials", token=_in_seconds(signer, region))
-
-
-def _in_seconds(signer: Callable[[str], tuple[str, int]], region: str) -> Callable[[], tuple[str, float]]:
-    """Convert the expiry of the signer's tokens from milliseconds to seconds."""
 
     def token() -> tuple[str, float]:
-        text, end = signer(region)
-        return text, end / 1000
+        text, expiry_ms = signer(region)
+        return text, expiry_ms / 1000
 
-    return token
+    return TokenAccount(user="this machine's AWS credentials", token=token)

@@ -240,11 +240,8 @@ def _text(name: str, settings: Mapping[str, str], faults: list[str]) -> str:
 def _read(name: str, file: str, faults: list[str]) -> bytes:
     try:
         return read_bytes(Path(file).expanduser())
-    except ValueError as error:
-        faults.append(f"{name} is {file}, which cannot be read: {error}")
-        return b""
-    except OSError as error:
-        faults.append(f"{name} is {file}, which cannot be read: {error.strerror}")
+    except (OSError, ValueError) as error:
+        faults.append(f"{name} is {file}, which cannot be read: {getattr(error, 'strerror', error)}")
         return b""
 
 
