@@ -7,7 +7,7 @@ from types import SimpleNamespace
 import pytest
 
 from messaging.client import letters
-from messaging.client.codec import MEMORY, PATIENCE, Codec
+from messaging.client.codec import ABSENCE_SECONDS, REPLICATION_SECONDS, Codec
 from messaging.client.errors import InvalidMessage, Unreadable
 from messaging.registry.client import RegistryClient, RegistryError
 from tests.unit.client.conftest import BROKEN, SENSOR_DATA, SENSOR_KEY, record
@@ -41,7 +41,7 @@ def refusal(codec, clock, data):
         try:
             return codec.value("sensor-data", data)
         except RegistryError:
-            clock.now += PATIENCE
+            clock.now += REPLICATION_SECONDS
         except (Unreadable, InvalidMessage) as error:
             return error
 
@@ -71,7 +71,7 @@ def test_a_registry_out_of_order_is_no_messages_fault(codec, schemas, clock, ans
     for _ in range(2):
         with pytest.raises(RegistryError):
             codec.value("sensor-data", record(BROKEN["good"]))
-        clock.now += MEMORY
+        clock.now += ABSENCE_SECONDS
     schemas.instead.clear()
 
     assert codec.value("sensor-data", record(BROKEN["good"])) == GOOD
@@ -93,7 +93,7 @@ def test_an_absent_schema_is_not_asked_for_each_time_and_not_forgotten_for_ever(
     refusal(codec, clock, late)
     assert len(schemas.requests) == asked
     schemas.schemas[9] = SENSOR_DATA
-    clock.now += MEMORY
+    clock.now += ABSENCE_SECONDS
 
     assert codec.value("sensor-data", late) == GOOD
 
