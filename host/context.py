@@ -9,6 +9,7 @@ from __future__ import annotations
 import hashlib
 import json
 import os
+from collections.abc import Iterator, Mapping, MutableMapping
 from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -17,8 +18,6 @@ from host.daemon import Daemon
 from host.tunnel import Tunnel
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, MutableMapping
-
     from docker import APIClient
 
 SOCKET = "unix:///var/run/docker.sock"
@@ -47,9 +46,7 @@ def follow(environment: MutableMapping[str, str]) -> None:
     """
     client = folder(environment)
     if environment.get("DOCKER_TLS_VERIFY"):
-        environment.setdefault(
-            "DOCKER_CERT_PATH", str(client)
-        )  # the default of everything but Pulumi's own provider
+        environment.setdefault("DOCKER_CERT_PATH", str(client))  # the default, but for Pulumi's own provider
     if environment.get("DOCKER_HOST"):
         return
     name = environment.get("DOCKER_CONTEXT") or _read(client / "config.json").get("currentContext")

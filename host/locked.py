@@ -64,7 +64,9 @@ def _by_uv(lock: Path) -> bool:
             return False
     install = (str(Path(sys.executable).with_name("uv")), "pip", *_INSTALL, "--python", sys.executable)
     packages = ("--index-strategy", "unsafe-best-match", "--require-hashes", "-r", str(lock))
-    environment = {**os.environ, **settings(_configured())}
+    listing = [*_PIP, "config", "list", "--disable-pip-version-check"]
+    configured = subprocess.run(listing, capture_output=True, text=True, check=False).stdout
+    environment = {**os.environ, **settings(configured)}
     return all(
         subprocess.run([*install, *what], env=environment, check=False).returncode == 0
         for what in (packages, _PROJECT)
@@ -73,12 +75,6 @@ def _by_uv(lock: Path) -> bool:
 
 def _pip(*words: str) -> int:
     return subprocess.run([*_PIP, *_INSTALL, "--disable-pip-version-check", *words], check=False).returncode
-
-
-def _configured() -> str:
-    return subprocess.run(
-        [*_PIP, "config", "list", "--disable-pip-version-check"], capture_output=True, text=True, check=False
-    ).stdout
 
 
 def settings(configured: str) -> dict[str, str]:

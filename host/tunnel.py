@@ -5,8 +5,6 @@ Keys, ports and jump hosts are the user's own ``~/.ssh/config``. Docker's Python
 implementation of SSH, and would log in for each request.
 """
 
-from __future__ import annotations
-
 import fcntl
 import hashlib
 import re
@@ -15,17 +13,15 @@ import subprocess
 import tempfile
 import threading
 import time
+from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from functools import cache
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import Self
 
 from host.daemon import Daemon
 from host.errors import HostError, UnreachableError
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 FOLDER = Path(".ssh", "messaging")
 """In the user's home: where the connections' sockets are."""
@@ -79,7 +75,7 @@ class Tunnel:
 
     @classmethod
     @cache
-    def to(cls, address: str) -> Tunnel:
+    def to(cls, address: str) -> Self:
         """The tunnel to the engine at ``ssh://[USER@]HOST[:PORT][/SOCKET]``, not opened yet."""
         match = _ADDRESS.fullmatch(address)
         if match is None:

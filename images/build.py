@@ -74,7 +74,7 @@ def _assemble(image: Image, work: Path, log: Log) -> None:
     if image.parent is None:
         tarball = work / "root.tar"
         debian.bootstrap(packages, target=tarball, log=log)
-        daemon.load_root(tarball, image.reference, label, log)
+        log.run(["docker", "import", f"--change={label}", tarball, image.reference])
         return
     parent = image.parent.reference
     if packages:

@@ -14,15 +14,12 @@ from __future__ import annotations
 import hashlib
 import platform
 import stat
+from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from messaging import imports
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 ROOT = Path(__file__).resolve().parent.parent
 """The parent of this folder: a checkout, or the installed package."""

@@ -33,11 +33,6 @@ def short(name: str) -> str:
     return re.sub(r"^(docker\.io/(library/)?|localhost/)", "", name)
 
 
-def load_root(tarball: Path, reference: str, label: str, log: Log) -> None:
-    """Creates an image from a root file system in a tar file."""
-    log.run(["docker", "import", f"--change={label}", tarball, reference])
-
-
 def build(folder: Path, reference: str, *, arguments: Mapping[str, str], label: str, log: Log) -> None:
     """Builds a folder's Dockerfile with the additional instruction ``label``."""
     recipe = folder / "Dockerfile"
@@ -69,12 +64,6 @@ def container(image: str) -> Iterator[str]:
         yield name
     finally:
         ask(*remove)
-
-
-def commit(name: str, label: str) -> str:
-    """Creates an image from a container's file system; returns its id."""
-    changes = (label, 'CMD ["bash"]', "USER 0")
-    return ask("container", "commit", *(f"--change={change}" for change in changes), name).strip()
 
 
 def ask(*words: str, environment: Mapping[str, str] | None = None) -> str:

@@ -75,4 +75,5 @@ def add_packages(parent: str, packages: Sequence[str], *, cache: Path, label: st
         apt.download(packages, suite=SUITE, status=status, state=cache, target=downloaded, log=log)
         log.run(["docker", "cp", downloaded, f"{container}:/tmp/packages"])
         log.run(["docker", "exec", container, "bash", "-c", _INSTALL])
-        return daemon.commit(container, label)
+        changes = [f"--change={change}" for change in (label, 'CMD ["bash"]', "USER 0")]
+        return daemon.ask("container", "commit", *changes, container).strip()

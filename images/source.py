@@ -4,8 +4,6 @@ A decision is kept in the git-ignored ``.site.yaml``, because a stack with data 
 of its images. Other keys of that file are not touched.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil
@@ -14,6 +12,7 @@ from collections.abc import Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
 from http import HTTPStatus
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import yaml
@@ -25,8 +24,6 @@ from images.catalogue import IMAGES, PROJECT, ROOT
 from messaging.documents import DocumentError, read_yaml_file
 
 if TYPE_CHECKING:
-    from pathlib import Path
-
     from docker import APIClient
 
 VARIABLE = "MESSAGING_IMAGE_SOURCE"
@@ -91,7 +88,7 @@ def check_tools() -> None:
 
 
 @contextmanager
-def _engine() -> Iterator[APIClient]:
+def _engine() -> Iterator["APIClient"]:
     """A client of the Docker engine. Its failure is a HostError, and says nothing about registries."""
     # Loaded late: only the first decision needs it, and it would double the start of every command.
     from docker.errors import DockerException

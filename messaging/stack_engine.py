@@ -4,20 +4,16 @@ On another engine, Pulumi finds none of the stack's containers and volumes, and 
 deleted. The program, the ``pulumi`` command and ``messaging repair`` all refuse that by the rules here.
 """
 
-from __future__ import annotations
-
 import os
+from collections.abc import Collection, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass
 from enum import Enum, auto
-from typing import TYPE_CHECKING, Any
+from typing import Any, Self
 
 from messaging.docker_engine import EngineError, address_of, connected
 from messaging.naming import Owner
-
-if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping, Sequence
 
 LOST = "MESSAGING_LOST_ENGINE"
 """The environment variable that names a stack whose Docker engine is gone for good."""
@@ -49,7 +45,7 @@ class StackEngine:
     """Its host name and data folder, if known: machines cloned from one image may share the engine's id."""
 
     @classmethod
-    def of(cls, inputs: Mapping[str, Any]) -> StackEngine:
+    def of(cls, inputs: Mapping[str, Any]) -> Self:
         """Read the engine from a resource's inputs."""
         return cls(
             owner=Owner(project=inputs["project"], stack=inputs["stack"], instance=inputs["instance"]),

@@ -5,7 +5,7 @@ from typing import Annotated, Literal
 import typer
 
 from messaging.cli import context, output
-from messaging.operations.client_config import formats, kafka_tools, settings
+from messaging.operations.client_config import formats, settings
 
 app = typer.Typer(add_completion=False)
 
@@ -31,7 +31,7 @@ def client_config(
     stack = context.stack(ctx) if platform.stack else None
     config = settings.for_application(platform, stack, user)
     if client == "kafka-tools":
-        typer.echo("\n".join(kafka_tools.commands(platform, stack, config, user)))
+        typer.echo("\n".join(settings.tool_commands(platform, stack, config, user)))
         return
     text = formats.FORMATS[client](config)
     typer.echo(text)

@@ -31,7 +31,7 @@ def import_(
         raise CommandError(f"--owner is {owner!r}. It must be a team's name, such as shop or data-platform")
     platform, cluster = context.connect(ctx)
     stack_name = context.target(ctx).stack
-    if write and platform.stack_name and not platform.is_existing:
+    if write and platform.stack and not platform.is_existing:
         raise CommandError(
             f"the stack {stack_name} runs its own brokers. Only topics of a cluster that runs elsewhere "
             "can be taken over. Name that cluster in messaging:kafka.brokers, or with --brokers"

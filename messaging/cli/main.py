@@ -6,7 +6,7 @@ A command's module is loaded when the command is used, so that listing topics do
 import logging
 import os
 import sys
-from typing import Annotated, Any
+from typing import Annotated, Any, ClassVar
 
 import typer
 
@@ -15,35 +15,33 @@ from messaging.cli.context import Target
 from messaging.cli.output import OUTPUT, STACK, Commands, Form, note, options, show_json
 from messaging.errors import MessagingError
 
-_MODULES = {
-    "topic": "topics",
-    "schema": "schemas",
-    "group": "groups",
-    "dlq": "dead_letters",
-    "import": "importing",
-    "backup": "backup",
-    "restore": "backup",
-    "health": "health",
-    "logs": "containers",
-    "doctor": "doctor",
-    "endpoints": "endpoints",
-    "client-config": "client_config",
-    "stop": "containers",
-    "start": "containers",
-    "repair": "repair",
-    "rebalance": "rebalance",
-    "reclaim": "containers",
-    "upgrade-metadata": "health",
-    "docs": "schemas",
-    "preview-report": "preview_report",
-    "new": "new",
-    "ready": "new",
-}
-"""In the order of the help page."""
-
 
 class _All(Commands):
-    modules = _MODULES
+    modules: ClassVar = {
+        "topic": "topics",
+        "schema": "schemas",
+        "group": "groups",
+        "dlq": "dead_letters",
+        "import": "importing",
+        "backup": "backup",
+        "restore": "backup",
+        "health": "health",
+        "logs": "containers",
+        "doctor": "doctor",
+        "endpoints": "endpoints",
+        "client-config": "client_config",
+        "stop": "containers",
+        "start": "containers",
+        "repair": "repair",
+        "rebalance": "rebalance",
+        "reclaim": "containers",
+        "upgrade-metadata": "health",
+        "docs": "schemas",
+        "preview-report": "preview_report",
+        "new": "new",
+        "ready": "new",
+    }
+    """In the order of the help page."""
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
         """Translate ``--json`` of earlier releases."""

@@ -26,17 +26,12 @@ def write(folder: Path) -> None:
     # A virtual environment that uv made has no pip.
     installed = subprocess.run(freeze, check=False, capture_output=True, text=True).stdout.splitlines()
     shutil.copytree(FILES, folder, ignore=shutil.ignore_patterns("__pycache__"), dirs_exist_ok=True)
-    _complete(folder / "schemas")
+    streams = catalogue.load(folder / "schemas")
+    for subject in streams.subjects:
+        schema_history.record(folder / "schemas", subject, 1)
+    rules = "schemas/streams.schema.json"  # for editors
+    (folder / rules).write_text(stream_docs.generate(streams)[rules], encoding="utf-8")
     version = next((line for line in installed if re.match(rf"{PACKAGE}(?![\w-])", line)), PACKAGE)
     (folder / "requirements.txt").write_text(f"{version}\n", encoding="utf-8")
     if not (folder / ".venv").exists():
         (folder / ".venv").symlink_to(sys.prefix)
-
-
-def _complete(schemas: Path) -> None:
-    """Add generated files: recorded versions of the schemas, and the JSON schema for editors."""
-    streams = catalogue.load(schemas)
-    for subject in streams.subjects:
-        schema_history.record(schemas, subject, 1)
-    rules = "schemas/streams.schema.json"
-    (schemas.parent / rules).write_text(stream_docs.generate(streams)[rules], encoding="utf-8")

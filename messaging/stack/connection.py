@@ -1,18 +1,17 @@
 """Connects to a Kafka cluster and its Schema Registry: a stack's own, an existing one, or one by address."""
 
-from __future__ import annotations
-
 import os
 import socket
 from collections.abc import Iterator, Mapping
 from contextlib import AbstractContextManager, closing, contextmanager, nullcontext
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple, Self
 
 from confluent_kafka.admin import AdminClient
 
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline
+from messaging.admin.model import Metadata
 from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.config import existing_cluster, keys
 from messaging.config.fields import Fault, Fields
@@ -21,12 +20,9 @@ from messaging.kafka.protocol import AccessError, Address, NodeError, enter_firs
 from messaging.registry.client import RegistryClient
 from messaging.security import client_settings
 from messaging.security.credentials import Credentials, Login
+from messaging.stack.project import StackFiles
 from messaging.stack.pulumi_cli import PulumiError
 from messaging.stack.state_file import operator_url
-
-if TYPE_CHECKING:
-    from messaging.admin.model import Metadata
-    from messaging.stack.project import StackFiles
 
 CALL_SECONDS = 10.0
 PROBE_SECONDS = 1.0
@@ -62,7 +58,7 @@ class Platform:
     """The topics of the catalogue."""
 
     @classmethod
-    def of_settings(cls, settings: Mapping[str, str]) -> Platform:
+    def of_settings(cls, settings: Mapping[str, str]) -> Self:
         """Build the platform that a Kafka client's settings describe."""
         access = client_settings.access(settings)
         return cls(
@@ -75,7 +71,7 @@ class Platform:
         )
 
     @classmethod
-    def of_stack(cls, stack: StackFiles, outputs: Mapping[str, Any]) -> Platform:
+    def of_stack(cls, stack: StackFiles, outputs: Mapping[str, Any]) -> Self:
         """Build a stack's platform. For an existing cluster, this works before the first update."""
         topics = tuple(outputs.get("topics", ()))
         if stack.uses_existing_cluster:
@@ -106,12 +102,7 @@ class Platform:
             topics=topics,
         )
 
-    @property
-    def stack_name(self) -> str:
-        """The name of the stack; empty for a cluster that is named by its address."""
-        return self.stack.name if self.stack else ""
-
-    def connect(self) -> Connection:
+    def connect(self) -> "Connection":
         """Connect to the brokers; fail at once if they are down or refuse the login."""
         login = self.login.credentials() if self.login else None
         bootstrap = self.operators or self.brokers

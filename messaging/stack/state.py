@@ -5,14 +5,16 @@ such stack; any other failure is an error.
 """
 
 import json
+import re
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
 from messaging import tokens
-from messaging.backends import FOLDER, folder_of
+from messaging.backends import CLOUD, FOLDER, folder_of
+from messaging.errors import CommandError
 from messaging.naming import ROLE_LABEL
-from messaging.stack import locks, pulumi_cli
+from messaging.stack import pulumi_cli
 from messaging.stack.declared import NOTHING, Declared
 from messaging.stack.declared import read as read_declared
 from messaging.stack.state_file import outputs_in
@@ -103,7 +105,12 @@ def read(stack: str) -> State:
             _object(resource, providers) for resource in (*resources, *pending) if resource["type"] in _KINDS
         ],
         hosts=hosts_in(resources),
-        files=files_on_volumes(resources),
+        files={
+            str(resource["urn"]): (str(inputs.get("dockerHost", "")), str(inputs["volume"]))
+            for resource in resources
+            if resource["type"].startswith(tokens.DYNAMIC_PREFIX)
+            and (inputs := resource.get("inputs") or {}).keys() >= {"files", "volume"}
+        },
         declared=read_declared(resources),
         outputs=outputs_in(resources),
         is_pending=bool(
@@ -115,12 +122,11 @@ def read(stack: str) -> State:
 def read_unlocked(stack: str, project: str) -> State:
     """Read the state in order to act on it; raise an error if a run holds the stack's lock."""
     backend = str(json.loads(pulumi_cli.ask("whoami", "--json", PULUMI_STACK=stack))["url"])
-    locks.refuse_locked(stack, project, backend)
+    _refuse_locked(stack, project, backend)
     if not backend.startswith(FOLDER):
         return replace(read(stack), place=pulumi_cli.public(backend))
-    return replace(
-        read(stack), place=str(folder_of(backend) / "stacks" / project / f"{short_name(stack)}.json")
-    )
+    file = folder_of(backend) / "stacks" / project / f"{short_name(stack)}.json"
+    return replace(read(stack), place=str(file))
 
 
 def _object(resource: Mapping[str, Any], providers: Mapping[str, str]) -> Item:
@@ -160,17 +166,6 @@ def host_of(resource: Mapping[str, Any], providers: Mapping[str, str]) -> str:
     return providers.get(str(resource.get("provider")).rpartition("::")[0], "")
 
 
-def files_on_volumes(resources: Iterable[Mapping[str, Any]]) -> dict[str, tuple[str, str]]:
-    """Return the engine's address and the volume of each resource that has written files, by URN."""
-    return {
-        str(resource["urn"]): (str(inputs.get("dockerHost", "")), str(inputs["volume"]))
-        for resource in resources
-        if resource["type"].startswith(tokens.DYNAMIC_PREFIX)
-        and "files" in (inputs := resource.get("inputs") or {})
-        and "volume" in inputs
-    }
-
-
 def _by_component(resources: Iterable[Mapping[str, Any]]) -> dict[str, KnownHost]:
     """Return the hosts by the URN of their component."""
     dynamic = [
@@ -191,3 +186,44 @@ def _by_component(resources: Iterable[Mapping[str, Any]]) -> dict[str, KnownHost
                 prepared_by=tuple(str(child["urn"]) for child in dynamic if child.get("parent") == component),
             )
     return hosts
+
+
+def _refuse_locked(stack: str, project: str, backend: str) -> None:
+    """Raise an error if the stack is locked, or its backend cannot tell; Pulumi has no command for that."""
+    if backend.startswith(FOLDER):
+        folder = folder_of(backend) / "locks" / "organization" / project / short_name(stack)
+        holders = [str(lock) for lock in folder.glob("*.json")]
+    else:
+        holders = _in_cloud(stack) if backend.startswith(CLOUD) else _in_storage(stack)
+    if holders:
+        raise CommandError(
+            f"a run of the stack {stack} is under way, or was killed. Wait for it to end; if it was killed, "
+            f"`pulumi cancel --stack {stack}` frees the stack, which {' and '.join(holders)} holds"
+        )
+
+
+def _in_storage(stack: str) -> list[str]:
+    """Return the holders of a lock in a database or a bucket.
+
+    Renaming a stack to its own name always fails: at the lock, or after that because the name is taken. It
+    needs no passphrase and writes no state.
+    """
+    arguments = ("stack", "rename", short_name(stack), "--stack", stack)
+    attempt = pulumi_cli.run(*arguments)
+    if "currently locked" in attempt.stderr:
+        return re.findall(r"created by (.+)", attempt.stderr) or ["another process"]
+    if attempt.returncode == pulumi_cli.NO_SUCH_STACK or "already exists" in attempt.stderr:
+        return []
+    raise CommandError(
+        f"cannot tell whether the stack {stack} is locked: {pulumi_cli.public(attempt.stderr)}"
+    )
+
+
+def _in_cloud(stack: str) -> list[str]:
+    """Return the update that Pulumi Cloud lists as in progress."""
+    stacks = json.loads(pulumi_cli.ask("stack", "ls", "--json", PULUMI_STACK=stack))
+    return [
+        f"the update at {listed.get('url', 'Pulumi Cloud')}"
+        for listed in stacks
+        if listed["current"] and listed.get("updateInProgress")
+    ]

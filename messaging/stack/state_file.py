@@ -26,11 +26,11 @@ def find_project(folder: Path | None = None) -> Path:
 def read_file(folder: Path, stack: str) -> Sequence[Mapping[str, Any]] | None:
     """Read the resources in an ordinary state file; None if only Pulumi can read the state."""
     with suppress(OSError, ValueError, KeyError, RecursionError):
-        if file := _file(folder, stack):
-            return (
-                json.loads(read_bytes(file, MAX_GENERATED_BYTES))["checkpoint"]["latest"].get("resources")
-                or ()
-            )
+        settings = read_yaml_file(folder / PROJECT_FILE)
+        choices = backends.find(folder, settings if isinstance(settings, dict) else {}, os.environ)
+        if (backend := choices.of(stack) or "").startswith(backends.FOLDER):
+            state = json.loads(read_bytes(choices.state_file(backend, stack), MAX_GENERATED_BYTES))
+            return state["checkpoint"]["latest"].get("resources") or ()
     return None
 
 
@@ -44,10 +44,3 @@ def outputs_in(resources: Sequence[Mapping[str, Any]]) -> Mapping[str, Any]:
 def operator_url(name: str, outputs: Mapping[str, Any]) -> str:
     """Return an output's address for the platform's own programs; empty if there is no such output."""
     return str({**outputs, **(outputs.get("operators") or {})}[name]) if name in outputs else ""
-
-
-def _file(folder: Path, stack: str) -> Path | None:
-    settings = read_yaml_file(folder / PROJECT_FILE)
-    choices = backends.find(folder, settings if isinstance(settings, dict) else {}, os.environ)
-    backend = choices.of(stack) or ""
-    return choices.state_file(backend, stack) if backend.startswith(backends.FOLDER) else None

@@ -3,17 +3,11 @@
 import os
 import signal
 import sys
-from typing import NoReturn
 
 from plugins.cli import find, provide
 
-
-def _interrupt(*_: object) -> NoReturn:
-    raise KeyboardInterrupt
-
-
-signal.signal(signal.SIGTERM, _interrupt)
-signal.signal(signal.SIGINT, _interrupt)  # shells make background commands ignore interrupts
+signal.signal(signal.SIGTERM, signal.default_int_handler)
+signal.signal(signal.SIGINT, signal.default_int_handler)  # shells make background commands ignore it
 try:
     (provide.ready if sys.argv[1:] == ["begin"] else provide.provide)(os.environ)
 except find.NoCliError as error:

@@ -1,26 +1,20 @@
-"""The connection to a Docker engine, made when it is first used, and messages for Docker's errors."""
-
-from __future__ import annotations
+"""The connection to a Docker engine, made when it is first used; Docker's errors and labels."""
 
 import threading
 from abc import abstractmethod
-from contextlib import contextmanager, nullcontext
+from collections.abc import Iterator
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from host import context
 from host.errors import HostError
 from messaging.text import root_cause
-from plugins.provider.resource import ProviderError, Resource
+from plugins.provider.resource import Call, ProviderError, Resource
+from plugins.provider.values import Values
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from contextlib import AbstractContextManager
-
     from docker import APIClient
-
-    from plugins.provider.resource import Call
-    from plugins.provider.values import Values
 
 # Time limit of a response; stopping a container adds its grace period.
 _RESPONSE_SECONDS = 120
@@ -53,7 +47,7 @@ class Connection:
         self._removal_lock = threading.Lock()
 
     @cached_property
-    def api(self) -> APIClient:
+    def api(self) -> "APIClient":
         """The engine's API, for use within `translate_errors`. After a failure, the next use reconnects."""
         return context.connect(self.config.get("host", ""), seconds=_RESPONSE_SECONDS)
 
@@ -133,3 +127,38 @@ class DockerResource(Resource[Connection]):
             seconds=_REMOVAL_SECONDS,
             every=0.5,
         )
+
+
+def to_docker(inputs: Values) -> dict[str, str]:
+    """A resource's labels for Docker."""
+    return {label["label"]: label["value"] for label in inputs.get("labels", ())}
+
+
+def from_docker(details: dict[str, Any], known: Values) -> Values:
+    """Docker's labels for Pulumi, sorted by name; left out if there are none and none were declared."""
+    labels = details["Labels"] or {}
+    kept = [{"label": name, "value": value} for name, value in sorted(labels.items())]
+    return {"labels": kept} if kept or "labels" in known else {}
+
+
+def find_leftover(system: Connection, kind: str, inputs: Values) -> dict[str, Any] | None:
+    """An object of this stack with the resource's name, which an interrupted run did not record.
+
+    The program labels everything that it creates with its project, its stack, and a hash of its definition.
+
+    Raises:
+        ProviderError: The existing object lacks one of the resource's labels, or the resource has none.
+    """
+    name, wanted = inputs["name"], to_docker(inputs)
+    details = system.inspect(kind, name)
+    if details is None:
+        return None
+    labels = details.get("Config", details)["Labels"] or {}
+    if wanted and wanted.items() <= labels.items():
+        return details
+    remove = "docker rm -f" if kind == "container" else f"docker {kind} rm"
+    shown = ", ".join(f"{label}={labels[label]}" for label in sorted(wanted.keys() & labels.keys()))
+    raise ProviderError(
+        f"the name {name} is taken by a {kind} (labels: {shown or 'none of this program'}) that this stack "
+        f"does not know: choose another name, or if nobody needs it, `{remove} {name}`"
+    )

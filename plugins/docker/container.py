@@ -7,9 +7,8 @@ import io
 from typing import Any
 
 from messaging.docker_engine import first_error
-from plugins.docker.connection import Conflict, DockerResource, Missing, Refused
+from plugins.docker.connection import Conflict, DockerResource, Missing, Refused, find_leftover
 from plugins.docker.container_form import create_body, for_podman, limits, outputs
-from plugins.docker.labels import find_leftover
 from plugins.provider.resource import Call, ProviderError, Unfinished
 from plugins.provider.values import Values
 

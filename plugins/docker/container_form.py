@@ -8,7 +8,7 @@ spells some values differently.
 import re
 from typing import Any
 
-from plugins.docker.labels import to_docker
+from plugins.docker.connection import to_docker
 from plugins.provider.resource import ProviderError
 from plugins.provider.values import Values
 
@@ -109,12 +109,14 @@ def limits(inputs: Values) -> dict[str, Any]:
 def outputs(details: dict[str, Any], known: Values) -> Values:
     """The state of a container, from Docker's details and its inputs or its last outputs."""
     config, host, state = details["Config"], details["HostConfig"], details["State"]
+    given = known.get("image", "")  # Podman reports it with its default registry
+    podman_names = [f"{prefix}{given}" for prefix in ("localhost/", "docker.io/", "docker.io/library/")]
     result = _ALWAYS | known
     result |= {name: config.get(key) or nothing for name, (key, nothing) in _CONFIG.items()}
     result |= {name: host.get(key) or nothing for name, (key, nothing) in _HOST_CONFIG.items()}
     result |= {
         "name": details["Name"].removeprefix("/"),
-        "image": _image(config["Image"], known.get("image", "")),
+        "image": given if config["Image"] in podman_names else config["Image"],
         "platform": details.get("Platform", ""),
         # The official provider ignores options that Docker adds.
         "securityOpts": known.get("securityOpts") or host.get("SecurityOpt") or [],
@@ -132,12 +134,6 @@ def outputs(details: dict[str, Any], known: Values) -> Values:
     if host["NanoCpus"] != _nano_cpus(known):
         result["cpus"] = str(host["NanoCpus"] / 10**9)
     return result
-
-
-def _image(reported: str, known: str) -> str:
-    """The image's name as it was given: Podman reports it with its default registry."""
-    prefixes = ("localhost/", "docker.io/", "docker.io/library/")
-    return known if any(reported == f"{prefix}{known}" for prefix in prefixes) else reported
 
 
 def for_podman(inputs: Values) -> Values:

@@ -3,8 +3,7 @@
 from abc import abstractmethod
 from typing import Any
 
-from plugins.docker.connection import DockerResource
-from plugins.docker.labels import find_leftover, from_docker, to_docker
+from plugins.docker.connection import DockerResource, find_leftover, from_docker, to_docker
 from plugins.provider.resource import Call
 from plugins.provider.values import Values
 
@@ -37,9 +36,8 @@ class Network(_Named):
     def request_creation(self, name: str, inputs: Values) -> Any:
         """Creates it."""
         api, driver, labels = self.system.api, inputs.get("driver"), to_docker(inputs)
-        return api.inspect_network(
-            api.create_network(name, driver, check_duplicate=True, labels=labels)["Id"]
-        )
+        network = api.create_network(name, driver, check_duplicate=True, labels=labels)
+        return api.inspect_network(network["Id"])
 
     def describe(self, details: dict[str, Any], known: Values) -> Values:
         """Describes it as the official provider does."""

@@ -1,7 +1,5 @@
 """The connection to a Kafka cluster, made when it is first used, and messages for Kafka's errors."""
 
-from __future__ import annotations
-
 import logging
 import threading
 import time
@@ -11,15 +9,12 @@ from typing import TYPE_CHECKING, Any
 
 from messaging.kafka.protocol import AccessError, Address, NodeError, enter
 from messaging.security import aws
-from messaging.security.credentials import Credentials, PasswordAccount
-from plugins.provider.resource import ProviderError, Resource, Unfinished
+from messaging.security.credentials import Account, Credentials, PasswordAccount
+from plugins.provider.resource import Call, ProviderError, Resource, Unfinished
+from plugins.provider.values import Values
 
 if TYPE_CHECKING:
     from confluent_kafka.admin import AdminClient
-
-    from messaging.security.credentials import Account
-    from plugins.provider.resource import Call
-    from plugins.provider.values import Values
 
 CLIENT_ID = "messaging-kafka-plugin"
 SECONDS = 120
@@ -74,7 +69,10 @@ class Cluster:
 
     def _account(self) -> Account | None:
         if self.config.get("saslMechanism") == _AWS_IAM:
-            return self._aws_account()
+            faults: list[str] = []
+            if account := aws.account(self.servers, faults):
+                return account
+            raise ProviderError("; ".join(faults))
         user = self.config.get("saslUsername")
         if not user:
             return None
@@ -85,13 +83,6 @@ class Cluster:
         password = self.config.get("saslPassword") or ""
         return PasswordAccount(mechanism=_MECHANISMS[mechanism], user=user, password=password)
 
-    def _aws_account(self) -> Account:
-        """This machine's AWS credentials, in the region of the brokers' names or the environment."""
-        faults: list[str] = []
-        if account := aws.account(self.servers, faults):
-            return account
-        raise ProviderError("; ".join(faults))
-
     @property
     def addresses(self) -> list[Address]:
         """The address of each bootstrap server."""
@@ -99,7 +90,7 @@ class Cluster:
         return [Address(host=host.strip("[]"), port=int(port), login=self.login) for host, _, port in parts]
 
     @property
-    def admin(self) -> AdminClient:
+    def admin(self) -> "AdminClient":
         """The admin client."""
         with self._lock:
             if self._client is None:
@@ -113,7 +104,7 @@ class Cluster:
                     raise
             return self._client
 
-    def _connect(self) -> AdminClient:
+    def _connect(self) -> "AdminClient":
         from confluent_kafka import KafkaException  # not needed by previews
         from confluent_kafka.admin import AdminClient
 

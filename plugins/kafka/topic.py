@@ -6,8 +6,8 @@ from typing import Any
 
 from messaging.naming import THROTTLES
 from plugins.kafka.cluster import Entry
-from plugins.provider.check import Failure
 from plugins.provider.resource import ProviderError
+from plugins.provider.schema import Failure
 from plugins.provider.values import UNKNOWN, Values
 
 _ABSENT, _PRESENT = "UNKNOWN_TOPIC_OR_PART", "TOPIC_ALREADY_EXISTS"

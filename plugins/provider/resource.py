@@ -11,9 +11,7 @@ from pathlib import Path
 from typing import Any, Generic, NamedTuple, TypeVar
 
 from messaging.waiting import until
-from plugins.provider.check import Failure
-from plugins.provider.diff import diff
-from plugins.provider.schema import ResourceType, Schema
+from plugins.provider.schema import Failure, ResourceType, Schema, diff
 from plugins.provider.values import Values
 
 System = TypeVar("System")

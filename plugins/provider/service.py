@@ -17,8 +17,8 @@ from google.protobuf.empty_pb2 import Empty
 from google.protobuf.struct_pb2 import Struct
 from pulumi.runtime.proto import plugin_pb2, provider_pb2, provider_pb2_grpc
 
-from plugins.provider.check import Failure, check, completed
 from plugins.provider.resource import Call, Package, ProviderError, Resource, Unfinished
+from plugins.provider.schema import Failure, check, completed
 from plugins.provider.values import Values, from_struct, to_struct
 
 _META = "__meta"
@@ -72,8 +72,6 @@ class Service(provider_pb2_grpc.ResourceProviderServicer):
         self._planned: set[str] = set()
         """Resources that the program has declared: a refresh compares without a check before."""
 
-    # --- the plugin ---
-
     @_rpc
     def Handshake(self, _request: Any) -> Any:
         """Says that this provider understands only plain values."""
@@ -91,8 +89,6 @@ class Service(provider_pb2_grpc.ResourceProviderServicer):
         """Ends waiting calls; changes in progress are completed."""
         self._cancelled.set()
         return Empty()
-
-    # --- the provider's configuration ---
 
     @_rpc
     def CheckConfig(self, request: Any) -> Any:
@@ -125,8 +121,6 @@ class Service(provider_pb2_grpc.ResourceProviderServicer):
                     continue  # the check will report the required type
         return {name: value for name, value in config.items() if name not in _OF_THE_ENGINE}
 
-    # --- resources ---
-
     @_rpc
     def Check(self, request: Any) -> Any:
         """Checks inputs and adds defaults."""
@@ -146,7 +140,14 @@ class Service(provider_pb2_grpc.ResourceProviderServicer):
         declared = from_struct(request.old_inputs)
         if request.urn in self._planned and (refusal := resource.refusal(declared, olds, news)):
             raise ProviderError(refusal)
-        return _difference(resource.diff(olds, news, request.ignoreChanges))
+        changes = resource.diff(olds, news, request.ignoreChanges)
+        replaces = [name for name, replace in changes.items() if replace]
+        return provider_pb2.DiffResponse(
+            changes=provider_pb2.DiffResponse.DIFF_SOME if changes else provider_pb2.DiffResponse.DIFF_NONE,
+            replaces=replaces,
+            diffs=sorted(changes),  # the engine itself finds the details inside them
+            deleteBeforeReplace=bool(replaces),  # a replacement needs the old resource's name
+        )
 
     @_rpc
     def Create(self, request: Any) -> Any:
@@ -155,7 +156,7 @@ class Service(provider_pb2_grpc.ResourceProviderServicer):
         inputs = from_struct(request.properties)
         if request.preview:
             return provider_pb2.CreateResponse(properties=to_struct(inputs))
-        identifier, outputs = resource.create(inputs, self._call(request))
+        identifier, outputs = resource.create(inputs, Call(self._cancelled, request.timeout))
         return provider_pb2.CreateResponse(id=identifier, properties=_stored_outputs(resource, outputs))
 
     @_rpc
@@ -181,18 +182,15 @@ class Service(provider_pb2_grpc.ResourceProviderServicer):
         olds, news = from_struct(request.olds), from_struct(request.news)
         if request.preview:
             return provider_pb2.UpdateResponse(properties=to_struct(news))
-        outputs = resource.update(request.id, olds, news, self._call(request))
+        outputs = resource.update(request.id, olds, news, Call(self._cancelled, request.timeout))
         return provider_pb2.UpdateResponse(properties=_stored_outputs(resource, outputs))
 
     @_rpc
     def Delete(self, request: Any) -> Empty:
         """Deletes a resource."""
         known = from_struct(request.properties)
-        self._resource(request.urn).delete(request.id, known, self._call(request))
+        self._resource(request.urn).delete(request.id, known, Call(self._cancelled, request.timeout))
         return Empty()
-
-    def _call(self, request: Any) -> Call:
-        return Call(self._cancelled, seconds=request.timeout)
 
     def _resource(self, urn: str) -> Resource[Any]:
         token = urn.split("::", 3)[2].rpartition("$")[2]
@@ -204,18 +202,6 @@ class Service(provider_pb2_grpc.ResourceProviderServicer):
 def _checked(inputs: Struct, failures: Iterable[Failure]) -> Any:
     faults = [provider_pb2.CheckFailure(property=path, reason=reason) for path, reason in failures]
     return provider_pb2.CheckResponse(inputs=inputs, failures=faults)
-
-
-def _difference(changes: dict[str, bool]) -> Any:
-    """The changed properties; the engine itself finds the details inside them."""
-    replaces = [name for name, replace in changes.items() if replace]
-    return provider_pb2.DiffResponse(
-        changes=provider_pb2.DiffResponse.DIFF_SOME if changes else provider_pb2.DiffResponse.DIFF_NONE,
-        replaces=replaces,
-        diffs=sorted(changes),
-        # a replacement needs the old resource's name
-        deleteBeforeReplace=bool(replaces),
-    )
 
 
 def _refreshed_inputs(resource: Resource[Any], inputs: Values, outputs: Values) -> Values:

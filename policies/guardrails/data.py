@@ -135,9 +135,8 @@ def _one_by_one(resources: list[Resource]) -> Findings:
     containers = nodes(resources)
     for index, node in enumerate(containers):
         for other in containers[index + 1 :]:
-            if node.urn not in _dependencies(other.source, known) and other.urn not in _dependencies(
-                node.source, known
-            ):
+            waits = node.urn in _dependencies(other.source, known)
+            if not waits and other.urn not in _dependencies(node.source, known):
                 yield other, f"{other} and {node.name} do not wait for each other: both may stop."
 
 

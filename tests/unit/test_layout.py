@@ -24,6 +24,8 @@ def test_no_provider_module_is_called_like_what_it_imports():
         assert path.stem not in set(imported(path)) - OURS
 
 
-@pytest.mark.parametrize("name", ["components.plan.listeners", "host.context", "plugins.docker.labels"])
+@pytest.mark.parametrize(
+    "name", ["components.plan.listeners", "host.context", "plugins.docker.container_form"]
+)
 def test_a_module_is_the_same_under_the_name_that_it_has_once_installed(name):
     assert importlib.import_module(f"messaging.{name}") is importlib.import_module(name)

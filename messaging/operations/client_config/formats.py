@@ -94,7 +94,8 @@ def _kcat(config: ClientConfig) -> str:
     settings = config.settings
     # kcat takes no newline in a value, so each certificate is a file of its own.
     texts = {name: str(value).strip() for name, value in settings.items() if name.endswith(".pem")}
-    lines = {name: _plain(value) for name, value in settings.items() if name not in texts}
+    lines = {name: str(value) for name, value in settings.items() if name not in texts}
+    lines |= {name: str(value).lower() for name, value in settings.items() if isinstance(value, bool)}
     lines |= {name.replace(".pem", ".location"): name[4:] for name in texts} | _MURMUR
     files = [f"# The file {name[4:]}:\n{text}".replace("\n", "\n# ") for name, text in texts.items()]
     return "\n".join((*(f"{name}={value}" for name, value in lines.items()), *_comment(config), *files))
@@ -163,10 +164,6 @@ def _nodejs(config: ClientConfig) -> str:
     lines = [f"const {name} = {json.dumps(part)};" for name, part in parts.items()]
     own = "// The platform's own clients: new Producer(librdkafka, { schemaRegistry }). Else: kafkajs"
     return "\n".join([own, *lines])
-
-
-def _plain(value: str | int | bool) -> str:
-    return str(value).lower() if isinstance(value, bool) else str(value)
 
 
 FORMATS: Mapping[str, Callable[[ClientConfig], str]] = {

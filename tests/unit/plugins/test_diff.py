@@ -2,8 +2,7 @@
 
 import pytest
 
-from plugins.provider.diff import diff
-from plugins.provider.schema import Property
+from plugins.provider.schema import Property, diff
 from plugins.provider.values import UNKNOWN
 
 TEXT = Property(type="string")
