@@ -1,6 +1,6 @@
 """docs/teams.md, step by step, with PostgreSQL and with S3; about four minutes for each.
 
-Takes the servers of tests/support/backends.py. A small platform with a passphrase stands for the page's `prod`.
+Takes the servers of tests/support/backends.py. A small platform with a passphrase stands for `prod`.
 """
 
 from __future__ import annotations
