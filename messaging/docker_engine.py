@@ -83,9 +83,7 @@ def connected(configured: str = "") -> Iterator[docker.APIClient]:
 def ssh_options(configured: str = "") -> list[str] | None:
     """Return the options with which Pulumi's docker plugin shares the SSH connection; None without SSH."""
     address = address_of(configured)
-    if not address.startswith(context.SSH):
-        return None
-    return tunnel.ssh_options(address)
+    return tunnel.ssh_options(address) if address.startswith(context.SSH) else None
 
 
 def has_image(client: docker.APIClient, image: str) -> bool:

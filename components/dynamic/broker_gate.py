@@ -68,31 +68,28 @@ class BrokerGateProvider(EmptyProvider):
             notify(f"restarting {news['node']}: {some(changed)}")
         yield from _unknown_hosts(olds, news)
         # A new node shows by itself whether it starts. One broker and one controller stand for all others.
-        if (olds or (previewing and chosen)) and _is_first(news):
+        own = _own(news)
+        first_of_kind = next(node for node in _nodes(news) if node.broker == own.broker)
+        if (olds or (previewing and chosen)) and (not news["previous"] or own == first_of_kind):
             yield from _start_refusals(news, before, pull=not previewing)
 
     def changed(self, olds: dict[str, Any], news: dict[str, Any]) -> bool:
         """Whether the running container differs from the declared one."""
-        own = next(node for node in _nodes(news) if node.name == news["node"])
+        own = _own(news)
         running = observe.containers({own.name: _engines(olds, news)[own.name]})[own.name]
         return super().changed(olds, news) if running is None else not own.is_built(running)
 
     def apply(self, olds: dict[str, Any], news: dict[str, Any]) -> None:
         """Wait until the node may stop; on create too, as its container may be older than its gate."""
         nodes, wanted, engines = _nodes(news), _by_name(news), _engines(olds, news)
-        names = [node.name for node in nodes]
-        target = next(node for node in nodes if node.name == news["node"])
+        target = _own(news)
         leaders = LeaderRebalance({node.name: node.id for node in nodes}, leaving=target.id)
         facts: dict[str, roll.Fact] = {}
 
         def ask() -> roll.Verdict:
             containers = observe.containers(engines)
-            current = observe.facts(
-                observe.candidate_addresses(wanted, containers),
-                containers,
-                names,
-                cluster_id=str(news["clusterId"]),
-            )
+            candidates = observe.candidate_addresses(wanted, containers)
+            current = observe.facts(candidates, containers, engines, cluster_id=str(news["clusterId"]))
             facts.update(current)
             verdict = roll.decide(target, nodes, current)
             if verdict.passes:
@@ -159,12 +156,6 @@ def _described(settings: Mapping[str, str]) -> dict[str, str]:
     return described
 
 
-def _is_first(props: Mapping[str, Any]) -> bool:
-    """Whether a node is the first of its kind, or the first that is replaced."""
-    own = next(node for node in props["nodes"] if node["name"] == props["node"])
-    return not props["previous"] or own is next(
-        node for node in props["nodes"] if node["broker"] == own["broker"]
-    )
 
 
 def _site_host_refusal(olds: Mapping[str, Any], news: Mapping[str, Any], from_site: Mapping[str, str]) -> str:
@@ -217,6 +208,10 @@ def _nodes(props: Mapping[str, Any]) -> list[roll.Node]:
     return [roll.Node(id=int(node["id"]), **{key: node[key] for key in keys}) for node in props["nodes"]]
 
 
+def _own(props: Mapping[str, Any]) -> roll.Node:
+    return next(node for node in _nodes(props) if node.name == props["node"])
+
+
 def _engines(olds: Mapping[str, Any], news: Mapping[str, Any]) -> dict[str, tuple[str, ...]]:
     """The Docker engines on which each node may be: where it is wanted, and where it was before."""
 
@@ -254,7 +249,14 @@ def wait_until_safe(
 
     def give_up(verdict: roll.Verdict, waited: float) -> None:
         if not verdict.passes and patience.is_over(verdict, waited):
-            raise Refusal(_refusal(name, verdict, waited))
+            reasons = "".join(f"\n  - {reason}" for reason in verdict.reasons)
+            advice = f"{verdict.advice}.\n" if verdict.advice else ""
+            raise Refusal(
+                f"{name} and the nodes after it were not restarted: that would interrupt clients now. After "
+                f"{waited:.0f} s:{reasons}\n{advice}When the cluster has recovered, run `pulumi up` again: "
+                f"it continues here. If {name} itself will never recover: `docker stop {name}`, then "
+                "`pulumi up`."
+            )
 
     def progress(verdict: roll.Verdict, waited: float) -> None:
         if not verdict.passes:
@@ -268,11 +270,3 @@ def wait_until_safe(
         notify(f"{name}: {reason}")
 
 
-def _refusal(name: str, verdict: roll.Verdict, waited: float) -> str:
-    reasons = "".join(f"\n  - {reason}" for reason in verdict.reasons)
-    advice = f"{verdict.advice}.\n" if verdict.advice else ""
-    return (
-        f"{name} and the nodes after it were not restarted: that would interrupt clients now. After "
-        f"{waited:.0f} s:{reasons}\n{advice}When the cluster has recovered, run `pulumi up` again: it "
-        f"continues here. If {name} itself will never recover: `docker stop {name}`, then `pulumi up`."
-    )

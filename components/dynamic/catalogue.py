@@ -30,8 +30,7 @@ class CatalogueCheckProvider(EmptyProvider):
 
     def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
         """Refuse what would lose data or break consumers, and replace the schemas with their digests."""
-        must_answer = bool(news.get(REGISTRY_MUST_ANSWER, False))
-        refused = _refused(news, olds.get("subjects") or {}, is_first=not olds, must_answer=must_answer)
+        refused = _refused(olds, news)
         # The schemas themselves are in the state of their subjects.
         news["subjects"] = {name: _digest(values) for name, values in news["subjects"].items()}
         return [*_losses(olds, news), *refused]
@@ -79,15 +78,14 @@ def _queues(props: Mapping[str, Any]) -> dict[str, tuple[str, ...]]:
     }
 
 
-def _refused(
-    news: Mapping[str, Any], deployed: Mapping[str, str], *, is_first: bool, must_answer: bool = False
-) -> list[str]:
+def _refused(olds: Mapping[str, Any], news: Mapping[str, Any]) -> list[str]:
     """Returns what the registry would refuse, also of unchanged subjects: it may have been down for those.
 
     The stack's own registry need not answer, because this run may be about to start it.
     """
     if not news["subjects"]:
         return []
+    deployed, must_answer = olds.get("subjects") or {}, news.get(REGISTRY_MUST_ANSWER)
     refusals: list[str] = []
     unreachable: list[UnreachableError] = []
 
@@ -111,7 +109,7 @@ def _refused(
         return [str(error)]
     if unreachable and (must_answer or any(isinstance(error, RateLimitError) for error in unreachable)):
         refusals.append(f"the schemas could not be checked: {unreachable[0]}")
-    elif unreachable and not is_first:
+    elif unreachable and olds:
         notify(f"{unreachable[0]}: schemas are compared with the versions in git only")
     return refusals
 

@@ -5,6 +5,7 @@ cluster would reject. Topics and subjects are ``deleted_with`` this resource, so
 """
 
 from collections.abc import Collection, Iterator, Mapping
+from functools import partial
 from typing import Any
 
 from components.dynamic.provider import DynamicResource, EmptyProvider, notify
@@ -19,6 +20,7 @@ from messaging.streams.catalogue_names import collision_message, collisions
 
 ANSWER_SECONDS = 10.0
 """Timeout of each request; hosted clusters may be far away."""
+_Topics = Mapping[str, WantedTopic]
 _RECREATE = "`pulumi up --refresh` creates them again, empty"
 _CHECKED = ("cleanup.policy", "min.insync.replicas", "retention.ms")
 """Settings that a topic may inherit, and that policies need."""
@@ -36,9 +38,8 @@ class ExistingIdentityProvider(EmptyProvider):
     """Does all its work in its check."""
 
     id_format = "{clusterId}"
-    ignored_inputs = (
-        "overruled",
-    )  # only the next check reads it, and a state has new inputs without an update
+    # Only the next check reads it, and a state has new inputs without an update.
+    ignored_inputs = ("overruled",)
     check_only = ("login", "mustBeNamed", "adopted", "without")
 
     def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
@@ -47,24 +48,27 @@ class ExistingIdentityProvider(EmptyProvider):
         wanted = {name: WantedTopic.of(topic) for name, topic in news["topics"].items()}
         news["topics"] = sorted(wanted)
         try:
-            live = _find(news["brokers"], _credentials(login, news["brokers"]), {*wanted, *adopted})
+            live = _find(news["brokers"], login, {*wanted, *adopted})
             # The state's id comes first: its topics are in that cluster, whatever the stack's file says.
             expected = list(filter(None, (olds.get("clusterId"), news["clusterId"])))
             if wrong := _wrong_cluster(live, expected, news["brokers"], must_be_named=must_be_named):
                 return [wrong]
             news["clusterId"] = live.cluster_id
             known = {*olds.get("topics", ()), *adopted}
+            new = {name: topic for name, topic in wanted.items() if name not in live.topics}
+            kept = {name: topic for name, topic in wanted.items() if name in live.topics}
             refused = [
                 *_conflicts(live, wanted, known),
                 *_absent(live, adopted, olds.get("topics", ())),
                 *_without_effect(live, olds, news.get("overruled", {})),
-                *_refused(live, wanted),
-                *_ignored(live, wanted),
+                *_refused(live.controller, new, kept),
+                *_ignored(live, new),
                 *_quota_conflicts(live, set(news["quotas"]) - {*olds.get("quotas", ())}),
             ]
             if gone := sorted(wanted.keys() & {*olds.get("topics", ())} - live.topics.keys() - {*adopted}):
                 notify(f"topics of this stack are missing in the cluster: {', '.join(gone)}. {_RECREATE}")
-            news["inForce"] = _in_force(live, wanted, without)
+            in_force = partial(wanted_topics.in_force, live.controller, timeout=ANSWER_SECONDS)
+            news["inForce"] = in_force(new, kept, without) if without else {}
             if inherited := _inherited(live, wanted, without):
                 news["inherited"] = inherited
         except NodeError as error:
@@ -104,27 +108,21 @@ def login_inputs(login: Credentials | None) -> dict[str, Any]:
     return inputs
 
 
-def _credentials(given: Mapping[str, Any], brokers: str) -> Credentials | None:
-    if not given:
-        return None
+def _find(servers: str, given: Mapping[str, Any], topics: set[str]) -> Found:
+    """Describe the cluster, through the first bootstrap server that accepts the ``given`` login."""
+    login: Credentials | None = None
     account: Account | None = None
     if given.get("mechanism") == aws.MECHANISM:
-        account = aws.account(brokers, [])
+        account = aws.account(servers, [])
     elif "mechanism" in given:
-        account = PasswordAccount(
-            mechanism=given["mechanism"], user=given["user"], password=given["password"]
+        account = PasswordAccount(**{key: given[key] for key in ("mechanism", "user", "password")})
+    if given:
+        login = Credentials(
+            trust=given["trust"], pair=given["pair"], account=account, is_encrypted=given["isEncrypted"]
         )
-    return Credentials(
-        trust=given["trust"], pair=given["pair"], account=account, is_encrypted=given["isEncrypted"]
-    )
-
-
-def _find(servers: str, login: Credentials | None, topics: set[str]) -> Found:
-    """Describe the cluster, through the first bootstrap server that accepts the login."""
     parts = [server.rpartition(":") for server in servers.split(",")]
     brokers = [Address(host=host.strip("[]"), port=int(port), login=login) for host, _, port in parts]
-    broker = enter_first(brokers, timeout=ANSWER_SECONDS)
-    return wanted_topics.find(broker, topics, timeout=ANSWER_SECONDS)
+    return wanted_topics.find(enter_first(brokers, timeout=ANSWER_SECONDS), topics, timeout=ANSWER_SECONDS)
 
 
 def _wrong_cluster(live: Found, expected: list[str], brokers: str, *, must_be_named: bool) -> str:
@@ -143,7 +141,7 @@ def _wrong_cluster(live: Found, expected: list[str], brokers: str, *, must_be_na
     return ""
 
 
-def _conflicts(live: Found, wanted: Mapping[str, WantedTopic], known: set[str]) -> Iterator[str]:
+def _conflicts(live: Found, wanted: _Topics, known: set[str]) -> Iterator[str]:
     """Refuse existing topics that are not adopted, or whose partitions or replicas cannot be changed."""
     if unmanaged := sorted((live.topics.keys() & wanted.keys()) - known):
         yield (
@@ -195,9 +193,8 @@ def _without_effect(
                 notify(overruled.message(topic, setting, value, default))
 
 
-def _ignored(live: Found, wanted: Mapping[str, WantedTopic]) -> Iterator[str]:
+def _ignored(live: Found, new: _Topics) -> Iterator[str]:
     """Refuse settings of new topics that the cluster would accept but ignore."""
-    new = {name: topic for name, topic in wanted.items() if name not in live.topics}
     names = sorted({setting for topic in new.values() for setting in topic.settings})
     shown = wanted_topics.in_force(live.controller, new, (), names, timeout=ANSWER_SECONDS)
     for setting in names:
@@ -223,24 +220,15 @@ def _quota_conflicts(live: Found, new: set[str]) -> Iterator[str]:
         )
 
 
-def _in_force(
-    live: Found, wanted: Mapping[str, WantedTopic], without: list[str]
-) -> dict[str, dict[str, str]]:
-    """Return the values of the topic settings that the cluster controls, for policies."""
-    if not without:
-        return {}
-    new = {name: topic for name, topic in wanted.items() if name not in live.topics}
-    kept = wanted.keys() & live.topics.keys()
-    return wanted_topics.in_force(live.controller, new, kept, without, timeout=ANSWER_SECONDS)
 
 
-def _inherited(
-    live: Found, wanted: Mapping[str, WantedTopic], without: list[str]
-) -> dict[str, dict[str, str]]:
+def _inherited(live: Found, wanted: _Topics, without: list[str]) -> dict[str, dict[str, str]]:
     """The cluster's defaults for settings that topics leave to it."""
-    unset = {
-        name: settings for name, topic in wanted.items() if (settings := _unset(topic).difference(without))
-    }
+    unset = {}
+    for name, topic in wanted.items():
+        needless = {"retention.ms"} if topic.settings.get("cleanup.policy") == "compact" else set()
+        if settings := {*_CHECKED}.difference(topic.settings, needless, without):
+            unset[name] = settings
     new = {name: wanted[name] for name in unset if name not in live.topics}
     values = wanted_topics.in_force(live.controller, new, (), list(_CHECKED), timeout=ANSWER_SECONDS)
     kept = unset.keys() & live.topics.keys()
@@ -251,17 +239,10 @@ def _inherited(
     }
 
 
-def _unset(topic: WantedTopic) -> set[str]:
-    """The checked settings that a topic does not set; a compacted one needs no retention time."""
-    needless = {"retention.ms"} if topic.settings.get("cleanup.policy") == "compact" else set()
-    return {*_CHECKED} - topic.settings.keys() - needless
 
 
-def _refused(live: Found, wanted: Mapping[str, WantedTopic]) -> Iterator[str]:
+def _refused(controller: Address, new: _Topics, kept: _Topics) -> Iterator[str]:
     """Yield the cluster's objections to new topics, and to the settings of existing ones."""
-    controller = live.controller
-    new = {name: topic for name, topic in wanted.items() if name not in live.topics}
-    kept = {name: topic for name, topic in wanted.items() if name in live.topics}
     # Kafka compares a new name with existing topics only.
     yield from (collision_message(*pair) for pair in collisions(new))
     for name, reason in wanted_topics.refused_topics(controller, new, timeout=ANSWER_SECONDS):

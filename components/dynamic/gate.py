@@ -107,18 +107,16 @@ def wait_until_complete(ask: Callable[[], Problems], containers: Sequence[str], 
         every=PROGRESS_SECONDS,
     )
     if problems.blocking:
-        raise Refusal(_refusal(problems.blocking, containers, timeout))
+        reasons = "".join(f"\n  - {reason}" for reason in problems.blocking)
+        logs = "".join(f"\n  docker logs {name} --tail 50" for name in containers)
+        raise Refusal(
+            f"the Kafka cluster was not ready within {timeout:.0f} s. Missing:{reasons}\n"
+            f"The brokers' logs say why:{logs}\n"
+            "Then run `pulumi up` again. A host that is only slow needs a longer "
+            "messaging:cluster.readyTimeout. If data is lost for good, `messaging repair` lists it, and "
+            'continues with --accept-loss: docs/runbooks.md, "A partition has no leader".'
+        )
     for problem in (*problems.temporary, *problems.permanent):
         notify(f"warning: the Kafka cluster is ready, but for {problem}. `messaging health` shows them")
 
 
-def _refusal(reasons: Sequence[str], containers: Sequence[str], timeout: float) -> str:
-    missing_lines = "".join(f"\n  - {reason}" for reason in reasons)
-    logs = "".join(f"\n  docker logs {name} --tail 50" for name in containers)
-    return (
-        f"the Kafka cluster was not ready within {timeout:.0f} s. Missing:{missing_lines}\n"
-        f"The brokers' logs say why:{logs}\n"
-        "Then run `pulumi up` again. A host that is only slow needs a longer messaging:cluster.readyTimeout. "
-        "If data is lost for good, `messaging repair` lists it, and continues with --accept-loss: "
-        'docs/runbooks.md, "A partition has no leader".'
-    )

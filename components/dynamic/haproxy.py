@@ -43,8 +43,12 @@ class LoadBalancerConfigProvider(EmptyProvider):
 
     def apply(self, _olds: dict[str, Any], news: dict[str, Any]) -> None:
         """Writes the configuration and waits until it is in use."""
+        name, folder = news["container"], news["path"].rpartition("/")[0]
+        refusal = "refuses its new configuration and keeps the old one"
         with connected(news["dockerHost"]) as client:
-            _write(client, news)
+            client.put_archive(name, folder, packed({_NEXT: news["config"]}))
+            _run(client, name, refusal, "haproxy", "-c", "-f", f"{folder}/{_NEXT}")
+            _run(client, name, refusal, "mv", f"{folder}/{_NEXT}", news["path"])
             _activate(client, news)
 
 
@@ -64,13 +68,6 @@ def packed(files: Mapping[str, str]) -> bytes:
     return buffer.getvalue()
 
 
-def _write(client: docker.APIClient, props: Mapping[str, Any]) -> None:
-    """Install the configuration, unless HAProxy rejects it."""
-    name, folder = props["container"], props["path"].rpartition("/")[0]
-    client.put_archive(name, folder, packed({_NEXT: props["config"]}))
-    refusal = "refuses its new configuration and keeps the old one"
-    _run(client, name, refusal, "haproxy", "-c", "-f", f"{folder}/{_NEXT}")
-    _run(client, name, refusal, "mv", f"{folder}/{_NEXT}", props["path"])
 
 
 def _activate(client: docker.APIClient, props: Mapping[str, Any]) -> None:

@@ -8,13 +8,11 @@ that it checked nothing. An update pulls missing images here, because Pulumi's o
 Each host has one. The first host's checks all hosts, because Pulumi stops at the first refused resource.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
-from typing import Any
+from typing import Any, Self
 
 from pulumi.dynamic import ReadResult
 
@@ -55,7 +53,7 @@ class _Host:
     """The image of the probe container; empty for no probe."""
 
     @classmethod
-    def of(cls, claim: dict[str, Any], olds: dict[str, Any]) -> _Host:
+    def of(cls, claim: dict[str, Any], olds: dict[str, Any]) -> Self:
         """Move the check-only inputs out of a claim."""
         images, probe = claim.pop("images", []), claim.pop("probe", "")
         held = host_requirements.held_claim(claim, olds)
@@ -88,8 +86,9 @@ class PreflightProvider(EmptyProvider):
     def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
         """Return what the hosts lack, and fill in their engines' ids."""
         previewing = bool(news.get(PREVIEWING, False))
-        if refusal := _retagged(olds, news.get(FROM_SITE, {})):
-            return [refusal]
+        built = {image for claim in (olds, *olds.get("others", ())) for image in claim.get("localImages", ())}
+        if deployed := site.deployed_images(news.get(FROM_SITE, {}), built):
+            return [site.refusal(news[FROM_SITE], deployed, olds["stack"])]
         hosts = [_Host.of(claim, olds) for claim in (news, *news.get("others", ()))]
         if CHECKED_WITH in news:
             news["engine"] = news["engine"] or preflight_facts.engine(news["dockerHost"])
@@ -134,11 +133,6 @@ class Preflight(DynamicResource, provider=PreflightProvider):
     """The claim of one stack on one Docker host, with all ``images`` that containers are made from."""
 
 
-def _retagged(olds: Mapping[str, Any], from_site: Mapping[str, str]) -> str:
-    """Why this machine's builds must not replace the deployed ones; empty if they would not."""
-    images = {image for claim in (olds, *olds.get("others", ())) for image in claim.get("localImages", ())}
-    deployed = site.deployed_images(from_site, images)
-    return site.refusal(from_site, deployed, olds["stack"]) if deployed else ""
 
 
 def _pull(seen: list[tuple[_Host, HostFacts]]) -> list[str]:

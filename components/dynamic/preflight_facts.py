@@ -52,7 +52,7 @@ def observe(
             missing.remove(probe)
         can_probe = bool(probe) and has_image(client, probe)
         seen = (
-            preflight_probe.inspect(client, probe) if can_probe and not is_local else preflight_probe.UNSEEN
+            preflight_probe.inspect(client, probe) if can_probe and not is_local else preflight_probe.Seen()
         )
     if is_elsewhere(claim["dockerHost"]):
         missing -= available_locally(missing.intersection(claim["localImages"]))

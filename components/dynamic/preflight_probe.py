@@ -43,7 +43,6 @@ class Seen:
     """Why the probe failed."""
 
 
-UNSEEN = Seen()
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

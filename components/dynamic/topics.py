@@ -42,39 +42,27 @@ def refusals(props: Mapping[str, Any]) -> list[str]:
         return address, cluster.partition_counts(address, wanted, timeout=timeout)
 
     wanted = {topic: int(count) for topic, count in props.get("partitions", {}).items()}
-    if wanted:
-        with suppress(NodeError):
-            address, counts = first(addresses(props).values(), present)
-            shrunk = shrinking(counts, wanted, props.get("overrides", ()))
-            return shrunk + _refused(address, counts, wanted, props.get("topicSettings", {}), timeout)
-    return []
-
-
-def _refused(
-    address: Address,
-    present: Collection[str],
-    partitions: Mapping[str, int],
-    settings: Mapping[str, Mapping[str, str]],
-    timeout: float,
-) -> list[str]:
-    """Return the brokers' objections to the topics' settings; none if they do not answer."""
-    wanted = {
-        # One replica, because this update may change the number of brokers.
-        name: WantedTopic(size=Size(partitions=partitions[name], replicas=1), settings=values)
-        for name, values in settings.items()
-    }
-    new = {name: topic for name, topic in wanted.items() if name not in present}
-    kept = {name: topic for name, topic in wanted.items() if name in present}
+    if not wanted:
+        return []
+    refused = []
     with suppress(NodeError):
-        rejected = [
-            *wanted_topics.refused_topics(address, new, timeout=timeout),
-            *wanted_topics.refused_settings(address, kept, timeout=timeout),
-        ]
-        return [
+        address, counts = first(addresses(props).values(), present)
+        refused += shrinking(counts, wanted, props.get("overrides", ()))
+        topics = {
+            # One replica, because this update may change the number of brokers.
+            name: WantedTopic(size=Size(partitions=wanted[name], replicas=1), settings=values)
+            for name, values in props.get("topicSettings", {}).items()
+        }
+        new = {name: topic for name, topic in topics.items() if name not in counts}
+        kept = {name: topic for name, topic in topics.items() if name in counts}
+        refused += [
             f"Kafka refuses the topic {name}: {reason}. Correct its stream in schemas/streams.yaml"
-            for name, reason in rejected
+            for name, reason in (
+                *wanted_topics.refused_topics(address, new, timeout=timeout),
+                *wanted_topics.refused_settings(address, kept, timeout=timeout),
+            )
         ]
-    return []
+    return refused
 
 
 def shrinking(present: Mapping[str, int], wanted: Mapping[str, int], overrides: Collection[str]) -> list[str]:

@@ -295,7 +295,7 @@ def create(address: Address, topics: Iterable[str], config: Mapping[str, str]) -
 
 def unregister(address: Address, broker: int) -> None:
     """Removes a stopped broker from the cluster; an unknown broker is no error."""
-    answer = ask(address, _Unregister(broker), _Unregistered)
+    answer = ask(address, _Unregister(broker), _Unregister)
     if answer.error_code != _NOT_REGISTERED:
         _raise(address, f"refuses to unregister broker {broker}", answer)
 
@@ -307,7 +307,7 @@ def _raise(address: Address, problem: str, result: Any) -> None:
 
 
 class _Unregister:
-    """Kafka-python does not have this request, so it is encoded here."""
+    """Kafka-python does not have this request, so it and its response are coded here."""
 
     name, API_KEY, version = "UnregisterBrokerRequest", 64, 0
 
@@ -322,8 +322,6 @@ class _Unregister:
         content = self._header + b"\0" + struct.pack(">i", self._broker) + b"\0"
         return struct.pack(">i", len(content)) + content
 
-
-class _Unregistered:
     @staticmethod
     def decode(content: bytes, **_: object) -> SimpleNamespace:
         """Skips correlation id, tags and throttle time."""

@@ -36,12 +36,8 @@ class LeaderRebalance:
             return False
         address, view = views[0]
         eligible = {self._ids[name] for name, fact in facts.items() if fact.answers} - {self._leaving}
-        untried = [
-            partition
-            for partition in misplaced_leaders(view.partitions, eligible)
-            if partition not in self._tried
-        ]
-        batch = untried[:AT_ONCE]
+        misplaced = misplaced_leaders(view.partitions, eligible)
+        batch = [partition for partition in misplaced if partition not in self._tried][:AT_ONCE]
         self._tried.update(batch)
         with suppress(NodeError):
             if batch:

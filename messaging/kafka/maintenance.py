@@ -97,15 +97,10 @@ def are_back(
     voters = {node.id for node in restarted if node.voter}.intersection(
         *(quorum.behind for quorum in quorums[:1])
     )
-    reasons = [
-        *silent,
-        *(
-            [f"{len(out_of_sync)} partitions are not in sync yet: {some(sorted(out_of_sync))}"]
-            if out_of_sync
-            else []
-        ),
-        *(f"controller {voter} is behind the leader" for voter in sorted(voters)),
-    ]
+    reasons = list(silent)
+    if out_of_sync:
+        reasons.append(f"{len(out_of_sync)} partitions are not in sync yet: {some(sorted(out_of_sync))}")
+    reasons += [f"controller {voter} is behind the leader" for voter in sorted(voters)]
     return Verdict(
         passes=bool(views) and not reasons,
         reasons=tuple(reasons),

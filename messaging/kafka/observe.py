@@ -69,16 +69,11 @@ def candidate_addresses(
     one. If the load balancer in front of it has already changed, only its address on the Docker network
     works.
     """
-    if containers is None:
-        return {name: (address,) for name, address in wanted.items()}
-    in_use = {
-        state.advertised: name
-        for name, state in containers.items()
-        if state and state.advertised and state.runs
-    }
+    containers = containers or {}
+    in_use = {state.advertised: name for name, state in containers.items() if state and state.runs}
     addresses: dict[str, tuple[Address, ...]] = {}
     for name, address in wanted.items():
-        if (state := containers[name]) is None:
+        if not (state := containers.get(name)):
             addresses[name] = (address,)
             continue
         # Another broker may use that address now, and would answer instead.

@@ -5,8 +5,6 @@ a rolling restart must ask a certain node. The requests are made of kafka-python
 in :mod:`messaging.kafka.cluster`. Each connection asks the node which versions it offers, and keeps to them.
 """
 
-from __future__ import annotations
-
 import importlib
 import socket
 import ssl

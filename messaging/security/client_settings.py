@@ -36,6 +36,10 @@ _ALIASES = {
 _JAVA = re.compile(r"(?m)^[ \t\f]*(sasl\.jaas|ssl\.(truststore|keystore\.(type|key|certificate)))")
 _ESCAPE = re.compile(r"\\(u[0-9A-Fa-f]{4}|.)", re.DOTALL)
 _OPTION = re.compile(r"""\b(\w++)\s*+=\s*+("(?:[^"\\]|\\.)*+"|'(?:[^'\\]|\\.)*+'|[^\s;]+)""")
+_PEM_BLOCKS = [
+    re.compile(rf"-----BEGIN ({kind})-----(?:[^-]|-(?!----))*+-----END \1-----")
+    for kind in ("[A-Z ]*PRIVATE KEY", "CERTIFICATE")
+]
 _OLD_STORE = b"\xfe\xed\xfe\xed"
 
 
@@ -213,8 +217,7 @@ def _certificates(settings: Mapping[str, str], faults: list[str]) -> tuple[str, 
     if "ENCRYPTED" in pair:
         pair = _decrypted(pair, settings.get("ssl.key.password", ""), faults)
     # librdkafka needs the key first; tools write other lines between the blocks.
-    blocks = [match[0] for kind in ("[A-Z ]*PRIVATE KEY", "CERTIFICATE") for match in _blocks(kind, pair)]
-    pair = "".join(f"{block}\n" for block in blocks)
+    pair = "".join(f"{block[0]}\n" for pattern in _PEM_BLOCKS for block in pattern.finditer(pair))
     try:
         Credentials(trust=trust, pair=pair).context()
     except (OSError, ValueError) as error:
@@ -222,8 +225,6 @@ def _certificates(settings: Mapping[str, str], faults: list[str]) -> tuple[str, 
     return trust, pair
 
 
-def _blocks(kind: str, text: str) -> Iterator[re.Match[str]]:
-    return re.finditer(rf"-----BEGIN ({kind})-----(?:[^-]|-(?!----))*+-----END \1-----", text, re.DOTALL)
 
 
 def _text(name: str, settings: Mapping[str, str], faults: list[str]) -> str:
@@ -288,19 +289,13 @@ def _named(settings: Mapping[str, str]) -> dict[str, str]:
     """Return the settings under their librdkafka names."""
     renamed = {_ALIASES.get(name, name): value for name, value in settings.items()}
     for name in [name for name in renamed if name.startswith(f"{REGISTRY}ssl.")]:
-        renamed[REGISTRY + _ALIASES.get(name.removeprefix(REGISTRY), name.removeprefix(REGISTRY))] = renamed[
-            name
-        ]
-    options = dict(_options(renamed.pop("sasl.jaas.config", "")))
+        short = name.removeprefix(REGISTRY)
+        renamed[REGISTRY + _ALIASES.get(short, short)] = renamed[name]
     return {
-        f"sasl.{name}": value for name, value in options.items() if name in {"username", "password"}
+        f"sasl.{name}": _ESCAPE.sub(_unescaped, value[1:-1]) if value[0] in "\"'" else value
+        for name, value in _OPTION.findall(renamed.pop("sasl.jaas.config", ""))
+        if name in {"username", "password"}
     } | renamed
-
-
-def _options(login_module: str) -> Iterator[tuple[str, str]]:
-    for name, value in _OPTION.findall(login_module):
-        quoted = value[:1] in {'"', "'"}
-        yield name, _ESCAPE.sub(_unescaped, value[1:-1]) if quoted else value
 
 
 def _unescaped(match: re.Match[str]) -> str:

@@ -16,7 +16,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from queue import Empty, Queue
 from threading import Thread
-from typing import Any, Protocol
+from typing import Any
 
 from messaging.errors import MessagingError
 from messaging.text import read_text
@@ -39,22 +39,6 @@ class NoCredentialsError(MessagingError):
     """The credentials cannot be read; the message says from where."""
 
 
-class Account(Protocol):
-    """A Kafka user who logs in by SASL."""
-
-    @property
-    def mechanism(self) -> str:
-        """The SASL mechanism, such as SCRAM-SHA-512."""
-
-    @property
-    def user(self) -> str:
-        """Its name, for messages."""
-
-    def librdkafka(self) -> dict[str, Any]:
-        """For confluent-kafka."""
-
-    def kafka_python(self) -> dict[str, Any]:
-        """For kafka-python's classes of SASL."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -68,8 +52,7 @@ class PasswordAccount:
 
     def librdkafka(self) -> dict[str, Any]:
         """For confluent-kafka."""
-        names = "sasl.mechanism", "sasl.username", "sasl.password"
-        return dict(zip(names, (self.mechanism, self.user, self.password), strict=True))
+        return {"sasl.mechanism": self.mechanism, "sasl.username": self.user, "sasl.password": self.password}
 
     def kafka_python(self) -> dict[str, Any]:
         """For kafka-python's classes of SASL."""
@@ -95,6 +78,10 @@ class TokenAccount:
 
         provider = type("Provider", (AbstractTokenProvider,), {"token": lambda _: self.token()[0]})
         return {"sasl_oauth_token_provider": provider()}
+
+
+Account = PasswordAccount | TokenAccount
+"""A Kafka user who logs in by SASL."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
