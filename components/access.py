@@ -64,7 +64,7 @@ class Rights(pulumi.ComponentResource):
         inside = pulumi.ResourceOptions(parent=self, provider=cluster.provider)
         # A topic's first ACL can lock out every client that has none, including this program.
         own = [
-            _acl(replace(rule, user=_PLATFORM, operation="All"), existing.own_principal, inside)
+            _acl(replace(rule, user=_PLATFORM, operation="All"), existing.principal(existing.user), inside)
             for rule in {(rule.kind, rule.name, rule.pattern): rule for rule in rules}.values()
         ]
         others = pulumi.ResourceOptions.merge(inside, pulumi.ResourceOptions(depends_on=own))

@@ -156,8 +156,6 @@ def _described(settings: Mapping[str, str]) -> dict[str, str]:
     return described
 
 
-
-
 def _site_host_refusal(olds: Mapping[str, Any], news: Mapping[str, Any], from_site: Mapping[str, str]) -> str:
     """Return why this machine's site file must not change the advertised host; empty if it does not."""
     old, new = (
@@ -268,5 +266,3 @@ def wait_until_safe(
     )
     for reason in verdict.reasons:
         notify(f"{name}: {reason}")
-
-

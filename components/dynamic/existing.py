@@ -220,8 +220,6 @@ def _quota_conflicts(live: Found, new: set[str]) -> Iterator[str]:
         )
 
 
-
-
 def _inherited(live: Found, wanted: _Topics, without: list[str]) -> dict[str, dict[str, str]]:
     """The cluster's defaults for settings that topics leave to it."""
     unset = {}
@@ -237,8 +235,6 @@ def _inherited(live: Found, wanted: _Topics, without: list[str]) -> dict[str, di
         name: {setting: value for setting, value in values.get(name, {}).items() if setting in settings}
         for name, settings in unset.items()
     }
-
-
 
 
 def _refused(controller: Address, new: _Topics, kept: _Topics) -> Iterator[str]:

@@ -118,5 +118,3 @@ def wait_until_complete(ask: Callable[[], Problems], containers: Sequence[str], 
         )
     for problem in (*problems.temporary, *problems.permanent):
         notify(f"warning: the Kafka cluster is ready, but for {problem}. `messaging health` shows them")
-
-

@@ -68,8 +68,6 @@ def packed(files: Mapping[str, str]) -> bytes:
     return buffer.getvalue()
 
 
-
-
 def _activate(client: docker.APIClient, props: Mapping[str, Any]) -> None:
     """Signal HAProxy until it serves the new version.
 

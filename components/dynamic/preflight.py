@@ -133,8 +133,6 @@ class Preflight(DynamicResource, provider=PreflightProvider):
     """The claim of one stack on one Docker host, with all ``images`` that containers are made from."""
 
 
-
-
 def _pull(seen: list[tuple[_Host, HostFacts]]) -> list[str]:
     """Pulls what the hosts lack, and returns what could not be pulled."""
 

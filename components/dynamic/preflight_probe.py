@@ -43,8 +43,6 @@ class Seen:
     """Why the probe failed."""
 
 
-
-
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Reach:
     """The ports that a host publishes for a connectivity test, and those that it must reach."""

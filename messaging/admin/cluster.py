@@ -91,13 +91,9 @@ class KafkaReader:
         self, partitions: Sequence[PartitionId], deadline: Deadline
     ) -> dict[PartitionId, Watermarks]:
         """Return first and next offset of each partition; partitions that do not answer are left out."""
-        lows = self._at(partitions, OffsetSpec.earliest(), deadline)
-        highs = self._at(partitions, OffsetSpec.latest(), deadline)
-        return {
-            partition: Watermarks(low=lows[partition], high=highs[partition])
-            for partition in highs
-            if partition in lows
-        }
+        lows = self._offsets(partitions, OffsetSpec.earliest(), deadline)
+        highs = self._offsets(partitions, OffsetSpec.latest(), deadline)
+        return {key: Watermarks(low=lows[key].offset, high=highs[key].offset) for key in highs if key in lows}
 
     def newest(self, partitions: Sequence[PartitionId], deadline: Deadline) -> dict[PartitionId, int]:
         """Return latest timestamp (ms since 1970) of each partition that has records."""
@@ -117,7 +113,8 @@ class KafkaReader:
         self, partitions: Sequence[PartitionId], timestamp: int, deadline: Deadline
     ) -> dict[PartitionId, int]:
         """Return first offset at or after `timestamp` (ms since 1970) of each partition that has one."""
-        return self._at(partitions, OffsetSpec.for_timestamp(timestamp), deadline)
+        answers = self._offsets(partitions, OffsetSpec.for_timestamp(timestamp), deadline)
+        return {partition: answer.offset for partition, answer in answers.items()}
 
     def groups(self, deadline: Deadline) -> Described:
         """Return all consumer groups without their members, and what could not be read."""
@@ -195,14 +192,6 @@ class KafkaReader:
         answers = _answers(self._ask("list_offsets", deadline, requests) if requests else {}, deadline)
         valid = ((partition, answer) for partition, answer in answers.items() if answer.offset >= 0)
         return {(partition.topic, partition.partition): answer for partition, answer in valid}
-
-    def _at(
-        self, partitions: Sequence[PartitionId], spec: OffsetSpec, deadline: Deadline
-    ) -> dict[PartitionId, int]:
-        return {
-            partition: answer.offset
-            for partition, answer in self._offsets(partitions, spec, deadline).items()
-        }
 
     def _ask(self, method: str, deadline: Deadline, *arguments: Any) -> Any:
         """Calls a `method` of the admin client, if the cluster answers at all."""

@@ -124,19 +124,13 @@ def _lags(
     described = [by_id.get(group.id, group) for group in groups]
     in_use = {partition for partition_ids in committed.values() for partition in partition_ids}
     in_use |= {partition for group in described for member in group.members for partition in member.assigned}
-    leaders = {
-        partition
-        for topic in cluster.metadata(deadline).topics.values()
-        for partition in topic.online_partitions
-    }
+    topics = cluster.metadata(deadline).topics.values()
+    leaders = {partition for topic in topics for partition in topic.online_partitions}
     marks, no_marks = attempt(lambda: cluster.watermarks(sorted(in_use & leaders), deadline))
     silent = len(groups) - len(committed)
     problems = [*silent_brokers, no_offsets, no_members, no_marks]
-    problems += (
-        [f"the committed offsets of {silent} groups could not be read"]
-        if silent and offsets is not None
-        else []
-    )
+    if silent and offsets is not None:
+        problems.append(f"the committed offsets of {silent} groups could not be read")
     rows = []
     for group in described:
         own = committed.get(group.id, {})

@@ -149,14 +149,9 @@ def newest(
     length, late, is_first = at_once, False, True
     while not late:
         started = time.monotonic()
-        left = [
-            partition
-            for partition in marks
-            if len(shown[partition]) < most and begin[partition] > marks[partition].low
-        ]
-        if not left:
+        end = {key: begin[key] for key in marks if len(shown[key]) < most and begin[key] > marks[key].low}
+        if not end:
             break
-        end = {partition: begin[partition] for partition in left}
         begin |= {partition: max(marks[partition].low, last - length) for partition, last in end.items()}
         more: dict[PartitionId, deque[_Shown]] = {
             partition: deque(maxlen=most - len(shown[partition])) for partition in end
@@ -188,18 +183,13 @@ def _earliest(
     end = {partition: mark.low for partition, mark in marks.items()}
     length, late = at_once or max((mark.count for mark in marks.values()), default=0), False
     while not late:
-        left = [
-            partition
-            for partition in marks
-            if len(shown[partition]) < most and end[partition] < marks[partition].high
-        ]
-        if not left:
+        begin = {key: end[key] for key in marks if len(shown[key]) < most and end[key] < marks[key].high}
+        if not begin:
             break
         started = time.monotonic()
-        begin = {partition: end[partition] for partition in left}
         end |= {partition: min(marks[partition].high, first + length) for partition, first in begin.items()}
         try:
-            for message in read(begin, {partition: end[partition] for partition in left}, most):
+            for message in read(begin, {partition: end[partition] for partition in begin}, most):
                 messages = shown[message["topic"], message["partition"]]
                 messages += [message] if len(messages) < most else []
         except LateError:

@@ -52,11 +52,6 @@ class ExistingCluster:
     user: str
     """The user that the platform logs in as."""
 
-    @property
-    def own_principal(self) -> str:
-        """The platform's own principal."""
-        return self.principal(self.user)
-
     def principal(self, user: str) -> str:
         """Return the principal of a service of the catalogue, or of the platform's user."""
         return self.principals.get(user) or f"User:{user}"

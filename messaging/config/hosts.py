@@ -2,7 +2,7 @@
 
 import re
 from collections import Counter
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass, replace
 
 from messaging import ports
@@ -62,11 +62,11 @@ def _named_hosts(section: Section, config: Fields, *, first: str, bind_address: 
         _host(name, values["docker"], values["address"], bind_address, config)
         for name, values in sorted(section.items())
     ]
-    for what, given in (
-        ("docker", [host.engine for host in hosts]),
-        ("address", [host.address for host in hosts]),
-    ):
-        for value in _repeated(given):
+    given = Counter(
+        [("docker", host.engine) for host in hosts] + [("address", host.address) for host in hosts]
+    )
+    for (what, value), times in given.items():
+        if value and times > 1:
             config.fault("hosts", f"has two hosts with {what}: {value}. Each must be a machine of its own")
     if first and hosts and first not in [host.engine for host in hosts]:
         config.fault(
@@ -117,7 +117,3 @@ def _host(name: str, engine: str, address: str, bind_address: str, config: Field
         )
     bound = bind_address if bind_address == _EVERYWHERE else address
     return Host(name=name, engine=engine, address=address, bind_address=bound)
-
-
-def _repeated(values: Iterable[str]) -> list[str]:
-    return [value for value, times in Counter(values).items() if value and times > 1]

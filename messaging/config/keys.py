@@ -4,9 +4,6 @@ Validation and the table in docs/configuration.md are derived from it. Checks ac
 :mod:`messaging.config.settings` and the modules of the sections.
 """
 
-from collections.abc import Mapping
-from typing import Any
-
 from messaging.config import rules
 from messaging.config.environments import LEVELS
 from messaging.config.rules import DURATION, SECRET, TRUTH, Key, Rule, choice, size, text, texts, whole
@@ -51,10 +48,6 @@ _ENGINE = text(
 _ADDRESS = text("an address, such as on-call@example.org", r"[^\s@<>,]+@[\w.-]+")
 
 
-def _each(dev: Any, prod: Any) -> Mapping[str, Any]:
-    return {"dev": dev, "prod": prod}
-
-
 BUILT_TOGETHER = ("prometheus", "alertmanager", "nodeExporter")
 MONITORING_ROLES = (*BUILT_TOGETHER, "kafkaExporter", "grafana")
 ROLES = ("kafka", "schemaRegistry", "kafkaUi", "console", "loadBalancer", *MONITORING_ROLES)
@@ -89,9 +82,10 @@ KEYS = (  # a table reads better than a call a key over five lines
     Key("cluster.minInsyncReplicas", whole(1, 30),
         "in-sync replicas that must have a record before it is acknowledged",
         level="min_insync_replicas"),
-    Key("cluster.heap", _JAVA_HEAP, "a broker's Java heap", _each("512m", "2g")),
+    Key("cluster.heap", _JAVA_HEAP, "a broker's Java heap", {"dev": "512m", "prod": "2g"}),
     Key("cluster.memory", _SIZE,
-        "memory limit of a broker's container; what the heap leaves is page cache", _each("1g", "3g")),
+        "memory limit of a broker's container; what the heap leaves is page cache",
+        {"dev": "1g", "prod": "3g"}),
     Key("cluster.cpus", whole(0, 256),
         "CPU limit of a Kafka node, which also sets its number of threads; 0: none",
         level="cpus"),
@@ -156,8 +150,9 @@ KEYS = (  # a table reads better than a call a key over five lines
     Key("ui.host", text("a host of messaging:hosts, such as a", _WORD),
         "the host on which the web page and monitoring run", follows="the first host"),
     Key("ui.memory", size(64), "memory limit of its container", 0, follows="`512m`, of the console `128m`"),
-    Key("monitoring.enabled", TRUTH, "whether [monitoring](monitoring.md) runs", _each(False, True)),
-    Key("monitoring.retention", DURATION, "how long metrics are kept", _each("2d", "15d")),
+    Key("monitoring.enabled", TRUTH, "whether [monitoring](monitoring.md) runs",
+        {"dev": False, "prod": True}),
+    Key("monitoring.retention", DURATION, "how long metrics are kept", {"dev": "2d", "prod": "15d"}),
     Key("monitoring.disk", _SIZE, "disk space for metrics", "2g"),
     Key("monitoring.memory", size(128), "memory limit of Prometheus", "256m"),
     Key("monitoring.lag", DURATION, "consumer lag, as a time, that raises an alert", "5m"),
@@ -187,7 +182,7 @@ KEYS = (  # a table reads better than a call a key over five lines
     Key("security.users.N.password", SECRET, "password of user N", follows="a generated one"),
     Key("docker.host", _ENGINE, "the Docker engine; a stack cannot move to another one",
         follows="`DOCKER_HOST`, the Docker context's, or the local socket"),
-    Key("docker.freeDisk", _SIZE, "free disk space that a new volume needs", _each("2g", "10g")),
+    Key("docker.freeDisk", _SIZE, "free disk space that a new volume needs", {"dev": "2g", "prod": "10g"}),
     Key("overrides.N.reason", text("why this one change is right, such as the stream holds no data yet"),
         "allows [one refused change](policies.md#one-destructive-change), N as the message names it", None),
     Key("overrides.N.approvedBy", text("a name, such as Ada Lovelace"), "who approved it", None),

@@ -60,10 +60,8 @@ def _receiver(name: str, section: Mapping[str, str], secret: str, config: Fields
     path = f"monitoring.receivers.{name}"
     if not INSTANCE_RULE.fullmatch(name):
         config.fault(path, "is not a valid name. It must be a short lower-case word, such as on-call")
-    kind, email = (
-        section["kind"],
-        {key: section[key] for key in ("to", "from", "server", "user") if section[key]},
-    )
+    kind = section["kind"]
+    email = {key: section[key] for key in ("to", "from", "server", "user") if section[key]}
     if kind != EMAIL:
         for key in email:
             config.fault(f"{path}.{key}", f"is for {EMAIL}, not for {kind}")

@@ -51,7 +51,7 @@ class Key:
         return self.default.get(environment) if isinstance(self.default, Mapping) else self.default
 
 
-def _scalar(allowed: str, parse: Callable[[Any], Any], schema: Mapping[str, Any], instead: Any) -> Rule:
+def scalar(allowed: str, parse: Callable[[Any], Any], schema: Mapping[str, Any], instead: Any) -> Rule:
     """A single value; reading continues with ``instead`` if there is neither value nor default."""
     return Rule(
         allowed, lambda fields, key, default: fields.value(key, default, parse, allowed, instead), schema
@@ -62,7 +62,7 @@ def text(allowed: str, rule: str = "") -> Rule:
     """A string that matches a pattern, which ``allowed`` describes."""
     pattern = re.compile(rule or r"(?s).*\S.*", re.ASCII)
     schema = {"type": "string", "pattern": f"^({rule})$" if rule else r"\S"}
-    return _scalar(allowed, lambda value: value if _fits(pattern, value) else None, schema, "")
+    return scalar(allowed, lambda value: value if _fits(pattern, value) else None, schema, "")
 
 
 def texts(allowed: str, rule: str) -> Rule:
@@ -76,7 +76,7 @@ def texts(allowed: str, rule: str) -> Rule:
 
     items = {"type": "string", "pattern": f"^({rule})$"}
     schema = {"type": "array", "items": items, "uniqueItems": True}
-    return _scalar(f"a list of {allowed}, each once", parse, schema, ())
+    return scalar(f"a list of {allowed}, each once", parse, schema, ())
 
 
 def _fits(pattern: re.Pattern[str], value: object) -> bool:
@@ -86,7 +86,7 @@ def _fits(pattern: re.Pattern[str], value: object) -> bool:
 def choice(*words: str) -> Rule:
     """One of some words."""
     allowed = f"one of {', '.join(words)}"
-    return _scalar(allowed, lambda value: value if value in words else None, {"enum": list(words)}, words[0])
+    return scalar(allowed, lambda value: value if value in words else None, {"enum": list(words)}, words[0])
 
 
 def whole(least: int, most: int = _LARGEST) -> Rule:
@@ -99,7 +99,7 @@ def whole(least: int, most: int = _LARGEST) -> Rule:
 
     schema = {"type": "integer", "minimum": least, "maximum": most}
     end = f"to {most}" if most < _LARGEST else "on"
-    return _scalar(f"a whole number from {least} {end}", parse, schema, least)
+    return scalar(f"a whole number from {least} {end}", parse, schema, least)
 
 
 def _measured(
@@ -115,7 +115,7 @@ def _measured(
     measured = f"[1-9][0-9]{{0,8}}[{''.join(units)}]"
     pattern = f"^({'|'.join((measured, *words))})$" if words else f"^{measured}$"
     schema = {"type": "string", "pattern": pattern}
-    return _scalar(allowed, parse, schema, least)
+    return scalar(allowed, parse, schema, least)
 
 
 def size(least: int = 1) -> Rule:
@@ -131,7 +131,7 @@ RETENTION = _measured(
     "a duration or `forever`, such as 30s or 7d", DURATION_SECONDS, words={"forever": FOREVER}
 )
 """In seconds, or :data:`FOREVER`."""
-TRUTH = _scalar(
+TRUTH = scalar(
     "true or false",
     lambda value: {"true": True, "false": False}.get(str(value).lower()),
     {"type": "boolean"},

@@ -185,8 +185,15 @@ def _read(sources: Sources) -> Settings:
     existing = existing_cluster.read(values["kafka"], config, root, password=password, key=key)
     source = values["images"]["source"] or site["imageSource"]
     all_hosts = read_hosts(values, config, site_host=site["advertisedHost"])
-    balancer = None if existing else read_load_balancer(values["loadBalancer"])
-    overrides = read_overrides(values["overrides"])
+    balancer = None
+    if not existing and (section := values["loadBalancer"]):  # not every environment has one
+        balancer = LoadBalancer(
+            mode=section["mode"], drain_seconds=section["drain"], memory_mib=section["memory"]
+        )
+    overrides = {
+        change: f"{why['reason']} (approved by {why['approvedBy']})"
+        for change, why in values["overrides"].items()
+    }
     is_off = bool(existing) and not existing_cluster.is_given(config, MONITORING)
     monitoring = read_monitoring(values["monitoring"], values[SECRETS], config, is_off=is_off)
     is_secret = is_config_secret(f"{pulumi.get_project()}:security")
@@ -204,14 +211,22 @@ def _read(sources: Sources) -> Settings:
         *(keys.MONITORING_ROLES if monitoring else ()),
     ]
     images = read_images(values["images"], sources, source, site["images"], roles)
-    cluster = values["cluster"]
+    cluster, named_kafka = values["cluster"], values["images"]["kafka"]
     if existing:  # it checks by itself whether it has enough brokers for the replicas
         cluster = cluster | {"brokers": max(cluster["brokers"], cluster["replicationFactor"])}
     settings = Settings(
         owner=Owner(project=pulumi.get_project(), stack=pulumi.get_stack(), instance=values["instance"]),
         environment=values["environment"],
         port_offset=offset,
-        images=_images(images, source, product, named_kafka=values["images"]["kafka"]),
+        images=Images(
+            source=source,
+            kafka=images.get("kafka", ""),
+            kafka_is_chosen=bool(named_kafka) and not named_kafka.startswith(_BUILT_KAFKA),
+            schema_registry=images.get("schemaRegistry", ""),
+            ui=images.get(_UI_ROLES[product], ""),
+            load_balancer=images.get("loadBalancer", ""),
+            monitoring={role: images[role] for role in keys.MONITORING_ROLES if role in images},
+        ),
         host=all_hosts[0],
         other_hosts=all_hosts[1:],
         spread=transition if len(all_hosts) > 1 else PLAIN,
@@ -243,18 +258,6 @@ def _read(sources: Sources) -> Settings:
     if report := sources.report():
         raise SettingsError(report)
     return settings
-
-
-def read_load_balancer(section: Section) -> LoadBalancer | None:
-    """Read ``loadBalancer``; None in an environment that has none."""
-    if not section:
-        return None
-    return LoadBalancer(mode=section["mode"], drain_seconds=section["drain"], memory_mib=section["memory"])
-
-
-def read_overrides(section: Section) -> dict[str, str]:
-    """Read ``overrides``: the reason for each allowed change."""
-    return {change: f"{why['reason']} (approved by {why['approvedBy']})" for change, why in section.items()}
 
 
 def read_ui(
@@ -310,18 +313,6 @@ def check_containers(settings: Settings, existing: ExistingCluster, config: Fiel
         config.fault(MONITORING, problem)
     if product == KAFKA_UI and access and access.trust:
         config.fault(UI_PRODUCT, f"is {product}, which cannot use schemaRegistry.authority. Choose {CONSOLE}")
-
-
-def _images(images: Mapping[str, str], source: str, product: str, *, named_kafka: str) -> Images:
-    return Images(
-        source=source,
-        kafka=images.get("kafka", ""),
-        kafka_is_chosen=bool(named_kafka) and not named_kafka.startswith(_BUILT_KAFKA),
-        schema_registry=images.get("schemaRegistry", ""),
-        ui=images.get(_UI_ROLES[product], ""),
-        load_balancer=images.get("loadBalancer", ""),
-        monitoring={role: images[role] for role in keys.MONITORING_ROLES if role in images},
-    )
 
 
 def _from_site(values: Section, host: Host, source: str, images: Mapping[str, str]) -> dict[str, str]:

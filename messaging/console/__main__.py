@@ -90,7 +90,10 @@ def from_environment(environment: Mapping[str, str]) -> tuple[tuple[Cluster, ...
     faults: list[str] = []
     values = {name: value.strip() for name, value in environment.items() if value.strip()}
     if file := values.get(_FILE_VARIABLE):
-        values = _in_file(Path(file), faults) | values
+        try:
+            values = dict(_variables("", read_yaml_file(Path(file)))) | values
+        except DocumentError as error:
+            faults.append(f"{_FILE_VARIABLE} is {Path(file)}, which cannot be read: {error}")
     indexes = sorted({int(match[1]) for name in values if (match := _CLUSTER_VARIABLE.match(name))})
     if not indexes:
         faults.append("no cluster: set KAFKA_CLUSTERS_0_BOOTSTRAPSERVERS, for example to kafka-dev:9092")
@@ -158,26 +161,14 @@ def _registry(address: str, prefix: str, environment: Mapping[str, str], faults:
     )
 
 
-def _in_file(file: Path, faults: list[str]) -> dict[str, str]:
-    """Reads Kafka UI's configuration file as the equivalent variables."""
-    try:
-        return dict(_variables("", read_yaml_file(file)))
-    except DocumentError as error:
-        faults.append(f"{_FILE_VARIABLE} is {file}, which cannot be read: {error}")
-        return {}
-
-
 def _variables(name: str, value: object) -> Iterator[tuple[str, str]]:
-    parts: Mapping[object, object] = {}
-    if isinstance(value, Mapping):
-        parts = value
-    elif isinstance(value, list):
-        parts = dict(enumerate(value))
+    """Yield a part of Kafka UI's configuration file as the equivalent variables."""
+    if isinstance(value, Mapping | list):
+        for key, part in value.items() if isinstance(value, Mapping) else enumerate(value):
+            below = str(key).upper().replace(".", "_")
+            yield from _variables(f"{name}_{below}" if name else below, part)
     elif value is not None:
         yield name, str(value)
-    for key, part in parts.items():
-        below = str(key).upper().replace(".", "_")
-        yield from _variables(f"{name}_{below}" if name else below, part)
 
 
 if __name__ == "__main__":

@@ -3,21 +3,22 @@
 The registry decides. Avro's rules provide the reason, as not every registry names field, rule and version.
 """
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, Any
+from collections.abc import Iterator, Mapping
+from typing import Any
 
 from messaging.avro import compatibility
 from messaging.avro import schema as avro
 from messaging.avro.compatibility import Version
-from messaging.registry.client import UNPROCESSABLE, RegistryError, SchemaReference, how_to_go_back
+from messaging.avro.schema import AvroSchema
+from messaging.registry.client import (
+    UNPROCESSABLE,
+    RegisteredSchema,
+    RegistryClient,
+    RegistryError,
+    SchemaReference,
+    how_to_go_back,
+)
 from messaging.registry.subject import Pin, Subject
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
-
-    from messaging.avro.schema import AvroSchema
-    from messaging.registry.client import RegisteredSchema, RegistryClient
 
 
 def wanted_of(values: Mapping[str, Any]) -> Subject:

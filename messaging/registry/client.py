@@ -248,12 +248,8 @@ class RegistryClient:
                 version=int(answer["version"]),
                 text=str(answer["schema"]),
                 references=tuple(
-                    SchemaReference(
-                        name=reference["name"],
-                        subject=reference["subject"],
-                        version=int(reference["version"]),
-                    )
-                    for reference in answer.get("references") or ()
+                    SchemaReference(name=ref["name"], subject=ref["subject"], version=int(ref["version"]))
+                    for ref in answer.get("references") or ()
                 ),
                 kind=str(answer.get("schemaType") or AVRO),
             )

@@ -5,24 +5,19 @@ values, dates and times are Avro's numbers, decimals are strings such as "12.34"
 one character for each byte.
 """
 
-from __future__ import annotations
-
 import struct
 from functools import cached_property
-from typing import TYPE_CHECKING, Any
+from typing import Any, Self
 
 from messaging.avro import schema as avro
 from messaging.avro.decoder import Decoder, ResolutionError
 from messaging.avro.encoder import Encoder, Record
 from messaging.avro.from_json import JsonEncoder
-from messaging.avro.scalars import MisfitError
+from messaging.avro.scalars import Encode, MisfitError
 from messaging.avro.schema import SchemaError
 from messaging.errors import MessagingError
 from messaging.registry.check import registered
-
-if TYPE_CHECKING:
-    from messaging.avro.scalars import Encode
-    from messaging.registry.client import RegisteredSchema, RegistryClient
+from messaging.registry.client import RegisteredSchema, RegistryClient
 
 HEADER = 5
 """Bytes before the data."""
@@ -61,7 +56,7 @@ class Schema:
         type_ = self.named.get(self._schema.name, {})
         return [field["name"] for field in type_["fields"]] if type_.get("type") == "record" else None
 
-    def read(self, data: bytes, reader: Schema | None = None, *, logical: bool = True) -> Any:
+    def read(self, data: bytes, reader: Self | None = None, *, logical: bool = True) -> Any:
         """Decodes bytes in the wire format; with a `reader`, the value is converted to its schema.
 
         Raises a WireError if the data does not match this schema, a ResolutionError if the reader cannot
@@ -82,7 +77,7 @@ class Schema:
             raise WireError(f"{left} bytes follow the data of schema {self.id}")
         return value
 
-    def _decoder(self, reader: Schema | None, *, logical: bool) -> Decoder:
+    def _decoder(self, reader: Self | None, *, logical: bool) -> Decoder:
         target = (reader or self)._schema  # noqa: SLF001 - of the same class
         self._decoders[reader, logical] = Decoder(self._schema, target, logical=logical)
         return self._decoders[reader, logical]

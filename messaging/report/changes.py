@@ -85,10 +85,8 @@ def changes(steps: Iterable[Step], messages: Sequence[Message] = ()) -> list[Cha
 
 def classify(step: Step) -> Kind:
     """The class of one step."""
-    is_auxiliary = step.type.startswith(_AUXILIARY) and step.type not in {
-        tokens.SUBJECT,
-        tokens.CLUSTER_SETTINGS,
-    }
+    has_effect = step.type in {tokens.SUBJECT, tokens.CLUSTER_SETTINGS}
+    is_auxiliary = step.type.startswith(_AUXILIARY) and not has_effect
     if step.operation in {UPDATE, REPLACE} and _moves(step):
         return Kind.ELSEWHERE
     if step.operation in {CREATE, DELETE}:
@@ -101,11 +99,8 @@ def classify(step: Step) -> Kind:
         return Kind.ROLLING if is_node else Kind.REPLACE
     if _keeps_less(step):
         return Kind.SHORTEN
-    return (
-        Kind.CHECK
-        if is_auxiliary and step.type not in {tokens.LOAD_BALANCER_CONFIG, tokens.KAFKA_PROVIDER}
-        else Kind.DYNAMIC
-    )
+    is_live = step.type in {tokens.LOAD_BALANCER_CONFIG, tokens.KAFKA_PROVIDER}
+    return Kind.CHECK if is_auxiliary and not is_live else Kind.DYNAMIC
 
 
 def _keeps_less(step: Step) -> bool:
@@ -215,9 +210,7 @@ class Case:
     @property
     def verdict(self) -> str:
         """The most severe finding."""
-        broken = len([violation for violation in self.preview.violations if violation.mandatory]) + len(
-            self.by_base
-        )
+        broken = sum(violation.mandatory for violation in self.preview.violations) + len(self.by_base)
         kinds = [change.kind for change in self.changes]
         grave = [
             f"{counted(kinds.count(kind), noun)} {verb}"

@@ -9,9 +9,8 @@ import hashlib
 import json
 import re
 import sys
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
 
 from messaging import stack_files
 from messaging.documents import read_yaml_strings
@@ -37,16 +36,15 @@ def policies(before: Path, after: Path) -> list[str]:
 def environment(file: Path) -> str:
     """The environment in a stack's file; empty if there is none."""
     project = {"name": "messaging", **read_yaml_strings(file.with_name(stack_files.PROJECT_FILE))}
-    return (
-        str(stack_files.configuration(project, read_yaml_strings(file)).get("environment", ""))
-        if file.exists()
-        else ""
-    )
+    config = stack_files.configuration(project, read_yaml_strings(file)) if file.exists() else {}
+    return str(config.get("environment", ""))
 
 
 def secrets(file: Path) -> dict[str, str]:
     """The encrypted values of a stack's file, by their paths for ``pulumi config set --path``."""
-    return {path: text for key, value in _config(file).items() for path, text in _encrypted(key, value)}
+    config = read_yaml_strings(file).get("config")
+    entries = config.items() if isinstance(config, dict) else ()
+    return {path: text for key, value in entries for path, text in _encrypted(key, value)}
 
 
 def _encrypted(path: str, value: object) -> Iterator[tuple[str, str]]:
@@ -67,11 +65,6 @@ def changed_secrets(before: Path, after: Path) -> list[str]:
     """Names of secrets that changed or were encrypted again."""
     old, new = secrets(before), secrets(after)
     return sorted(key for key in {*old, *new} if old.get(key) != new.get(key))
-
-
-def _config(file: Path) -> Mapping[str, Any]:
-    config = read_yaml_strings(file).get("config")
-    return config if isinstance(config, dict) else {}
 
 
 def _pack(project: Path) -> dict[str, str]:

@@ -4,7 +4,7 @@ The result is an :class:`Access`: the addresses of a cluster and its registry, w
 """
 
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from urllib.parse import unquote, urlsplit
@@ -223,8 +223,6 @@ def _certificates(settings: Mapping[str, str], faults: list[str]) -> tuple[str, 
     except (OSError, ValueError) as error:
         faults.append(f"the certificates or the key cannot be used: {error}")
     return trust, pair
-
-
 
 
 def _text(name: str, settings: Mapping[str, str], faults: list[str]) -> str:

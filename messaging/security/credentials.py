@@ -39,8 +39,6 @@ class NoCredentialsError(MessagingError):
     """The credentials cannot be read; the message says from where."""
 
 
-
-
 @dataclass(frozen=True, kw_only=True, slots=True)
 class PasswordAccount:
     """A user with a password; hosted services call them API key and secret."""

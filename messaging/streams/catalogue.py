@@ -34,11 +34,7 @@ from messaging.text import read_text
 
 FILE = "streams.yaml"
 _ONLY_AVRO = ". Streams are Avro: declare a topic with JSON Schema, Protobuf or no schema under `topics`"
-_QUEUES = {
-    ALL_QUEUES: tuple(DeadLetterClass),
-    GENERAL_QUEUE: (DeadLetterClass.GENERAL,),
-    NO_QUEUE: (),
-}
+_QUEUES = {ALL_QUEUES: tuple(DeadLetterClass), GENERAL_QUEUE: (DeadLetterClass.GENERAL,), NO_QUEUE: ()}
 
 
 class CatalogueError(MessagingError):
@@ -129,21 +125,13 @@ class _Reader:
         subjects = (self._subject(at, part, entry) for part in ("key", "value"))
         return Stream(
             low_volume=entry["volume"] == "low",
-            sizes={environment: self._size(at, environment, entry) for environment in ENVIRONMENTS},
             subjects=tuple(subject for subject in subjects if subject),
             queues=_QUEUES[entry["deadLetters"]["queues"]],
             **self._shared(at, entry),
         )
 
     def topic(self, name: str, entry: Mapping[str, Any]) -> Stream:
-        at = ("topics", name)
-        return Stream(
-            low_volume=False,
-            sizes={environment: self._size(at, environment, entry) for environment in ENVIRONMENTS},
-            subjects=(),
-            queues=(),
-            **self._shared(at, entry),
-        )
+        return Stream(low_volume=False, subjects=(), queues=(), **self._shared(("topics", name), entry))
 
     def _shared(self, at: tuple[str, str], entry: Mapping[str, Any]) -> dict[str, Any]:
         """The fields that streams and plain topics have in common, as arguments of the model."""
@@ -159,6 +147,7 @@ class _Reader:
             "owner": entry["owner"],
             "purpose": entry["purpose"],
             "cleanup": entry["cleanup"],
+            "sizes": {environment: self._size(at, environment, entry) for environment in ENVIRONMENTS},
             "settings": {name: _as_kafka(value) for name, value in entry["settings"].items() if value != ""},
             "inherited": frozenset(entry["inherit"]),
             "quotas": tuple(quotas),

@@ -13,10 +13,10 @@ from messaging.config.rules import (
     RETENTION,
     TRUTH,
     Key,
-    Rule,
     choice,
     each,
     object_schema,
+    scalar,
     section,
     size,
     text,
@@ -31,8 +31,6 @@ STRING_KEY = "string"
 """The key is UTF-8 text without a schema."""
 SCHEMA_FILE = re.compile(r"[^/\\]+\.avsc")
 ALL_QUEUES, GENERAL_QUEUE, NO_QUEUE = "all", "general", "none"
-
-_FROM_0_TO_1 = "a number from 0 to 1"
 
 
 def _ratio(value: Any) -> str | None:
@@ -51,11 +49,7 @@ def _ratio(value: Any) -> str | None:
 
 _LEAST_DECIMAL = 0.001
 """Java writes smaller numbers with an exponent, such as ``1.0E-4``."""
-_RATIO = Rule(
-    _FROM_0_TO_1,
-    lambda fields, key, default: fields.value(key, default, _ratio, _FROM_0_TO_1, ""),
-    {"type": "number", "minimum": 0, "maximum": 1},
-)
+_RATIO = scalar("a number from 0 to 1", _ratio, {"type": "number", "minimum": 0, "maximum": 1}, "")
 _LARGEST_SIZE = 2**31 - 1
 """The largest 32-bit number, for sizes."""
 _SETTINGS = {

@@ -26,12 +26,7 @@ class HistoryError(MessagingError):
 
 def subjects(folder: Path) -> tuple[str, ...]:
     """The subjects with recorded versions, sorted."""
-    directory = folder / FOLDER
-    return (
-        tuple(sorted(path.name for path in directory.iterdir() if path.is_dir()))
-        if directory.is_dir()
-        else ()
-    )
+    return tuple(sorted(path.name for path in (folder / FOLDER).glob("*") if path.is_dir()))
 
 
 def versions(folder: Path, subject: str) -> tuple[Version, ...]:

@@ -22,10 +22,13 @@ _GENERATED = "<!-- Generated from schemas/ by `messaging docs`. Change it there.
 
 def generate(catalogue: Catalogue) -> dict[str, str]:
     """All generated files: texts by their paths from the project's folder."""
+    about = "All keys of `schemas/streams.yaml`. [Streams](../streams.md) has examples"
+    keys = _table("key | value | default | meaning", _rows(CATALOGUE, "", {}))
+    keys_page = f"{_GENERATED}# Keys of the stream catalogue\n\n{about}. `N` stands for a name.\n\n{keys}"
     return {
         "schemas/streams.schema.json": json.dumps(json_schema(), indent=2) + "\n",
         f"{FOLDER}/README.md": _streams_page(catalogue),
-        f"{FOLDER}/catalogue_keys.md": _keys_page(),
+        f"{FOLDER}/catalogue_keys.md": keys_page,
         f"{FOLDER}/asyncapi.json": json.dumps(asyncapi(catalogue), indent=2, ensure_ascii=False) + "\n",
     }
 
@@ -94,19 +97,8 @@ def _schema(subject: Subject) -> str:
     return f"`{subject.name}`, {file}:\n\n{_table('field | type | meaning', rows)}"
 
 
-def _keys_page() -> str:
-    table = _table("key | value | default | meaning", _rows(CATALOGUE))
-    about = (
-        "All keys of `schemas/streams.yaml`. [Streams](../streams.md) has examples. `N` stands for a name."
-    )
-    return f"{_GENERATED}# Keys of the stream catalogue\n\n{about}\n\n{table}"
-
-
-def _rows(
-    keys: tuple[Key, ...], path: str = "", first_paths: dict[int, str] | None = None
-) -> Iterator[tuple[str, str, str, str]]:
+def _rows(keys: tuple[Key, ...], path: str, first_paths: dict[int, str]) -> Iterator[tuple[str, ...]]:
     """A row for each key; keys that several mappings share are explained once."""
-    first_paths = {} if first_paths is None else first_paths
     for key in keys:
         default = key.follows or (f"`{key.default}`" if key.default else "")
         default = "required" if key.default is None else default

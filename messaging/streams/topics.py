@@ -1,6 +1,6 @@
 """The topics that the streams of a catalogue become on a cluster. Pure."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from dataclasses import dataclass
 
 from messaging.errors import MessagingError
@@ -36,11 +36,6 @@ def plan(entries: Iterable[Stream], environment: str, promises: Promises) -> dic
         )
         for entry in entries
     }
-    _refuse_impossible(planned, promises)
-    return planned
-
-
-def _refuse_impossible(planned: Mapping[str, tuple[Topic, ...]], promises: Promises) -> None:
     names = [topic.name for topics in planned.values() for topic in topics]
     if not promises.has_other_topics and (pairs := [*collisions(names)]):
         raise MessagingError("\n".join(collision_message(*pair) for pair in pairs))
@@ -64,3 +59,4 @@ def _refuse_impossible(planned: Mapping[str, tuple[Topic, ...]], promises: Promi
             f"topics with too few replicas: {', '.join(weak)}. One broker's failure would stop writers. "
             "Give them at least one more in schemas/streams.yaml than a write needs"
         )
+    return planned
