@@ -24,8 +24,8 @@ FOLDERS["guardrails"] = Path("policies/guardrails")
 """Where a checkout has the packages, which states name: installed, all of them are inside `messaging`."""
 COMMANDS = next(
     ast.literal_eval(node.value)
-    for node in ast.parse((PACKAGE / "cli/main.py").read_text(encoding="utf-8")).body
-    if isinstance(node, ast.Assign) and ast.unparse(node.targets[0]) == "_MODULES"
+    for node in ast.walk(ast.parse((PACKAGE / "cli/main.py").read_text(encoding="utf-8")))
+    if isinstance(node, ast.AnnAssign) and ast.unparse(node.target) == "modules"
 )
 """Parsed, not imported: a build has no typer."""
 ENTRIES = (
