@@ -8,19 +8,13 @@ from __future__ import annotations
 
 import copy
 import difflib
-from collections.abc import Collection, Mapping
-from typing import TYPE_CHECKING, Any
+from collections.abc import Callable, Collection, Container, Mapping
+from typing import Any
 
 from messaging.avro import logical, scalars
 from messaging.avro.defaults import Defaults
 from messaging.avro.fit import Fit, fit_of, python_type
-from messaging.avro.scalars import MisfitError, definition, misfit, name_of, varint, write_integer
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Container
-
-    from messaging.avro.scalars import Encode
-
+from messaging.avro.scalars import Encode, MisfitError, definition, misfit, name_of, varint, write_integer
 
 _NAMING = (dict, tuple)
 _NO_LISTS = (str, bytes, bytearray, memoryview, Mapping)

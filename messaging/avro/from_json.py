@@ -1,20 +1,14 @@
 """Encodes JSON as Avro data: JSON written by people, saved records, and JSON by Avro's specification."""
 
-from __future__ import annotations
-
 import re
+from collections.abc import Callable, Mapping
 from datetime import UTC, datetime, time
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from messaging.avro import scalars
 from messaging.avro.encoder import Encoder
 from messaging.avro.logical import logical_type
-from messaging.avro.scalars import MisfitError, misfit, name_of, varint
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
-
-    from messaging.avro.scalars import Encode
+from messaging.avro.scalars import Encode, MisfitError, misfit, name_of, varint
 
 _NUMBER = re.compile(r"[+-]?\d+(\.\d+)?([eE][+-]?\d+)?", re.ASCII)
 _AMOUNT = re.compile(r"\d[.,]\d\d", re.ASCII)

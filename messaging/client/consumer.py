@@ -4,8 +4,6 @@ One loop polls Kafka all the time, and each partition has a thread for its messa
 only after the message is processed, or its dead letter is acknowledged.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import inspect
@@ -13,10 +11,11 @@ import logging
 import signal
 import threading
 import time
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import wait
 from functools import partial
 from itertools import groupby
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import confluent_kafka
 from confluent_kafka import KafkaError, KafkaException, TopicPartition
@@ -26,17 +25,12 @@ from messaging.client.breaker import Breaker
 from messaging.client.codec import DENIED, Codec
 from messaging.client.errors import SettingsError, Unavailable
 from messaging.client.login import Login
-from messaging.client.partition import PARTITION_END, Abandoned, Partition, Work
+from messaging.client.message import Message
+from messaging.client.partition import PARTITION_END, Abandoned, Event, Partition, Work
 from messaging.client.producer import Producer
 from messaging.client.threads import in_thread
 from messaging.registry.client import RegistryError
 from messaging.streams.dead_letters import queue_names
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
-
-    from messaging.client.message import Message
-    from messaging.client.partition import Event
 
 log = logging.getLogger("messaging.client")
 

@@ -5,13 +5,11 @@ from __future__ import annotations
 import asyncio
 import threading
 from collections import Counter
+from collections.abc import Generator, Mapping
 from concurrent.futures import Future
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from messaging.client.errors import SettingsError, Undelivered
-
-if TYPE_CHECKING:
-    from collections.abc import Generator, Mapping
 
 
 class Delivery(Future[int]):

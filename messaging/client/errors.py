@@ -3,15 +3,10 @@
 After any other error of a handler, the message is tried again.
 """
 
-from __future__ import annotations
-
 import sys
-from typing import TYPE_CHECKING
+from types import TracebackType
 
 from messaging.errors import MessagingError
-
-if TYPE_CHECKING:
-    from types import TracebackType
 
 
 class InvalidMessage(MessagingError):

@@ -1,16 +1,12 @@
 """Dead letters as docs/streams.md defines them: their queue and headers. Pure."""
 
-from __future__ import annotations
-
+from collections.abc import Container, Sequence
 from functools import cache
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from messaging.client.errors import InvalidMessage, Unreadable
 from messaging.streams import dead_letters
 from messaging.streams.dead_letters import DeadLetterClass, queue_name
-
-if TYPE_CHECKING:
-    from collections.abc import Container, Sequence
 
 Headers = list[tuple[str, bytes | None]]
 LONGEST_REASON = 1000

@@ -1,15 +1,11 @@
 """Detects that the brokers reject a client's login, which librdkafka would try for ever."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, Any
+from collections.abc import Mapping
+from typing import Any
 
 from confluent_kafka import KafkaError
 
 from messaging.client.refusals import RefusedClient, login_refused
-
-if TYPE_CHECKING:
-    from collections.abc import Mapping
 
 
 class Login:

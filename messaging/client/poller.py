@@ -7,30 +7,25 @@ Kafka refuses a whole batch if it is too large or has one invalid message. librd
 later message overtakes it. New messages wait until the refused ones, then those behind them, are sent again.
 """
 
-from __future__ import annotations
-
 import logging
 import re
 import threading
 import time
 from collections import Counter, deque
+from collections.abc import Mapping
 from concurrent.futures import Future
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import confluent_kafka
 from confluent_kafka import KafkaError, KafkaException
 
 from messaging.client import refusals, resending, settings
+from messaging.client.delivery import Delivery
+from messaging.client.letters import Headers
 from messaging.client.login import Login
 from messaging.client.refusals import RefusedClient
 from messaging.client.resending import PURGED, Report
-
-if TYPE_CHECKING:
-    from collections.abc import Mapping
-
-    from messaging.client.delivery import Delivery
-    from messaging.client.letters import Headers
 
 log = logging.getLogger("messaging.client")
 

@@ -3,18 +3,14 @@
 Each is also a KafkaException; its first argument is the original error.
 """
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, Any
+from collections.abc import Iterable, Mapping
+from typing import Any
 
 from confluent_kafka import KafkaError, KafkaException
 
 from messaging.client.errors import InvalidMessage, SettingsError, Unavailable
 from messaging.errors import MessagingError
 from messaging.streams import dead_letters
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
 
 CATALOGUE = "schemas/streams.yaml"
 OF_BATCH = (

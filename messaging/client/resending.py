@@ -3,19 +3,14 @@
 All lists are in the order in which the application sent the messages.
 """
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, Any, NamedTuple
+from collections.abc import Sequence
+from typing import Any, NamedTuple
 
 from confluent_kafka import KafkaError
 
 from messaging.client import refusals
-
-if TYPE_CHECKING:
-    from collections.abc import Sequence
-
-    from messaging.client.delivery import Delivery
-    from messaging.client.letters import Headers
+from messaging.client.delivery import Delivery
+from messaging.client.letters import Headers
 
 PURGED = (KafkaError._PURGE_QUEUE, KafkaError._PURGE_INFLIGHT)  # noqa: SLF001 - librdkafka's own codes begin like this
 SMALLEST_BATCH = 1000

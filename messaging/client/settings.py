@@ -1,10 +1,9 @@
 """Default connections, settings against data loss, and a check that reports all faults at once."""
 
-from __future__ import annotations
-
 import logging
 import os
-from typing import TYPE_CHECKING, Any
+from collections.abc import Callable, Mapping
+from typing import Any
 from urllib.parse import urlsplit
 
 import confluent_kafka
@@ -12,9 +11,6 @@ import confluent_kafka
 from messaging.client.errors import SettingsError
 from messaging.registry.client import RegistryClient, UnreachableError
 from messaging.security.credentials import Credentials, Files
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
 
 KAFKA: Mapping[str, Any] = {"bootstrap.servers": "localhost:9092"}
 """The development platform's address."""
