@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 import pulumi
-import pulumi_docker as docker  # noqa: TC002 - Pulumi looks at the types of a resource's attributes
+import pulumi_docker as docker
 import pulumi_kafka as kafka
 
 from components.container import container

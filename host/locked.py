@@ -4,8 +4,6 @@ uv takes seconds instead of pip's minute, and gets the site's settings for pip. 
 pip installs the same packages.
 """
 
-from __future__ import annotations
-
 import ast
 import os
 import platform

@@ -4,23 +4,18 @@ Each pair of types becomes a function once. Fastavro would round decimals, take 
 that a value can be promoted to, ignore the reader's logical types, and fail at the year 10000.
 """
 
-from __future__ import annotations
-
 import struct
 import threading
 from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import Any, TypeAlias
 
 from messaging.avro import logical as avro_logical
 from messaging.avro import matching
 from messaging.avro.defaults import Defaults
 from messaging.avro.encoder import Record
+from messaging.avro.matching import Type
 from messaging.avro.scalars import definition, name_of, takes
-from messaging.avro.schema import NAMED
-
-if TYPE_CHECKING:
-    from messaging.avro.matching import Type
-    from messaging.avro.schema import AvroSchema
+from messaging.avro.schema import NAMED, AvroSchema
 
 Decode: TypeAlias = Callable[[bytes, int], tuple[Any, int]]
 """Returns the value at a position, and where it ends. That may be past the end of the data."""

@@ -4,8 +4,6 @@ A default is JSON of the underlying type, whatever the logical type; that of a u
 branch that it fits.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any

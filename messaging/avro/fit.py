@@ -1,7 +1,5 @@
 """How well a Python value fits an Avro type, by which the branch of a union is chosen. Pure."""
 
-from __future__ import annotations
-
 import math
 import re
 import struct

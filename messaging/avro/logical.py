@@ -4,8 +4,6 @@ As the specification says, a logical type that is unknown or invalid is ignored.
 type cannot hold, such as the year 10000, stays the number or text that it is in Avro.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Mapping
 from datetime import UTC, date, datetime, time, timedelta

@@ -3,8 +3,6 @@
 Each problem is the end of a sentence that begins with the field or the schema.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping

@@ -1,7 +1,5 @@
 """Encodes single Avro values: numbers, strings, bytes and symbols, each within the range of its type."""
 
-from __future__ import annotations
-
 import json
 import math
 import operator

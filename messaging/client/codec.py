@@ -4,23 +4,16 @@ Fetching a schema and applying it are separate steps: errors of the first come f
 second from the message.
 """
 
-from __future__ import annotations
-
 import time
-from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any
+from collections.abc import Callable, Mapping
+from typing import Any
 
 from messaging.avro.decoder import ResolutionError
 from messaging.client.errors import InvalidMessage, SettingsError, Unreadable
 from messaging.client.letters import stream_of
 from messaging.client.refusals import schema_missing
 from messaging.registry import wire
-from messaging.registry.client import RegistryError, UnreachableError
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from messaging.registry.client import RegistryClient
+from messaging.registry.client import RegistryClient, RegistryError, UnreachableError
 
 REPLICATION_SECONDS = 2.0
 """How long to wait for a missing schema, in seconds: registries with several nodes replicate late."""

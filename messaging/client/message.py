@@ -1,12 +1,9 @@
 """The message that a handler gets."""
 
-from __future__ import annotations
+from typing import Any
 
-from typing import TYPE_CHECKING, Any
-
-if TYPE_CHECKING:
-    from messaging.client.codec import Codec
-    from messaging.client.letters import Headers
+from messaging.client.codec import Codec
+from messaging.client.letters import Headers
 
 
 class Message:

@@ -1,28 +1,23 @@
 """Processes the messages of one partition in order, in a thread of its own."""
 
-from __future__ import annotations
-
 import contextlib
 import logging
 import queue
 import random
 import threading
+from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from confluent_kafka import KafkaError
 
 from messaging.client import letters, refusals
+from messaging.client.breaker import Breaker
+from messaging.client.codec import Codec
 from messaging.client.errors import InvalidMessage, Unprocessable, Unreadable
 from messaging.client.message import Message
+from messaging.client.producer import Producer
 from messaging.registry.client import RegistryError
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from messaging.client.breaker import Breaker
-    from messaging.client.codec import Codec
-    from messaging.client.producer import Producer
 
 log = logging.getLogger("messaging.client")
 

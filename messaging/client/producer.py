@@ -1,7 +1,5 @@
 """A producer that reports when a message is safe, and rejects messages that no consumer could read."""
 
-from __future__ import annotations
-
 import asyncio
 import atexit
 import logging
@@ -10,24 +8,21 @@ import queue
 import threading
 import time
 from collections import Counter
+from collections.abc import Callable, Mapping, Sequence
 from copy import deepcopy
 from functools import partial
-from typing import TYPE_CHECKING, Any, Self, TypeAlias
+from types import TracebackType
+from typing import Any, Self, TypeAlias
 
 from messaging.client import settings
 from messaging.client.codec import Codec
 from messaging.client.delivery import Delivery, Unseen, undelivered
 from messaging.client.errors import SettingsError
+from messaging.client.letters import Headers
 from messaging.client.poller import Poller
 from messaging.client.threads import in_event_loop, in_thread
 from messaging.errors import MessagingError
 from messaging.registry.client import UnreachableError
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
-    from types import TracebackType
-
-    from messaging.client.letters import Headers
 
 log = logging.getLogger("messaging.client")
 

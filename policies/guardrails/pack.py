@@ -6,7 +6,7 @@ from pulumi_policy import EnforcementLevel, Policy, StackValidationArgs, StackVa
 
 from guardrails import containers, data, durability  # noqa: F401 - each brings its policies
 from guardrails.exceptions import Exceptions
-from guardrails.reading import Resource  # noqa: TC001 - loaded anyway
+from guardrails.reading import Resource
 from guardrails.rule import RULES
 
 EXCEPTION_RULE = "exceptions-in-force"
