@@ -30,7 +30,14 @@ COMMANDS = next(
 """Parsed, not imported: a build has no typer."""
 ENTRIES = (
     *(f"messaging.cli.{name}" for name in (*COMMANDS.values(), "old_names", "release", "start")),
-    *("components.program", "components.standalone", "guardrails.pack", "host.locked", "images"),
+    *(
+        "components.kafka_platform",
+        "components.program",
+        "components.standalone",
+        "guardrails.pack",
+        "host.locked",
+        "images",
+    ),
     *("messaging.client", "messaging.config.reference", "messaging.console"),
     *("messaging.report.presumed", "messaging.report.redact"),
     *("plugins.cli", "plugins.cli.command", "plugins.cli.stack", "plugins.docker", "plugins.kafka"),

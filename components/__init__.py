@@ -1,5 +1,6 @@
-"""The Pulumi components of the platform. ``program`` puts them together; ``standalone`` is for your program.
+"""The Pulumi components of the platform. ``KafkaPlatform`` puts them together.
 
+kafka_platform    the whole platform as one component
 kafka_cluster     the brokers and their KRaft quorum
 existing_cluster  a Kafka cluster that somebody else runs
 load_balancer     HAProxy
@@ -12,5 +13,21 @@ certificates      certificate authorities, certificates and passwords
 docker_hosts      the Docker engines, with their networks and preflight checks
 container         the containers and volumes of all of them
 
-This file imports nothing, because the process that runs the dynamic providers needs none of these modules.
+The public classes load on first use, because the process that runs the dynamic providers needs none of them.
 """
+
+from importlib import import_module
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from components.kafka_platform import KafkaPlatform as KafkaPlatform
+
+_MODULES = {
+    "KafkaPlatform": "kafka_platform",
+}
+
+
+def __getattr__(name: str) -> object:
+    if name not in _MODULES:
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    return getattr(import_module(f"{__name__}.{_MODULES[name]}"), name)

@@ -38,15 +38,18 @@ class Users(pulumi.ComponentResource):
         *,
         own: Sequence[Rule],
         rules: Iterable[Rule],
+        prefix: str = "",
+        parent: pulumi.Resource | None = None,
     ) -> None:
         """Declares the users. ``own`` are the rules of the platform's services, ``rules`` all others."""
-        super().__init__(tokens.USERS, name, None, pulumi.ResourceOptions(providers=[cluster.provider]))
+        opts = pulumi.ResourceOptions(parent=parent, providers=[cluster.provider])
+        super().__init__(tokens.USERS, name, None, opts)
         options = pulumi.ResourceOptions(parent=self, deleted_with=cluster.identity)
-        acls = {rule: _acl(rule, f"User:{rule.user}", options) for rule in (*own, *rules)}
+        acls = {rule: _acl(rule, f"User:{rule.user}", options, prefix) for rule in (*own, *rules)}
         self.service_acls = [acls[rule] for rule in own]
         for user, login in certificates.logins.items() if certificates.profile == SCRAM else ():
             kafka.UserScramCredential(
-                f"{user}-credential",
+                f"{prefix}{user}-credential",
                 username=user,
                 password=login["password"],
                 scram_mechanism="SCRAM-SHA-512",
@@ -59,28 +62,35 @@ class Users(pulumi.ComponentResource):
 class Rights(pulumi.ComponentResource):
     """The catalogue's access rules as ACLs in an existing cluster. `pulumi destroy` removes them."""
 
-    def __init__(self, name: str, cluster: ExistingCluster, existing: Cluster, rules: Sequence[Rule]) -> None:
+    def __init__(
+        self, name: str, cluster: ExistingCluster, existing: Cluster, rules: Sequence[Rule], prefix: str = ""
+    ) -> None:
         super().__init__(tokens.RIGHTS, name, None, pulumi.ResourceOptions(parent=cluster))
         inside = pulumi.ResourceOptions(parent=self, provider=cluster.provider)
         # A topic's first ACL can lock out every client that has none, including this program.
         own = [
-            _acl(replace(rule, user=_PLATFORM, operation="All"), existing.principal(existing.user), inside)
+            _acl(
+                replace(rule, user=_PLATFORM, operation="All"),
+                existing.principal(existing.user),
+                inside,
+                prefix,
+            )
             for rule in {(rule.kind, rule.name, rule.pattern): rule for rule in rules}.values()
         ]
         others = pulumi.ResourceOptions.merge(inside, pulumi.ResourceOptions(depends_on=own))
         for rule in rules:
-            _acl(rule, existing.principal(rule.user), others)
+            _acl(rule, existing.principal(rule.user), others, prefix)
         self.register_outputs({})
 
 
-def _acl(rule: Rule, principal: str, options: pulumi.ResourceOptions) -> kafka.Acl:
+def _acl(rule: Rule, principal: str, options: pulumi.ResourceOptions, prefix: str = "") -> kafka.Acl:
     """Declares the ACL that grants a rule to a principal."""
     if rule.former_words:
         # Without the alias, Pulumi would create the ACL again and then delete it with the old resource.
-        alias = pulumi.ResourceOptions(aliases=[pulumi.Alias(name=rule.former_words)])
+        alias = pulumi.ResourceOptions(aliases=[pulumi.Alias(name=prefix + rule.former_words)])
         options = pulumi.ResourceOptions.merge(options, alias)
     return kafka.Acl(
-        rule.words,
+        prefix + rule.words,
         acl_principal=principal,
         acl_host="*",
         acl_operation=rule.operation,

@@ -47,10 +47,12 @@ class Certificates(pulumi.ComponentResource):
     files: list[pulumi.Resource]
     """Every container depends on these."""
 
-    def __init__(self, name: str, plan: Platform, users: Iterable[str], hosts: DockerHosts) -> None:
+    def __init__(
+        self, name: str, plan: Platform, users: Iterable[str], hosts: DockerHosts, prefix: str = ""
+    ) -> None:
         """Declares the certificates of all containers, and a login for each of ``users``."""
         super().__init__(tokens.CERTIFICATES, name, None, hosts.options)
-        self._providers = hosts.providers
+        self._providers, self._prefix = hosts.providers, prefix
         self._plan, self._child, self.files = plan, pulumi.ResourceOptions(parent=self), []
         self._security, self.profile = plan.settings.security, plan.settings.security.profile
         self._expiring: dict[str, pulumi.Output[str]] = {}
@@ -61,7 +63,7 @@ class Certificates(pulumi.ComponentResource):
         self.operator = self._certificate("operator", own_users.NODE, (), self.own, OWN_DAYS)
         self.logins = {user: self._login(user) for user in users}
         if self._security.has_users:
-            self.password = Password("operator-password", {}, self._child).value
+            self.password = Password(f"{prefix}operator-password", {}, self._child).value
         # Monitoring comes last, so its metrics include the expiry of all other certificates.
         for blueprint in plan.containers:
             if blueprint.user:
@@ -81,7 +83,7 @@ class Certificates(pulumi.ComponentResource):
 
     def _authority(self, name: str) -> Authority:
         common_name = f"{self._plan.topology.network} {name}"
-        return Authority(f"{name}-authority", {"commonName": common_name}, self._child)
+        return Authority(f"{self._prefix}{name}-authority", {"commonName": common_name}, self._child)
 
     def _certificate(
         self, name: str, common_name: str, names: Sequence[str], signer: Authority, days: int
@@ -93,7 +95,7 @@ class Certificates(pulumi.ComponentResource):
             "signerCertificate": signer.certificate,
             "signerKey": signer.key,
         }
-        issued = Certificate(f"{name}-certificate", inputs, self._child)
+        issued = Certificate(f"{self._prefix}{name}-certificate", inputs, self._child)
         if signer is self._signer:
             self._expiring[name] = issued.certificate
         return issued
@@ -106,7 +108,7 @@ class Certificates(pulumi.ComponentResource):
         password: pulumi.Input[str] = (
             configured.password
             if configured and configured.password
-            else Password(f"{user}-password", {}, self._child).value
+            else Password(f"{self._prefix}{user}-password", {}, self._child).value
         )
         return pulumi.Output.secret({"username": user, "password": password})
 
@@ -138,7 +140,7 @@ class Certificates(pulumi.ComponentResource):
         if blueprint.role == MONITORING:
             files[ENDS_FILE] = pulumi.Output.all(**self._expiring).apply(certificates.ends)
         secrets = volume(
-            f"{name}-secrets{suffix}",
+            f"{self._prefix}{name}-secrets{suffix}",
             blueprint.secrets_volume,
             plan.settings.owner,
             SECRETS,
@@ -154,7 +156,7 @@ class Certificates(pulumi.ComponentResource):
             "broker": {"id": node.id, "port": node.external_port + OPERATOR} if node else None,
         }
         options = pulumi.ResourceOptions(parent=self, depends_on=[secrets, *self.files[-1:]])
-        self.files.append(SecretFiles(f"{name}-files{suffix}", inputs, options))
+        self.files.append(SecretFiles(f"{self._prefix}{name}-files{suffix}", inputs, options))
 
     def _server_certificate(self, name: str) -> pulumi.Output[str]:
         """Returns the certificate that applications see: the configured one, or a new one."""

@@ -48,9 +48,16 @@ class DockerHost(pulumi.ComponentResource):
     """None for a platform on a single host."""
 
     def __init__(
-        self, name: str, plan: Platform, host: Host, depends_on: Sequence[pulumi.Resource] = ()
+        self,
+        name: str,
+        plan: Platform,
+        host: Host,
+        depends_on: Sequence[pulumi.Resource] = (),
+        parent: pulumi.Resource | None = None,
     ) -> None:
-        tolerant = pulumi.ResourceOptions(transformations=absent_engine.transformations(host.engine))
+        tolerant = pulumi.ResourceOptions(
+            parent=parent, transformations=absent_engine.transformations(host.engine)
+        )
         super().__init__(tokens.DOCKER_HOST, name, None, tolerant)
         settings = plan.settings
         waiting = pulumi.ResourceOptions(parent=self, depends_on=depends_on)
@@ -144,7 +151,7 @@ class DockerHosts:
     options: pulumi.ResourceOptions
     """Gives a component the first host's provider as its default."""
 
-    def __init__(self, name: str, plan: Platform) -> None:
+    def __init__(self, name: str, plan: Platform, parent: pulumi.Resource | None = None) -> None:
         """Declares the hosts. The first one's names have no suffix, as on a single host."""
         self._plan, settings = plan, plan.settings
         self._hosts: dict[str, DockerHost] = {}
@@ -157,17 +164,19 @@ class DockerHosts:
                     "images": images(plan, host),
                     PREVIEWING: pulumi.runtime.is_dry_run(),
                 },
-                pulumi.ResourceOptions(),
+                pulumi.ResourceOptions(parent=parent),
             )
             for host in settings.hosts
             if settings.images.source == LOCAL and is_elsewhere(host.engine)
         ]
         for host in settings.hosts:
-            self._hosts[host.name] = docker_host = DockerHost(f"{name}{host.suffix}", plan, host, before)
+            self._hosts[host.name] = docker_host = DockerHost(
+                f"{name}{host.suffix}", plan, host, before, parent
+            )
             before = [docker_host.preflight]
         self.ready = [resource for host in self._hosts.values() for resource in host.ready]
         self.providers = {name: host.provider for name, host in self._hosts.items()}
-        self.options = pulumi.ResourceOptions(providers=[self.providers[settings.host.name]])
+        self.options = pulumi.ResourceOptions(parent=parent, providers=[self.providers[settings.host.name]])
         owner = settings.owner
         hosts = [
             {"host": host.name, "dockerHost": host.engine, "network": self._hosts[host.name].network.id}

@@ -37,6 +37,8 @@ class Target:
     """Existing topics. The first update imports them and shows what it changes."""
     without: Collection[str] = ()
     """Topic settings that the cluster controls. Their changes are ignored."""
+    prefix: str = ""
+    """Starts the logical names of topics and subjects, so that two clusters can have the same stream."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -76,7 +78,7 @@ class EventStream(pulumi.ComponentResource):
             checks.append(TopicCheck(f"{name}-check", inputs, after_cluster))
         topics = [
             kafka.Topic(
-                f"{topic.name}-topic",
+                f"{target.prefix}{topic.name}-topic",
                 name=topic.name,
                 partitions=topic.partitions,
                 replication_factor=topic.replication_factor,
@@ -113,7 +115,7 @@ class EventStream(pulumi.ComponentResource):
         )
         for subject in args.stream.subjects:
             inputs = target.registry.to_inputs() | wanted_inputs(subject)
-            Subject(f"{subject.name}-subject", inputs, options)
+            Subject(f"{target.prefix}{subject.name}-subject", inputs, options)
         outputs = {"topics": [topic.name for topic in args.topics]}
         # Stack policies see outputs, not inputs.
         self.register_outputs(outputs | ({"queues": summary["queues"]} if "queues" in summary else {}))
@@ -125,8 +127,14 @@ class SharedTypes(pulumi.ComponentResource):
     registered: list[pulumi.Resource]
     """A schema that references a shared type depends on these."""
 
-    def __init__(self, name: str, types: Sequence[DeclaredSubject], target: Target) -> None:
-        super().__init__(tokens.SHARED_TYPES, name)
+    def __init__(
+        self,
+        name: str,
+        types: Sequence[DeclaredSubject],
+        target: Target,
+        parent: pulumi.Resource | None = None,
+    ) -> None:
+        super().__init__(tokens.SHARED_TYPES, name, None, pulumi.ResourceOptions(parent=parent))
         self.registered = []
         for subject in types:
             options = pulumi.ResourceOptions(
@@ -148,9 +156,15 @@ class StreamCatalogue(pulumi.ComponentResource):
     """Every resource that changes the cluster depends on this."""
 
     def __init__(
-        self, name: str, catalogue: model.Catalogue, registry: RegistryAccess, *, is_external: bool = False
+        self,
+        name: str,
+        catalogue: model.Catalogue,
+        registry: RegistryAccess,
+        *,
+        is_external: bool = False,
+        parent: pulumi.Resource | None = None,
     ) -> None:
-        super().__init__(tokens.STREAM_CATALOGUE, name)
+        super().__init__(tokens.STREAM_CATALOGUE, name, None, pulumi.ResourceOptions(parent=parent))
         streams = [entry.name for entry in catalogue.entries]
         inputs = registry.to_inputs() | {
             "streams": streams,
@@ -176,11 +190,18 @@ def queue_classes(stream: model.Stream) -> list[str]:
 
 
 def make_streams(
-    catalogue: model.Catalogue, topics: Mapping[str, Sequence[model.Topic]], target: Target
+    catalogue: model.Catalogue,
+    topics: Mapping[str, Sequence[model.Topic]],
+    target: Target,
+    parent: pulumi.Resource | None = None,
 ) -> None:
     """Declares the shared types, and then each stream and plain topic."""
-    types = SharedTypes("types", catalogue.types, target).registered if catalogue.types else []
-    options = pulumi.ResourceOptions(providers=[target.provider])
+    types = (
+        SharedTypes(f"{target.prefix}types", catalogue.types, target, parent).registered
+        if catalogue.types
+        else []
+    )
+    options = pulumi.ResourceOptions(parent=parent, providers=[target.provider])
     for stream in catalogue.entries:
         args = EventStreamArgs(stream=stream, topics=topics[stream.name], target=target, depends_on=types)
-        EventStream(stream.name, args, options)
+        EventStream(target.prefix + stream.name, args, options)

@@ -25,9 +25,16 @@ class ExistingCluster(pulumi.ComponentResource):
     provider: kafka.Provider
 
     def __init__(
-        self, name: str, cluster: Cluster, plan: Platform, catalogue: Catalogue, *, after: pulumi.Resource
+        self,
+        name: str,
+        cluster: Cluster,
+        plan: Platform,
+        catalogue: Catalogue,
+        *,
+        after: pulumi.Resource,
+        parent: pulumi.Resource | None = None,
     ) -> None:
-        super().__init__(tokens.EXISTING_CLUSTER, name)
+        super().__init__(tokens.EXISTING_CLUSTER, name, None, pulumi.ResourceOptions(parent=parent))
         entries, environment = catalogue.entries, plan.settings.environment
         inputs = {
             "brokers": cluster.brokers,

@@ -40,9 +40,13 @@ class Rule:
         return "" if self.has_twin or self.words == self.words.lower() else self.words.lower()
 
 
-def users(streams: Iterable[Stream], names: Mapping[str, str]) -> dict[str, str]:
-    """The service whose rights each user has: every service is a user, and ``names`` adds more."""
+def users(streams: Iterable[Stream], names: Mapping[str, str], more: Iterable[str] = ()) -> dict[str, str]:
+    """The service whose rights each user has: every service is a user, and ``names`` adds more.
+
+    ``more`` are services that no stream names.
+    """
     services = {name for stream in streams for name in (*stream.produce, *stream.consume, *stream.repair)}
+    services.update(more)
     if unknown := [f"{user} (as {service})" for user, service in names.items() if service not in services]:
         named = ", ".join(sorted(services)) or "schemas/streams.yaml names nobody, in `access`"
         raise MessagingError(

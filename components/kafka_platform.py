@@ -1,0 +1,232 @@
+"""KafkaPlatform: brokers, HAProxy, Schema Registry, web page and monitoring as one component."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Self
+
+import pulumi
+
+from components.access import Rights, Users
+from components.container import OtherService
+from components.docker_hosts import DockerHosts
+from components.event_stream import StreamCatalogue, Target, make_streams
+from components.existing_cluster import ExistingCluster
+from components.kafka_cluster import KafkaCluster, KafkaClusterArgs
+from components.kafka_ui import KafkaUI
+from components.load_balancer import LoadBalancer
+from components.monitoring import Monitoring
+from components.plan import existing_cluster, platform, topology
+from components.schema_registry import SchemaRegistry
+from messaging import tokens
+from messaging.config import arguments
+from messaging.config.settings import RegistryAccess, Settings
+from messaging.config.settings import of as settings_of
+from messaging.config.sources import SITE_FILE
+from messaging.naming import LOAD_BALANCER, MONITORING, SCHEMA_REGISTRY, UI
+from messaging.streams import overruled, rights
+from messaging.streams.catalogue import load as load_catalogue
+from messaging.streams.model import Catalogue
+
+if TYPE_CHECKING:
+    import pulumi_docker as docker
+
+    from components.certificates import Certificates
+    from messaging.config.existing_cluster import ExistingCluster as Cluster
+
+
+class KafkaPlatform(pulumi.ComponentResource):
+    """A Kafka cluster with its services. Declare streams with ``Stream``, applications with ``Client``."""
+
+    bootstrap_servers: pulumi.Output[str]
+    """The address for clients outside the Docker network, once the cluster is ready."""
+    schema_registry_url: pulumi.Output[str]
+    """Empty for an existing cluster without a registry."""
+    ui_url: pulumi.Output[str]
+    """Empty if no web page runs."""
+    cluster_id: pulumi.Output[str]
+    network: pulumi.Output[str]
+    """The name of the Docker network. Empty if the platform has no containers."""
+
+    def __init__(
+        self, name: str, args: Mapping[str, Any], opts: pulumi.ResourceOptions | None = None
+    ) -> None:
+        values = {"instance": name, **args}
+        services, folder = values.pop("services", ()), values.pop("catalogue", None)
+        here = Path.cwd()
+        root = next((up for up in (here, *here.parents) if (up / SITE_FILE).is_file()), here)
+        settings = settings_of(arguments.to_keys(values), root)
+        catalogue = load_catalogue(Path(folder)) if folder else Catalogue(streams=())
+        super().__init__(tokens.KAFKA_PLATFORM, name, None, opts)
+        self._declare(settings, catalogue, services, prefix=f"{name}-", parent=self)
+        self.register_outputs(
+            self.exports() | {"instance": settings.owner.instance, "environment": settings.environment}
+        )
+
+    @classmethod
+    def as_stack(cls, settings: Settings, catalogue: Catalogue) -> Self:
+        """Declares the platform as the whole stack: without a component around it, and without a prefix."""
+        self = cls.__new__(cls)
+        self._declare(settings, catalogue, (), prefix="", parent=None)
+        return self
+
+    def exports(self) -> dict[str, Any]:
+        """Returns the outputs that a stack with only this platform exports, by name."""
+        return dict(self._exports)
+
+    @property
+    def docker_provider(self) -> docker.Provider | None:
+        """The provider for containers beside the platform, on its first host. None without containers."""
+        return self.hosts.providers[self.settings.host.name] if self.hosts else None
+
+    def _declare(
+        self,
+        settings: Settings,
+        catalogue: Catalogue,
+        services: Sequence[str],
+        *,
+        prefix: str,
+        parent: pulumi.Resource | None,
+    ) -> None:
+        self.settings, self.catalogue, self.services = settings, catalogue, tuple(services)
+        self.prefix, self._parent_of_parts = prefix, parent
+        self.cluster: KafkaCluster | ExistingCluster
+        self.certificates: Certificates | None = None
+        self.hosts: DockerHosts | None = None
+        if settings.existing:
+            self._exports = self._existing_cluster(settings.existing)
+        else:
+            self._exports = self._own_cluster()
+        # No output comes from a container, or replacing that container would delete what uses the output.
+        ready = self.cluster.ready if isinstance(self.cluster, KafkaCluster) else self.cluster.identity
+
+        def when_ready(value: pulumi.Input[str]) -> pulumi.Output[str]:
+            return ready.urn.apply(lambda _: value)
+
+        self.bootstrap_servers = when_ready(self._exports["bootstrapServers"])
+        self.schema_registry_url = when_ready(self._exports.get("schemaRegistryUrl", ""))
+        self.ui_url = when_ready(self._exports.get("uiUrl", ""))
+        self.cluster_id = when_ready(self._exports["clusterId"])
+        self.network = when_ready(self.plan.topology.network if self.hosts else "")
+
+    def _own_cluster(self) -> dict[str, Any]:
+        """Declares a Kafka cluster with its services and streams, and returns the exports."""
+        settings, catalogue, prefix, parent = (
+            self.settings,
+            self.catalogue,
+            self.prefix,
+            self._parent_of_parts,
+        )
+        for entry in catalogue.entries:
+            for setting, value in entry.overruled(settings.environment).items():
+                pulumi.log.warn(overruled.message(entry.name, setting, value))
+        self.plan = plan = platform.plan(settings, catalogue)
+        security = settings.security
+        users = rights.users(catalogue.entries, security.acting, self.services) if security.has_users else {}
+        if security.is_on:
+            # Imported here: cryptography is slow to load, and only secured platforms need it.
+            from components.certificates import Certificates, check_given_certificate
+
+            check_given_certificate(plan)
+
+        streams = StreamCatalogue(f"{prefix}streams", catalogue, plan.registry_access, parent=parent)
+        self.hosts = hosts = DockerHosts(f"{prefix}docker", plan, parent)
+        if security.is_on:
+            self.certificates = Certificates(f"{prefix}certificates", plan, users, hosts, prefix)
+        certificates = self.certificates
+        files = certificates.files if certificates else []
+        balancers = []
+        if LOAD_BALANCER in plan.services:
+            args = hosts.service(LOAD_BALANCER, *files)
+            balancers = LoadBalancer(
+                f"{prefix}load-balancer", args, plan.haproxy_configs, hosts.options
+            ).ready
+        # In proxy mode, the gates reach the brokers only through the load balancer.
+        proxies = balancers if topology.is_proxied(settings) else []
+        cluster_args = KafkaClusterArgs(
+            settings=settings,
+            topology=plan.topology,
+            nodes=plan.nodes,
+            topics=plan.topics,
+            depends_on=[*hosts.ready, *files, streams.checked, *proxies],
+            certificates=certificates,
+            providers=hosts.providers,
+        )
+        self.cluster = cluster = KafkaCluster(f"{prefix}kafka", cluster_args, hosts.options)
+        hosts.pin_node_addresses(after=cluster.ready)
+        logins = files
+        if certificates and security.has_users:
+            rules = rights.rules(catalogue.entries, users)
+            acls = Users(
+                f"{prefix}users",
+                cluster,
+                certificates,
+                own=plan.rules,
+                rules=rules,
+                prefix=prefix,
+                parent=parent,
+            ).service_acls
+            logins = [*files, *acls]
+        registry_args = hosts.service(SCHEMA_REGISTRY, *logins, *cluster.started)
+        registries = SchemaRegistry(f"{prefix}schema-registry", registry_args, hosts.options).containers
+        # The UI starts after the brokers, which need the CPU while they start.
+        KafkaUI(f"{prefix}kafka-ui", hosts.service(UI, *logins, cluster.ready), hosts.options)
+        # Monitoring starts last, or it would alert about containers that do not exist yet.
+        if MONITORING in plan.services:
+            Monitoring(prefix + MONITORING, hosts.service(MONITORING, *logins, *registries), hosts.options)
+        for role in sorted(plan.services.keys() - {LOAD_BALANCER, SCHEMA_REGISTRY, UI, MONITORING}):
+            OtherService(prefix + role, hosts.service(role, *logins, *registries), hosts.options)
+        self.target = Target(
+            provider=cluster.provider,
+            registry=plan.registry_access,
+            identity=cluster.identity,
+            depends_on=[*registries, *balancers],
+            protect_data=settings.level.protect_data,
+            prefix=prefix,
+        )
+        make_streams(catalogue, plan.streams, self.target, parent)
+        return plan.outputs | (certificates.exports if certificates else {})
+
+    def _existing_cluster(self, existing: Cluster) -> dict[str, Any]:
+        """Declares streams and services for a cluster that somebody else runs, and returns the exports."""
+        settings, catalogue, prefix, parent = (
+            self.settings,
+            self.catalogue,
+            self.prefix,
+            self._parent_of_parts,
+        )
+        self.plan = plan = existing_cluster.plan(settings, existing, catalogue)
+        registry = settings.registry_access or RegistryAccess(url="")
+
+        streams = StreamCatalogue(f"{prefix}streams", catalogue, registry, is_external=True, parent=parent)
+        self.cluster = cluster = ExistingCluster(
+            f"{prefix}kafka", existing, plan, catalogue, after=streams.checked, parent=parent
+        )
+        self.target = Target(
+            provider=cluster.provider,
+            registry=registry,
+            identity=cluster.identity,
+            depends_on=[],
+            protect_data=settings.level.protect_data,
+            adopted=existing.adopted,
+            without=existing.without,
+            prefix=prefix,
+        )
+        make_streams(catalogue, plan.streams, self.target, parent)
+        if plan.services:
+            self.hosts = hosts = DockerHosts(f"{prefix}docker", plan, parent)
+            if UI in plan.services:
+                KafkaUI(f"{prefix}kafka-ui", hosts.service(UI, cluster.identity), hosts.options)
+            if MONITORING in plan.services:
+                Monitoring(prefix + MONITORING, hosts.service(MONITORING, cluster.identity), hosts.options)
+        if existing.has_rights:
+            rules = rights.rules(catalogue.entries, rights.users(catalogue.entries, {}))
+            Rights(f"{prefix}rights", cluster, existing, rules, prefix)
+        return {
+            **plan.page_urls,
+            "bootstrapServers": existing.brokers,
+            **({"schemaRegistryUrl": registry.url} if registry.url else {}),
+            "clusterId": cluster.identity.id,
+            "topics": [topic.name for topic in plan.topics],
+        }
