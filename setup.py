@@ -31,7 +31,7 @@ COMMANDS = next(
 ENTRIES = (
     *(f"messaging.cli.{name}" for name in (*COMMANDS.values(), "old_names", "release", "start")),
     *(
-        "components.kafka_platform",
+        "components.mocks",
         "components.program",
         "components.standalone",
         "guardrails.pack",

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import os
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
@@ -33,6 +34,8 @@ if TYPE_CHECKING:
     from components.plan.platform import Platform
     from components.plan.topology import Topology
     from messaging.config.hosts import Host
+
+_POLL_SECONDS = 0.05
 
 
 class DockerHost(pulumi.ComponentResource):
@@ -128,6 +131,14 @@ async def _all_but_guards() -> list[pulumi.Resource]:
     return [resource for resource in sdk_tuning.declared if not isinstance(resource, EngineGuard)]
 
 
+async def _after_the_program(resources: list[pulumi.Resource]) -> list[pulumi.Resource]:
+    """Returns a list once the program has ended. A plain coroutine runs at its first synchronous call."""
+    stack = pulumi.runtime.get_root_resource()
+    while not getattr(stack, "_outputs_registered", True):  # noqa: ASYNC110 - the SDK has no event for it
+        await asyncio.sleep(_POLL_SECONDS)
+    return resources
+
+
 def _preflight_inputs(plan: Platform, host: Host) -> dict[str, Any]:
     """Returns the inputs of a host's preflight check. The first host's check covers all hosts."""
     settings = plan.settings
@@ -150,6 +161,8 @@ class DockerHosts:
     """The Docker provider of each host, by host name."""
     options: pulumi.ResourceOptions
     """Gives a component the first host's provider as its default."""
+    guarded: list[pulumi.Resource]
+    """`pulumi destroy` on the wrong engine stops before these. Streams and clients add themselves."""
 
     def __init__(self, name: str, plan: Platform, parent: pulumi.Resource | None = None) -> None:
         """Declares the hosts. The first one's names have no suffix, as on a single host."""
@@ -182,13 +195,23 @@ class DockerHosts:
             {"host": host.name, "dockerHost": host.engine, "network": self._hosts[host.name].network.id}
             for host in settings.hosts
         ]
-        EngineGuard(
+        first = self._hosts[settings.host.name]
+        self.guarded = [parent] if parent else []
+        if parent:
+            pulumi.runtime.register_stack_transformation(self._guard_if_on_a_host)
+        guarded = _after_the_program(self.guarded) if parent else _all_but_guards()
+        guard = EngineGuard(
             f"{name}-guard",
             {"project": owner.project, "stack": owner.stack, "instance": owner.instance, "hosts": hosts},
-            pulumi.ResourceOptions(
-                parent=self._hosts[settings.host.name], depends_on=pulumi.Output.from_input(_all_but_guards())
-            ),
+            pulumi.ResourceOptions(parent=first, depends_on=pulumi.Output.from_input(guarded)),
         )
+        # A resource that depends on a component waits for all its children, and the guard may wait for it.
+        first._childResources.discard(guard)  # noqa: SLF001 - the SDK has no option for it
+
+    def _guard_if_on_a_host(self, args: pulumi.ResourceTransformationArgs) -> None:
+        """Records a resource of the program that uses one of the hosts' providers."""
+        if args.opts.provider in self.providers.values():
+            self.guarded.append(args.resource)
 
     def service(self, role: str, *depends_on: pulumi.Resource) -> ServiceArgs:
         """Returns the arguments for a service's component, which also waits for the hosts."""

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from pathlib import Path
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, Self
 
 import pulumi
 
+from components import platform_arguments
 from components.access import Rights, Users
 from components.container import OtherService
 from components.docker_hosts import DockerHosts
@@ -20,13 +20,10 @@ from components.monitoring import Monitoring
 from components.plan import existing_cluster, platform, topology
 from components.schema_registry import SchemaRegistry
 from messaging import tokens
-from messaging.config import arguments
+from messaging.config.argument_types import KafkaPlatformArgs
 from messaging.config.settings import RegistryAccess, Settings
-from messaging.config.settings import of as settings_of
-from messaging.config.sources import SITE_FILE
 from messaging.naming import LOAD_BALANCER, MONITORING, SCHEMA_REGISTRY, UI
 from messaging.streams import overruled, rights
-from messaging.streams.catalogue import load as load_catalogue
 from messaging.streams.model import Catalogue
 
 if TYPE_CHECKING:
@@ -50,16 +47,14 @@ class KafkaPlatform(pulumi.ComponentResource):
     """The name of the Docker network. Empty if the platform has no containers."""
 
     def __init__(
-        self, name: str, args: Mapping[str, Any], opts: pulumi.ResourceOptions | None = None
+        self, name: str, args: KafkaPlatformArgs, opts: pulumi.ResourceOptions | None = None
     ) -> None:
-        values = {"instance": name, **args}
-        services, folder = values.pop("services", ()), values.pop("catalogue", None)
-        here = Path.cwd()
-        root = next((up for up in (here, *here.parents) if (up / SITE_FILE).is_file()), here)
-        settings = settings_of(arguments.to_keys(values), root)
-        catalogue = load_catalogue(Path(folder)) if folder else Catalogue(streams=())
+        platform_arguments.check_mapping(name, args)
+        checked = platform_arguments.read(name, args)
+        settings, catalogue = checked.settings, checked.catalogue
         super().__init__(tokens.KAFKA_PLATFORM, name, None, opts)
-        self._declare(settings, catalogue, services, prefix=f"{name}-", parent=self)
+        with platform_arguments.errors_of(name):
+            self._declare(settings, catalogue, checked.services, prefix=f"{name}-", parent=self)
         self.register_outputs(
             self.exports() | {"instance": settings.owner.instance, "environment": settings.environment}
         )
@@ -112,12 +107,8 @@ class KafkaPlatform(pulumi.ComponentResource):
 
     def _own_cluster(self) -> dict[str, Any]:
         """Declares a Kafka cluster with its services and streams, and returns the exports."""
-        settings, catalogue, prefix, parent = (
-            self.settings,
-            self.catalogue,
-            self.prefix,
-            self._parent_of_parts,
-        )
+        settings, catalogue = self.settings, self.catalogue
+        prefix, parent = self.prefix, self._parent_of_parts
         for entry in catalogue.entries:
             for setting, value in entry.overruled(settings.environment).items():
                 pulumi.log.warn(overruled.message(entry.name, setting, value))
@@ -190,12 +181,8 @@ class KafkaPlatform(pulumi.ComponentResource):
 
     def _existing_cluster(self, existing: Cluster) -> dict[str, Any]:
         """Declares streams and services for a cluster that somebody else runs, and returns the exports."""
-        settings, catalogue, prefix, parent = (
-            self.settings,
-            self.catalogue,
-            self.prefix,
-            self._parent_of_parts,
-        )
+        settings, catalogue = self.settings, self.catalogue
+        prefix, parent = self.prefix, self._parent_of_parts
         self.plan = plan = existing_cluster.plan(settings, existing, catalogue)
         registry = settings.registry_access or RegistryAccess(url="")
 

@@ -12,7 +12,7 @@ from components.plan import platform
 from components.schema_registry import SchemaRegistry
 from messaging.avro import schema as avro
 from messaging.config import settings
-from messaging.config.sources import SITE_FILE
+from messaging.config.sources import site_folder
 from messaging.naming import SCHEMA_REGISTRY
 from messaging.registry.subject import Subject
 from messaging.streams import model
@@ -115,14 +115,8 @@ class Standalone:
                     "minInsyncReplicas": max(replicas - 1, 1),
                 },
             },
-            _site(),
+            site_folder(Path.cwd()),
         )
         level = replace(config.level, suffix="", protect_data=self.protect_data)
         config = replace(config, cluster=replace(config.cluster, level=level))
         return platform.plan(config, model.Catalogue(streams=streams))
-
-
-def _site() -> Path:
-    """Returns the nearest folder, going up, that has a site file with this machine's images."""
-    here = Path.cwd()
-    return next((folder for folder in (here, *here.parents) if (folder / SITE_FILE).is_file()), here)

@@ -19,6 +19,7 @@ from hypothesis import settings as hypothesis_settings
 from pulumi.runtime import mocks, rpc, stack
 from pulumi.runtime.config import _SECRET_KEYS, CONFIG
 
+from components.mocks import Mocks
 from messaging import ports
 from messaging.config.cluster_settings import BrokerAddress, Cluster, Java
 from messaging.config.environments import LEVELS
@@ -76,7 +77,7 @@ class Engine(mocks.MockMonitor):
     """By the component's name; the stack's are under its own."""
 
     def __post_init__(self) -> None:
-        super().__init__(_EchoingMocks())
+        super().__init__(Mocks())
 
     def of_type(self, token: str) -> list[Registered]:
         """All resources whose type ends so, such as ``container:Container``."""
@@ -134,14 +135,6 @@ class Engine(mocks.MockMonitor):
     def RegisterResourceOutputs(self, request: Any) -> Any:  # noqa: N802 - the protocol's name
         self.outputs[request.urn.rpartition("::")[2]] = rpc.deserialize_properties(request.outputs)
         return empty_pb2.Empty()
-
-
-class _EchoingMocks(mocks.Mocks):
-    def new_resource(self, args: mocks.MockResourceArgs) -> tuple[str | None, dict[str, Any]]:
-        return (f"{args.name}-id", args.inputs) if args.custom else (None, args.inputs)
-
-    def call(self, args: mocks.MockCallArgs) -> tuple[dict[str, Any], None]:
-        raise AssertionError(f"the program called {args.token}, which no test expects")
 
 
 @pytest.fixture

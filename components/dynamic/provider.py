@@ -15,6 +15,7 @@ from typing import Any, ClassVar, ParamSpec, TypeVar
 import pulumi
 from pulumi import dynamic
 
+from messaging.config.arguments import with_arguments
 from messaging.errors import MessagingError
 from messaging.kafka.protocol import Address
 from messaging.security.credentials import Login
@@ -55,7 +56,7 @@ def without_traceback(method: Callable[P, R]) -> Callable[P, R]:
             return method(*args, **kwargs)
         except MessagingError as error:
             sys.tracebacklimit = 0
-            raise Refusal(str(error)) from None
+            raise Refusal(with_arguments(str(error))) from None
 
     return call
 
@@ -84,7 +85,10 @@ class EmptyProvider(dynamic.ResourceProvider):
 
     def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> dynamic.CheckResult:
         """Report all refusals at once, in a preview too."""
-        failures = [dynamic.CheckFailure("", reason) for reason in self.check_inputs(_olds, news) or ()]
+        failures = [
+            dynamic.CheckFailure("", with_arguments(reason))
+            for reason in self.check_inputs(_olds, news) or ()
+        ]
         return dynamic.CheckResult({key: news[key] for key in news if key not in self.check_only}, failures)
 
     def apply(self, olds: dict[str, Any], news: dict[str, Any]) -> dict[str, Any] | None:

@@ -1,21 +1,119 @@
-"""The keys of a stack's file as arguments of a component, in snake case."""
+"""The keys of a stack's file as the arguments of ``KafkaPlatform``, in snake case. Pure.
 
+Names that the user chooses, such as those of hosts, users and Kafka's settings, are never converted.
+"""
+
+import os
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any
 
-from messaging.config.keys import KEYS
+from messaging.config import keys
+from messaging.config.fields import Fault, Fields
+from messaging.config.rules import Key, text, texts
+from messaging.naming import SERVICE_RULE
+
+OWN_KEYS = (
+    Key(
+        "services",
+        texts("short lower-case names", SERVICE_RULE.pattern),
+        "the applications that get a login, besides those that the catalogue names",
+    ),
+    Key("catalogue", text("a folder, such as schemas"), "a folder with streams.yaml and its schemas"),
+)
+"""The arguments that a stack's file does not have."""
+TREE = (*keys.TREE, *OWN_KEYS)
 
 
-def to_keys(args: Mapping[str, Any], path: tuple[str, ...] = ()) -> dict[str, Any]:
-    """Return the arguments with the keys of a stack's file."""
-    paths = [tuple(key.path.split(".")) for key in KEYS]
-    known = {key[len(path)] for key in paths if key[: len(path)] == path and len(key) > len(path)}
-    names = {re.sub("[A-Z]", lambda upper: f"_{upper[0].lower()}", key): key for key in known}
-    return {
-        names.get(name, name): to_keys(value, (*path, "N" if "N" in known else names.get(name, name)))
-        if isinstance(value, Mapping)
-        else value
-        for name, value in args.items()
-        if value is not None
+def snake_case(key: str) -> str:
+    """Return the argument's name for a key."""
+    return re.sub("[A-Z]", lambda upper: f"_{upper[0].lower()}", key)
+
+
+_CAMEL_CASE = sorted(
+    {part for key in keys.KEYS for part in key.path.split(".") if snake_case(part) != part} - {"N"}
+)
+_KEY_OR_QUOTE = re.compile(rf"(?<!\w)'[^']*'|\b({'|'.join(_CAMEL_CASE)})\b")
+_STACK_KEY = re.compile(rf"\bmessaging:((?:{'|'.join(key.path for key in keys.TREE)})\b(?:\.[\w-]+)*)")
+_SET_SECRET = re.compile(
+    r"(?:Set it: )?pulumi config set --secret (?:--path )?'?(messaging:[\w.-]+)'?(?: VALUE| < KEY-FILE)?"
+)
+
+
+def to_keys(args: Mapping[str, Any], faults: list[Fault]) -> dict[str, Any]:
+    """Return the arguments with the keys of a stack's file. None stands for an argument's default.
+
+    Unknown arguments are added to ``faults``, and left out.
+    """
+    return _section(args, TREE, (), faults)
+
+
+def _section(
+    args: Mapping[Any, Any], tree: Sequence[Key], path: tuple[str, ...], faults: list[Fault]
+) -> dict[str, Any]:
+    fields = Fields(args, faults, path)
+    values = {
+        key.path: _value(args[name], key, (*path, key.path), faults)
+        for key in tree
+        if fields.has(name := snake_case(key.path)) and args[name] is not None
     }
+    fields.done()
+    return values
+
+
+def _value(value: object, key: Key, path: tuple[str, ...], faults: list[Fault]) -> object:
+    if not isinstance(value, Mapping):
+        if isinstance(value, tuple):
+            return list(value)
+        return os.fspath(value) if isinstance(value, os.PathLike) else value
+    if not key.rule.keys:
+        return {name: item for name, item in value.items() if item is not None}
+    if not key.rule.is_named:
+        return _section(value, key.rule.keys, path, faults)
+    return {
+        name: _section(item, key.rule.keys, (*path, str(name)), faults) if isinstance(item, Mapping) else item
+        for name, item in value.items()
+        if item is not None
+    }
+
+
+def argument(path: Sequence[str]) -> str:
+    """Return the dotted name of the argument at a path of keys."""
+    names, tree, is_chosen = [], tuple(TREE), False
+    for part in ".".join(path).split("."):
+        key = None if is_chosen else next((key for key in tree if key.path == part), None)
+        names.append(snake_case(part) if key else part)
+        if not is_chosen:
+            tree = key.rule.keys if key else ()
+        is_chosen = bool(key and key.rule.is_named)
+    return ".".join(names)
+
+
+def reworded(message: str) -> str:
+    """Return a message about a stack's file as one about arguments. Quoted values stay as they are."""
+    message = _SET_SECRET.sub(r"give the argument \1", message).replace(". give the", ". Give the")
+    message = _STACK_KEY.sub(lambda match: argument([match[1]]), message)
+    message = message.replace("schemas/streams.yaml names nobody, in `access`", "`services` names nobody")
+    message = message.replace("schemas/streams.yaml", "the catalogue")
+    return _KEY_OR_QUOTE.sub(lambda match: snake_case(match[1]) if match[1] else match[0], message)
+
+
+def report(component: str, faults: Sequence[Fault]) -> str:
+    """Describe all faults of a component's arguments."""
+    count = "1 fault" if len(faults) == 1 else f"{len(faults)} faults"
+    lines = (f"  - {argument(fault.path) or 'args'} {reworded(fault.problem)}." for fault in faults)
+    return "\n".join((f"{component} has {count} in its arguments:", *lines))
+
+
+def with_arguments(message: str) -> str:
+    """Add to a message about a stack's files what to change in a program with components.
+
+    For checks and gates, which do not know what kind of program has declared them.
+    """
+    names = list(dict.fromkeys(argument([key]) for key in _STACK_KEY.findall(message)))
+    notes = (
+        [f"With KafkaPlatform, use the argument{'s' * (len(names) > 1)} {', '.join(names)}"] if names else []
+    )
+    if "schemas/streams.yaml" in message and not re.search(r"\bStream\b|`deleted`", message):
+        notes.append("With Stream, change its arguments")
+    return f"{message.rstrip()} ({'. '.join(notes)})" if notes else message

@@ -145,7 +145,7 @@ def load(root: Path) -> Settings:
             path = f"--path 'messaging:{key}.N'" if key == SECRETS else f"messaging:{key}"
             problem = f"is not encrypted. Choose another one and run: pulumi config set --secret {path}"
             sources.config.fault(key, problem)
-    settings = _read(sources)
+    settings = read(sources)
     if override := cluster_settings.accepted(settings.level, settings.overrides):
         pulumi.info(override)
     if os.environ.get("PULUMI_BACKEND_URL") == root.as_uri():
@@ -158,7 +158,7 @@ def load(root: Path) -> Settings:
 
 def of(values: Mapping[str, object], root: Path) -> Settings:
     """Return the settings for values that a program passes, with the keys of a stack's file."""
-    return _read(Sources(values, root, pulumi.get_stack()))
+    return read(Sources(values, root, pulumi.get_stack()))
 
 
 def _configuration(config: pulumi.Config) -> dict[str, object]:
@@ -176,8 +176,8 @@ def _configuration(config: pulumi.Config) -> dict[str, object]:
     return values
 
 
-def _read(sources: Sources) -> Settings:
-    """Read each section, then raise a SettingsError with all faults, if there are any."""
+def read(sources: Sources) -> Settings:
+    """Return the settings of some sources, or raise a SettingsError with all faults."""
     config, root = sources.config, sources.root
     values = rules.read(config, keys.TREE)
     site = rules.read(sources.open(SITE_FILE), SITE_KEYS)
@@ -196,7 +196,7 @@ def _read(sources: Sources) -> Settings:
     }
     is_off = bool(existing) and not existing_cluster.is_given(config, MONITORING)
     monitoring = read_monitoring(values["monitoring"], values[SECRETS], config, is_off=is_off)
-    is_secret = is_config_secret(f"{pulumi.get_project()}:security")
+    is_secret = sources.is_secret("security")
     security = read_security(values["security"], config, root, is_secret=is_secret)
     transition, offset = values["listeners"]["transition"], values["portOffset"]
     if len(all_hosts) > 1:

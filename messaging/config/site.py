@@ -11,10 +11,14 @@ IMAGE_SOURCE = "images.source"
 LOCALHOST = "localhost"
 
 
+def own_values(values: Mapping[str, str]) -> dict[str, str]:
+    """The site's values that a machine without a site file would not have."""
+    return {key: value for key, value in values.items() if (key, value) != (ADVERTISED_HOST, LOCALHOST)}
+
+
 def warning(values: Mapping[str, str], stack: str) -> str:
     """Advise moving the site's values to the stack's file; empty if all of them are defaults."""
-    own = {key: value for key, value in values.items() if (key, value) != (ADVERTISED_HOST, LOCALHOST)}
-    if not own:
+    if not (own := own_values(values)):
         return ""
     return (
         f"the stack {stack} takes settings from .site.yaml, which other operators and CI do not have. If "

@@ -4,9 +4,11 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
+import pulumi
 import yaml
+from pulumi.runtime.config import is_config_secret
 
-from messaging.config import keys, rules
+from messaging.config import arguments, keys, rules
 from messaging.config.environments import LEVELS
 from messaging.config.fields import Fault, Fields
 from messaging.config.rules import Key, choice
@@ -31,7 +33,7 @@ class Sources:
     """A stack's configuration and the files of its project. Collects the faults of each."""
 
     def __init__(self, values: Mapping[str, object], root: Path, stack: str) -> None:
-        self.root = root
+        self.root = self._site = root
         self._stack_file = f"Pulumi.{stack}.yaml"
         self._faults: dict[str, list[Fault]] = {self._stack_file: [], SITE_FILE: [], PINS_FILE: []}
         flat = [name for name in values if name.partition(".")[0] in keys.SECTIONS and "." in name]
@@ -42,11 +44,15 @@ class Sources:
             command = f"pulumi config set --path 'messaging:{name}' VALUE"
             self.config.fault(name, f"is not known. To set one key inside: {command}")
 
+    def is_secret(self, key: str) -> bool:
+        """Whether a key's value is encrypted where it is stored."""
+        return is_config_secret(f"{pulumi.get_project()}:{key}")
+
     def open(self, file: str, fallback: Path | None = None) -> Fields:
         """Return the keys of a project file, or those of ``fallback`` if it is missing or empty."""
         document = None
         try:
-            document = read_yaml_file(self.root / file) if (self.root / file).exists() else None
+            document = read_yaml_file(self._site / file) if (self._site / file).exists() else None
         except DocumentError as error:
             self._faults[file].append(Fault((), f"cannot be read: {error}"))
         return Fields(read_yaml_file(fallback) if fallback and not document else document, self._faults[file])
@@ -72,3 +78,35 @@ class Sources:
             text = yaml.safe_dump({"config": example} if prefix else example, sort_keys=False)
             lines += [f"For instance, in {file}:", *(f"  {line}" for line in text.splitlines())]
         return "\n".join(lines)
+
+
+class ArgumentSources(Sources):
+    """A component's arguments, with the keys of a stack's file. Faults name the component."""
+
+    def __init__(self, component: str, values: Mapping[str, object], root: Path, faults: list[Fault]) -> None:
+        """``faults`` are those that were found in the arguments before."""
+        super().__init__(values, root, "")
+        self._site, self._component, self._earlier = site_folder(root), component, faults
+
+    def is_secret(self, key: str) -> bool:
+        """True: arguments are not stored, and resources get passwords as secrets."""
+        del key
+        return True
+
+    def report(self) -> str:
+        """Describe all faults; empty if there are none."""
+        # An argument that was refused is left out, which is no second fault.
+        refused = {arguments.argument(fault.path) for fault in self._earlier}
+        later = self._faults[self._stack_file]
+        later[:] = [*self._earlier, *(new for new in later if arguments.argument(new.path) not in refused)]
+        return super().report()
+
+    def _describe(self, file: str, faults: list[Fault]) -> str:
+        if file == self._stack_file:
+            return arguments.report(self._component, faults)
+        return super()._describe(file, faults)
+
+
+def site_folder(start: Path) -> Path:
+    """Return the nearest folder, going up, that has a site file; ``start`` if there is none."""
+    return next((folder for folder in (start, *start.parents) if (folder / SITE_FILE).is_file()), start)

@@ -24,6 +24,7 @@ COMPONENTS = {
     "ExistingCluster": "messaging:index:ExistingCluster",
     "KafkaCluster": "messaging:index:KafkaCluster",
     "KafkaNode": "messaging:index:KafkaNode",
+    "KafkaPlatform": "messaging:index:KafkaPlatform",
     "KafkaUI": "messaging:index:KafkaUI",
     "LoadBalancer": "messaging:index:LoadBalancer",
     "Monitoring": "messaging:index:Monitoring",

@@ -1,0 +1,97 @@
+"""Reads the arguments of a ``KafkaPlatform``, and compares it with the program's other platforms."""
+
+import weakref
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import pulumi
+from pulumi.runtime.settings import get_monitor
+
+from components.plan import existing_cluster, neighbours, platform
+from messaging.config import arguments, rules, settings, site
+from messaging.config.fields import Fault, Fields
+from messaging.config.sources import ArgumentSources
+from messaging.errors import MessagingError
+from messaging.security.own_users import reserved
+from messaging.streams import catalogue
+from messaging.streams.model import Catalogue
+
+_platforms: dict[int, dict[str, platform.Platform]] = {}
+"""The plans of each running program, by the name of their component."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Arguments:
+    """The checked arguments of a platform."""
+
+    settings: settings.Settings
+    catalogue: Catalogue
+    services: tuple[str, ...]
+
+
+def check_mapping(name: str, args: object) -> None:
+    """Raises unless the arguments are a mapping."""
+    if not isinstance(args, Mapping):
+        example = '{"environment": "dev"}'
+        raise pulumi.RunError(f"{title(name)}: the arguments must be a mapping, such as {example}")
+
+
+def read(name: str, args: Mapping[str, Any], problems: Iterable[str] = ()) -> Arguments:
+    """Returns plain arguments with their defaults, or raises a ``SettingsError`` with all faults.
+
+    ``problems`` were found before. Each begins with the name of its argument.
+    """
+    faults = [Fault((path,), problem) for path, _, problem in (text.partition(" ") for text in problems)]
+    values = {"instance": name} | arguments.to_keys(args, faults)
+    given = {key.path: values.pop(key.path) for key in arguments.OWN_KEYS if key.path in values}
+    own = rules.read(Fields(given, faults), arguments.OWN_KEYS)
+    faults += (Fault(("services", user), why) for user in own["services"] if (why := reserved(user)))
+    streams = Catalogue(streams=())
+    if own["catalogue"]:
+        try:
+            streams = catalogue.load(Path(own["catalogue"]))
+        except MessagingError as error:
+            faults.append(Fault(("catalogue",), f"cannot be used: {error}".removesuffix(".")))
+    checked = settings.read(ArgumentSources(title(name), values, Path.cwd(), faults))
+    if from_site := site.own_values(checked.from_site):
+        listed = ", ".join(f"{arguments.argument([key])}: {value}" for key, value in from_site.items())
+        pulumi.warn(
+            f"{title(name)} takes values from .site.yaml, which other operators and CI do not have. Give "
+            f"them as arguments: {listed}"
+        )
+    with errors_of(name):
+        existing = checked.existing
+        plan = (
+            existing_cluster.plan(checked, existing, streams) if existing else platform.plan(checked, streams)
+        )
+    _check_neighbours(name, plan)
+    return Arguments(settings=checked, catalogue=streams, services=own["services"])
+
+
+def title(name: str) -> str:
+    """Returns how messages name a platform."""
+    return f"KafkaPlatform {name!r}"
+
+
+@contextmanager
+def errors_of(name: str) -> Iterator[None]:
+    """Turns an error about settings into one about a platform's arguments, which ends without a traceback."""
+    try:
+        yield
+    except (MessagingError, pulumi.RunError) as error:
+        raise pulumi.RunError(f"{title(name)}: {arguments.reworded(str(error))}") from None
+
+
+def _check_neighbours(name: str, plan: platform.Platform) -> None:
+    """Raises if an earlier platform of this program has the same names or ports."""
+    monitor = get_monitor()
+    if id(monitor) not in _platforms and monitor is not None:
+        weakref.finalize(monitor, _platforms.pop, id(monitor), None)
+    others = _platforms.setdefault(id(monitor), {})
+    faults = [fault for other in others for fault in neighbours.clashes(plan, others[other], title(other))]
+    if faults:
+        raise settings.SettingsError(arguments.report(title(name), faults))
+    others[name] = plan

@@ -1,0 +1,198 @@
+"""KafkaPlatform in somebody's own program."""
+
+import json
+import re
+from pathlib import Path
+
+import pulumi
+import pulumi_docker as docker
+import pytest
+from pulumi.runtime import rpc
+
+from components import KafkaPlatform
+from components.mocks import Mocks
+from messaging.security import certificates
+
+PROJECT = Path(__file__).resolve().parents[3]
+PASSWORD = "a password that nobody sees"
+DEV = {"environment": "dev"}
+EXISTING = {"brokers": "b-1.example.org:9096", "login": "scram-sha-512", "user": "platform"}
+
+
+@pytest.fixture
+def elsewhere(tmp_path, monkeypatch):
+    """A project without a site file."""
+    monkeypatch.chdir(tmp_path)
+
+
+def refusal(engine, *platforms):
+    with pytest.raises(pulumi.RunError) as raised:
+        engine.run(lambda: [KafkaPlatform(name, args) for name, args in platforms])
+    return str(raised.value)
+
+
+def comparable(engine, prefix):
+    """Returns the registrations without the prefix, and without the platform as a parent."""
+
+    def short(match):
+        *_, kind, name = match[0].split("::")[:4]
+        return f"{kind.rpartition('$')[2]} {name.removeprefix(prefix)}"
+
+    rows = {}
+    for resource in engine.registered:
+        if resource.type.endswith((":Stack", ":KafkaPlatform")):
+            continue
+        text = re.sub(r'urn:pulumi:[^"]*', short, json.dumps(resource.options))
+        options = json.loads(re.sub(rf'"{prefix}([^"]*)"', r'"\1"', text))
+        for key in ("sourcePosition", "stackTrace", "parentStackTraceHandle", "transforms"):
+            options.pop(key, None)
+        if resource.parent_type.endswith((":Stack", ":KafkaPlatform")):
+            del options["parent"]
+        options["dependencies"] = sorted(options.get("dependencies", []))
+        for urns in options.get("propertyDependencies", {}).values():
+            urns.get("urns", []).sort()
+        rows[resource.type, resource.name.removeprefix(prefix)] = options
+    return rows
+
+
+def test_it_registers_the_same_resources_as_our_own_program(production, recording_engine):
+    images = {"source": "local", "kafka": "i/kafka:1", "schema_registry": "i/registry:1", "console": "i/ui:1"}
+    images |= {"load_balancer": "i/haproxy:1"}
+    images |= dict.fromkeys(("prometheus", "alertmanager", "node_exporter"), "i/monitoring:1")
+    args = {"environment": "prod", "instance": "", "images": images, "catalogue": PROJECT / "schemas"}
+    pulumi.runtime.settings.reset_options()
+    engine = recording_engine("prod")
+
+    engine.run(lambda: KafkaPlatform("shop", args))
+
+    ours, theirs = comparable(production, "shop-"), comparable(engine, "shop-")
+    assert theirs.keys() == ours.keys()
+    for name, options in ours.items():
+        assert theirs[name] == options, name
+    assert engine.outputs["shop"] == production.outputs["messaging-prod"] | {
+        "instance": "",
+        "environment": "prod",
+    }
+
+
+@pytest.mark.usefixtures("elsewhere")
+class TestInAnotherProject:
+    def test_all_faults_come_at_once_and_name_arguments(self, engine):
+        args = {
+            "environment": "prod",
+            "portOffset": 1,
+            "cluster": {"min_insync_replicas": 0, "nodes": {1: {"jmx_port": 1}}},
+            "monitoring": {"receivers": {"on-call": {"kind": "slack"}}},
+            "ui": {"host": "b"},
+            "services": ["Checkout"],
+            "catalogue": "nowhere",
+        }
+
+        message = refusal(engine, ("shop", args))
+
+        assert message.startswith("KafkaPlatform 'shop' has 7 faults")
+        for name in (
+            "port_offset?",
+            "cluster.min_insync_replicas",
+            "nodes.1.jmx_port",
+            "receiver_secrets.on-call",
+        ):
+            assert name in message
+        assert not re.search(r"messaging:|pulumi config|Pulumi\.", message)
+        assert not engine.of_type("KafkaPlatform")
+
+    @pytest.mark.parametrize(
+        ("args", "named"),
+        [
+            (None, "mapping"),
+            ({}, "environment is missing"),
+            (DEV | {"roll_first": "kafka-9"}, "roll_first"),
+            (DEV | {"security": {"profile": "mtls", "users": {"ada": {}}}}, "security.users"),
+            (DEV | {"kafka": EXISTING}, "kafka_password is missing"),
+            (DEV | {"kafka": {"brokers": "b:1"}, "catalogue": PROJECT / "schemas"}, "schema_registry.url"),
+        ],
+    )
+    def test_no_message_speaks_of_a_stack_file(self, engine, args, named):
+        message = refusal(engine, ("shop", args))
+
+        assert message.startswith("KafkaPlatform 'shop'")
+        assert named in message
+        assert not re.search(r"messaging:|pulumi config|Pulumi\.|schemas/streams", message)
+
+    @pytest.mark.parametrize("given", [str])
+    def test_passwords_are_secrets_in_every_resource(self, engine, given):
+        def program():
+            own = {
+                "security": {"profile": "tls+scram", "users": {"checkout": {"password": given(PASSWORD)}}},
+                "services": ["checkout"],
+                "monitoring": {"enabled": True, "receivers": {"on-call": {"kind": "pagerduty"}}},
+                "receiver_secrets": {"on-call": given(PASSWORD)},
+            }
+            registry = {"url": "https://registry.example.org", "user": "ops"}
+            existing = {"kafka": EXISTING, "kafka_password": given(PASSWORD), "ui": {"product": "kafka-ui"}}
+            existing |= {"schema_registry": registry, "schema_registry_password": given(PASSWORD)}
+            KafkaPlatform("own", DEV | own)
+            KafkaPlatform("other", DEV | existing | {"port_offset": 500})
+
+        def in_sight(value):
+            if isinstance(value, dict):
+                return not rpc.is_rpc_secret(value) and any(map(in_sight, value.values()))
+            return any(map(in_sight, value)) if isinstance(value, list) else PASSWORD in str(value)
+
+        engine.run(program)
+
+        assert engine.mocks.inputs("UserScramCredential")["own-checkout-credential"]["password"] == PASSWORD
+        assert not [resource.name for resource in engine.registered if in_sight(resource.options)]
+        assert not in_sight(engine.outputs)
+
+    def test_two_platforms_share_no_urn(self, engine):
+        args = DEV | {"security": {"profile": "tls+scram"}, "catalogue": PROJECT / "schemas"}
+
+        engine.run(lambda: [KafkaPlatform("a", args), KafkaPlatform("b", args | {"port_offset": 500})])
+
+        assert len({(resource.type, resource.name) for resource in engine.registered}) == len(
+            engine.registered
+        )
+        assert all(name.startswith("a-") for name in engine.named("a-docker-guard").depends_on())
+
+    def test_two_platforms_cannot_share_names_or_ports(self, engine):
+        message = refusal(engine, ("a", DEV), ("b", DEV | {"instance": "a"}))
+
+        assert re.search(r"instance is 'a'.*KafkaPlatform 'a'.*\n.*port_offset is 0.*9092", message)
+
+    def test_outputs_wait_for_the_cluster_and_come_from_no_container(self, engine):
+        def program():
+            kafka = KafkaPlatform("shop", DEV | {"port_offset": 100})
+            outputs = [kafka.bootstrap_servers, kafka.schema_registry_url, kafka.ui_url, kafka.network]
+            docker.Container("app", image="app:1", envs=outputs)
+
+        engine.run(program)
+
+        assert engine.named("app").depends_on() == {"shop-kafka-ready"}
+        assert engine.named("app").inputs["envs"][:2] == ["localhost:9192", "http://localhost:8181"]
+
+    def test_the_guard_waits_for_an_application_that_waits_for_the_platform(self, engine):
+        def program():
+            kafka = KafkaPlatform("shop", DEV)
+            opts = pulumi.ResourceOptions(provider=kafka.docker_provider, depends_on=[kafka])
+            docker.Container("app", image="app:1", opts=opts)
+            docker.Volume("unrelated")
+
+        engine.run(program)
+
+        guarded = engine.named("shop-docker-guard").depends_on()
+        assert {"app", "shop-kafka-1-data", "shop-kafka-identity"} <= guarded
+        assert "unrelated" not in guarded
+
+    @pytest.mark.parametrize("profile", ["none", "tls", "tls+scram", "mtls"])
+    def test_the_mocks_run_production_with_every_profile(self, engine, profile):
+        args = {"environment": "prod", "security": {"profile": profile}, "services": ["checkout"]}
+
+        engine.run(lambda: KafkaPlatform("shop", args))
+
+        assert isinstance(engine.mocks, Mocks)
+        assert any("prometheus" in name for name in engine.mocks.inputs("Container"))
+        if profile == "mtls":
+            exports = rpc.unwrap_rpc_secret(engine.outputs["shop"]["logins"])
+            login = rpc.unwrap_rpc_secret(exports["checkout"])
+            assert certificates.is_signed_by(login["certificate"], engine.outputs["shop"]["authorities"])
