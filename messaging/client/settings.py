@@ -11,6 +11,7 @@ import confluent_kafka
 from messaging.client.errors import SettingsError
 from messaging.registry.client import RegistryClient, UnreachableError
 from messaging.security.credentials import Credentials, Files
+from messaging.security.secret_variables import settings_in
 
 KAFKA: Mapping[str, Any] = {"bootstrap.servers": "localhost:9092"}
 """The development platform's address."""
@@ -82,7 +83,10 @@ def complete(
 
 
 def _environment(variables: Mapping[str, str]) -> dict[str, str]:
-    return {name: os.environ[variable] for variable, name in variables.items() if os.environ.get(variable)}
+    try:
+        return settings_in(os.environ, variables)
+    except ValueError as error:
+        raise SettingsError(str(error)) from None
 
 
 def delivery_seconds(kafka: Mapping[str, Any]) -> float:

@@ -12,6 +12,7 @@ from urllib.parse import unquote, urlsplit
 from messaging.errors import MessagingError
 from messaging.security import aws
 from messaging.security.credentials import MECHANISMS, Account, Credentials, PasswordAccount
+from messaging.security.secret_variables import settings_in
 from messaging.text import read_bytes, text_of
 
 CONNECTION = (
@@ -105,7 +106,10 @@ def in_environment(variables: Mapping[str, str]) -> dict[str, str]:
         for variable, name in known.items()
         if name.startswith("ssl.")
     }
-    return {name: variables[variable] for variable, name in known.items() if variables.get(variable)}
+    try:
+        return settings_in(variables, known)
+    except ValueError as error:
+        raise ClientSettingsError(str(error)) from None
 
 
 def joined(given: Mapping[str, str], environment: Mapping[str, str]) -> dict[str, str]:
@@ -186,7 +190,9 @@ def _account(settings: Mapping[str, str], faults: list[str]) -> Account | None:
         faults.append("sasl.username is missing: who logs in")
     password = settings.get("sasl.password", "")
     if not password:
-        advice = "set KAFKA_SASL_PASSWORD, or write it into a file for --client-config"
+        advice = (
+            "set KAFKA_SASL_PASSWORD or KAFKA_SASL_PASSWORD_FILE, or write it into a file for --client-config"
+        )
         faults.append(f"sasl.password is missing: {advice}")
     return PasswordAccount(mechanism=mechanism, user=user, password=password)
 

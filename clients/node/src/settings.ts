@@ -7,6 +7,7 @@ import { SettingsError } from "./errors";
 import { isKafka, settingsOf } from "./kafkajs";
 import { type Log, createClient } from "./librdkafka";
 import type { RegistrySettings } from "./registry";
+import { secret } from "./secrets";
 import type { Settings } from "./transport";
 
 export interface Connection {
@@ -87,7 +88,7 @@ function complete(kafka: Settings = {}): Settings {
 }
 
 function environment(): Settings {
-  const variables = Object.entries(VARIABLES).map(([name, variable]) => [name, process.env[variable]]);
+  const variables = Object.entries(VARIABLES).map(([name, variable]) => [name, name === "sasl.password" ? secret(variable) : process.env[variable]]);
   return Object.fromEntries(variables.filter(([, value]) => value));
 }
 
@@ -114,7 +115,8 @@ export function ofConsumer(kafka: Settings, group: string): Settings {
 function addressed(given: Partial<RegistrySettings & RegistryAddress>): RegistrySettings {
   const own = given.host ?? given.url;
   const variables = own ? {} : process.env;
-  const { SCHEMA_REGISTRY_URL: url, SCHEMA_REGISTRY_BASIC_AUTH_USER_INFO: login } = variables;
+  const url = variables["SCHEMA_REGISTRY_URL"];
+  const login = own ? undefined : secret("SCHEMA_REGISTRY_BASIC_AUTH_USER_INFO");
   const host = own ?? (url || REGISTRY);
   if (!host.split(",").every((url) => /^\s*https?:\/\/./.test(url))) throw new SettingsError(`the registry's address is ${host}, and looks like ${REGISTRY}`);
   const [username = "", ...password] = (given["basic.auth.user.info"] ?? login ?? "").split(":");

@@ -132,3 +132,17 @@ test("a file that is too large for a certificate is refused", (context) => {
 
   assert.throws(() => connection({}, { url: "https://localhost:1", "ssl.ca.location": file }), /16 MiB/);
 });
+
+test("passwords come from files, however an editor has saved them", (context) => {
+  const folder = mkdtempSync(join(tmpdir(), "password-"));
+  context.after(() => rmSync(folder, { recursive: true }));
+  const file = join(folder, "password");
+  Object.assign(process.env, { KAFKA_SASL_PASSWORD_FILE: file, SCHEMA_REGISTRY_BASIC_AUTH_USER_INFO_FILE: file });
+
+  assert.throws(() => connection(), (error) => error instanceof SettingsError && error.message.includes(file));
+  for (const [text, encoding] of [["a:ü ", "utf8"], ["\ufeffa:ü \r\n", "utf8"], ["\ufeffa:ü \n", "utf16le"]]) {
+    writeFileSync(file, text, encoding);
+    assert.equal(connection().kafka["sasl.password"], "a:ü ");
+    assert.deepEqual(connection().registry.auth, { username: "a", password: "ü " });
+  }
+});

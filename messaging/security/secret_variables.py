@@ -1,0 +1,27 @@
+"""Reads environment variables, and for a secret also the file that ``NAME_FILE`` names."""
+
+from collections.abc import Mapping
+from pathlib import Path
+
+from messaging.text import read_text
+
+SECRETS = ("KAFKA_SASL_PASSWORD", "SCHEMA_REGISTRY_BASIC_AUTH_USER_INFO")
+
+
+def settings_in(variables: Mapping[str, str], names: Mapping[str, str]) -> dict[str, str]:
+    """Return the settings that are set, given their names by variable; a ValueError names unusable files."""
+    settings, faults = {}, []
+    for variable, name in names.items():
+        value, file = variables.get(variable), variables.get(f"{variable}_FILE")
+        if not value and file and variable in SECRETS:
+            try:
+                value, problem = read_text(Path(file)).rstrip("\r\n"), "is empty"
+            except (OSError, ValueError) as error:
+                problem = f"cannot be read: {getattr(error, 'strerror', error)}"
+            if not value:
+                faults.append(f"{variable}_FILE is {file}, which {problem}")
+        if value:
+            settings[name] = value
+    if faults:
+        raise ValueError("; ".join(faults))
+    return settings
