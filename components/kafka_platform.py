@@ -18,6 +18,7 @@ from components.kafka_ui import KafkaUI
 from components.load_balancer import LoadBalancer
 from components.monitoring import Monitoring
 from components.plan import existing_cluster, platform, topology
+from components.runtime import policy_check
 from components.schema_registry import SchemaRegistry
 from messaging import tokens
 from messaging.config.argument_types import KafkaPlatformArgs
@@ -52,6 +53,7 @@ class KafkaPlatform(pulumi.ComponentResource):
         platform_arguments.check_mapping(name, args)
         checked = platform_arguments.read(name, args)
         settings, catalogue = checked.settings, checked.catalogue
+        policy_check.enforce_platform(name, settings.environment)
         super().__init__(tokens.KAFKA_PLATFORM, name, None, opts)
         with platform_arguments.errors_of(name):
             self._declare(settings, catalogue, checked.services, prefix=f"{name}-", parent=self)

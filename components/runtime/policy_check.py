@@ -11,6 +11,7 @@ import subprocess
 import sys
 import threading
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, NoReturn
 
@@ -24,6 +25,7 @@ from components.runtime.sdk_tuning import is_mocked
 from messaging import tokens
 from messaging.config.settings import Settings
 from messaging.documents import load_json
+from messaging.stack import state_file
 from messaging.text import read_text
 
 ERROR_WAS_SHOWN = 32
@@ -56,8 +58,47 @@ def enforce(project: Path, stack: Settings) -> None:
             "load a pack of your own: `pulumi up --policy-pack FOLDER`"
         )
         return
+    _install(folder, stack.environment, "policies")
+
+
+def enforce_platform(name: str, environment: str) -> None:
+    """Lets mandatory policies stop a run for a production platform in a user's own program.
+
+    Call it before the component is registered. Only that platform, its streams and the containers on its
+    provider are checked, so a development platform fits in the same program.
+    """
+    if environment == "dev" or is_mocked():
+        return
+    if os.environ.get("PULUMI_CONFIG_PASSPHRASE") == "":
+        pulumi.log.warn(
+            f"{name} is a production platform, but the stack's passphrase is empty: anyone with the state "
+            "can read its secrets. Choose one: `pulumi stack change-secrets-provider passphrase`"
+        )
+    if not isinstance(settings.get_monitor(), _CheckingMonitor):
+        folder = _pack_for(state_file.find_project())
+        loaded = [Path(os.environ.get(variable, "")).resolve() for variable in (_LOADED, f"{_LOADED}_CONFIG")]
+        if loaded == [folder, folder / f"{environment}.json"]:
+            return
+        _install(folder, environment, str(folder), platforms=set())
+    monitor = settings.get_monitor()
+    if isinstance(monitor, _CheckingMonitor) and monitor.platforms is not None:
+        monitor.platforms.add(name)
+
+
+def _pack_for(project: Path) -> Path:
+    """Returns the project's copy of our policy pack, or else the one in this checkout or package."""
+    with suppress(OSError, ValueError):
+        if "guardrails" in read_text(project / "policies" / "__main__.py"):
+            return (project / "policies").resolve()
+    package = Path(tokens.__file__).resolve().parent
+    is_installed = (package / "guardrails").is_dir()
+    return package / "project" / "policies" if is_installed else package.parent / "policies"
+
+
+def _install(folder: Path, environment: str, shown: str, platforms: set[str] | None = None) -> None:
+    """Starts a pack with an environment's levels, and puts it between the program and the engine."""
     pack = _start(folder)
-    levels = folder / f"{stack.environment}.json"
+    levels = folder / f"{environment}.json"
     try:
         entries = load_json(read_text(levels)) if levels.is_file() else {}
         configured = _configuration(pack.GetAnalyzerInfo(empty_pb2.Empty()), entries)
@@ -67,8 +108,8 @@ def enforce(project: Path, stack: Settings) -> None:
             f"{', '.join(_LEVELS)}, or to an object with enforcementLevel and thresholds"
         ) from None
     pack.Configure(configured)
-    command = f"pulumi preview --policy-pack policies --policy-pack-config policies/{levels.name}"
-    settings.SETTINGS.monitor = _CheckingMonitor(settings.get_monitor(), pack, command)
+    command = f"pulumi preview --policy-pack {shown} --policy-pack-config {shown}/{levels.name}"
+    settings.SETTINGS.monitor = _CheckingMonitor(settings.get_monitor(), pack, command, platforms)
 
 
 def _start(folder: Path) -> Any:
@@ -110,7 +151,10 @@ class _CheckingMonitor:
     A preview continues after a violation, to report all of them. An update stops before the resource.
     """
 
-    def __init__(self, monitor: Any, pack: Any, command: str) -> None:
+    def __init__(self, monitor: Any, pack: Any, command: str, platforms: set[str] | None = None) -> None:
+        self.platforms = platforms
+        """The names of the platforms to check; None for the whole stack."""
+        self._checked: set[str] = set()
         self._monitor, self._pack, self._command = monitor, pack, command
         self._is_preview = pulumi.runtime.is_dry_run()
         self._urn_start = f"urn:pulumi:{pulumi.get_stack()}::{pulumi.get_project()}::"
@@ -125,10 +169,21 @@ class _CheckingMonitor:
         """Checks a resource, and passes it on."""
         parent_type = request.parent.split("::")[2] if request.parent else ""
         types = request.type if parent_type in {"", tokens.STACK} else f"{parent_type}${request.type}"
+        urn, provider = f"{self._urn_start}{types}::{request.name}", request.provider.rpartition("::")[0]
+        is_platform = request.type in {tokens.KAFKA_PLATFORM, tokens.SHARED_PLATFORM}
+        if (
+            self.platforms is None
+            or (is_platform and request.name in self.platforms)
+            or not self._checked.isdisjoint({request.parent, request.deletedWith, provider})
+        ):
+            self._checked.add(urn)
+        elif request.type != tokens.EVENT_STREAM:  # only its topics tell which platform a stream is on
+            return self._monitor.RegisterResource(request)
         resource = {
+            "provider": {"urn": provider} if provider else None,
             "type": request.type,
             "name": request.name,
-            "urn": f"{self._urn_start}{types}::{request.name}",
+            "urn": urn,
             "properties": request.object,
             "options": {
                 "protect": request.protect,
@@ -145,20 +200,35 @@ class _CheckingMonitor:
             # Its provider adds the cluster's settings to the inputs. It changes nothing in the cluster.
             resource["properties"] = response.object
             self._analyze(self._pack.Analyze, analyzer_pb2.AnalyzeRequest(**resource), request.name)
-        sources = {
-            key: analyzer_pb2.AnalyzerPropertyDependencies(urns=value.urns)
-            for key, value in request.propertyDependencies.items()
-        }
+        sources = {key: value.urns for key, value in request.propertyDependencies.items()}
         links = {"parent": request.parent, "dependencies": request.dependencies}
         self._resources.append(resource | links | {"propertyDependencies": sources})
         return response
 
     def SignalAndWaitForShutdown(self, request: Any) -> Any:  # noqa: N802 - the protocol's name
         """Checks the whole stack, before the engine deletes what is no longer declared."""
-        whole = analyzer_pb2.AnalyzeStackRequest(resources=self._resources)
+        whole = analyzer_pb2.AnalyzeStackRequest(resources=self._checked_resources())
         self._analyze(self._pack.AnalyzeStack, whole, "the stack")
         self._stop_if_violated()
         return self._monitor.SignalAndWaitForShutdown(request)
+
+    def _checked_resources(self) -> list[Any]:
+        """Returns the checked resources and their streams, without links to others: the pack follows all."""
+        parents = {resource["parent"] for resource in self._resources if resource["urn"] in self._checked}
+        resources = [item for item in self._resources if item["urn"] in self._checked | parents]
+        urns = {resource["urn"] for resource in resources}
+        return [
+            resource
+            | {
+                "parent": resource["parent"] if resource["parent"] in urns else "",
+                "dependencies": [urn for urn in resource["dependencies"] if urn in urns],
+                "propertyDependencies": {
+                    key: analyzer_pb2.AnalyzerPropertyDependencies(urns=urns.intersection(sources))
+                    for key, sources in resource["propertyDependencies"].items()
+                },
+            }
+            for resource in resources
+        ]
 
     def _analyze(self, method: Any, request: Any, name: str) -> None:
         try:

@@ -194,8 +194,10 @@ def _external_tls(container: Resource) -> Iterable[str]:
 @about("no-secret-in-sight", CONTAINER, NETWORK, VOLUME, fix="Upload it as a file, and name that file.")
 def _no_secret(container: Resource) -> Iterable[str]:
     """A container has no secrets in its environment, commands, options or labels."""
+    # Of an application, only the logins for the platform are checked.
+    is_foreign = container.type == CONTAINER and container.is_foreign
     for location, text in _texts(container):
-        if _SECRET.search(text):
+        if _SECRET.search(text) and (not is_foreign or location.startswith(("KAFKA_", "SCHEMA_REGISTRY_"))):
             yield f"{container} has a secret in {location}, where `docker inspect` shows it."
 
 

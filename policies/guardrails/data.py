@@ -17,6 +17,7 @@ from guardrails.reading import (
     nodes,
     number,
     of_type,
+    streams,
 )
 from guardrails.rule import about
 
@@ -42,7 +43,7 @@ _FOLDERS = ("log.dirs", "log.dir", "metadata.log.dir")
 def _dead_letters(resources: list[Resource]) -> Findings:
     """Every stream has its topic and its dead letter queues, by default four."""
     topics = of_type(resources, TOPIC)
-    for name, stream in of_type(resources, STREAM).items():
+    for name, stream in streams(resources).items():
         if missing := [topic for topic in (name, *_queues(name, stream)) if topic not in topics]:
             yield stream, f"The stream {name} has no topic {', '.join(missing)}."
 
@@ -51,7 +52,7 @@ def _dead_letters(resources: list[Resource]) -> Findings:
 def _dead_letter_retention(resources: list[Resource]) -> Findings:
     """Dead letter queues are not compacted, and keep messages at least as long as their stream."""
     topics = of_type(resources, TOPIC)
-    for name, stream in of_type(resources, STREAM).items():
+    for name, stream in streams(resources).items():
         for queue in (topics[queue] for queue in _queues(name, stream) if queue in topics):
             if (cleanup := queue.settings.get("cleanup.policy", "delete")) != "delete":
                 yield queue, f"{queue} has cleanup.policy {cleanup}; only delete is allowed."
@@ -73,7 +74,7 @@ def _kept(topic: Resource) -> float:
     return float("inf") if kept == -1 else kept
 
 
-@about("topic-names-differ", fix="Rename one of them in schemas/streams.yaml.")
+@about("topic-names-differ", fix="Rename one of them.")
 def _names_differ(resources: list[Resource]) -> Findings:
     """The names of two topics never differ only in dots and underscores."""
     first_names: dict[str, str] = {}
@@ -83,7 +84,7 @@ def _names_differ(resources: list[Resource]) -> Findings:
             yield topic, f"The topics {first} and {name} differ in dots and underscores alone."
 
 
-@about("stream-owner", STREAM, fix="Add owner and purpose to the stream in schemas/streams.yaml.")
+@about("stream-owner", STREAM, fix="Add owner and purpose to the stream.")
 def _owner(stream: Resource) -> Iterable[str]:
     """Every stream has an owner and a description."""
     for key in ("owner", "purpose"):

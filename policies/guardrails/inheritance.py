@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable
 
-from guardrails.reading import BROKER_SETTINGS, EXISTING_CLUSTER, Resource, nodes, number
+from guardrails.reading import BROKER_SETTINGS, CONTAINER, EXISTING_CLUSTER, Resource, nodes, number
 
 _OF_BROKERS = {
     "cleanup.policy": (("log.cleanup.policy",), "delete"),
@@ -17,7 +17,12 @@ def value_of(resource: Resource, setting: str) -> str | None:
     """A setting of a topic, a node or all brokers; None if the stack does not tell."""
     if not resource.inherits(setting):
         return resource.settings.get(setting)
-    declared = [*resource.declared.values()]
+    kinds, platform = (EXISTING_CLUSTER, BROKER_SETTINGS, CONTAINER), resource.platform
+    declared = [
+        other
+        for other in [*resource.declared.values()]
+        if other.type in kinds and other.platform == platform and not other.is_foreign
+    ]
     for cluster in (other for other in declared if other.type == EXISTING_CLUSTER):
         for source in ("inForce", "inherited"):
             topics, name = cluster.props.get(source) or {}, resource.props.get("name")

@@ -1,9 +1,11 @@
 """Reads resources for policies. Unknown values raise the SDK's own error, so that the update checks them."""
 
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from typing import Any
 
 from pulumi_policy import PolicyResource, ResourceValidationArgs
+from pulumi_policy.proxy import UnknownValueError
 
 CONTAINER = "docker:index/container:Container"
 VOLUME = "docker:index/volume:Volume"
@@ -15,6 +17,9 @@ BROKER_SETTINGS = "pulumi-python:dynamic/messaging:ClusterSettings"
 """Common settings of all brokers, which have priority over those in containers."""
 EXISTING_CLUSTER = "pulumi-python:dynamic/messaging:ExistingIdentity"
 """An existing cluster, with the values of settings that it decides, by topic."""
+_PLATFORMS = ("messaging:index:KafkaPlatform", "messaging:index:SharedPlatform")
+_WHOLE_STACK = ("messaging:index:StreamCatalogue", "messaging:index:KafkaCluster")
+"""Components that have no parent if the platform is the whole stack."""
 
 KINDS = {CONTAINER: "container", VOLUME: "volume", NETWORK: "network", TOPIC: "topic", SUBJECT: "subject"}
 ROLE = "com.iotplatform.messaging.role"
@@ -89,6 +94,41 @@ class Resource:
         role = self.labels.get(ROLE)
         return role in {"broker", "controller"} or (role is None and "node.id" in self.settings)
 
+    @property
+    def parent(self) -> "Resource | None":
+        """The component that it belongs to."""
+        return self.declared.get(self.source.opts.parent or "")
+
+    @property
+    def platform(self) -> str:
+        """The URN of its `KafkaPlatform` or `SharedPlatform`; empty if it has none."""
+        if self.type in _PLATFORMS:
+            return self.urn
+        if self.type == STREAM:
+            return next((topic.platform for topic in self.topics), "")
+        provider = self.source.provider if self.type == TOPIC else None
+        owner = self.declared.get(provider.urn) if provider else self.parent
+        return owner.platform if owner else ""
+
+    @property
+    def topics(self) -> list["Resource"]:
+        """The topics of a stream."""
+        return [
+            other
+            for other in [*self.declared.values()]
+            if other.type == TOPIC and other.source.opts.parent == self.urn
+        ]
+
+    @property
+    def is_foreign(self) -> bool:
+        """Whether it is a Docker object of a user's own program, such as an application, and not ours."""
+        if self.type not in {CONTAINER, VOLUME, NETWORK} or self.platform:
+            return False
+        with suppress(UnknownValueError):  # the platform's own objects have plain values
+            if ROLE in self.labels or self.is_node:
+                return False
+        return not any(urn.split("::")[2] in _WHOLE_STACK for urn in [*self.declared])
+
 
 Findings = Iterable[tuple[Resource, str]]
 """Resources, each with a violation."""
@@ -97,6 +137,24 @@ Findings = Iterable[tuple[Resource, str]]
 def nodes(resources: Iterable[Resource]) -> list[Resource]:
     """The containers of all Kafka nodes, sorted by name."""
     return sorted((resource for resource in resources if resource.is_node), key=lambda node: node.name)
+
+
+def by_platform(resources: Iterable[Resource]) -> list[list[Resource]]:
+    """The resources of each cluster, without the containers of applications."""
+    groups: dict[str, list[Resource]] = {}
+    for resource in resources:
+        if not (resource.type == CONTAINER and resource.is_foreign):
+            groups.setdefault(resource.platform, []).append(resource)
+    return [*groups.values()]
+
+
+def streams(resources: Iterable[Resource]) -> dict[str, Resource]:
+    """The streams by the names of their topics, which may differ from their names in Pulumi."""
+    named = {}
+    for stream in (resource for resource in resources if resource.type == STREAM):
+        shortest = min(of_type(stream.topics, TOPIC), key=len, default=stream.name)
+        named[stream.name if shortest == f"{stream.name}.dlq" else shortest] = stream
+    return dict(sorted(named.items()))
 
 
 def of_type(resources: Iterable[Resource], type_: str) -> dict[str, Resource]:

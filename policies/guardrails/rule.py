@@ -17,9 +17,11 @@ from pulumi_policy import (
 )
 
 from guardrails.exceptions import Exceptions
-from guardrails.reading import KINDS, Resource
+from guardrails.reading import KINDS, Resource, by_platform
 
 _Judge = TypeVar("_Judge", bound="Callable[..., Iterable[Any]]")
+_FOR_APPLICATIONS = ("no-secret-in-sight",)
+"""The policies that also check a user's own containers beside a `KafkaPlatform`."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -48,7 +50,11 @@ class Rule:
         def resource(args: ResourceValidationArgs, report: Callable[[str], None]) -> None:
             declared[args.urn] = item = Resource(args, declared)
             # With --target, resources outside of the target have no properties.
-            if args.props and args.resource_type in self.types and not exceptions.grants(self.name, args.urn):
+            if not args.props or args.resource_type not in self.types:
+                return
+            if item.is_foreign and self.name not in _FOR_APPLICATIONS:
+                return
+            if not exceptions.grants(self.name, args.urn):
                 for violation in self.against(item, args.get_config()):
                     report(f"{violation} {self.fix}")
 
@@ -61,9 +67,10 @@ class Rule:
                     item.props = declared[item.urn].props
             if not all(item.props for item in items if item.type in KINDS):
                 return  # with --target, the whole stack cannot be checked
-            for item, violation in self.judge(items):
-                if not exceptions.grants(self.name, item.urn):
-                    report(f"{violation} {self.fix}", item.urn)
+            for cluster in by_platform(items):
+                for item, violation in self.judge(cluster):
+                    if not exceptions.grants(self.name, item.urn):
+                        report(f"{violation} {self.fix}", item.urn)
 
         schema = PolicyConfigSchema({name: _schema(default) for name, default in self.thresholds.items()})
         texts = {"config_schema": schema if self.thresholds else None, "remediation_steps": self.fix}
@@ -80,7 +87,7 @@ def about(name: str, *types: str, fix: str, **thresholds: int | list[str]) -> Ca
     """Turns a function into a policy; the first line of its docstring is the rule.
 
     With types, the function gets a resource and the thresholds by name, and yields violations. Without, it
-    gets all resources of the stack, and yields resources with their violations.
+    gets all resources of a cluster, and yields resources with their violations.
     """
 
     def keep(judge: _Judge) -> _Judge:

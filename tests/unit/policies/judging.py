@@ -63,7 +63,8 @@ def resource(
         name=name,
         urn=f"urn:pulumi:prod::messaging::{kind}::{name}",
         props=copy.deepcopy({key: value for key, value in props.items() if value is not None}),
-        opts=SimpleNamespace(protect=protect, ignore_changes=[*ignoring]),
+        opts=SimpleNamespace(protect=protect, ignore_changes=[*ignoring], parent=None),
+        provider=None,
         dependencies=[*after],
         property_dependencies={key: [one] for key, one in (sources or {}).items()},
     )

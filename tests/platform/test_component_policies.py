@@ -1,0 +1,43 @@
+"""The policy pack on a user's own program, which has no folder `policies`. No run has a Docker engine."""
+
+import re
+
+import pytest
+
+from tests.support import harness, manual, programs
+
+PROGRAM = """
+import pulumi, pulumi_docker as docker
+from messaging.components import KafkaPlatform, Stream
+
+docker.Container("database", image="postgres", envs=["POSTGRES_PASSWORD=theirs"])
+for name, offset, environment in (("a", 1000, "prod"), ("b", 2000, "prod"), ("c", 3000, "%s")):
+    kafka = KafkaPlatform(name, {"environment": environment, "port_offset": offset})
+    stream = {"platform": kafka, "owner": "shop", "purpose": "Orders.", "value": '"string"', "name": "orders"}
+    Stream(f"{name}-stream", stream | ({"min_insync_replicas": 1} if name == "b" else {}))
+    envs = ["KAFKA_SASL_PASSWORD_FILE=/run/password"]
+    options = pulumi.ResourceOptions(provider=kafka.docker_provider)
+    docker.Container(name, image="app", envs=envs, opts=options)
+"""
+
+
+@pytest.fixture
+def preview(tmp_path):
+    def run(third, *options):
+        variables = {"DOCKER_HOST": manual.NO_ENGINE, "PULUMI_CONFIG_PASSPHRASE": "of this test"}
+        shop = programs.project(
+            tmp_path / "shop", harness.BIN.parent, PROGRAM % third, stack="prod", **variables
+        )
+        return shop.pulumi("preview", *options, check=False)
+
+    return run
+
+
+def test_only_min_isr_1_is_refused_among_three_platforms_and_applications(preview):
+    run = preview("dev")
+
+    refused = re.findall(r"(?m)^ +([a-z-]+) \((\S+)\): ", run.text)
+    assert run.code != 0
+    assert "Traceback" not in run.text
+    assert {policy for policy, _ in refused} == {"topic-min-isr"}, run.text
+    assert all(name.startswith("b-") for _, name in refused), run.text
