@@ -28,17 +28,18 @@ class Target:
     """A file with client settings for that cluster."""
     properties: Sequence[str] = ()
     """Further client settings, each NAME=VALUE."""
+    platform: str = ""
+    """The name of a `KafkaPlatform`, for a stack with several."""
 
     @cached_property
     def opened_stack(self) -> Stack:
         """The stack in the nearest project."""
-        return Stack(find_project(), self.stack)
+        return Stack(find_project(), self.stack, self.platform)
 
     def settings(self) -> Mapping[str, str]:
         """Return the client settings of a cluster without a stack; empty if the command uses a stack."""
-        variables = client_settings.in_environment(os.environ)
         if not (self.brokers or self.client_config or self.properties):
-            if "bootstrap.servers" not in variables:
+            if not os.environ.get("KAFKA_BOOTSTRAP_SERVERS"):
                 return {}
             with suppress(CommandError):
                 find_project()
@@ -51,7 +52,7 @@ class Target:
             settings["bootstrap.servers"] = self.brokers
         if self.registry:
             settings[f"{client_settings.REGISTRY}url"] = self.registry
-        return client_settings.joined(settings, variables)
+        return client_settings.joined(settings, client_settings.in_environment(os.environ))
 
 
 def target(ctx: typer.Context) -> Target:

@@ -9,7 +9,9 @@ import typer
 
 from messaging.cli import context, output
 from messaging.naming import BROKER
+from messaging.stack import platforms
 from messaging.stack.connection import not_deployed
+from messaging.stack.state_file import outputs_in
 
 ADDRESSES = {
     "bootstrapServers": "Kafka",
@@ -35,20 +37,26 @@ def endpoints(ctx: typer.Context) -> None:
     if not addresses or not (stack.uses_existing_cluster or state.names("container", BROKER)):
         raise not_deployed(stack.name)
     messaging, pulumi = _command("messaging"), _command("pulumi")
+    several = len(platforms.names(stack.all_resources)) > 1 if stack.component else False
+    target = f"{option} --platform {stack.component}" if several else option
     topics = state.outputs.get("topics") or ["TOPIC"]
     commands = {
-        "list the topics": f"{messaging} topic list {option}",
-        "see what is in one": f"{messaging} topic consume {topics[0]} {option}",
-        "see whether all is well": f"{messaging} health {option}",
+        "list the topics": f"{messaging} topic list {target}",
+        "see what is in one": f"{messaging} topic consume {topics[0]} {target}",
+        "see whether all is well": f"{messaging} health {target}",
     }
     # Only behind a load balancer do web pages ask for a login.
     if state.outputs.keys() >= {"operatorPassword", "loadBalancerUrl"}:
+        if stack.component and "operatorPassword" not in outputs_in(stack.all_resources):
+            commands["first add to the program"] = (
+                'pulumi.export("operatorPassword", PLATFORM.exports()["operatorPassword"])'
+            )
         commands["log in as operator with"] = (
             f"{pulumi} stack output operatorPassword --show-secrets {option}"
         )
     if stack.uses_existing_cluster:
         commands["let go of its topics"] = f"{pulumi} destroy {option}"
-    elif not any(item.is_protected for item in state.objects):
+    elif not several and not any(item.is_protected for item in state.objects):
         commands["remove it with its data"] = f"{pulumi} destroy {option}"
     lines = [f"{ADDRESSES[name]:16} {address}" for name, address in addresses.items()]
     lines += ["", *(f"{purpose + ':':25} {command}" for purpose, command in commands.items())]

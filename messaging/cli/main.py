@@ -12,7 +12,7 @@ import typer
 
 from host import context
 from messaging.cli.context import Target
-from messaging.cli.output import OUTPUT, STACK, Commands, Form, note, options, show_json
+from messaging.cli.output import OUTPUT, PLATFORM_HELP, STACK, Commands, Form, note, options, show_json
 from messaging.errors import MessagingError
 
 
@@ -73,6 +73,7 @@ def _print_version(is_given: bool) -> None:
 def messaging(
     ctx: typer.Context,
     stack: Annotated[str, typer.Option(*STACK, help="The stack.", envvar="PULUMI_STACK")] = "dev",
+    platform: Annotated[str, typer.Option(help=PLATFORM_HELP, envvar="MESSAGING_PLATFORM")] = "",
     output: Annotated[
         Form, typer.Option(*OUTPUT, help="Output format.", envvar="MESSAGING_OUTPUT")
     ] = Form.TABLE,
@@ -111,7 +112,7 @@ def messaging(
 
     You can also give the stack and the output format after the command.
     """
-    ctx.obj = Target(stack, brokers, registry, client_config, properties or ())
+    ctx.obj = Target(stack, brokers, registry, client_config, properties or (), platform)
     options.output, options.quiet = output, quiet
     for package in ("admin", "operations", "stack"):
         log = logging.getLogger(f"messaging.{package}")

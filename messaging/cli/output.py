@@ -46,13 +46,20 @@ options = Options()
 def _override(ctx: typer.Context, option: typer.CallbackParam, value: Any) -> None:
     """Take a global option after a command; it overrides the same option before the command."""
     if value:
-        setattr(context.target(ctx) if option.name == "stack" else options, str(option.name), value)
+        setattr(
+            context.target(ctx) if option.name in {"stack", "platform"} else options, str(option.name), value
+        )
 
 
 STACK, OUTPUT = ("--stack", "-s", "--env", "-e"), ("--output", "-o")
+PLATFORM_HELP = "The KafkaPlatform, if the stack has several."
 _EVERYWHERE = [
     TyperOption(param_decls=[*words], type=kind, help=text, callback=_override, expose_value=False)
-    for words, kind, text in ((STACK, str, "The stack."), (OUTPUT, Form, "table, json or name."))
+    for words, kind, text in (
+        (STACK, str, "The stack."),
+        (("--platform",), str, PLATFORM_HELP),
+        (OUTPUT, Form, "table, json or name."),
+    )
 ]
 
 Internal = Annotated[

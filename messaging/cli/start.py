@@ -7,7 +7,7 @@ import sys
 from itertools import pairwise
 
 from messaging.errors import MessagingError
-from messaging.stack import state_file
+from messaging.stack import platforms, state_file
 
 _STACK = ("-s", "--stack", "-e", "--env")
 
@@ -35,6 +35,9 @@ def _topics(words: list[str]) -> list[str]:
     stack = stacks[-1] if stacks else os.environ.get("PULUMI_STACK") or "dev"
     try:
         resources = state_file.read_file(state_file.find_project(), stack) or ()
+        chosen = [after for word, after in pairwise(words) if word == "--platform"]
+        name = chosen[-1] if chosen else os.environ.get("MESSAGING_PLATFORM", "")
+        resources = platforms.part(resources, platforms.choose(resources, name, stack))
     except MessagingError:
         return []
     topics = state_file.outputs_in(resources).get("topics", ())

@@ -5,15 +5,18 @@ The clients of Kafka and Docker are imported late, because shell completion wait
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+import json
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from functools import cached_property
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from messaging import tokens
 from messaging.errors import CommandError
-from messaging.stack import pulumi_cli, state_file
+from messaging.stack import platforms, pulumi_cli, state_file
 from messaging.stack import state as states
-from messaging.stack.project import StackFiles
+from messaging.stack.project import StackFiles, declares_platform
 
 if TYPE_CHECKING:
     from messaging.stack.connection import Connection, Platform
@@ -23,16 +26,69 @@ if TYPE_CHECKING:
 class Stack(StackFiles):
     """A stack with what is deployed of it. Each property is read once."""
 
-    @cached_property
-    def resources(self) -> Sequence[Mapping[str, Any]]:
-        """The resources in the state; empty if the stack was never deployed.
+    def __init__(self, folder: Path, name: str, platform: str = "") -> None:
+        super().__init__(folder, name)
+        self._wanted = platform
 
-        A state file is read directly, because starting Pulumi takes longer than most commands.
-        """
-        if (resources := state_file.read_file(self.folder, self.name)) is not None:
-            return resources
-        self.require_file()
+    @cached_property
+    def _state_file(self) -> platforms.Resources | None:
+        """A state file is read directly, because starting Pulumi takes longer than most commands."""
+        return state_file.read_file(self.folder, self.name)
+
+    @cached_property
+    def all_resources(self) -> platforms.Resources:
+        """The resources in the state; empty if the stack was never deployed."""
+        if self._state_file is not None:
+            return self._state_file
+        if not declares_platform(self.folder):
+            super().require_file()
         return (pulumi_cli.deployment(self.name) or {}).get("resources") or ()
+
+    @cached_property
+    def component(self) -> str:
+        """The name of the `KafkaPlatform` in a user's own program; empty if the stack's file is used."""
+        # The platform's own program always has an environment. Its commands work without a state, too.
+        is_configured = "environment" in self._file_config or not self.file.exists()
+        may_skip = self._state_file is None and is_configured and not declares_platform(self.folder)
+        return platforms.choose(() if may_skip else self.all_resources, self._wanted, self.name)
+
+    @cached_property
+    def resources(self) -> platforms.Resources:
+        """The platform's resources in the state."""
+        return platforms.part(self.all_resources, self.component)
+
+    @property
+    def config(self) -> Mapping[str, Any]:
+        """The platform's settings; for a `KafkaPlatform`, those that the state tells."""
+        return self._state_config if self.component else self._file_config
+
+    @cached_property
+    def _state_config(self) -> Mapping[str, Any]:
+        if any(resource["type"] == tokens.EXISTING_CLUSTER for resource in self.resources):
+            raise CommandError(
+                f"the platform {self.component} uses a cluster that somebody else runs, and only the program "
+                "has its login. Name the cluster with --brokers and --client-config"
+            )
+        hosts = {name: host.address for name, host in states.hosts_in(self.resources).items()}
+        return {
+            "environment": self.outputs.get("environment"),
+            "instance": self.outputs["instance"],
+            "docker": {"host": hosts.pop("", "")},
+            "hosts": {name: {"docker": address} for name, address in hosts.items()},
+        }
+
+    def require_file(self) -> None:
+        """Raise an error unless the stack has a file, or a `KafkaPlatform`, which needs none."""
+        if not self.component:
+            super().require_file()
+
+    def secret_output(self, name: str) -> Any:
+        """Return a decrypted output."""
+        options = ("--show-secrets", "--stack", self.name)
+        if not self.component:
+            return json.loads(pulumi_cli.ask("stack", "output", name, "--json", *options))
+        resources = json.loads(pulumi_cli.ask("stack", "export", *options))["deployment"]["resources"]
+        return state_file.revealed(state_file.outputs_in(platforms.part(resources, self.component))[name])
 
     @cached_property
     def outputs(self) -> Mapping[str, Any]:
@@ -42,15 +98,15 @@ class Stack(StackFiles):
     @cached_property
     def state(self) -> states.State:
         """The state as Pulumi exports it, with the operations that a run has left pending."""
-        return states.read(self.name)
+        return states.read(self.name, self.component)
 
     def read_unlocked(self) -> states.State:
         """Read the state anew; raise an error if a run holds the stack's lock."""
-        return states.read_unlocked(self.name, self.owner.project)
+        return states.read_unlocked(self.name, self.owner.project, self.component)
 
     def reloaded(self) -> Stack:
         """Return the same stack with nothing cached but its secrets."""
-        stack = Stack(self.folder, self.name)
+        stack = Stack(self.folder, self.name, self._wanted)
         if "secrets" in vars(self):
             stack.secrets = self.secrets
         return stack

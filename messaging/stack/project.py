@@ -1,6 +1,8 @@
 """Reads the files of a project, and a stack's configuration from them."""
 
+import re
 from collections.abc import Mapping
+from contextlib import suppress
 from functools import cached_property
 from pathlib import Path
 from typing import Any
@@ -26,8 +28,13 @@ class StackFiles:
     def _project(self) -> Mapping[str, Any]:
         return read_mapping(self.folder / PROJECT_FILE)
 
-    @cached_property
+    @property
     def config(self) -> Mapping[str, Any]:
+        """The platform's settings."""
+        return self._file_config
+
+    @cached_property
+    def _file_config(self) -> Mapping[str, Any]:
         """The configuration by keys without prefix; only the project's if the stack has no file."""
         return configuration(self._project, read_mapping(self.file) if self.file.exists() else {})
 
@@ -42,7 +49,7 @@ class StackFiles:
 
     def require_file(self) -> None:
         """Raise an error that lists the project's stacks, unless this stack has a file."""
-        _ = self.config  # an unreadable project file is reported first
+        _ = self._file_config  # an unreadable project file is reported first
         if not self.file.exists():
             stacks = ", ".join(sorted(path.name.split(".")[1] for path in self.folder.glob("Pulumi.*.yaml")))
             raise CommandError(f"there is no stack {self.name}: {self.file} is missing. Known: {stacks}")
@@ -69,6 +76,15 @@ class StackFiles:
     def uses_existing_cluster(self) -> bool:
         """Whether the stack uses an existing cluster instead of running its own brokers."""
         return bool(self.section("kafka").get("brokers", "") != "")
+
+
+def declares_platform(folder: Path) -> bool:
+    """Whether a Python file in a project's folder names `KafkaPlatform` or `SharedPlatform`."""
+    for file in folder.glob("*.py"):
+        with suppress(OSError, ValueError):
+            if re.search(r"\b(Kafka|Shared)Platform\b", read_text(file)):
+                return True
+    return False
 
 
 def text_in(file: Path) -> str:

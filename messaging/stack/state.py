@@ -14,7 +14,7 @@ from messaging import tokens
 from messaging.backends import CLOUD, FOLDER, folder_of
 from messaging.errors import CommandError
 from messaging.naming import ROLE_LABEL
-from messaging.stack import pulumi_cli
+from messaging.stack import platforms, pulumi_cli
 from messaging.stack.declared import NOTHING, Declared
 from messaging.stack.declared import read as read_declared
 from messaging.stack.state_file import outputs_in
@@ -91,13 +91,16 @@ class State:
         return any(item.id in ids for item in self.objects)
 
 
-def read(stack: str) -> State:
-    """Read the state as it was last written, even while a run is changing it."""
+def read(stack: str, platform: str = "") -> State:
+    """Read the state, or one platform's part of it, as it was last written, even during a run."""
     state = pulumi_cli.deployment(stack)
     if state is None:
         return State()
     resources = state.get("resources") or []
     pending = [operation["resource"] for operation in state.get("pending_operations") or ()]
+    own = {resource["urn"] for resource in platforms.part([*resources, *pending], platform)}
+    resources = platforms.part(resources, platform)
+    pending = [resource for resource in pending if resource["urn"] in own]
     providers = by_provider(resources)
     return State(
         there=True,
@@ -119,14 +122,14 @@ def read(stack: str) -> State:
     )
 
 
-def read_unlocked(stack: str, project: str) -> State:
+def read_unlocked(stack: str, project: str, platform: str = "") -> State:
     """Read the state in order to act on it; raise an error if a run holds the stack's lock."""
     backend = str(json.loads(pulumi_cli.ask("whoami", "--json", PULUMI_STACK=stack))["url"])
     _refuse_locked(stack, project, backend)
     if not backend.startswith(FOLDER):
-        return replace(read(stack), place=pulumi_cli.public(backend))
+        return replace(read(stack, platform), place=pulumi_cli.public(backend))
     file = folder_of(backend) / "stacks" / project / f"{short_name(stack)}.json"
-    return replace(read(stack), place=str(file))
+    return replace(read(stack, platform), place=str(file))
 
 
 def _object(resource: Mapping[str, Any], providers: Mapping[str, str]) -> Item:

@@ -13,6 +13,8 @@ from messaging.errors import CommandError
 from messaging.stack_files import PROJECT_FILE
 from messaging.text import MAX_GENERATED_BYTES, read_bytes
 
+_SECRET_MARK = "4dabf18193072939515e22adb298388d"  # noqa: S105 - the key that marks a secret in a state
+
 
 def find_project(folder: Path | None = None) -> Path:
     """Find the nearest project in this folder or above."""
@@ -44,3 +46,12 @@ def outputs_in(resources: Sequence[Mapping[str, Any]]) -> Mapping[str, Any]:
 def operator_url(name: str, outputs: Mapping[str, Any]) -> str:
     """Return an output's address for the platform's own programs; empty if there is no such output."""
     return str({**outputs, **(outputs.get("operators") or {})}[name]) if name in outputs else ""
+
+
+def revealed(value: Any) -> Any:
+    """Unwrap the secrets in a value from `pulumi stack export --show-secrets`."""
+    if not isinstance(value, dict):
+        return value
+    if _SECRET_MARK in value:
+        return revealed(json.loads(value["plaintext"]))
+    return {key: revealed(member) for key, member in value.items()}

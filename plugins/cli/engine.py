@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from messaging import stack_engine, tokens
+from messaging.stack import platforms
 from messaging.stack_engine import StackEngine
 from plugins.cli import find, request
 
@@ -69,7 +70,12 @@ def may_drop(arguments: Sequence[str], environment: Mapping[str, str]) -> bool:
 
 
 def engines_in(resources: Sequence[Mapping[str, Any]]) -> Iterator[StackEngine]:
-    """The engines on which a state has deployed something."""
+    """The engines on which a state has deployed something. Each platform has its own hosts and guard."""
+    for name in platforms.names(resources) or [""]:
+        yield from _engines_of_platform(platforms.part(resources, name))
+
+
+def _engines_of_platform(resources: Sequence[Mapping[str, Any]]) -> Iterator[StackEngine]:
     current = [resource for resource in resources if not resource.get("delete")]
     guard = next(
         (resource.get("outputs") or {} for resource in current if resource["type"] == tokens.ENGINE_GUARD), {}

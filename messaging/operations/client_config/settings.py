@@ -1,6 +1,5 @@
 """Works out the addresses, login and producer settings of an application."""
 
-import json
 from collections.abc import Iterable, Iterator, Mapping
 
 from messaging import tokens
@@ -8,7 +7,7 @@ from messaging.errors import CommandError
 from messaging.naming import BROKER
 from messaging.operations.client_config.formats import ClientConfig, Registry, Setting
 from messaging.security.credentials import Credentials, TokenAccount
-from messaging.stack import Stack, pulumi_cli
+from messaging.stack import Stack
 from messaging.stack.connection import Platform, registry_trust
 from messaging.stack_files import short_name
 
@@ -74,10 +73,11 @@ def _login(stack: Stack, user: str) -> dict[str, str]:
     tls = {"security.protocol": "SSL", "ssl.ca.pem": str(stack.outputs["authorities"])}
     if "logins" not in stack.outputs:
         return tls
-    command = ("stack", "output", "logins", "--show-secrets", "--json", "--stack", stack.name)
-    logins = json.loads(pulumi_cli.ask(*command))
+    logins = stack.secret_output("logins")
     if user not in logins:
-        known = ", ".join(logins) or "none: schemas/streams.yaml says who may use a stream, in access"
+        in_catalogue = "schemas/streams.yaml says who may use a stream, in access"
+        source = "name them in the platform's argument services" if stack.component else in_catalogue
+        known = ", ".join(logins) or f"none: {source}"
         raise CommandError(f"the brokers require a login: choose a user with --user. There are: {known}")
     login = logins[user]
     if "password" not in login:

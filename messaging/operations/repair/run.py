@@ -19,7 +19,7 @@ from messaging.naming import BROKER, SCHEMA_REGISTRY, data_volume
 from messaging.operations.repair import killed_run, lost_hosts, plan
 from messaging.operations.repair.loss import Key, Loss, assess, electable, leaderless
 from messaging.report.preview import CREATE, DELETE, REPLACE, UPDATE
-from messaging.stack import Stack, pulumi_cli
+from messaging.stack import Stack, platforms, pulumi_cli
 from messaging.stack.containers import StackContainers, unanswered
 from messaging.stack.state import Item, State
 from messaging.text import some
@@ -51,6 +51,12 @@ def prepare(stack: Stack, containers: StackContainers, *, accept_loss: bool = Fa
     items = containers.items()
     replaced = lost_hosts.replaced_hosts(containers, state, items)
     if state.is_pending:
+        if stack.component and len(platforms.names(stack.all_resources)) > 1:
+            raise CommandError(
+                f"nothing was repaired: a run of the stack {stack.name} was killed, and repair cannot clean "
+                f"up after it in a stack with several platforms. Run `pulumi refresh --stack {stack.name}`, "
+                "then `messaging reclaim` for each platform, then `pulumi up`"
+            )
         topics: set[str] = set()
         with suppress(NodeError):
             topics = {partition.topic for partition in containers.nodes(broker=False).look()[1].partitions}

@@ -1,0 +1,42 @@
+"""Platforms of a user's own program, as the command line finds them in a state."""
+
+import pytest
+
+from messaging import tokens
+from messaging.errors import CommandError
+from messaging.stack import platforms, state_file
+
+
+def resource(kind, name, **more):
+    return {"type": kind, "urn": f"urn:pulumi:dev::shop::{kind}::{name}", **more}
+
+
+def platform(name):
+    root = resource(tokens.KAFKA_PLATFORM, name, outputs={"instance": f"my-{name}"})
+    provider = resource(tokens.KAFKA_PROVIDER, name, parent=root["urn"])
+    docker = resource(tokens.DOCKER_PROVIDER, name, parent=root["urn"])
+    topic = resource(tokens.TOPIC, name, provider=f"{provider['urn']}::id", inputs={"name": f"{name}.orders"})
+    application = resource(tokens.CONTAINER, name, provider=f"{docker['urn']}::id")
+    return [root, provider, docker, topic, application]
+
+
+def test_a_platform_has_its_own_topics_and_no_application():
+    part = platforms.part([*platform("a"), *platform("b")], "b")
+
+    assert state_file.outputs_in(part) == {"instance": "my-b", "topics": ["b.orders"]}
+    assert tokens.CONTAINER not in {item["type"] for item in part}
+
+
+def test_the_only_platform_needs_no_name_and_one_of_two_does():
+    both = [*platform("a"), *platform("b")]
+
+    assert platforms.choose(platform("a"), "", "dev") == "a"
+    assert platforms.choose(both, "b", "dev") == "b"
+    for wanted in ("", "c"):
+        with pytest.raises(CommandError, match="a, b"):
+            platforms.choose(both, wanted, "dev")
+
+
+def test_a_teams_stack_has_no_platform():
+    with pytest.raises(CommandError, match="--brokers"):
+        platforms.choose([resource(tokens.SHARED_PLATFORM, "kafka")], "", "dev")
