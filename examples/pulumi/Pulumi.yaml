@@ -1,5 +1,5 @@
 name: shop
-description: A broker, a Schema Registry and a stream in a program of one's own
+description: A Kafka platform with logins, a stream, and an application that writes to it
 runtime:
   name: python
   options:

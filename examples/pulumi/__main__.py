@@ -1,31 +1,51 @@
-"""A broker, a Schema Registry and a stream with its dead letter queues, in a Pulumi program of one's own."""
+"""A Kafka platform with logins, a stream, and an application that writes to it."""
 
-import json
+from pathlib import Path
 
+import image
 import pulumi
 import pulumi_docker as docker
 
-from messaging.components.event_stream import EventStream
-from messaging.components.kafka_cluster import KafkaCluster
-from messaging.components.schema_registry import SchemaRegistry
-from messaging.components.standalone import Standalone
-
-fields = [{"name": "id", "type": "string"}, {"name": "amount", "type": "double"}]
-order = json.dumps({"type": "record", "name": "Order", "fields": fields})
+from messaging.components import Client, KafkaPlatform, Stream
 
 config = pulumi.Config()
-shop = Standalone(
-    name=config.get("name", "shop"),
-    brokers=1,
-    port_offset=config.get_int("portOffset", 1000),  # beside a development platform
+name = config.get("name", "shop")
+
+kafka = KafkaPlatform(
+    name,
+    {
+        # dev: one broker. prod: three brokers, HAProxy, two registries and monitoring.
+        "environment": pulumi.Config("messaging").require("environment"),
+        "port_offset": config.get_int("portOffset", 1000),  # beside a development platform
+        "security": {"profile": "tls+scram"},
+        "services": ["checkout"],
+    },
 )
-network = docker.Network("network", name=shop.network)
-cluster = KafkaCluster("kafka", shop.cluster(network))
-registry = SchemaRegistry("schema-registry", shop.registry(cluster))
-EventStream(
+orders = Stream(
     "orders",
-    shop.stream("orders", cluster, registry, schema=order, partitions=3),
-    pulumi.ResourceOptions(providers=[cluster.provider]),
+    {
+        "platform": kafka,
+        "owner": "shop",
+        "purpose": "Orders as placed.",
+        "value": Path("order.avsc").read_text(encoding="utf-8"),
+        "partitions": 6,
+        "retention": "30d",
+    },
 )
-for output, address in shop.addresses.items():
-    pulumi.export(output, address)
+checkout = Client("checkout", {"platform": kafka, "produce": [orders]})
+
+application = image.for_script(Path("checkout.py"), kafka)  # stands in for an image of your own
+docker.Container(
+    "checkout",
+    name=f"{name}-checkout",
+    image=application.name,
+    command=application.command,
+    envs=checkout.envs,
+    uploads=pulumi.Output.from_input(checkout.uploads).apply(lambda login: [*login, *application.files]),
+    networks_advanced=[{"name": kafka.network}],
+    restart="unless-stopped",
+    opts=pulumi.ResourceOptions(provider=kafka.docker_provider, delete_before_replace=True),
+)
+
+pulumi.export("bootstrapServers", kafka.bootstrap_servers)
+pulumi.export("uiUrl", kafka.ui_url)

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support import harness
+from tests.support import harness, package
 
 FOLDER = Path(__file__).parent
 STORY = "test_story.py"
@@ -67,3 +67,10 @@ def platform(made, request):
     gone = {made.name(name) for name in CONTAINERS} - running
     assert not gone, f"{', '.join(sorted(gone))}: gone since {request.session.stash.get(FAILED, 'the start')}"
     return made
+
+
+@pytest.fixture(scope="session")
+def installed(tmp_path_factory):
+    """A virtual environment with the package, installed from its wheel."""
+    folder = tmp_path_factory.mktemp("installed")
+    return package.environment(folder / "environment", package.wheel(folder))

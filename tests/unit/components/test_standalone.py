@@ -5,9 +5,11 @@ import runpy
 from tests.support import harness
 
 
-def test_the_example_makes_a_cluster_a_registry_and_a_stream(engine, configure, tmp_path, monkeypatch):
+def test_the_released_example_makes_a_cluster_a_registry_and_a_stream(
+    engine, configure, tmp_path, monkeypatch
+):
     monkeypatch.chdir(tmp_path)
-    program = harness.ROOT / "examples" / "pulumi" / "__main__.py"
+    program = harness.ROOT / "tests" / "data" / "programs" / "standalone.py"
 
     engine.run(lambda: runpy.run_path(str(program)))
 
