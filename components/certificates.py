@@ -10,6 +10,7 @@ from components.container import volume
 from components.docker_hosts import DockerHosts
 from components.dynamic.certificates import DUE_DAYS, Authority, Certificate
 from components.dynamic.password import Password
+from components.dynamic.provider import has_stand_in
 from components.dynamic.secret_files import SecretFiles
 from components.plan.blueprint import Blueprint
 from components.plan.haproxy_config import OPERATORS_FILE, USERS_FILE
@@ -183,7 +184,7 @@ def _passwords(logins: Iterable[pulumi.Input[Mapping[str, Any]]]) -> pulumi.Outp
 def check_given_certificate(plan: Platform) -> None:
     """Raises if applications would reject the configured certificate. Warns if it expires soon."""
     security = plan.topology.security
-    if not security.given:
+    if not security.given or has_stand_in(_hosts(plan)):
         return
     if faults := list(certificates.faults(security.given, security.given_trust, _hosts(plan))):
         raise MessagingError(f"messaging:security.certificate {'; it '.join(faults)}")

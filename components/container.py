@@ -12,6 +12,7 @@ import pulumi_docker as docker
 
 from components.plan.blueprint import Blueprint, arguments, label_list
 from components.plan.service import Service
+from components.runtime.options import component_options
 from messaging import tokens
 from messaging.config.settings import Settings
 from messaging.naming import DATA, Owner
@@ -63,6 +64,7 @@ class OtherService(pulumi.ComponentResource):
     """A service without a component of its own. No other resource depends on it."""
 
     def __init__(self, name: str, args: ServiceArgs, opts: pulumi.ResourceOptions) -> None:
+        opts = component_options("Service", name, opts, engine=args.settings.host.engine)
         super().__init__(tokens.SERVICE, name, None, opts)
         args.all_containers(name, parent=self)
         self.register_outputs({})

@@ -20,6 +20,7 @@ from components.plan import hosts_file
 from components.plan.blueprint import label_list
 from components.plan.host_requirements import claim, images
 from components.runtime import absent_engine, sdk_tuning
+from components.runtime.options import own_providers
 from messaging import tokens
 from messaging.config.keys import LOCAL
 from messaging.config.security import PLAIN
@@ -72,6 +73,7 @@ class DockerHost(pulumi.ComponentResource):
                 ssh_opts=ssh_options(host.engine) if host.engine else None,
                 opts=pulumi.ResourceOptions(parent=self, depends_on=[preflight]),
             )
+        own_providers.add(self.provider)
         self.network = network = docker.Network(
             f"{name}-network",
             name=plan.topology.network,

@@ -12,6 +12,7 @@ from components.dynamic.provider import PREVIEWING
 from components.dynamic.subject import Subject, wanted_inputs
 from components.dynamic.topics import TopicCheck
 from components.kafka_cluster import KafkaCluster
+from components.runtime.options import component_options
 from messaging import tokens
 from messaging.config.settings import RegistryAccess
 from messaging.naming import THROTTLES
@@ -55,7 +56,7 @@ class EventStreamArgs:
 
 
 class EventStream(pulumi.ComponentResource):
-    """A stream of events that one team owns. Pass it a Kafka provider that waits for the cluster.
+    """A stream of events that one team owns.
 
     A plain topic is a stream without queues and schemas, so adding a schema later replaces nothing.
     """
@@ -64,6 +65,7 @@ class EventStream(pulumi.ComponentResource):
         summary: dict[str, Any] = {"owner": args.stream.owner, "purpose": args.stream.purpose}
         if has_fewer_queues(args.stream):
             summary["queues"] = queue_classes(args.stream)
+        opts = component_options("EventStream", name, opts, kafka=args.target.provider)
         super().__init__(tokens.EVENT_STREAM, name, summary, opts)
         target = args.target
         checks = []

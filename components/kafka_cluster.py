@@ -20,6 +20,8 @@ from components.dynamic.provider import FROM_SITE, PREVIEWING
 from components.plan import broker_properties
 from components.plan.blueprint import arguments, built_from
 from components.plan.listeners import OPERATOR
+from components.runtime.options import component_options
+from components.runtime.transforms import NodeWatch
 from messaging import tokens
 from messaging.config.keys import COMBINED, DEDICATED, LOCAL
 from messaging.config.security import SWITCHED
@@ -69,6 +71,7 @@ class KafkaCluster(pulumi.ComponentResource):
     """The cluster's id and the brokers' addresses, as inputs for dynamic resources."""
 
     def __init__(self, name: str, args: KafkaClusterArgs, opts: pulumi.ResourceOptions | None = None) -> None:
+        opts = component_options("KafkaCluster", name, opts, engine=args.settings.host.engine)
         super().__init__(tokens.KAFKA_CLUSTER, name, None, opts)
         nodes = _node_inputs(args)
         brokers = [node for node in nodes if node["broker"]]
@@ -156,6 +159,7 @@ class KafkaNode(pulumi.ComponentResource):
         provider: docker.Provider | None = None,
     ) -> None:
         super().__init__(tokens.KAFKA_NODE, name, None, pulumi.ResourceOptions(parent=cluster))
+        NodeWatch(self, cluster, blueprint.role)
         options = pulumi.ResourceOptions(parent=self, depends_on=depends_on, deleted_with=cluster.identity)
         self.container = container(
             f"{name}-container",

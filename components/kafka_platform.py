@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Self
 
 import pulumi
@@ -18,7 +19,8 @@ from components.kafka_ui import KafkaUI
 from components.load_balancer import LoadBalancer
 from components.monitoring import Monitoring
 from components.plan import existing_cluster, platform, topology
-from components.runtime import policy_check
+from components.runtime import policy_check, unknown
+from components.runtime.options import component_options, is_protected
 from components.schema_registry import SchemaRegistry
 from messaging import tokens
 from messaging.config.argument_types import KafkaPlatformArgs
@@ -51,12 +53,17 @@ class KafkaPlatform(pulumi.ComponentResource):
         self, name: str, args: KafkaPlatformArgs, opts: pulumi.ResourceOptions | None = None
     ) -> None:
         platform_arguments.check_mapping(name, args)
-        checked = platform_arguments.read(name, args)
+        given = unknown.resolve(args)
+        checked = platform_arguments.read(name, given.values, given.faults)
         settings, catalogue = checked.settings, checked.catalogue
         policy_check.enforce_platform(name, settings.environment)
-        super().__init__(tokens.KAFKA_PLATFORM, name, None, opts)
+        options = component_options("KafkaPlatform", name, given.options(opts), engine=settings.host.engine)
+        super().__init__(tokens.KAFKA_PLATFORM, name, None, options)
         with platform_arguments.errors_of(name):
             self._declare(settings, catalogue, checked.services, prefix=f"{name}-", parent=self)
+        if is_protected(opts):
+            # Streams are not the platform's children, but their data is the platform's.
+            self.target = replace(self.target, protect_data=True)
         self.register_outputs(
             self.exports() | {"instance": settings.owner.instance, "environment": settings.environment}
         )
@@ -95,6 +102,7 @@ class KafkaPlatform(pulumi.ComponentResource):
             self._exports = self._existing_cluster(settings.existing)
         else:
             self._exports = self._own_cluster()
+        self._exports = unknown.hide(self._exports) if parent else self._exports
         # No output comes from a container, or replacing that container would delete what uses the output.
         ready = self.cluster.ready if isinstance(self.cluster, KafkaCluster) else self.cluster.identity
 

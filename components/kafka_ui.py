@@ -3,6 +3,7 @@
 import pulumi
 
 from components.container import ServiceArgs
+from components.runtime.options import component_options
 from messaging import tokens
 
 
@@ -10,6 +11,7 @@ class KafkaUI(pulumi.ComponentResource):
     """Kafka UI or the project's console. Both read the same environment variables."""
 
     def __init__(self, name: str, args: ServiceArgs, opts: pulumi.ResourceOptions) -> None:
+        opts = component_options("KafkaUI", name, opts, engine=args.settings.host.engine)
         super().__init__(tokens.KAFKA_UI, name, None, opts)
         (blueprint,) = args.service.containers
         args.container(f"{name}-container", blueprint, parent=self)

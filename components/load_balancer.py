@@ -7,6 +7,7 @@ import pulumi
 from components.container import ServiceArgs
 from components.dynamic.haproxy import LoadBalancerConfig
 from components.plan.haproxy_config import FILE, VERSION_PATH, Config
+from components.runtime.options import component_options
 from messaging import ports, tokens
 
 
@@ -20,6 +21,7 @@ class LoadBalancer(pulumi.ComponentResource):
         self, name: str, args: ServiceArgs, configs: Mapping[str, Config], opts: pulumi.ResourceOptions
     ) -> None:
         """Declares the containers. ``configs`` maps each container's name to its configuration."""
+        opts = component_options("LoadBalancer", name, opts, engine=args.settings.host.engine)
         super().__init__(tokens.LOAD_BALANCER, name, None, opts)
         self.ready = []
         for blueprint in args.service.containers:

@@ -5,6 +5,7 @@ import pulumi_docker as docker
 
 from components.container import ServiceArgs
 from components.dynamic.healthy import ContainerHealthy
+from components.runtime.options import component_options
 from messaging import tokens
 
 
@@ -15,6 +16,7 @@ class SchemaRegistry(pulumi.ComponentResource):
     """Subjects depend on these. A registry answers some seconds after its container starts."""
 
     def __init__(self, name: str, args: ServiceArgs, opts: pulumi.ResourceOptions | None = None) -> None:
+        opts = component_options("SchemaRegistry", name, opts, engine=args.settings.host.engine)
         super().__init__(tokens.SCHEMA_REGISTRY, name, None, opts)
         blueprints = args.service.containers
         self.containers, before = [], list(args.depends_on)

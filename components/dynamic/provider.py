@@ -27,6 +27,12 @@ PREVIEWING = "previewing"
 """A check-only input: whether the check is part of a preview."""
 FROM_SITE = "fromSite"
 """A check-only input: the values that a production stack takes from the site file."""
+STAND_IN_TEXT, STAND_IN_NETWORK = "value-not-known-in-this-preview", "240.254.254."
+"""A preview plans with these in place of unknown names, passwords and addresses. The network is reserved."""
+stand_ins: set[str] = set()
+"""In the program: the arguments that have a stand-in. Without any, such a text is a user's own."""
+_MAY_HAVE_STAND_IN = "standIn"
+"""An input that only a preview with stand-ins sets. The check keeps it if the resource has one."""
 _PICKLE_PROTOCOL = 4
 """The default up to Python 3.13, which the states have."""
 
@@ -84,11 +90,11 @@ class EmptyProvider(dynamic.ResourceProvider):
         """Return the reasons to refuse ``news``, and fill in inputs that depend on what is deployed."""
 
     def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> dynamic.CheckResult:
-        """Report all refusals at once, in a preview too."""
-        failures = [
-            dynamic.CheckFailure("", with_arguments(reason))
-            for reason in self.check_inputs(_olds, news) or ()
-        ]
+        """Report all refusals at once, in a preview too. Inputs with a stand-in are not checked."""
+        if news.pop(_MAY_HAVE_STAND_IN, False) and has_stand_in(news):
+            news[_MAY_HAVE_STAND_IN] = True
+        reasons = None if _MAY_HAVE_STAND_IN in news else self.check_inputs(_olds, news)
+        failures = [dynamic.CheckFailure("", with_arguments(reason)) for reason in reasons or ()]
         return dynamic.CheckResult({key: news[key] for key in news if key not in self.check_only}, failures)
 
     def apply(self, olds: dict[str, Any], news: dict[str, Any]) -> dict[str, Any] | None:
@@ -101,7 +107,9 @@ class EmptyProvider(dynamic.ResourceProvider):
 
     def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> dynamic.DiffResult:
         """Treat every change as an update."""
-        return dynamic.DiffResult(changes=self.changed(_olds, _news), replaces=[])
+        return dynamic.DiffResult(
+            changes=_MAY_HAVE_STAND_IN in _news or self.changed(_olds, _news), replaces=[]
+        )
 
     @without_traceback
     def create(self, props: dict[str, Any]) -> dynamic.CreateResult:
@@ -130,12 +138,23 @@ class DynamicResource(dynamic.Resource):
         if self.computed:
             secret = pulumi.ResourceOptions(additional_secret_outputs=[self.computed[-1]])
             opts = pulumi.ResourceOptions.merge(opts, secret)
+        if stand_ins and pulumi.runtime.is_dry_run():
+            inputs = {**inputs, _MAY_HAVE_STAND_IN: True}
         # The SDK stores the provider in Python's default protocol, which would differ between operators.
         default, pickle.DEFAULT_PROTOCOL = pickle.DEFAULT_PROTOCOL, _PICKLE_PROTOCOL  # type: ignore[misc]
         try:
             super().__init__(self.provider(), name, {**inputs, **dict.fromkeys(self.computed)}, opts)
         finally:
             pickle.DEFAULT_PROTOCOL = default  # type: ignore[misc]
+
+
+def has_stand_in(value: object) -> bool:
+    """Whether any text in a value contains a stand-in, with which nothing may connect or log in."""
+    if isinstance(value, Mapping):
+        value = list(value.values())
+    if isinstance(value, list | tuple):
+        return any(map(has_stand_in, value))
+    return isinstance(value, str) and (STAND_IN_TEXT in value or STAND_IN_NETWORK in value)
 
 
 def addresses(props: Mapping[str, Any]) -> dict[int, Address]:

@@ -5,6 +5,7 @@ from contextlib import ExitStack
 
 import pulumi
 
+from components.dynamic.provider import has_stand_in
 from components.runtime.sdk_tuning import is_mocked
 from messaging import engine_ping, tokens
 from messaging.docker_engine import address_of
@@ -14,7 +15,7 @@ _PING_SECONDS = 15
 
 def transformations(engine: str) -> list[pulumi.ResourceTransformation]:
     """Returns transformations that skip the docker plugin's ping, or none if the engine answers."""
-    if is_mocked() or not engine_ping.is_absent(engine, seconds=_PING_SECONDS):
+    if is_mocked() or has_stand_in(engine) or not engine_ping.is_absent(engine, seconds=_PING_SECONDS):
         return []
     # An update stores its providers, and a later refresh needs the real address. Pulumi's own plugin pings in
     # spite of the input that an update sets instead.

@@ -1,0 +1,111 @@
+"""Refuses transforms and transformations that change a Kafka node's container or volume.
+
+A gate compares the running container with the planned one. It would not see a later change, so all brokers
+would be replaced without waiting for their replicas. Each check here must run after the user's functions,
+for which the SDK has only private names.
+"""
+
+import re
+import sys
+from collections.abc import Mapping
+from typing import Any
+
+import pulumi
+from pulumi.runtime import settings
+
+from messaging import tokens
+from messaging.naming import ROLE_LABEL
+
+_SNAKE_CASE = re.compile(r"[a-z]+(_[a-z]+)+")
+_OPTIONS = ("replace_on_changes", "replace_with", "replacement_trigger", "delete_before_replace")
+
+
+class NodeWatch:
+    """Compares the container and the volume of one node, as they are registered, with the declared ones."""
+
+    def __init__(self, node: pulumi.Resource, cluster: pulumi.Resource, role: str) -> None:
+        """Watches the children that ``node`` gets from now on. ``role`` is their container's role label."""
+        self._role, self._cluster = role, cluster.pulumi_resource_name
+        self._gate: pulumi.Resource | None = None
+        self._declared: dict[tuple[str, str], dict[str, Any]] = {}
+        node._transformations = [self._record, *node._transformations, self._check]  # noqa: SLF001
+        # Once the cluster is registered, the transforms of all its ancestors are known.
+        cluster.urn.apply(lambda _: self._follow_transforms())
+
+    def _record(self, args: pulumi.ResourceTransformationArgs) -> None:
+        if args.type_ == tokens.BROKER_GATE:
+            self._gate = args.resource
+        if args.type_ in (tokens.CONTAINER, tokens.VOLUME):
+            self._declared[args.type_, args.name] = _compared(args)
+
+    def _check(self, args: pulumi.ResourceTransformationArgs) -> None:
+        if (args.type_, args.name) not in self._declared:
+            return
+        waits_for = args.opts.depends_on
+        has_gate = isinstance(waits_for, pulumi.Output) or self._gate in (waits_for or ())  # type: ignore[operator]
+        if refusal := self._refusal("transformation", args, has_gate=has_gate):
+            raise pulumi.RunError(refusal)
+
+    def _follow_transforms(self) -> None:
+        """Adds a check as the stack's last transform, if the program has any. The engine runs those last."""
+        callbacks = settings.SETTINGS.callbacks
+        if callbacks and callbacks._transforms:  # noqa: SLF001
+            callbacks.register_stack_transform(self._check_transformed)
+
+    async def _check_transformed(self, args: pulumi.ResourceTransformArgs) -> None:
+        if (args.type_, args.name) not in self._declared or not self._gate:
+            return
+        waits_for: Any = args.opts.depends_on or ()
+        urns = [await resource.urn.future() for resource in waits_for]
+        has_gate = args.type_ == tokens.VOLUME or await self._gate.urn.future() in urns
+        if refusal := self._refusal("transform", args, has_gate=has_gate):
+            # The SDK would add a traceback to the message.
+            sys.tracebacklimit = 0
+            raise pulumi.RunError(refusal)
+
+    def _refusal(
+        self,
+        kind: str,
+        args: pulumi.ResourceTransformationArgs | pulumi.ResourceTransformArgs,
+        *,
+        has_gate: bool,
+    ) -> str:
+        declared, final = self._declared[args.type_, args.name], _compared(args)
+        changed = sorted(key for key in {*declared, *final} if declared.get(key) != final.get(key))
+        if args.type_ == tokens.CONTAINER and not has_gate:
+            changed.append("the option depends_on")
+        if not changed:
+            return ""
+        start = f"KafkaCluster {self._cluster!r}: a {kind} changes {', '.join(changed)} of {args.name}"
+        if args.type_ == tokens.VOLUME:
+            return (
+                f"{start}. That would replace the volume and delete the node's data. Skip this volume in it"
+            )
+        return (
+            f"{start}. That would restart Kafka nodes without waiting for in-sync replicas. Skip containers "
+            f"with the label {ROLE_LABEL}={self._role} in it, and change nodes through the cluster's settings"
+        )
+
+
+def _compared(args: pulumi.ResourceTransformationArgs | pulumi.ResourceTransformArgs) -> dict[str, Any]:
+    """Returns a copy of the inputs and options that decide whether a resource is replaced."""
+    inputs: dict[str, Any] = _as_sent(args.props)
+    if args.type_ == tokens.VOLUME and "labels" in (args.opts.ignore_changes or ()):
+        inputs.pop("labels", None)
+    options = {option: getattr(args.opts, option) for option in _OPTIONS}
+    return inputs | {
+        f"the option {option}": _as_sent(value)
+        for option, value in options.items()
+        if isinstance(value, pulumi.Output) or value
+    }
+
+
+def _as_sent(value: Any) -> Any:
+    """Returns a value as the engine gets it: keys in camel case, and without those that are None."""
+    if isinstance(value, Mapping):
+        return {_camel_case(key): _as_sent(item) for key, item in value.items() if item is not None}
+    return [_as_sent(item) for item in value] if isinstance(value, list | tuple) else value
+
+
+def _camel_case(key: str) -> str:
+    return re.sub(r"_(.)", lambda match: match[1].upper(), key) if _SNAKE_CASE.fullmatch(key) else key

@@ -1,0 +1,177 @@
+"""Turns the Outputs among a platform's arguments into plain values, or into stand-ins while they are unknown.
+
+No Output may reach a broker's container: Pulumi would delete the container before it replaces the resource
+that the Output comes from, and no gate would run. So the program waits for the values. In a preview that
+lacks one, it plans with a stand-in, and neither providers nor checks connect to anything.
+"""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+import pulumi
+from pulumi.runtime.sync_await import _sync_await
+
+from components.dynamic.provider import STAND_IN_NETWORK, STAND_IN_TEXT, has_stand_in, stand_ins
+from messaging import tokens
+from messaging.config.hosts import is_loopback
+
+_Path = tuple[str, ...]
+_NAME = f"{STAND_IN_TEXT}.localhost"
+_ADDRESS = STAND_IN_NETWORK + "{}"
+_ADDRESSES = {
+    "listeners.advertised_host": _ADDRESS,
+    "listeners.bind_address": _ADDRESS,
+    "docker.host": f"tcp://{_ADDRESS}:2376",
+    "hosts.*.docker": f"tcp://{_ADDRESS}:2376",
+    "hosts.*.address": _ADDRESS,
+    "kafka.brokers": f"{_ADDRESS}:9092",
+    "schema_registry.url": f"https://{_ADDRESS}:8081",
+}
+_SECRETS = {
+    "security.users.*.password": STAND_IN_TEXT,
+    "kafka_password": STAND_IN_TEXT,
+    "schema_registry_password": STAND_IN_TEXT,
+    "receiver_secrets.*": f"https://{_NAME}",
+}
+_KEY = "kafka_key"
+"""Has no stand-in: it must match a certificate."""
+
+
+@dataclass(slots=True)
+class Resolved:
+    """A platform's arguments without Outputs."""
+
+    values: dict[str, Any] = field(default_factory=dict)
+    faults: list[str] = field(default_factory=list)
+    """Each begins with the name of its argument."""
+    unknown: list[str] = field(default_factory=list)
+    """The arguments that have a stand-in."""
+    sources: list[pulumi.Resource] = field(default_factory=list)
+    """The resources that the Outputs come from."""
+
+    def options(self, opts: pulumi.ResourceOptions | None) -> pulumi.ResourceOptions:
+        """Returns the platform's options: it waits for the sources, and uses no stand-in to connect."""
+        added = pulumi.ResourceOptions(
+            depends_on=self.sources or None, transformations=[_without_connections] if self.unknown else None
+        )
+        return pulumi.ResourceOptions.merge(opts, added)
+
+
+def resolve(args: Mapping[str, Any]) -> Resolved:
+    """Waits for the Outputs among a platform's arguments."""
+    resolved = Resolved(faults=list(_first_host_faults(args)))
+    numbers: dict[int, int] = {}
+
+    def plain(value: Any, path: _Path) -> Any:
+        if isinstance(value, Mapping):
+            return {key: plain(item, (*path, str(key))) for key, item in value.items()}
+        if isinstance(value, list | tuple):
+            items = [plain(item, (*path, str(index))) for index, item in enumerate(value)]
+            return [
+                item for item, given in zip(items, value, strict=True) if item is not None or given is None
+            ]
+        if not isinstance(value, pulumi.Output):
+            return value
+        # The same Output gets the same stand-in: docker.host is one of the hosts' engines.
+        return _wait_for(value, path, numbers.setdefault(id(value), len(numbers) + 1), resolved)
+
+    resolved.values = plain(args, ())
+    if "listeners.advertised_host" in resolved.unknown:
+        listeners = resolved.values["listeners"]
+        # Only a loopback address fits ports that are published on one.
+        if is_loopback(str(listeners.get("bind_address") or "localhost")):
+            listeners["advertised_host"] = _NAME
+    if resolved.unknown and not resolved.faults:
+        stand_ins.update(resolved.unknown)
+        pulumi.log.warn(
+            f"not known yet: {', '.join(resolved.unknown)}. This preview checks neither hosts nor brokers, "
+            "and shows what depends on these values as updates. `pulumi up` runs all checks, and replaces a "
+            "container only if its values have changed"
+        )
+    return resolved
+
+
+def outputs_in(value: Any, path: _Path = ()) -> list[str]:
+    """Returns the names of the arguments that are Outputs."""
+    if isinstance(value, pulumi.Output):
+        return [".".join(path)]
+    if isinstance(value, list | tuple):
+        value = dict(enumerate(value))
+    items = value.items() if isinstance(value, Mapping) else ()
+    return [name for key, item in items for name in outputs_in(item, (*path, str(key)))]
+
+
+def hide(value: Any) -> Any:
+    """Returns a value with an unknown Output in place of each text that contains a stand-in."""
+    if isinstance(value, pulumi.Output):
+        return value.apply(hide)
+    if isinstance(value, Mapping):
+        return {key: hide(item) for key, item in value.items()}
+    if isinstance(value, list | tuple):
+        return [hide(item) for item in value]
+    return _unknown() if stand_ins and has_stand_in(value) else value
+
+
+def _wait_for(output: pulumi.Output[Any], path: _Path, number: int, resolved: Resolved) -> Any:
+    """Returns an Output's value or its stand-in, and records its sources and faults."""
+    name = ".".join(path)
+    address, secret = _stand_in(_ADDRESSES, path), _stand_in(_SECRETS, path)
+    if not (address or secret or name == _KEY):
+        resolved.faults.append(
+            f"{name} is an Output, but must be a plain value: it decides what a preview shows. Only "
+            "addresses, Docker engines and passwords can be Outputs"
+        )
+        return None
+    stand_in = (address or secret).format(number)
+    resolved.sources += _sync_await(output.resources())
+    if address and _sync_await(output.is_secret()):
+        resolved.faults.append(
+            f"{name} is a secret, but addresses appear in containers' settings and in the state. If it need "
+            "not be secret, pass pulumi.Output.unsecret(...)"
+        )
+    elif _sync_await(output.is_known()):
+        return _sync_await(output.future())
+    elif stand_in and pulumi.runtime.is_dry_run():
+        resolved.unknown.append(name)
+    else:
+        resolved.faults.append(f"{name} is not known yet. First create the resource that it comes from")
+    return stand_in
+
+
+def _stand_in(patterns: Mapping[str, str], path: _Path) -> str:
+    """Returns the stand-in of the argument at ``path``; empty if it has none."""
+    for pattern, stand_in in patterns.items():
+        parts = pattern.split(".")
+        if len(parts) == len(path) and all(part in ("*", key) for part, key in zip(parts, path, strict=True)):
+            return stand_in
+    return ""
+
+
+def _first_host_faults(args: Mapping[str, Any]) -> Iterator[str]:
+    """Yields a fault if a preview could not tell the first host, on which the names of resources depend."""
+    docker, hosts = args.get("docker"), args.get("hosts")
+    if not (isinstance(docker, Mapping) and isinstance(hosts, Mapping) and hosts):
+        return
+    first = docker.get("host")
+    engines = [host.get("docker") for host in hosts.values() if isinstance(host, Mapping)]
+    if first is not None and outputs_in([first, *engines]) and first not in engines:
+        yield "docker.host must be the same object as the first host's docker: Outputs cannot be compared"
+
+
+def _unknown() -> pulumi.Output[Any]:
+    return pulumi.Output.from_input(pulumi.UNKNOWN)
+
+
+def _without_connections(
+    args: pulumi.ResourceTransformationArgs,
+) -> pulumi.ResourceTransformationResult | None:
+    """Makes the providers' addresses unknown. The engine then asks no plugin, and plans no replacement."""
+    props = dict(args.props)
+    if args.type_ == tokens.DOCKER_PROVIDER:
+        props["host"] = _unknown()
+    elif args.type_ == tokens.KAFKA_PROVIDER:
+        props["bootstrap_servers"] = _unknown()
+    else:
+        return None
+    return pulumi.ResourceTransformationResult(props, args.opts)
