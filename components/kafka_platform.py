@@ -46,6 +46,7 @@ class KafkaPlatform(pulumi.ComponentResource):
     ui_url: pulumi.Output[str]
     """Empty if no web page runs."""
     cluster_id: pulumi.Output[str]
+    target: Target
     network: pulumi.Output[str]
     """The name of the Docker network. Empty if the platform has no containers."""
 

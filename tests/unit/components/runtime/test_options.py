@@ -1,0 +1,126 @@
+"""Pulumi's resource options on the components, and Outputs among a platform's arguments."""
+
+import pulumi
+import pulumi_docker as docker
+import pytest
+
+from components.dynamic import provider
+from components.event_stream import EventStream
+from components.kafka_cluster import KafkaCluster
+from components.kafka_platform import KafkaPlatform
+from components.runtime import unknown
+from components.schema_registry import SchemaRegistry
+from components.standalone import Standalone
+from messaging import tokens
+
+SCHEMA = '{"type": "record", "name": "Order", "doc": "An order.", "fields": []}'
+Options = pulumi.ResourceOptions
+
+
+@pytest.fixture(autouse=True)
+def _elsewhere(configure, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    yield
+    provider.stand_ins.clear()
+
+
+def shop(options):
+    own = Standalone(name="shop")
+    cluster = KafkaCluster("kafka", own.cluster(docker.Network("network")), options)
+    registry = SchemaRegistry("registry", own.registry(cluster), options)
+    EventStream("orders", own.stream("orders", cluster, registry, schema=SCHEMA), options)
+
+
+def parent(**options):
+    return Options(parent=pulumi.ComponentResource("test:index:Parent", "parent", None, Options(**options)))
+
+
+@pytest.mark.parametrize("options", [Options, parent])
+def test_protect_reaches_the_data_and_nothing_else(engine, options):
+    engine.run(lambda: shop(options(protect=True)))
+
+    custom = [resource for resource in engine.registered if resource.custom]
+    data = [resource for resource in custom if resource.type in (tokens.VOLUME, tokens.TOPIC, tokens.SUBJECT)]
+    assert len(data) == 7
+    assert [resource for resource in custom if resource.options.get("protect")] == data
+
+
+def test_children_wait_and_topics_get_the_clusters_provider_and_only_data_is_retained(engine):
+    engine.run(lambda: shop(Options(depends_on=[docker.Network("first")], retain_on_delete=True)))
+
+    children = [
+        resource for resource in engine.registered if resource.custom and resource.parent_type != tokens.STACK
+    ]
+    assert all("first" in resource.depends_on() for resource in children)
+    assert "::kafka-provider::" in engine.named("orders-topic").options["provider"]
+    assert engine.named("kafka-1-container").options["retainOnDelete"] is False
+    assert "retainOnDelete" not in engine.named("kafka-1-data").options
+
+
+def test_refused_options_are_named_at_once(engine):
+    def program():
+        shop(
+            Options(
+                provider=docker.Provider("mine"), ignore_changes=["image"], deleted_with=docker.Network("n")
+            )
+        )
+
+    with pytest.raises(pulumi.RunError, match=r"(?s)'kafka'.*ignore_changes.*deleted_with.*docker\.host"):
+        engine.run(program)
+
+
+def test_a_parents_docker_provider_is_refused(engine):
+    with pytest.raises(pulumi.RunError, match=r"parent.*docker\.host"):
+        engine.run(lambda: shop(parent(providers=[docker.Provider("mine")])))
+
+
+@pytest.mark.parametrize(("token", "key"), [(tokens.CONTAINER, "user"), (tokens.VOLUME, "driver")])
+def test_a_transformation_of_a_node_is_refused(engine, token, key):
+    def change(args):
+        if args.type_ == token:
+            args.props[key] = "other"
+
+    with pytest.raises(pulumi.RunError, match=f"changes {key} of kafka-1-"):
+        engine.run(lambda: shop(parent(transformations=[change])))
+
+
+def test_outputs_that_cannot_be_used_are_refused_by_name(engine):
+    args = {
+        "environment": "dev",
+        "cluster": {"brokers": 1},
+        "listeners": {},
+    }
+
+    def program():
+        args["cluster"]["brokers"] = pulumi.Output.from_input(1)
+        args["listeners"]["advertised_host"] = pulumi.Output.secret("hidden.localhost")
+        KafkaPlatform("shop", args)
+
+    with pytest.raises(pulumi.RunError, match=r"(?s)cluster\.brokers.*advertised_host is a secret") as raised:
+        engine.run(program)
+    assert "hidden" not in str(raised.value)
+
+
+def test_a_resource_with_a_stand_in_is_neither_checked_nor_compared(engine, monkeypatch):
+    class Connecting(provider.EmptyProvider):
+        def check_inputs(self, _olds, _news):
+            return ["connected"]
+
+        def changed(self, _olds, _news):
+            raise AssertionError("connected")
+
+    monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: True)
+    values = {}
+    engine.run(
+        lambda: values.update(
+            unknown.resolve({"docker": {"host": pulumi.Output.from_input(pulumi.UNKNOWN)}}).values
+        )
+    )
+    inputs = {"dockerHost": values["docker"]["host"]}
+
+    checked = Connecting().check({}, inputs | {"standIn": True})
+
+    assert not checked.failures
+    assert Connecting().diff("", {}, checked.inputs).changes
+    assert Connecting().check({}, inputs).failures, "an update checks everything"
+    assert Connecting().check({}, {"dockerHost": "", "standIn": True}).failures
