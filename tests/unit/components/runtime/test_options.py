@@ -96,7 +96,9 @@ def test_outputs_that_cannot_be_used_are_refused_by_name(engine):
         args["listeners"]["advertised_host"] = pulumi.Output.secret("hidden.localhost")
         KafkaPlatform("shop", args)
 
-    with pytest.raises(pulumi.RunError, match=r"(?s)cluster\.brokers.*advertised_host is a secret") as raised:
+    with pytest.raises(
+        pulumi.RunError, match=r"(?s)(?=.*cluster\.brokers is an Output).*advertised_host is a secret"
+    ) as raised:
         engine.run(program)
     assert "hidden" not in str(raised.value)
 
