@@ -12,8 +12,8 @@ from typing import Any
 from messaging.avro import matching, rules
 from messaging.avro.logical import logical_type
 from messaging.avro.matching import Type
-from messaging.avro.scalars import definition
-from messaging.avro.schema import INSIDE, NAMED, AvroSchema, SchemaError, describe
+from messaging.avro.scalars import INSIDE, NAMED, definition
+from messaging.avro.schema import AvroSchema, SchemaError, describe
 
 LEVELS = (
     "BACKWARD",
@@ -96,7 +96,10 @@ def unreadable(reader: AvroSchema, writer: AvroSchema) -> list[str]:
             waiting.append((read[inner], written[inner], path + ("[]" if inner == "items" else "{}")))
         elif read["type"] == "record" and (read["name"], written["name"]) not in seen:
             seen.add((read["name"], written["name"]))
-            origins = _writer_types(read, written)
+            targets = matching.targets(written, read)
+            origins = {
+                targets[f["name"]]["name"]: f["type"] for f in written["fields"] if f["name"] in targets
+            }
             for field in read["fields"]:
                 inside = f"field {field['name']}" if path == "the schema" else f"{path}.{field['name']}"
                 if field["name"] in origins:
@@ -104,12 +107,6 @@ def unreadable(reader: AvroSchema, writer: AvroSchema) -> list[str]:
                 elif "default" not in field:
                     reasons.append(_reason(Rule.READER_FIELD_MISSING_DEFAULT_VALUE, read, written, inside))
     return list(dict.fromkeys(reasons))
-
-
-def _writer_types(read: Type, written: Type) -> dict[str, Any]:
-    """For each of the reader's fields that the writer has, the writer's type."""
-    targets = matching.targets(written, read)
-    return {targets[f["name"]]["name"]: f["type"] for f in written["fields"] if f["name"] in targets}
 
 
 def _broken_rule(read: Type, written: Type) -> Rule | None:

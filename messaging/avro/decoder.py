@@ -14,8 +14,8 @@ from messaging.avro import matching
 from messaging.avro.defaults import Defaults
 from messaging.avro.encoder import Record
 from messaging.avro.matching import Type
-from messaging.avro.scalars import definition, name_of, takes
-from messaging.avro.schema import NAMED, AvroSchema
+from messaging.avro.scalars import NAMED, definition, name_of, takes
+from messaging.avro.schema import AvroSchema
 
 Decode: TypeAlias = Callable[[bytes, int], tuple[Any, int]]
 """Returns the value at a position, and where it ends. That may be past the end of the data."""
@@ -36,7 +36,7 @@ class Decoder:
         """Takes schemas with all their types. Unless `logical`, times stay numbers and decimals are text."""
         self._conversion = avro_logical.to_python if logical else avro_logical.to_json
         self._defaults = Defaults(reader.types)
-        self._schemas = (writer, reader)
+        self._reader = reader
         self._records: dict[tuple[int, int], Decode] = {}
         self._empty: dict[int, bool] = {}
         self._message = threading.local()
@@ -141,7 +141,7 @@ class Decoder:
 
     def _default(self, field: Type) -> Decode:
         """Decodes the default anew for each message, so that messages share no lists."""
-        default, reader = self._defaults.of(field), self._schemas[1]
+        default, reader = self._defaults.of(field), self._reader
         if default is None:
             return _failing(f"the field {field['name']} is missing and has no default")
         decode = self._of(field["type"], field["type"], (reader, reader))

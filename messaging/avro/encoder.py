@@ -60,7 +60,7 @@ class Encoder:
         if scalars.is_decimal(type_):
             return scalars.decimal(type_)
         encode, prepare = scalars.BY_TYPE[type_["type"]](type_), logical.from_python(type_)
-        return _prepared(type_, prepare, encode) if prepare else encode
+        return prepared(type_, prepare, encode) if prepare else encode
 
     def _at(self, fit: Fit) -> Encoder:
         """This encoder, for values that fit at least so well."""
@@ -220,8 +220,8 @@ def _strict(fit_of_value: Callable[[Any], Fit], needed: Fit, encode: Encode) -> 
     return encode_fitting
 
 
-def _prepared(type_: Mapping[str, Any], prepare: Callable[[Any], Any], encode: Encode) -> Encode:
-    """Accepts Python's times, dates and UUIDs besides the underlying values."""
+def prepared(type_: Mapping[str, Any], prepare: Callable[[Any], Any], encode: Encode) -> Encode:
+    """Converts a value, such as a time or a UUID, before it is encoded."""
     is_number = type_["type"] != "string"
 
     def encode_logical(out: bytearray, value: Any) -> None:

@@ -6,11 +6,10 @@ from datetime import UTC, datetime, time
 from typing import Any
 
 from messaging.avro import scalars
-from messaging.avro.encoder import Encoder
+from messaging.avro.encoder import Encoder, prepared
 from messaging.avro.logical import logical_type
 from messaging.avro.scalars import Encode, MisfitError, misfit, name_of, varint
 
-_NUMBER = re.compile(r"[+-]?\d+(\.\d+)?([eE][+-]?\d+)?", re.ASCII)
 _AMOUNT = re.compile(r"\d[.,]\d\d", re.ASCII)
 """Matches amounts such as "£12.34", and hardly ever a decimal's bytes."""
 
@@ -20,8 +19,9 @@ class JsonEncoder(Encoder):
 
     def _defined(self, type_: Mapping[str, Any]) -> Encode:
         encode = super()._defined(type_)
-        parse = _TIMES.get(logical_type(type_))
-        return _parsed(type_, parse, encode) if parse else encode
+        if parse := _TIMES.get(logical_type(type_)):
+            return prepared(type_, lambda value: parse(value) if isinstance(value, str) else value, encode)
+        return encode
 
 
 class SavedEncoder(JsonEncoder):
@@ -74,18 +74,6 @@ _TIMES: Mapping[str, Callable[[str], datetime | time]] = {
 }
 
 
-def _parsed(type_: Mapping[str, Any], parse: Callable[[str], datetime | time], encode: Encode) -> Encode:
-    def encode_text(out: bytearray, value: Any) -> None:
-        if isinstance(value, str):
-            try:
-                value = parse(value)
-            except ValueError:
-                raise misfit(value, type_) from None
-        encode(out, value)
-
-    return encode_text
-
-
 def _saved_decimal(type_: Mapping[str, Any], encode: Encode) -> Encode:
     """A decimal in a saved record: a number as text, or as earlier releases wrote it, one character a byte.
 
@@ -107,7 +95,7 @@ def _saved_decimal(type_: Mapping[str, Any], encode: Encode) -> Encode:
     def encode_saved(out: bytearray, value: Any) -> None:
         if not isinstance(value, str) or not may_be_bytes(value) or (scale and saved_today.fullmatch(value)):
             encode(out, value)
-        elif _NUMBER.fullmatch(value):
+        elif scalars.NUMBER.fullmatch(value):
             problem = f'is "{value}", a number or its bytes: for the number, write {value} without quotes'
             raise MisfitError(("", problem))
         elif _AMOUNT.search(value):

@@ -7,11 +7,10 @@ from collections import defaultdict
 from collections.abc import Mapping
 from typing import Any, TypeAlias
 
-from messaging.avro.scalars import definition
+from messaging.avro.scalars import NAMED, definition
 
 Type: TypeAlias = Mapping[str, Any]
 
-_NAMED = ("record", "enum", "fixed")
 _PROMOTIONS = {
     "int": ("long", "float", "double"),
     "long": ("float", "double"),
@@ -44,13 +43,13 @@ class Union:
         self.branches: list[Type] = [definition(branch, named) for branch in branches]
         self._by_name: dict[tuple[str, str], list[Type]] = defaultdict(list)
         for branch in self.branches:
-            names = (branch["name"], *branch.get("aliases", ())) if branch["type"] in _NAMED else ("",)
+            names = (branch["name"], *branch.get("aliases", ())) if branch["type"] in NAMED else ("",)
             for name in names:
                 self._by_name[branch["type"], _short(name)].append(branch)
 
     def branch(self, written: Type) -> Type | None:
         """The branch that reads a type: the same type with the closest name, else the first promotion."""
-        name = written["name"] if written["type"] in _NAMED else ""
+        name = written["name"] if written["type"] in NAMED else ""
         same = self._by_name.get((written["type"], _short(name)))
         if not same:
             return next((branch for branch in self.branches if is_promoted(written, branch)), None)

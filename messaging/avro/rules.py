@@ -8,7 +8,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
-from messaging.avro.scalars import name_of
+from messaging.avro.scalars import INSIDE, name_of
 from messaging.text import shown
 
 _SYMBOL = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
@@ -23,7 +23,8 @@ def of_definition(definition: Mapping[str, Any]) -> Iterator[str]:
     size, symbols = definition.get("size"), definition.get("symbols")
     if definition["type"] == "fixed" and (type(size) is not int or not 0 <= size < 2**31):
         yield f"{it} the size {shown(size)}. It must be a number of bytes"
-    for name in _repeated(field["name"] for field in definition.get("fields", ()) if _is_record(definition)):
+    fields = definition["fields"] if definition["type"] == "record" else ()
+    for name in _repeated(field["name"] for field in fields):
         yield f"{it} a field {name} already. Rename one of them"
     if definition["type"] != "enum":
         return
@@ -51,7 +52,7 @@ def of_field(field: Mapping[str, Any]) -> Iterator[str]:
 
 def of_type(type_: Any) -> Iterator[str]:
     """The problems of the unions in a type."""
-    if isinstance(type_, dict) and (inner := {"array": "items", "map": "values"}.get(type_["type"])):
+    if isinstance(type_, dict) and (inner := INSIDE.get(type_["type"])):
         yield from of_type(type_[inner])
     if not isinstance(type_, list):
         return
@@ -62,10 +63,6 @@ def of_type(type_: Any) -> Iterator[str]:
         yield f"has a union with {name} twice. Only records, enums and fixed types may be several"
     for branch in type_:
         yield from of_type(branch)
-
-
-def _is_record(definition: Mapping[str, Any]) -> bool:
-    return bool(definition["type"] == "record")
 
 
 def _are_texts(value: Any) -> bool:

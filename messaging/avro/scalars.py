@@ -15,7 +15,9 @@ from messaging.avro.logical import logical_type
 Encode: TypeAlias = Callable[[bytearray, Any], None]
 """Appends a value to the data."""
 
-_NUMBER = re.compile(r"[+-]?\d+(\.\d+)?([eE][+-]?\d+)?", re.ASCII)
+NAMED = ("record", "enum", "fixed")
+INSIDE = {"array": "items", "map": "values"}
+NUMBER = re.compile(r"[+-]?\d+(\.\d+)?([eE][+-]?\d+)?", re.ASCII)
 _ONE_BYTE = 64
 """Smaller lengths take one byte, and are written without a call."""
 _LONGEST_SHOWN = 100
@@ -68,7 +70,7 @@ def name_of(type_: Any) -> str:
     """The name of a union's branch: its full name, or its type."""
     if isinstance(type_, str):
         return type_
-    return str(type_["name" if type_["type"] in {"record", "enum", "fixed"} else "type"])
+    return str(type_["name" if type_["type"] in NAMED else "type"])
 
 
 def definition(type_: Any, named: Mapping[str, Any]) -> Any:
@@ -224,7 +226,7 @@ def _exact(value: Any) -> Decimal:
         return Decimal(float.__repr__(value))
     if isinstance(value, Decimal) or (isinstance(value, int) and not isinstance(value, bool)):
         return Decimal(value)
-    if isinstance(value, str) and _NUMBER.fullmatch(value):
+    if isinstance(value, str) and NUMBER.fullmatch(value):
         return Decimal(value)
     raise ValueError
 

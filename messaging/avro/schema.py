@@ -14,13 +14,11 @@ from typing import Any
 from messaging.avro import rules
 from messaging.avro.defaults import Defaults
 from messaging.avro.logical import logical_type
-from messaging.avro.scalars import name_of
+from messaging.avro.scalars import INSIDE, NAMED, name_of
 from messaging.documents import DocumentError, read_json
 from messaging.text import shown
 
 PRIMITIVES = ("null", "boolean", "int", "long", "float", "double", "bytes", "string")
-NAMED = ("record", "enum", "fixed")
-INSIDE = {"array": "items", "map": "values"}
 MARK = "wordingId"
 """An attribute that makes some registries accept a schema as new; see :func:`marked`."""
 MAX_SIZE = 8 * 2**20

@@ -9,7 +9,7 @@ import typer
 from messaging.cli import context, output
 from messaging.cli.output import Execute, Form, options
 from messaging.errors import CommandError
-from messaging.operations.backup import files, restoring
+from messaging.operations.backup import restoring, snapshot
 from messaging.operations.backup.archive import Reader
 from messaging.operations.backup.records import WAIT_SECONDS, explain
 
@@ -45,7 +45,7 @@ def create(
     """
     if file.exists():
         raise CommandError(f"{file} already exists: choose another name")
-    done = files.create(context.connect(ctx), file, topic or (), records=records, wait=wait)
+    done = snapshot.create(context.connect(ctx), file, topic or (), records=records, wait=wait)
     size = file.stat().st_size
     lacks = (
         f", without {done['lost']:,} offsets: `messaging backup inspect` names them" if done["lost"] else ""
@@ -60,7 +60,7 @@ def create(
 @app.command()
 def inspect(file: File) -> None:
     """Verify a backup's checksums, and show its contents."""
-    contents = files.inspect(file)
+    contents = snapshot.inspect(file)
     if options.output is Form.JSON:
         output.show_json(contents)
         return
@@ -90,14 +90,7 @@ def restore(
     admin = connection.admin_client()
     with closing(Reader(file)) as archive, platform.registry_client() as registry:
         work = restoring.Restore(
-            archive,
-            cluster,
-            admin,
-            registry,
-            parts=parts,
-            chosen=topic or (),
-            keeps_old=keep_old,
-            progress=output.note,
+            archive, cluster, admin, registry, parts=parts, chosen=topic or (), keeps_old=keep_old
         )
         steps = work.plan()
         if execute:

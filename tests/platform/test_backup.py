@@ -133,16 +133,16 @@ def test_what_retention_took_before_it_was_read_is_named(run, producer, topic, t
     assert steps[-1]["count"] == 60
 
 
-def test_a_topic_that_is_deleted_while_its_backup_is_made_is_named(cluster, tmp_path):
-    remarks = []
+def test_a_topic_that_is_deleted_while_its_backup_is_made_is_named(cluster, tmp_path, caplog):
+    caplog.set_level("INFO", "messaging")
     with closing(Writer(tmp_path / "deleted.backup")) as writer:
-        records.copy(cluster, writer, [["deleted", 0, 5, 9]], remarks.append)
+        records.copy(cluster, writer, [["deleted", 0, 5, 9]])
 
         assert records.lost(writer.names) == [{"topic": "deleted", "partition": 0, "from": 5, "to": 8}]
     deleted = Topic(name="deleted", partitions=())
     read = partial(snapshot._topic, cluster)
-    assert not [*snapshot._of_each(cluster, [deleted], read, remarks.append)]
-    assert "deleted is not in the backup" in remarks[-1]
+    assert not [*snapshot._of_each(cluster, [deleted], read)]
+    assert "deleted is not in the backup" in caplog.messages[-1]
 
 
 def test_a_batch_whose_answer_was_lost_is_written_once(cluster, topic, monkeypatch):

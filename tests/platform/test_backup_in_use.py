@@ -1,6 +1,7 @@
 """Backups of topics that are in use, and restores into topics with limits."""
 
 import json
+import logging
 import os
 import time
 import uuid
@@ -28,6 +29,19 @@ from tests.support.older_broker import REDPANDA_24_3, OlderBroker
 pytestmark = pytest.mark.filterwarnings("ignore:(read|open)_text is deprecated")  # kafka-python's
 SIZE = "max.message.bytes"
 HOUR = 3_600_000
+
+
+@contextmanager
+def progress(listener):
+    """Passes each line of progress to a function."""
+    log, handler = logging.getLogger("messaging.operations"), logging.Handler()
+    handler.emit = lambda record: listener(record.getMessage())
+    log.setLevel(logging.INFO)
+    log.addHandler(handler)
+    try:
+        yield
+    finally:
+        log.removeHandler(handler)
 
 
 class Kafka:
@@ -88,16 +102,8 @@ class Kafka:
 
     def restore(self, file, registry=None, parts=("topics", "records"), chosen=()):
         remarks = []
-        with closing(Reader(file)) as archive:
-            work = Restore(
-                archive,
-                self.cluster,
-                self.admin,
-                registry,
-                parts=parts,
-                chosen=chosen,
-                progress=remarks.append,
-            )
+        with closing(Reader(file)) as archive, progress(remarks.append):
+            work = Restore(archive, self.cluster, self.admin, registry, parts=parts, chosen=chosen)
             work.plan()
             work.execute()
         return remarks
@@ -137,7 +143,8 @@ def test_a_backup_waits_for_an_open_transaction(kafka, end, first):
     with transaction(kafka, topic) as producer:
         kafka.write(topic, [{"value": b"acknowledged"}] * 1000)
 
-        file = kafka.back_up(topic, progress=lambda line: "waiting" in line and getattr(producer, end)(30))
+        with progress(lambda line: "waiting" in line and getattr(producer, end)(30)):
+            file = kafka.back_up(topic)
 
     assert values_in(file) == (first + [b"acknowledged"] * 1000, [])
 
@@ -282,10 +289,8 @@ def test_a_topic_whose_name_looks_internal_is_backed_up_or_named(kafka, tmp_path
     declared, other = (kafka.topic(name=f"_backup-{uuid.uuid4().hex[:8]}") for _ in range(2))
     kafka.write(declared, [{"value": b"1"}])
     remarks = []
-    with closing(Writer(tmp_path / "all.backup")) as writer:
-        snapshot.take(
-            kafka.cluster, None, writer, (), records=False, declared=[declared], progress=remarks.append
-        )
+    with closing(Writer(tmp_path / "all.backup")) as writer, progress(remarks.append):
+        snapshot.take(kafka.cluster, None, writer, (), records=False, declared=[declared])
         names = {topic["name"] for topic in writer.documents[snapshot.TOPICS]}
     written, file = kafka.stored(declared), kafka.back_up(declared)
     kafka.delete(declared)
@@ -298,18 +303,18 @@ def test_a_topic_whose_name_looks_internal_is_backed_up_or_named(kafka, tmp_path
 
 
 def replayed(kafka, queue):
-    letters = ledger.read(kafka.cluster, queue, {(queue, 0): 0}, print).partitions[queue, 0]
+    letters = ledger.read(kafka.cluster, queue, {(queue, 0): 0}).partitions[queue, 0]
     return [letters.was_replayed(offset) for offset in range(3)]
 
 
 def test_replays_are_backed_up_without_their_group_and_before_the_ends(kafka, monkeypatch):
     queue = kafka.topic(suffix=".dlq")
     kafka.write(queue, [{"value": b"letter"}] * 3)
-    replays.write(kafka.cluster, {(queue, 0): (0, [True, False, False])}, print)
+    replays.write(kafka.cluster, {(queue, 0): (0, [True, False, False])})
 
     def replays_after_the_ends(*given):
         marks = watermarks(*given)
-        replays.write(kafka.cluster, {(queue, 0): (0, [True, True, False])}, print)
+        replays.write(kafka.cluster, {(queue, 0): (0, [True, True, False])})
         return marks
 
     monkeypatch.setattr(snapshot, "watermarks", replays_after_the_ends)
@@ -382,7 +387,7 @@ def test_a_broker_with_older_requests_is_backed_up_and_restored(platform, tmp_pa
         readers = [f"{queue}-{number}" for number in range(2)]
         for _ in range(3):
             kafka.write(queue, [{"value": b"letter"}])
-        replays.write(kafka.cluster, {(queue, 0): (0, [True, False, True])}, print)
+        replays.write(kafka.cluster, {(queue, 0): (0, [True, False, True])})
         for offset, group in enumerate(readers, 1):
             groups.commit(kafka.cluster, group, {(queue, 0): offset})
         written, file = kafka.stored(queue), kafka.back_up(queue)

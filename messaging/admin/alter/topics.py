@@ -42,7 +42,7 @@ def add_partitions(admin: AdminClient, topic: Topic, total: int) -> None:
     answer(admin.create_partitions([NewPartitions(topic.name, total)])[topic.name], problem)
 
 
-def configure(admin: AdminClient, name: str, changes: Mapping[str, str | None]) -> None:
+def configure(admin: AdminClient, name: str, changes: Mapping[str, str | None], problem: str = "") -> None:
     """Change settings of a topic. None resets a setting to its default."""
     operations = AlterConfigOpType.SET, AlterConfigOpType.DELETE
     entries = [
@@ -51,7 +51,7 @@ def configure(admin: AdminClient, name: str, changes: Mapping[str, str | None]) 
     ]
     resource = ConfigResource(ResourceType.TOPIC, name, incremental_configs=entries)
     (future,) = admin.incremental_alter_configs([resource]).values()
-    answer(future, f"the settings of {name} were not changed")
+    answer(future, problem or f"the settings of {name} were not changed")
 
 
 def delete_before(admin: AdminClient, offsets: Offsets) -> None:

@@ -10,6 +10,7 @@ import json
 import os
 import tarfile
 from collections.abc import Collection, Iterator
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -75,15 +76,14 @@ class Writer:
     def add(self, name: str, content: bytes | dict[str, Any] | list[Any]) -> None:
         """Adds a member."""
         data = content if isinstance(content, bytes) else json.dumps(content, indent=1).encode()
-        _check_size(name, len(data))  # a backup that no restore reads is none
+        _check_size(name, len(data))  # a restore would refuse it
         if not isinstance(content, bytes):
             _check_values(name, data)
+            self.documents[name] = content
         member = tarfile.TarInfo(name)
         member.size, member.mode = len(data), 0o600
         self._tar.addfile(member, io.BytesIO(data))
         self._checksums[name] = hashlib.sha256(data).hexdigest()
-        if not isinstance(content, bytes):
-            self.documents[name] = content
 
     def complete(self) -> None:
         """Adds the checksums and renames the file to its final name."""
@@ -102,21 +102,19 @@ class Writer:
         """Reads the complete members; returns the offset where the last of them ends."""
         end = 0
         size = self._partial.stat().st_size
-        try:
-            with tarfile.open(self._partial, "r:") as tar:
-                for member in tar:
-                    behind = member.offset_data + -(-member.size // _BLOCK) * _BLOCK
-                    if behind > size or member.name == CHECKSUMS:
-                        break
-                    _check_size(member.name, member.size)
-                    stream = tar.extractfile(member)
-                    data = stream.read() if stream else b""
-                    self._checksums[member.name] = hashlib.sha256(data).hexdigest()
-                    if member.name.endswith(".json"):
-                        self.documents[member.name] = _document(member.name, data)
-                    end = behind
-        except (tarfile.TarError, ValueError):
-            return end  # The last member is cut off; those before it are complete.
+        # If the last member is cut off, those before it are complete.
+        with suppress(tarfile.TarError, ValueError), tarfile.open(self._partial, "r:") as tar:
+            for member in tar:
+                behind = member.offset_data + -(-member.size // _BLOCK) * _BLOCK
+                if behind > size or member.name == CHECKSUMS:
+                    break
+                _check_size(member.name, member.size)
+                stream = tar.extractfile(member)
+                data = stream.read() if stream else b""
+                self._checksums[member.name] = hashlib.sha256(data).hexdigest()
+                if member.name.endswith(".json"):
+                    self.documents[member.name] = _document(member.name, data)
+                end = behind
         return end
 
 
@@ -130,7 +128,7 @@ class Reader:
                 f"{file} is not complete: its backup was interrupted. Run the same command again"
             )
         try:
-            self._tar = tarfile.open(file, "r:")  # noqa: SIM115 - closed by who reads it
+            self._tar = tarfile.open(file, "r:")  # noqa: SIM115 - the caller closes it
         except (OSError, tarfile.TarError) as error:
             raise ArchiveError(f"{file} is no backup that can be read: {error}") from None
         try:

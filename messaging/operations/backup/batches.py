@@ -77,14 +77,14 @@ def split(data: bytes) -> Iterator[Batch]:
 def committed(batches: Iterable[Batch], aborted: Iterable[tuple[int, int]]) -> Iterator[Batch]:
     """The batches that consumers see; `aborted` has producer and first offset of each aborted transaction."""
     begun = sorted(aborted, key=lambda transaction: transaction[1])
-    taken_back: set[int] = set()
+    aborting: set[int] = set()
     for batch in batches:
         head = batch.head
         while begun and begun[0][1] <= head.last_offset:
-            taken_back.add(begun.pop(0)[0])
+            aborting.add(begun.pop(0)[0])
         if head.is_control_batch:
-            taken_back.discard(head.producer_id)
-        elif not (head.is_transactional and head.producer_id in taken_back):
+            aborting.discard(head.producer_id)
+        elif not (head.is_transactional and head.producer_id in aborting):
             yield batch
 
 
@@ -203,7 +203,7 @@ def _new(most: int = _MOST) -> Any:
 
 
 def schema_header(headers: Headers, side: int) -> tuple[str, bytes | None] | None:
-    """The header that names the schema of the key (0) or the value (1), with an id if it has one of ours."""
+    """The header that names the schema of the key (0) or value (1); only Confluent's keeps its value."""
     for name, value in reversed(headers):
         if name in _SCHEMA_HEADERS[side]:
             return name, value if name == _ID_HEADERS[side] else None
@@ -222,7 +222,7 @@ def _with_new_id(
 
 
 def _renamed(data: bytes | None, ids: Mapping[int, int]) -> bytes | None:
-    """Bytes with the new id of their schema, if they begin with one of these."""
+    """Replace the schema id at the beginning of the data, if there is one."""
     if not ids or data is None or len(data) < _WIRE_HEADER or data[0]:
         return data
     old = int.from_bytes(data[1:_WIRE_HEADER], "big")

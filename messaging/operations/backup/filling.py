@@ -4,17 +4,18 @@ A topic may have stored records that it would not take today: they have grown ol
 A limit is lifted only when Kafka refuses a batch, and is set back afterwards.
 """
 
+import logging
 import time
-from collections.abc import Callable
 from contextlib import ExitStack
 from typing import Self
 
 from messaging.admin.alter import topic_setting
-from messaging.admin.alter.results import SECONDS
 from messaging.admin.cluster import KafkaReader
+from messaging.admin.lookup import deadline
 from messaging.admin.model import PartitionId
-from messaging.admin.timed_reads import Deadline
 from messaging.operations.backup.log import Log, TimestampError, TooLargeError
+
+log = logging.getLogger(__name__)
 
 _STAMPS, _SIZE = "message.timestamp.type", "max.message.bytes"
 _AGES = tuple(f"message.timestamp.{name}.max.ms" for name in ("before", "after", "difference"))
@@ -25,11 +26,10 @@ _PAUSE_SECONDS = 0.1
 
 
 class Filling:
-    """One topic while it is restored."""
+    """A context in which one topic takes restored batches."""
 
-    def __init__(self, cluster: KafkaReader, log: Log, topic: str, progress: Callable[[str], None]) -> None:
-        """Changes nothing before it is entered."""
-        self._cluster, self._log, self._topic, self._progress = cluster, log, topic, progress
+    def __init__(self, cluster: KafkaReader, partitions: Log, topic: str) -> None:
+        self._cluster, self._log, self._topic = cluster, partitions, topic
         self._afterwards = ExitStack()
         self._size = self.limit = _LARGEST
         """Bytes of the largest batch that the topic takes."""
@@ -38,7 +38,7 @@ class Filling:
         """Sets back what a killed restore has lifted, and makes the topic keep the records' timestamps."""
         for name in (_SIZE, *_AGES):
             topic_setting.put_back(self._cluster, self._topic, name)
-        settings = self._cluster.topic_config(self._topic, Deadline(SECONDS))
+        settings = self._cluster.topic_config(self._topic, deadline())
         sizes = {
             entry.name: int(entry.value)
             for entry in settings
@@ -58,14 +58,14 @@ class Filling:
             try:
                 return self._log.write(partition, data, producer, sequence)
             except TimestampError:
-                self._progress(f"{self._topic} takes any timestamp until it is filled")
+                log.info("%s takes any timestamp until it is filled", self._topic)
                 for name in _AGES:
                     self._change(name, _ANY_AGE)
             except TooLargeError:
                 # How large the batch is with the topic's own compression, only the broker knows.
                 is_above = len(data) > self._size
                 self._size = min(len(data) + len(data) // 16 if is_above else self._size * 2, _LARGEST)
-                self._progress(f"{self._topic} has {_SIZE}={self._size} until it is filled")
+                log.info("%s has %s=%s until it is filled", self._topic, _SIZE, self._size)
                 self._change(_SIZE, str(self._size))
             time.sleep(_PAUSE_SECONDS)
         return self._log.write(partition, data, producer, sequence)

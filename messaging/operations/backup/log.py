@@ -5,7 +5,13 @@ from contextlib import suppress
 from operator import not_
 from typing import Any, NamedTuple
 
-from confluent_kafka.admin import BrokerMetadata
+from kafka.protocol.consumer import FetchRequest, FetchResponse
+from kafka.protocol.producer import (
+    InitProducerIdRequest,
+    InitProducerIdResponse,
+    ProduceRequest,
+    ProduceResponse,
+)
 
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.model import PartitionId, Watermarks
@@ -117,8 +123,6 @@ class Log:
         )
 
     def _fetch(self, partition_id: PartitionId, offset: int) -> Any:
-        from kafka.protocol.consumer import FetchRequest, FetchResponse
-
         topics = FetchRequest.FetchTopic
         partition = topics.FetchPartition(
             partition=partition_id[1], fetch_offset=offset, partition_max_bytes=self._bytes
@@ -138,8 +142,6 @@ class Log:
 
         Kafka recognizes a batch that it already has by its producer and sequence number.
         """
-        from kafka.protocol.producer import ProduceRequest, ProduceResponse
-
         signed = batches.signed(data, producer, sequence % _SEQUENCES)
         records = [(partition[0], [(partition[1], signed)])]
         timeout_ms = int(ANSWER_SECONDS * 1000)
@@ -148,12 +150,11 @@ class Log:
 
     def new_producer(self) -> int:
         """Return a new producer id."""
-        from kafka.protocol.producer import InitProducerIdRequest, InitProducerIdResponse
 
         def ask() -> tuple[Any, int]:
-            broker = self._cluster.metadata(Deadline(ANSWER_SECONDS)).brokers[0]
+            broker = self._cluster.addresses(Deadline(ANSWER_SECONDS))[0]
             request = InitProducerIdRequest(transactional_id=None, transaction_timeout_ms=60_000, version=1)
-            answer = self._connection(self._address(broker)).ask(request, InitProducerIdResponse)
+            answer = self._connection(broker).ask(request, InitProducerIdResponse)
             return answer, answer.error_code
 
         return int(self._retry("a producer's id", ask).producer_id)
@@ -162,7 +163,7 @@ class Log:
         """The response of the partition's leader, None if it is throttled; waits while there is no leader."""
 
         def ask() -> tuple[Any, int]:
-            leader = self._leader(partition)
+            leader = self._leader(*partition)
             if leader is None:
                 return None, _NO_LEADER
             whole = self._connection(leader).ask(request, response)
@@ -197,14 +198,11 @@ class Log:
             self._connections[address] = Connection(address, ANSWER_SECONDS)
         return self._connections[address]
 
-    def _leader(self, partition_id: PartitionId) -> Address | None:
+    def _leader(self, topic: str, number: int) -> Address | None:
         metadata = self._cluster.metadata(Deadline(ANSWER_SECONDS))
-        topic = metadata.topics.get(partition_id[0])
-        leaders = {partition.id: partition.leader for partition in topic.partitions} if topic else {}
-        broker = next(
-            (broker for broker in metadata.brokers if broker.id == leaders.get(partition_id[1])), None
-        )
-        return self._address(broker) if broker else None
-
-    def _address(self, broker: BrokerMetadata) -> Address:
-        return Address(host=broker.host, port=broker.port, login=self._cluster.login)
+        partitions = metadata.topics[topic].partitions if topic in metadata.topics else ()
+        leaders = {partition.leader for partition in partitions if partition.id == number}
+        for broker in metadata.brokers:
+            if broker.id in leaders:
+                return Address(host=broker.host, port=broker.port, login=self._cluster.login)
+        return None

@@ -7,7 +7,7 @@ from typing import Any
 from confluent_kafka import KafkaError, KafkaException
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from messaging.admin.alter.results import SECONDS, answer
+from messaging.admin.alter.results import SECONDS
 from messaging.admin.cluster import error_text
 from messaging.errors import MessagingError
 
@@ -40,25 +40,18 @@ class Planned:
         without = f" without {', '.join(self.without)}, which the cluster refuses" if self.without else ""
         return f"create {self.name}{without}"
 
-    def create(self, admin: AdminClient) -> None:
-        """Creates the topic."""
-        answer(self._request(admin, is_trial=False), f"{self.name} was not created")
-
     def refusal(self, admin: AdminClient) -> str:
-        """Return why the cluster would not take the topic; empty if it would, or does not judge it."""
+        """Return why the cluster would not take the topic; empty if it would, or fails for another reason."""
+        new = NewTopic(self.name, self.partitions, self.replicas, config=dict(self.config))
         try:
-            self._request(admin, is_trial=True).result()
+            admin.create_topics([new], validate_only=True, request_timeout=SECONDS)[self.name].result()
         except KafkaException as error:
             return error_text(error) if error.args[0].code() in _REFUSALS else ""
         return ""
 
-    def _request(self, admin: AdminClient, *, is_trial: bool) -> Any:
-        new = NewTopic(self.name, self.partitions, self.replicas, config=dict(self.config))
-        return admin.create_topics([new], validate_only=is_trial, request_timeout=SECONDS)[self.name]
-
 
 def plan(admin: AdminClient, topic: Mapping[str, Any], brokers: int) -> Planned:
-    """Return a backup's topic for a cluster with so many brokers; an error if it cannot have it."""
+    """Fit a backup's topic to the cluster; raise an error if the cluster refuses it."""
     replicas = min(topic["replicas"], brokers)
     # A move of replicas leaves these settings, which name the old cluster's brokers.
     config = {

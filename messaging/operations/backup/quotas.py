@@ -1,26 +1,29 @@
 """Client quotas, for which confluent-kafka has no API."""
 
-from collections.abc import Callable, Sequence
+import logging
+from collections.abc import Sequence
 from typing import Any
 
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.timed_reads import Deadline
 from messaging.errors import MessagingError
-from messaging.kafka.protocol import Address, UnknownRequestError, call, error_name, first
+from messaging.kafka.protocol import UnknownRequestError, call, error_name, first
+
+log = logging.getLogger(__name__)
 
 _SECONDS = 20.0
 _NOT_OFFERED = (31, 35)
 """Kafka's errors for a client without rights to the cluster, and for a request that it does not serve."""
 
 
-def read(cluster: KafkaReader, progress: Callable[[str], None] = lambda _: None) -> list[dict[str, Any]]:
+def read(cluster: KafkaReader) -> list[dict[str, Any]]:
     """All quotas, each with the users and client ids that it applies to; none where a service hides them."""
     try:
         answer = _ask(cluster, "DescribeClientQuotas", components=[], strict=False)
     except UnknownRequestError:
         answer = None
     if answer is None or answer.error_code in _NOT_OFFERED:
-        progress("the backup has no quotas: the cluster does not show them to this client")
+        log.info("the backup has no quotas: the cluster does not show them to this client")
         return []
     if answer.error_code:
         raise MessagingError(f"the quotas cannot be read: {error_name(answer.error_code)}")
@@ -48,6 +51,5 @@ def write(cluster: KafkaReader, quotas: Sequence[dict[str, Any]]) -> None:
 
 
 def _ask(cluster: KafkaReader, name: str, **fields: Any) -> Any:
-    brokers = cluster.metadata(Deadline(_SECONDS)).brokers
-    addresses = (Address(host=broker.host, port=broker.port, login=cluster.login) for broker in brokers)
+    addresses = cluster.addresses(Deadline(_SECONDS))
     return first(addresses, lambda address: call(address, name, timeout=_SECONDS, version=0, **fields))

@@ -1,5 +1,6 @@
 """Copies the records of partitions into a backup, and names the offsets that it could not read."""
 
+import logging
 import time
 from collections.abc import Callable, Collection, Sequence
 from contextlib import closing, suppress
@@ -12,6 +13,8 @@ from messaging.admin.timed_reads import Deadline
 from messaging.errors import MessagingError
 from messaging.operations.backup.archive import Writer
 from messaging.operations.backup.log import GoneError, Log, watermarks
+
+log = logging.getLogger(__name__)
 
 RECORDS = "records"
 LACKS = "lacks"
@@ -52,13 +55,9 @@ def explain(gap: dict[str, Any]) -> str:
 
 
 def copy(
-    cluster: KafkaReader,
-    writer: Writer,
-    ranges: Sequence[Sequence[Any]],
-    progress: Callable[[str], None],
-    wait: float = WAIT_SECONDS,
+    cluster: KafkaReader, writer: Writer, ranges: Sequence[Sequence[Any]], wait: float = WAIT_SECONDS
 ) -> None:
-    """Copies each offsets (topic, partition, first offset, end), continuing after what the writer has.
+    """Copy each range (topic, partition, first offset, end), continuing after what the writer has.
 
     `wait` is the time for all open transactions together, from the first one that is met.
     """
@@ -69,7 +68,7 @@ def copy(
             folder, topic, number, offsets = name.split("/")
             (ends if folder == _ENDS else reached)[topic, int(number)] = int(offsets.rpartition("-")[2])
     deadline = cache(lambda: Deadline(wait))
-    with closing(Log(cluster)) as log:
+    with closing(Log(cluster)) as reader:
         for topic, number, start, end in ranges:
             partition_id = (topic, number)
             partition = _Partition(
@@ -77,9 +76,9 @@ def copy(
             )
             if partition.is_open and topic not in cluster.metadata(Deadline(_SECONDS), fresh=True).topics:
                 partition.skip(partition.end, partition.end)
-            _read(cluster, log, partition, deadline, progress)
+            _read(cluster, reader, partition, deadline)
             if partition.at > start:
-                progress(f"{topic}-{number}: up to offset {min(partition.at, partition.end)}")
+                log.info("%s-%s: up to offset %s", topic, number, min(partition.at, partition.end))
 
 
 class _Partition:
@@ -105,11 +104,11 @@ class _Partition:
             self._writer.add(f"{_ENDS}/{self._folder}/{end}", b"")
             self.end = end
 
-    def skip(self, gone: int, following: int, *, is_undecided: bool = False) -> None:
+    def skip(self, gone: int, following: int, *, in_open_transaction: bool = False) -> None:
         """Notes that the offsets before `gone` are missing, and continues at `following`."""
         self._flush()
         if (gone := min(gone, self.end)) > self.at:
-            for folder in (_OPEN, LACKS) if is_undecided else (LACKS,):
+            for folder in (_OPEN, LACKS) if in_open_transaction else (LACKS,):
                 self._writer.add(f"{folder}/{self._folder}/{self.at}-{gone}", b"")
         self._first = self.at = min(following, self.end)
 
@@ -120,19 +119,13 @@ class _Partition:
         self._first = self.at
 
 
-def _read(
-    cluster: KafkaReader,
-    log: Log,
-    partition: _Partition,
-    deadline: Callable[[], Deadline],
-    progress: Callable[[str], None],
-) -> None:
+def _read(cluster: KafkaReader, reader: Log, partition: _Partition, deadline: Callable[[], Deadline]) -> None:
     (topic, number), blocked_at = partition.id, None
     while partition.is_open:
         try:
-            fetched = log.read(partition.id, partition.at)
+            fetched = reader.read(partition.id, partition.at)
         except GoneError:
-            partition.skip(*_behind_gap(cluster, log, partition.id, partition.at))
+            partition.skip(*_behind_gap(cluster, reader, partition.id, partition.at))
             continue
         if fetched.is_compacted:
             # The record that replaced a removed one may be younger than the backup, but it is stable.
@@ -143,13 +136,13 @@ def _read(
         elif deadline().left():
             if blocked_at != partition.at:
                 blocked_at = partition.at
-                progress(f"{topic}-{number}: waiting for the open transaction at offset {blocked_at}")
+                log.info("%s-%s: waiting for the open transaction at offset %s", topic, number, blocked_at)
             time.sleep(_PAUSE_SECONDS)
         else:
-            partition.skip(partition.end, partition.end, is_undecided=True)
+            partition.skip(partition.end, partition.end, in_open_transaction=True)
 
 
-def _behind_gap(cluster: KafkaReader, log: Log, partition: PartitionId, missed: int) -> tuple[int, int]:
+def _behind_gap(cluster: KafkaReader, reader: Log, partition: PartitionId, missed: int) -> tuple[int, int]:
     """Return the next offset with a record after a gap in a partition, and the offset to continue reading at.
 
     The first is smaller if its batch begins within the gap.
@@ -162,5 +155,5 @@ def _behind_gap(cluster: KafkaReader, log: Log, partition: PartitionId, missed: 
                 "the topic was created again. Remove the .partial file and begin again"
             )
         with suppress(GoneError):
-            batches = log.read(partition, marks.low).batches
+            batches = reader.read(partition, marks.low).batches
             return min([marks.low, *(batch.head.base_offset for batch in batches)]), marks.low

@@ -1,60 +1,42 @@
-"""Which dead letters were replayed: a backup has it, and a restore records it for the new offsets."""
+"""Saves the replay ledger in a backup, and restores it for the new offsets."""
 
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Collection, Mapping
 from typing import Any
 
 from confluent_kafka import Producer
 
 from messaging.admin.alter.results import SECONDS
 from messaging.admin.cluster import KafkaReader
+from messaging.admin.lookup import deadline
 from messaging.admin.model import PartitionId, Topic
-from messaging.admin.timed_reads import Deadline
 from messaging.errors import MessagingError
-from messaging.operations.backup.batches import Batch
 from messaging.operations.backup.log import watermarks
 from messaging.operations.replay import ledger
-from messaging.operations.replay.ledger import Ledger
 from messaging.streams.dead_letters import stream_of
 
 
-def read(
-    cluster: KafkaReader, queue: Topic, groups: Collection[str], progress: Callable[[str], None]
-) -> list[list[Any]]:
+def read(cluster: KafkaReader, queue: Topic, groups: Collection[str]) -> list[list[Any]]:
     """Return the ledger of each partition of a queue."""
     # Kafka deletes the group of earlier releases after a week; the ledger's topic stays.
-    is_noted = (
-        ledger.group_of(queue.name) in groups or ledger.TOPIC in cluster.metadata(Deadline(SECONDS)).topics
-    )
+    is_noted = ledger.group_of(queue.name) in groups or ledger.TOPIC in cluster.metadata(deadline()).topics
     if not (stream_of(queue.name) and is_noted):
         return []
     marks = watermarks(cluster, queue.online_partitions)
     if not any(mark.count for mark in marks.values()):
         return []
-    replays = ledger.read(
-        cluster, queue.name, {partition: mark.low for partition, mark in marks.items()}, progress
-    )
+    replays = ledger.read(cluster, queue.name, {partition: mark.low for partition, mark in marks.items()})
     return [[*partition, *dead_letters.summary()] for partition, dead_letters in replays.partitions.items()]
 
 
-def marks(batches: Iterable[Batch], start: int, old: Ledger) -> list[bool]:
-    """Return whether each dead letter was replayed, in their order."""
-    offsets = (record.offset for batch in batches for record in batch.records())
-    return [old.was_replayed(offset) for offset in offsets if offset >= start]
-
-
-def write(
-    cluster: KafkaReader,
-    replayed: Mapping[PartitionId, tuple[int, list[bool]]],
-    progress: Callable[[str], None],
-) -> None:
+def write(cluster: KafkaReader, replayed: Mapping[PartitionId, tuple[int, list[bool]]]) -> None:
     """Records which messages of restored partitions were replayed; each partition begins at its offset."""
     producer = Producer({**cluster.client, "acks": "all", "message.max.bytes": ledger.LARGEST_RECORD})
-    topics = cluster.metadata(Deadline(SECONDS)).topics
+    topics = cluster.metadata(deadline()).topics
     errors: list[Any] = []
     for queue in sorted({topic for topic, _ in replayed}):
         ledger.create_topic(cluster, topics[queue])
         starts = {partition: begun for partition, (begun, _) in replayed.items() if partition[0] == queue}
-        replays = ledger.read(cluster, queue, starts, progress)
+        replays = ledger.read(cluster, queue, starts)
         for partition, begun in starts.items():
             for offset, done in enumerate(replayed[partition][1], begun):
                 replays.partitions[partition].mark(offset, done=done)

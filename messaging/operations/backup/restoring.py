@@ -4,8 +4,10 @@ The end of a partition shows how much of it is restored, because nothing else wr
 which its restore began is kept as the committed offset of a temporary consumer group.
 """
 
+import logging
 import time
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections import Counter
+from collections.abc import Collection, Iterator, Mapping
 from contextlib import closing
 from functools import cache
 from itertools import groupby
@@ -14,10 +16,11 @@ from typing import Any
 from confluent_kafka.admin import AdminClient
 
 from messaging.admin.alter import groups
+from messaging.admin.alter import topics as alter
 from messaging.admin.alter.results import SECONDS
 from messaging.admin.cluster import KafkaReader
+from messaging.admin.lookup import deadline
 from messaging.admin.model import PartitionId, Topic, Watermarks
-from messaging.admin.timed_reads import Deadline
 from messaging.errors import MessagingError
 from messaging.kafka.availability import is_internal
 from messaging.operations.backup import batches, new_topics, quotas, records, replays, retention, snapshot
@@ -30,6 +33,8 @@ from messaging.operations.backup.schemas import NewIds, Schemas, needed
 from messaging.operations.replay.ledger import Ledger
 from messaging.registry.client import RegistryClient
 from messaging.waiting import until
+
+log = logging.getLogger(__name__)
 
 PARTS = ("topics", "quotas", "schemas", "records", "offsets")
 GROUP = snapshot.RESTORE_GROUP
@@ -48,14 +53,13 @@ class Restore:
         parts: Collection[str],
         chosen: Collection[str],
         keeps_old: bool = False,
-        progress: Callable[[str], None] = lambda _: None,
     ) -> None:
-        """Reads what the backup has of the `chosen` topics; no topics means all, and so do no `parts`."""
-        self._archive, self._cluster, self._admin, self._registry = archive, cluster, admin, registry
+        """Read the backup's `chosen` topics and `parts`; empty means all."""
+        self._archive, self._cluster, self._admin = archive, cluster, admin
         about = snapshot.about(archive)
         # Without the records, their offsets mean nothing.
         parts = parts or (PARTS if about["asked"]["records"] else {*PARTS} - {"records", "offsets"})
-        self._parts, self._progress = parts, progress
+        self._parts = parts
         self._options: dict[str, Any] = about["asked"]
         self._keeps_old = keeps_old
         every = {topic["name"]: topic for topic in archive.document(snapshot.TOPICS)}
@@ -78,7 +82,7 @@ class Restore:
                 ids = {number for topic in chosen for some in self._used(topic) for number in some}
                 names = {subject for topic in chosen for subject in subjects_of(topic)}
                 subjects, deleted = needed(subjects, deleted, names, ids)
-            self._schemas = Schemas(registry, subjects, deleted, progress)
+            self._schemas = Schemas(registry, subjects, deleted)
         self._starts: dict[PartitionId, int] = {}
         self._totals: dict[PartitionId, int] = {}
         """Number of records that the backup has of each partition."""
@@ -91,15 +95,15 @@ class Restore:
                     for batch in self._members(partition)
                 )
                 self._totals[partition] = sum(kept)
-        committed = {
-            group: {(topic, number): offset for topic, number, offset in partitions if topic in self._topics}
-            for group, partitions in archive.document(snapshot.GROUPS).items()
+        self._groups = {
+            group: offsets
+            for group, rows in archive.document(snapshot.GROUPS).items()
+            if (offsets := {(topic, number): at for topic, number, at in rows if topic in self._topics})
         }
-        self._groups = {group: partitions for group, partitions in committed.items() if partitions}
 
     def plan(self) -> list[dict[str, Any]]:
         """Return the steps of the restore, by part; an error if it is impossible."""
-        existing = self._cluster.metadata(Deadline(SECONDS)).topics
+        existing = self._cluster.metadata(deadline()).topics
         planned, faults = self._new_topics() if "topics" in self._parts else ([], [])
         steps = [("topics", topic.step, topic.partitions) for topic in planned]
         steps.append(("quotas", "set", len(self._quotas)))
@@ -110,7 +114,7 @@ class Restore:
         if "records" in self._parts:
             for gap in records.lost(self._archive.members):
                 if gap["topic"] in self._topics:
-                    self._progress(records.explain(gap))
+                    log.info(records.explain(gap))
             faults += self._topic_faults(existing)
             begun = self._begun()
             for partition, total in self._totals.items():
@@ -133,13 +137,17 @@ class Restore:
 
     def _old(self) -> dict[str, int]:
         """Return how many records are older than their topic's retention allows, by topic."""
-        now, counts = int(time.time() * 1000), dict.fromkeys(self._topics, 0)
+        now = int(time.time() * 1000)
+        counts: Counter[str] = Counter()
         for name, topic in self._topics.items():
             kept = retention.of_topic(self._cluster, name, topic["config"])
             for partition in self._totals if kept >= 0 else ():
                 if partition[0] == name:
-                    counts[name] += retention.expired(self._members(partition), now - kept)
-        return {name: count for name, count in counts.items() if count}
+                    heads = (batch.head for batch in self._members(partition))
+                    counts[name] += sum(
+                        head.records_count for head in heads if head.max_timestamp < now - kept
+                    )
+        return +counts
 
     def _aging(self, topic: str) -> str:
         if self._keeps_old:
@@ -148,7 +156,7 @@ class Restore:
 
     def _new_topics(self) -> tuple[list[new_topics.Planned], list[str]]:
         """Return the topics that the cluster lacks, and why it refuses some."""
-        metadata = self._cluster.metadata(Deadline(SECONDS))
+        metadata = self._cluster.metadata(deadline())
         planned, faults = [], []
         for name, topic in self._topics.items():
             try:
@@ -177,10 +185,10 @@ class Restore:
                 yield f"{name} has {count} partitions, its backup {topic['partitions']}"
 
     def _group_faults(self) -> Iterator[str]:
-        same = self._cluster.metadata(Deadline(SECONDS)).cluster_id
-        if "records" not in self._parts and self._options["clusterId"] != same:
+        cluster_id = self._cluster.metadata(deadline()).cluster_id
+        if "records" not in self._parts and self._options["clusterId"] != cluster_id:
             yield "offsets mean nothing in another cluster without the records: restore them, too"
-        for group in self._cluster.describe(list(self._groups), Deadline(SECONDS))[0]:
+        for group in self._cluster.describe(list(self._groups), deadline())[0]:
             if group.state not in groups.IDLE:
                 yield f"the group {group.id} is reading: stop its members first"
 
@@ -192,9 +200,11 @@ class Restore:
             self._schemas.register()
         if self._keeps_old:
             for name in self._old():
-                retention.keep_for_ever(self._admin, name)
-                self._progress(
-                    f"{name} keeps its records for ever: set its retention.ms again when they are not needed"
+                alter.configure(
+                    self._admin, name, {"retention.ms": "-1"}, f"the retention of {name} stays as it is"
+                )
+                log.info(
+                    "%s keeps its records for ever: set its retention.ms again when they are not needed", name
                 )
         begun = self._write() if "records" in self._parts else {}
         if "offsets" in self._parts:
@@ -210,15 +220,15 @@ class Restore:
         if faults:
             raise MessagingError("\n".join(faults))
         for topic in planned:
-            topic.create(self._admin)
-            self._progress(f"created {topic.name}")
+            alter.create(self._admin, topic.name, topic.partitions, topic.replicas, topic.config)
+            log.info("created %s", topic.name)
         if not until(
             lambda: all(self._has_leaders(topic.name) for topic in planned), seconds=SECONDS, pause=0.2
         ):
             raise MessagingError("the new topics have no leaders yet. Run the same command again")
 
     def _has_leaders(self, name: str) -> bool:
-        topic = self._cluster.metadata(Deadline(SECONDS), fresh=True).topics.get(name)
+        topic = self._cluster.metadata(deadline(), fresh=True).topics.get(name)
         return topic is not None and len(topic.online_partitions) == self._topics[name]["partitions"]
 
     def _used_by(self, topic: str) -> tuple[set[int], set[int], set[int]]:
@@ -230,11 +240,11 @@ class Restore:
     def _new_ids(self, topic: str, side: int) -> Mapping[int, int]:
         """Return new schema ids for the keys (0) or values (1) of a topic, by the old ones."""
         ids = self._schemas.ids if self._schemas else {}
-        is_same = self._options["clusterId"] == self._cluster.metadata(Deadline(SECONDS)).cluster_id
+        is_same = self._options["clusterId"] == self._cluster.metadata(deadline()).cluster_id
         if not self._schemas or (is_same and all(old == new for old, new in ids.items())):
             return {}
         new = NewIds(ids)
-        if self._ids.has_subject(subjects_of(topic)[side]):
+        if subjects_of(topic)[side] in self._ids.subjects:
             return new
         return {old: new[old] for old in self._used(topic)[side] if new[old] != old}
 
@@ -244,13 +254,10 @@ class Restore:
 
     def _begun(self) -> dict[PartitionId, int]:
         """Return where an interrupted restore began to fill each partition."""
-        return self._cluster.committed([GROUP], Deadline(SECONDS)).get(GROUP, {})
+        return self._cluster.committed([GROUP], deadline()).get(GROUP, {})
 
     def _marks(self, partition: PartitionId) -> Watermarks:
         return watermarks(self._cluster, [partition])[partition]
-
-    def _end(self, partition: PartitionId) -> int:
-        return self._marks(partition).high
 
     def _done(self, partition: PartitionId, begun: Mapping[PartitionId, int]) -> tuple[int, str]:
         """Return how many records of a partition are restored, and the reason if it cannot be restored."""
@@ -265,20 +272,22 @@ class Restore:
 
     def _write(self) -> dict[PartitionId, int]:
         """Restores the records; returns the offset where each partition began."""
-        begun, producers = self._begun(), self._cluster.notes(GROUP, Deadline(SECONDS))
+        begun, producers = self._begun(), self._cluster.notes(GROUP, deadline())
         filled = [partition for partition, total in self._totals.items() if total]
-        with closing(Log(self._cluster)) as log:
+        with closing(Log(self._cluster)) as partition_log:
             for topic, partitions in groupby(filled, key=lambda partition: partition[0]):
-                with Filling(self._cluster, log, topic, self._progress) as filling:
+                with Filling(self._cluster, partition_log, topic) as filling:
                     for partition in partitions:
                         if partition not in producers:
-                            begun.setdefault(partition, self._end(partition))
-                            producers[partition] = str(log.new_producer())
+                            begun.setdefault(partition, self._marks(partition).high)
+                            producers[partition] = str(partition_log.new_producer())
                             groups.commit(
                                 self._cluster, GROUP, {partition: begun[partition]}, producers[partition]
                             )
                         self._fill(filling, partition, begun, int(producers[partition]))
-                        self._progress(f"{partition[0]}-{partition[1]}: {self._totals[partition]:,} records")
+                        log.info(
+                            "%s-%s: %s records", partition[0], partition[1], f"{self._totals[partition]:,}"
+                        )
         return begun
 
     def _fill(
@@ -296,7 +305,7 @@ class Restore:
             for data, count in batches.pieces(self._members(partition), start, keys, values, filling.limit):
                 filling.write(partition, data, producer, done)
                 done += count
-        written = self._end(partition) - begun[partition]
+        written = self._marks(partition).high - begun[partition]
         if written != self._totals[partition]:
             name = f"{partition[0]}-{partition[1]} has {written} of {self._totals[partition]} records"
             raise MessagingError(f"{name}: something else wrote to it. Delete the topic and restore it again")
@@ -308,25 +317,26 @@ class Restore:
                 for partition, offset in partitions.items()
             }
             groups.commit(self._cluster, group, offsets)
-            self._progress(f"{group}: {len(offsets)} offsets")
+            log.info("%s: %s offsets", group, len(offsets))
 
     def _record_replays(self, begun: Mapping[PartitionId, int]) -> None:
         replayed = {}
         for topic, number, first, note in self._archive.document(snapshot.REPLAYS, []):
             partition = (topic, number)
             if partition in begun and self._totals.get(partition):
-                old = Ledger(first, note)
-                if any(marks := replays.marks(self._members(partition), self._starts[partition], old)):
+                old, start = Ledger(first, note), self._starts[partition]
+                offsets = (record.offset for batch in self._members(partition) for record in batch.records())
+                if any(marks := [old.was_replayed(offset) for offset in offsets if offset >= start]):
                     replayed[partition] = (begun[partition], marks)
         if replayed:
-            replays.write(self._cluster, replayed, self._progress)
+            replays.write(self._cluster, replayed)
 
     def _new_offset(self, partition: PartitionId, offset: int, begun: Mapping[PartitionId, int]) -> int:
         """Return the restored offset that corresponds to an offset of the backup."""
         if "records" not in self._parts:
             return offset
         if partition not in begun:
-            return self._end(partition)
+            return self._marks(partition).high
         start = self._starts[partition]
         read = sum(batches.count_before(batch, start, offset) for batch in self._members(partition))
         return begun[partition] + read

@@ -37,7 +37,7 @@ class SchemaIds:
 
     def __init__(self, subjects: Sequence[dict[str, Any]], deleted: Sequence[dict[str, Any]]) -> None:
         """Takes the backup's subjects, and its schemas without one."""
-        self._names = {subject["subject"] for subject in subjects}
+        self.subjects = {subject["subject"] for subject in subjects}
         self._versions = {
             (subject["subject"], version["version"]): version
             for subject in subjects
@@ -45,8 +45,11 @@ class SchemaIds:
         }
         self._by_id = {version["id"]: version for version in (*deleted, *self._versions.values())}
         self._of_records = {
-            version["id"] for (subject, _), version in self._versions.items() if _is_of_record(subject)
+            version["id"]
+            for (subject, _), version in self._versions.items()
+            if not subject.endswith(("-key", "-value"))
         }
+        """Ids in subjects named after a record, as with RecordNameStrategy and TopicRecordNameStrategy."""
         self._check = cache(self._check_of)
         framed = (number.to_bytes(wire.HEADER, "big") for number in sorted(self._by_id))
         patterns = [
@@ -56,13 +59,9 @@ class SchemaIds:
         self._hint = re.compile(b"|".join(patterns) or b"(?!)")
         """Finds what may be a known id, faster than records are parsed."""
 
-    def has_subject(self, subject: str) -> bool:
-        """Return whether the backup has this subject."""
-        return subject in self._names
-
     def used(self, topic: str, stored: Iterable[Batch]) -> tuple[set[int], set[int], set[int]]:
         """The known ids of a topic's keys and of its values, and those that a GUID in a header may mean."""
-        is_sure = [self.has_subject(subject) for subject in subjects_of(topic)]
+        is_sure = [subject in self.subjects for subject in subjects_of(topic)]
         seen: Counter[tuple[int, int]] = Counter()
         votes: Counter[tuple[int, int]] = Counter()
         has_guids = False
@@ -101,18 +100,13 @@ class SchemaIds:
             return _check_protobuf
         with suppress(avro.SchemaError, wire.WireError):
             types, waiting = {}, list(schema["references"])
-            for name, *partition in waiting:
-                if name not in types and (version := self._versions.get(tuple(partition))):
+            for name, *location in waiting:
+                if name not in types and (version := self._versions.get(tuple(location))):
                     types[name] = avro.read(version["schema"])
                     waiting += version["references"]
             parsed = wire.Schema(number, avro.whole(avro.read(schema["schema"]), types).text)
             return lambda part: parsed.read(part, logical=False)
         return len  # a schema that cannot be read here contradicts no message
-
-
-def _is_of_record(subject: str) -> bool:
-    """Whether a subject is named after a record, as RecordNameStrategy and TopicRecordNameStrategy do."""
-    return not subject.endswith(("-key", "-value"))
 
 
 def _check_protobuf(part: bytes) -> None:

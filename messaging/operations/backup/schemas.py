@@ -4,8 +4,9 @@ A subject gets its whole history, whatever its compatibility level. A subject th
 history stays as it is: the missing schemas are registered and deleted again, so that their ids stay readable.
 """
 
+import logging
 from collections import Counter
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Any
 
@@ -22,10 +23,12 @@ from messaging.registry.client import (
     same,
 )
 
+log = logging.getLogger(__name__)
+
 DELETED = "messaging-deleted-schemas"
 """The subject of schemas that only old records use; it is itself deleted after each restore."""
 _NONE = "NONE"
-_NOBODYS = 1 << 30
+_UNUSED_IDS = 1 << 30
 """Above all ids that registries give: a record with such an id has no schema."""
 
 
@@ -38,7 +41,7 @@ class NewIds(Mapping[int, int]):
     def __getitem__(self, old: int) -> int:
         if old in self._known:
             return self._known[old]
-        return old + _NOBODYS if 0 < old < _NOBODYS else old
+        return old + _UNUSED_IDS if 0 < old < _UNUSED_IDS else old
 
     def __iter__(self) -> Iterator[int]:
         return iter(self._known)
@@ -80,14 +83,10 @@ class Schemas:
     """The restore of one backup's schemas into one registry."""
 
     def __init__(
-        self,
-        registry: RegistryClient,
-        subjects: Sequence[dict[str, Any]],
-        deleted: Sequence[dict[str, Any]],
-        progress: Callable[[str], None] = lambda _: None,
+        self, registry: RegistryClient, subjects: Sequence[dict[str, Any]], deleted: Sequence[dict[str, Any]]
     ) -> None:
         """Compares the backup with the registry; `deleted` are schemas without a subject."""
-        self._registry, self._progress = registry, progress
+        self._registry = registry
         self._levels = {subject["subject"]: subject["compatibility"] for subject in subjects}
         live = [(subject["subject"], version) for subject in subjects for version in subject["versions"]]
         self._versions = sorted(
@@ -99,13 +98,13 @@ class Schemas:
         """Subjects with a different history, which are not changed."""
         self.missing: Counter[str] = Counter()
         """Number of versions that the registry lacks, by subject."""
-        self._places: dict[tuple[str, int], tuple[str, int]] = {}
+        self._locations: dict[tuple[str, int], tuple[str, int]] = {}
         """Subject and version in the registry, by subject and version in the backup."""
         self.ids: dict[int, int] = {}
         """Schema ids in the registry, by those in the backup."""
         for subject, version in self._versions:
-            if partition := self._find(subject, version):
-                self._note(subject, version, *partition)
+            if match := self._find(subject, version):
+                self._note(subject, version, *match)
             else:
                 self.missing[subject] += 1
 
@@ -131,32 +130,30 @@ class Schemas:
             self._registry.set_compatibility(subject, _NONE)
         with self._deleted_subject():
             for subject, version in self._versions:
-                if (subject, version["version"]) not in self._places:
+                if (subject, version["version"]) not in self._locations:
                     self._register(subject, version)
         for subject, level in levels.items():
             self._registry.set_compatibility(subject, level)
         self.missing.clear()
 
     def _register(self, subject: str, version: dict[str, Any]) -> None:
-        partition, references = self._place(subject), self._references(version)
+        target, references = self._target(subject), self._references(version)
         try:
-            new = self._registry.register(partition, version["schema"], references, kind=kind_of(version))
-        except UnreachableError:
-            raise
+            new = self._registry.register(target, version["schema"], references, kind=kind_of(version))
         except RegistryError as error:
-            if subject != DELETED:
+            if subject != DELETED or isinstance(error, UnreachableError):
                 raise
             # A schema that it references may be deleted for good.
-            self._progress(
-                f"deleted schema {version['id']} was not restored, so its messages cannot be read: {error}"
+            log.info(
+                "deleted schema %s was not restored, so its messages cannot be read: %s", version["id"], error
             )
         else:
-            self._note(subject, version, partition, new)
+            self._note(subject, version, target, new)
 
     @contextmanager
     def _deleted_subject(self) -> Iterator[None]:
         """Keeps the subject of deleted schemas visible while schemas are registered there."""
-        if not any(self._place(subject) == DELETED for subject in self.missing):
+        if not any(self._target(subject) == DELETED for subject in self.missing):
             yield
             return
         self._registry.set_compatibility(DELETED, _NONE)
@@ -181,7 +178,7 @@ class Schemas:
             for registered, version in zip(registered, kept, strict=False)
         )
 
-    def _place(self, subject: str) -> str:
+    def _target(self, subject: str) -> str:
         return DELETED if subject in self._keeps else subject
 
     def _find(self, subject: str, version: dict[str, Any]) -> tuple[str, RegisteredSchema] | None:
@@ -189,7 +186,7 @@ class Schemas:
         text, references, kind = version["schema"], self._references(version), kind_of(version)
         if subject in self._known and (schema := self._registry.find(subject, text, references, kind=kind)):
             return subject, schema
-        if self._place(subject) != DELETED:
+        if self._target(subject) != DELETED:
             return None
         old = self._registry.by_id(version["id"])
         if old and old.kind == kind and same(old.text, text, kind) and set(old.references) == set(references):
@@ -198,15 +195,12 @@ class Schemas:
         return (DELETED, schema) if schema else None
 
     def _references(self, version: dict[str, Any]) -> list[SchemaReference]:
-        partitions = [
-            (name, *self._places.get((subject, number), (subject, number)))
-            for name, subject, number in version["references"]
-        ]
-        return [
-            SchemaReference(name=name, subject=subject, version=number)
-            for name, subject, number in partitions
-        ]
+        references = []
+        for name, *old in version["references"]:
+            subject, number = self._locations.get(tuple(old), old)
+            references.append(SchemaReference(name=name, subject=subject, version=number))
+        return references
 
-    def _note(self, subject: str, version: dict[str, Any], partition: str, schema: RegisteredSchema) -> None:
+    def _note(self, subject: str, version: dict[str, Any], target: str, schema: RegisteredSchema) -> None:
         self.ids[version["id"]] = schema.id
-        self._places[subject, version["version"]] = (partition, schema.version)
+        self._locations[subject, version["version"]] = (target, schema.version)

@@ -1,23 +1,30 @@
-"""Takes a backup: first offsets, topics, quotas and schemas, then the records that existed when it began."""
+"""Creates and inspects backups: offsets, topics, quotas and schemas, then the records up to the offsets."""
 
+import logging
 import time
+from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Sequence
+from contextlib import closing
 from functools import partial
 from itertools import chain
+from pathlib import Path
 from typing import Any, TypeVar
 
-from messaging.admin import groups, topics
+from messaging.admin import formats, groups, lookup, topics
 from messaging.admin.alter import topic_setting
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.model import Topic
 from messaging.admin.timed_reads import Deadline
-from messaging.errors import MessagingError
+from messaging.errors import CommandError, MessagingError
 from messaging.kafka.protocol import call, first
 from messaging.operations.backup import quotas, replays
 from messaging.operations.backup import records as partitions
 from messaging.operations.backup.archive import Reader, Writer
 from messaging.operations.backup.log import watermarks
-from messaging.registry.client import RegistryClient
+from messaging.registry.client import RegisteredSchema, RegistryClient
+from messaging.stack.connection import Connection
+
+log = logging.getLogger(__name__)
 
 Answer = TypeVar("Answer")
 
@@ -39,6 +46,48 @@ _GAP = 50
 """After this many ids in a row without a schema, the search for more ends."""
 
 
+def create(
+    connection: Connection, file: Path, chosen: Sequence[str], *, records: bool, wait: float
+) -> dict[str, int]:
+    """Write a backup, or continue an interrupted one. Return its numbers of topics and missing offsets."""
+    platform, cluster = connection
+    for name in chosen:
+        lookup.topic(cluster, name)
+        if name.startswith(OF_SERVICES) and name not in platform.topics:
+            raise CommandError(
+                f"{name} is not backed up: it is internal to a service, which creates it again"
+            )
+    try:
+        with platform.registry_client() as registry, closing(Writer(file)) as writer:
+            counts = take(
+                cluster, registry, writer, chosen, records=records, declared=platform.topics, wait=wait
+            )
+            writer.complete()
+    except OSError as error:
+        raise CommandError(f"{file} cannot be written: {error.strerror or error}") from None
+    return counts
+
+
+def inspect(file: Path) -> dict[str, Any]:
+    """Verify a backup's checksums, and return a summary of its contents."""
+    with closing(Reader(file)) as archive:
+        description = about(archive)
+        sizes: Counter[str] = Counter()
+        for name in archive.names(partitions.RECORDS):
+            sizes[name.split("/")[1]] += archive.size(name)
+        return {
+            "madeAt": formats.iso(description["madeAt"]),
+            **description["asked"],
+            "topics": [
+                {"topic": topic["name"], "partitions": topic["partitions"], "bytes": sizes[topic["name"]]}
+                for topic in archive.document(TOPICS)
+            ],
+            "subjects": [schema["subject"] for schema in archive.document(SCHEMAS)],
+            "groups": list(archive.document(GROUPS)),
+            "lost": partitions.lost(archive.members),
+        }
+
+
 def about(archive: Reader) -> dict[str, Any]:
     """Return the description of a backup; an error if a later release wrote it."""
     description: dict[str, Any] = archive.document(PLATFORM)
@@ -58,7 +107,6 @@ def take(
     records: bool,
     declared: Collection[str] = (),
     wait: float = partitions.WAIT_SECONDS,
-    progress: Callable[[str], None] = lambda _: None,
 ) -> dict[str, int]:
     """Writes a backup or continues one; returns what it has.
 
@@ -77,17 +125,17 @@ def take(
     if not chosen:
         for name in sorted(metadata.topics.keys() - {topic.name for topic in wanted}):
             if not name.startswith(OF_SERVICES):
-                progress(
-                    f"{name} is not in the backup, as its name marks it as internal: save it with -t {name}"
+                log.info(
+                    "%s is not in the backup, as its name marks it as internal: save it with -t %s",
+                    name,
+                    name,
                 )
     partition_ids = [partition for topic in wanted for partition in topic.online_partitions]
     if begun is None or not {GROUPS, REPLAYS} <= {*writer.names}:
         # Groups and replays come before the ends, so that the backup has all that they count as done.
         ids = _topic_ids(cluster)
         committed = _groups(cluster, {topic.name for topic in wanted})
-        replayed = _of_each(
-            cluster, wanted, lambda topic: replays.read(cluster, topic, committed, progress), progress
-        )
+        replayed = _of_each(cluster, wanted, lambda topic: replays.read(cluster, topic, committed))
         writer.add(GROUPS, committed)
         writer.add(REPLAYS, [*chain(*replayed)])
         marks = (
@@ -106,11 +154,11 @@ def take(
 
     def described() -> list[dict[str, Any]]:
         known = [group.id for group in cluster.groups(Deadline(_SECONDS))[0]]
-        return [*_of_each(cluster, wanted, lambda topic: _topic(cluster, topic, known), progress)]
+        return [*_of_each(cluster, wanted, lambda topic: _topic(cluster, topic, known))]
 
     contents: dict[str, Callable[[], list[Any]]] = {
         TOPICS: described,
-        QUOTAS: lambda: quotas.read(cluster, progress),
+        QUOTAS: lambda: quotas.read(cluster),
         SCHEMAS: lambda: _schemas(registry) if registry else [],
         DELETED: lambda: _deleted(registry, writer.documents[SCHEMAS]) if registry else [],
     }
@@ -118,7 +166,7 @@ def take(
         if name not in writer.names:
             writer.add(name, content())
     if records:
-        partitions.copy(cluster, writer, begun["partitions"], progress, wait)
+        partitions.copy(cluster, writer, begun["partitions"], wait)
         current = _topic_ids(cluster)
         if recreated := [
             name for name, old in begun.get("topicIds", {}).items() if current.get(name, old) != old
@@ -129,16 +177,13 @@ def take(
             )
     gaps = partitions.lost(writer.names)
     for gap in gaps:
-        progress(partitions.explain(gap))
+        log.info(partitions.explain(gap))
     gone = sum(gap["to"] - gap["from"] + 1 for gap in gaps)
     return {"topics": len(wanted), "partitions": len(partition_ids), "lost": gone}
 
 
 def _of_each(
-    cluster: KafkaReader,
-    wanted: Sequence[Topic],
-    ask: Callable[[Topic], Answer],
-    progress: Callable[[str], None],
+    cluster: KafkaReader, wanted: Sequence[Topic], ask: Callable[[Topic], Answer]
 ) -> Iterator[Answer]:
     """Yield the answer for each topic; topics that are deleted in the meantime are left out."""
     for topic in wanted:
@@ -147,7 +192,7 @@ def _of_each(
         except MessagingError:
             if topic.name in cluster.metadata(Deadline(_SECONDS), fresh=True).topics:
                 raise
-            progress(f"{topic.name} is not in the backup: it was deleted before it was read")
+            log.info("%s is not in the backup: it was deleted before it was read", topic.name)
 
 
 def _topic_ids(cluster: KafkaReader) -> dict[str, str]:
@@ -192,17 +237,7 @@ def _schemas(registry: RegistryClient) -> list[dict[str, Any]]:
     schemas = []
     for subject in sorted(registry.subjects()):
         history = (registry.version(subject, number) for number in registry.versions(subject))
-        versions = [
-            {
-                "version": version.version,
-                "id": version.id,
-                "type": version.kind,
-                "schema": version.text,
-                "references": [[used.name, used.subject, used.version] for used in version.references],
-            }
-            for version in history
-            if version
-        ]
+        versions = [{"version": each.version, "id": each.id, **_content(each)} for each in history if each]
         level = registry.compatibility(subject)
         schemas.append({"subject": subject, "compatibility": level, "versions": versions})
     return schemas
@@ -219,8 +254,10 @@ def _deleted(registry: RegistryClient, subjects: Sequence[dict[str, Any]]) -> li
             last = number
         elif schema := registry.by_id(number):
             last = number
-            references = [[used.name, used.subject, used.version] for used in schema.references]
-            schemas.append(
-                {"id": number, "type": schema.kind, "schema": schema.text, "references": references}
-            )
+            schemas.append({"id": number, **_content(schema)})
     return schemas
+
+
+def _content(schema: RegisteredSchema) -> dict[str, Any]:
+    references = [[used.name, used.subject, used.version] for used in schema.references]
+    return {"type": schema.kind, "schema": schema.text, "references": references}

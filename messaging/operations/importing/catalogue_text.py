@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
@@ -14,10 +15,6 @@ _LOADER: Any = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 _USUAL_INDENT = 2
 
 
-class InsertError(MessagingError):
-    """New entries cannot be inserted safely; the message says what to change."""
-
-
 @dataclass(slots=True)
 class _Section:
     """A top-level key with its lines."""
@@ -28,11 +25,12 @@ class _Section:
 
 
 def added(text: str, entries: Mapping[str, Mapping[str, Any]]) -> str:
-    """Return the text with more entries below top-level keys such as `streams`; raises an InsertError."""
+    """Return the text with more entries below top-level keys such as `streams`."""
     before = read_yaml_with_lines(text)[0]
     additions = {key: dict(more) for key, more in entries.items() if more}
     document = before if isinstance(before, dict) else {}
-    lines = [_without_braces(line) for line in text.splitlines()]
+    # Entries cannot follow an empty mapping such as `topics: {}`.
+    lines = [re.sub(r"^(\w+:)\s*\{\s*\}", r"\1", line) for line in text.splitlines()]
     sections = _sections("\n".join(lines))
     at_end = [key for key in additions if key not in sections]
     present = sorted(additions.keys() & sections.keys(), key=lambda key: -sections[key].last_line)
@@ -44,24 +42,13 @@ def added(text: str, entries: Mapping[str, Mapping[str, Any]]) -> str:
     ending = "\r\n" if "\r\n" in text else "\n"
     changed = ending.join(lines).lstrip(ending) + ending
     whole = document | {key: {**(document.get(key) or {}), **more} for key, more in additions.items()}
-    if _document(changed) != whole:
-        raise InsertError(
-            f"streams.yaml has no place for more {' and '.join(additions)}: write each entry that is there "
-            "on lines of its own, without braces around them all"
-        )
-    return changed
-
-
-def _document(text: str) -> object:
-    try:
-        return read_yaml_with_lines(text)[0]
-    except ValueError:
-        return None
-
-
-def _without_braces(line: str) -> str:
-    """Turns an empty mapping such as ``topics: {}`` into one that entries can follow."""
-    return re.sub(r"^(\w+:)\s*\{\s*\}", r"\1", line)
+    with suppress(ValueError):
+        if read_yaml_with_lines(changed)[0] == whole:
+            return changed
+    raise MessagingError(
+        f"streams.yaml has no place for more {' and '.join(additions)}: write each entry that is there "
+        "on lines of its own, without braces around them all"
+    )
 
 
 def _written(entries: Mapping[str, Any], indent: int) -> list[str]:

@@ -69,8 +69,7 @@ def stream_entry(entry: Mapping[str, Any], key: Subject | None, value: Subject) 
     schemas = {"key": key.file if key else STRING_KEY, "value": value.file}
     levels = {"compatibility": value.compatibility} | ({"keyCompatibility": key.compatibility} if key else {})
     head = {name: entry[name] for name in ("owner", "purpose")}
-    letters = {"deadLetters": {"queues": NO_QUEUE}}
-    return {**head, **schemas, **levels, "volume": "high", **entry, **letters}
+    return {**head, **schemas, **levels, "volume": "high", **entry, "deadLetters": {"queues": NO_QUEUE}}
 
 
 def obstacles(topic: FoundTopic, entry: Mapping[str, Any], environment: str) -> Iterator[str]:

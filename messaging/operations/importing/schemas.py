@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
+from functools import cache
 
 from messaging.avro import schema as avro
 from messaging.avro.compatibility import LEVELS
@@ -29,7 +30,7 @@ class FoundSchemas:
             type_.name: type_ for type_ in (*catalogue.types, *(type_ for type_, _ in catalogue.pinned))
         }
         self._files = {file.lower() for file in files}
-        self._newest: dict[str, tuple[RegisteredSchema | None, str | None]] = {}
+        self._latest = cache(lambda name: (registry.latest(name), registry.compatibility(name)))
         self.types: dict[str, Subject] = {}
         """Imported types by name, each after the types that it references."""
         self.pins = {type_.name: pin for type_, pin in catalogue.pinned}
@@ -72,11 +73,6 @@ class FoundSchemas:
         return Subject(
             name=name, schema=schema, compatibility=level, file=self._unused_name(file), references=types
         )
-
-    def _latest(self, name: str) -> tuple[RegisteredSchema | None, str | None]:
-        if name not in self._newest:
-            self._newest[name] = self.registry.latest(name), self.registry.compatibility(name)
-        return self._newest[name]
 
     def _shared(self, reference: SchemaReference) -> Subject:
         """Return a referenced type. The catalogue has one version of each."""

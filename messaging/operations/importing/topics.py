@@ -47,7 +47,7 @@ class Import:
     types: dict[str, Subject] = field(default_factory=dict)
     """Types that several schemas share, by name, each after those that it references."""
     pins: dict[str, Pin] = field(default_factory=dict)
-    """Those of the types that stay with their owners in the registry."""
+    """The types that are only referenced: the stack does not manage their subjects."""
     remarks: dict[str, str] = field(default_factory=dict)
     """Remarks about topics, by name."""
 

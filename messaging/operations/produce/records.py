@@ -11,7 +11,7 @@ from messaging.admin import other_tools, record
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.codec import LANGUAGES, TopicCodec
 from messaging.admin.timed_reads import Deadline, attempt
-from messaging.errors import CommandError, unknown
+from messaging.errors import CommandError, MessagingError, unknown
 from messaging.registry.client import AVRO, RegisteredSchema, RegistryError
 from messaging.registry.wire import Schema, WireError, id_of
 from messaging.text import LimitError
@@ -104,16 +104,12 @@ class Outgoing:
             return []
         names, _ = attempt(self._codec.registry.subjects)  # a user may lack the right to list them
         pattern = re.compile(rf"{re.escape(self.topic)}-(?!key$|value$)({_RECORD_NAME})", re.ASCII)
-        return sorted(
-            name
-            for name in names or ()
-            if (match := pattern.fullmatch(name)) and self._defines(name, match[1])
-        )
-
-    def _defines(self, subject: str, record_name: str) -> bool:
-        version = self._latest(subject)
-        short_name = record_name.rpartition(".")[2]
-        return bool(version and re.search(rf"\b{short_name}\b", version.text))
+        subjects = []
+        for match in filter(None, map(pattern.fullmatch, names or ())):
+            version, short_name = self._latest(match[0]), match[1].rpartition(".")[2]
+            if version and re.search(rf"\b{short_name}\b", version.text):
+                subjects.append(match[0])
+        return sorted(subjects)
 
     def _with_key(self, message: dict[str, Any]) -> dict[str, Any]:
         if message["key"] is None and self._needs_key:
@@ -178,20 +174,14 @@ class Outgoing:
 def _newest_schema_ids(cluster: KafkaReader, topic: str) -> set[int | None]:
     """Return the schema ids in a topic's newest values, None for plain ones; empty if they cannot be read."""
     numbers: set[int | None] = set()
-
-    def sample() -> None:
+    with suppress(MessagingError):
         deadline = Deadline(_SAMPLE_SECONDS)
         marks = cluster.watermarks(cluster.metadata(deadline).topics[topic].online_partitions, deadline)
-        filled = [partition for partition, mark in marks.items() if mark.count][:_SAMPLE_PARTITIONS]
-        begin = {
-            partition: max(marks[partition].low, marks[partition].high - _SAMPLE_OFFSETS)
-            for partition in filled
-        }
-        end = {partition: marks[partition].high for partition in filled}
+        filled = [(partition, mark) for partition, mark in marks.items() if mark.count][:_SAMPLE_PARTITIONS]
+        begin = {partition: max(mark.low, mark.high - _SAMPLE_OFFSETS) for partition, mark in filled}
+        end = {partition: mark.high for partition, mark in filled}
         records = cluster.scan(begin, end, deadline, _SAMPLE_OFFSETS) if filled else ()
         numbers.update(id_of(message.value) for message in records if message.value is not None)
-
-    attempt(sample)
     return numbers
 
 

@@ -2,6 +2,7 @@
 
 import warnings
 from collections.abc import Iterable
+from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -68,9 +69,9 @@ class TopicWriter:
 class TopicSettings(NamedTuple):
     """Settings of a topic that limit its messages."""
 
-    largest: int = _BATCH
+    largest: int
     """Largest batch in bytes."""
-    needs_keys: bool = False
+    needs_keys: bool
 
 
 def settings_of(cluster: KafkaReader, topic: str) -> TopicSettings:
@@ -90,18 +91,10 @@ def send(cluster: KafkaReader, topic: str, messages: Iterable[dict[str, Any]], l
     failures: list[KafkaError | KafkaException | MessagingError] = []
     sent = waiting = 0
 
-    def add(message: dict[str, Any]) -> None:
-        nonlocal sent, waiting
-        size = len(message["value"] or b"")
-
-        def delivered(error: KafkaError | None, _: object) -> None:
-            nonlocal waiting
-            waiting -= size
-            failures.extend([error] if error else ())
-
-        producer.produce(topic, on_delivery=delivered, **message)
-        sent += 1
-        waiting += size
+    def delivered(size: int, error: KafkaError | None, _: object) -> None:
+        nonlocal waiting
+        waiting -= size
+        failures.extend([error] if error else ())
 
     try:
         for message in messages:
@@ -109,7 +102,10 @@ def send(cluster: KafkaReader, topic: str, messages: Iterable[dict[str, Any]], l
                 producer.poll(0.1)
             if failures:
                 break
-            add(message)
+            size = len(message["value"] or b"")
+            producer.produce(topic, on_delivery=partial(delivered, size), **message)
+            sent += 1
+            waiting += size
             producer.poll(0)
     except (KafkaException, MessagingError) as error:
         failures.append(error)
@@ -123,7 +119,7 @@ def send(cluster: KafkaReader, topic: str, messages: Iterable[dict[str, Any]], l
     return sent
 
 
-def producer_of(cluster: KafkaReader, largest: int = _BATCH, **more: Any) -> Producer:
+def producer_of(cluster: KafkaReader, largest: int, **more: Any) -> Producer:
     """Return a producer without data loss, with the same partitioner as the platform's applications.
 
     Batches have at most this many bytes; a larger message is sent alone.

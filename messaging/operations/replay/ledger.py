@@ -8,8 +8,10 @@ consumer group, which Kafka deletes after a week; they count where a queue has n
 
 import base64
 import json
+import logging
 import zlib
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable, Mapping
+from contextlib import closing
 from typing import Any
 
 from confluent_kafka import (
@@ -28,6 +30,8 @@ from messaging.admin.scan import scan
 from messaging.admin.timed_reads import Deadline
 from messaging.errors import MessagingError
 from messaging.waiting import until
+
+log = logging.getLogger(__name__)
 
 TOPIC = "_messaging-replays"
 LARGEST_RECORD = 8 * 1024 * 1024
@@ -51,7 +55,7 @@ class Ledger:
         """All before `first` were replayed; the note has a byte for each message after it, 1 if replayed."""
         marks = zlib.decompress(base64.b64decode(note)) if note else b""
         self._next = first + len(marks)
-        self._left = {first + partition for partition, done in enumerate(marks) if not done}
+        self._left = {first + index for index, done in enumerate(marks) if not done}
 
     @property
     def first(self) -> int:
@@ -108,15 +112,13 @@ def group_of(queue: str) -> str:
     return f"messaging-replay.{queue}"
 
 
-def read(
-    cluster: KafkaReader, queue: str, starts: Mapping[PartitionId, int], progress: Callable[[str], None]
-) -> QueueLedger:
+def read(cluster: KafkaReader, queue: str, starts: Mapping[PartitionId, int]) -> QueueLedger:
     """Return the ledger of a queue whose partitions begin at these offsets."""
     admin = AdminClient(cluster.client)
     try:
         (described,) = admin.describe_topics(TopicCollection([queue]), request_timeout=_SECONDS).values()
         queue_id = str(described.result().topic_id)
-        records = _records(cluster, admin, progress)
+        records = _records(cluster, admin)
         ledgers = {}
         for partition in starts:
             content = records.get(_key(partition), {})
@@ -140,9 +142,7 @@ def create_topic(cluster: KafkaReader, queue: Topic) -> None:
     deadline = Deadline(_SECONDS)
     if TOPIC in cluster.metadata(deadline, fresh=True).topics:
         return
-    entries = [
-        entry for entry in cluster.topic_config(queue.name, deadline) if entry.name in (_IN_SYNC, _LIMIT)
-    ]
+    entries = cluster.topic_config(queue.name, deadline)
     own = {entry.name: str(entry.value) for entry in entries if entry.source == _OF_TOPIC}
     in_sync = {_IN_SYNC: own[_IN_SYNC]} if _IN_SYNC in own else {}
     limit = {_LIMIT: str(LARGEST_RECORD)} if _LIMIT in own else {}
@@ -170,14 +170,11 @@ def ends(
     return {(at.topic, at.partition): int(answer.result().offset) for at, answer in answers.items()}
 
 
-def _key(partition_id: PartitionId) -> bytes:
-    queue, partition = partition_id
-    return f"{queue}/{partition}".encode()
+def _key(partition: PartitionId) -> bytes:
+    return f"{partition[0]}/{partition[1]}".encode()
 
 
-def _records(
-    cluster: KafkaReader, admin: AdminClient, progress: Callable[[str], None]
-) -> dict[bytes | None, dict[str, Any]]:
+def _records(cluster: KafkaReader, admin: AdminClient) -> dict[bytes | None, dict[str, Any]]:
     """Return the topic's latest records, by key."""
     if TOPIC not in cluster.metadata(Deadline(_SECONDS), fresh=True).topics:
         return {}
@@ -189,7 +186,7 @@ def _records(
         return ends(admin, [partition], IsolationLevel.READ_COMMITTED)[partition] >= end
 
     if not is_stable():
-        progress("another replay is running or was interrupted: waiting up to a minute for its transaction")
+        log.info("another replay is running or was interrupted: waiting up to a minute for its transaction")
         if not until(is_stable, seconds=_STABLE_SECONDS, pause=0.2):
             raise ReplayError(f"cannot read what was replayed: a transaction in {TOPIC} does not end")
     records = scan(cluster.client, {partition: 0}, {partition: end})
@@ -199,11 +196,6 @@ def _records(
 def _of_group(cluster: KafkaReader, queue: str, partitions: list[PartitionId]) -> dict[PartitionId, Ledger]:
     """The ledgers that earlier releases kept as committed offsets, which Kafka deletes with the queue."""
     settings = {**cluster.client, "group.id": group_of(queue), "enable.auto.commit": False}
-    consumer = Consumer(settings)
-    try:
-        committed = consumer.committed(
-            [TopicPartition(*partition) for partition in partitions], timeout=_SECONDS
-        )
-    finally:
-        consumer.close()
+    with closing(Consumer(settings)) as consumer:
+        committed = consumer.committed([TopicPartition(*each) for each in partitions], timeout=_SECONDS)
     return {(at.topic, at.partition): Ledger(max(at.offset, 0), at.metadata or "") for at in committed}

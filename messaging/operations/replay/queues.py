@@ -52,7 +52,7 @@ def read_ledger(
     """Return a queue's offsets, and which of its messages were replayed."""
     marks = cluster.watermarks(queue.online_partitions, deadline())
     starts = {partition: mark.low for partition, mark in marks.items()}
-    return marks, ledger.read(cluster, queue.name, starts, log.info)
+    return marks, ledger.read(cluster, queue.name, starts)
 
 
 def plan_purge(cluster: KafkaReader, name: str, error_class: str, *, replayed: bool) -> tuple[Offsets, int]:

@@ -100,7 +100,7 @@ class Replay:
 
     def run(self, rate: float = 0) -> Counter[Outcome]:
         """Replay the dead letters, at most `rate` a second, and count what happened."""
-        self._reset_limit()  # a killed replay may have left it raised
+        topic_setting.put_back(self._cluster, self._stream.name, _LIMIT)  # a killed replay leaves it raised
         self._limit = settings_of(self._cluster, self._stream.name).largest
         with self._afterwards:
             return Counter(
@@ -188,13 +188,10 @@ class Replay:
         count = len(self._stream.partitions)
         message = compacted.message(record) if compacted else messages.message(record, count, self._readers)
         if (needed := messages.needed_limit(message, self._limit)) > self._limit:
-            self._afterwards.callback(self._reset_limit)
+            self._afterwards.callback(topic_setting.put_back, self._cluster, self._stream.name, _LIMIT)
             self._limit = needed
             topic_setting.change(self._cluster, self._stream.name, _LIMIT, str(needed))
         producer.produce(self._stream.name, **message)
-
-    def _reset_limit(self) -> None:
-        topic_setting.put_back(self._cluster, self._stream.name, _LIMIT)
 
     def _without_overtaken(
         self, producer: Producer, stream: CompactedStream, batch: list[Decision]

@@ -27,7 +27,7 @@ def copied(file, monkeypatch, states, end):
     monkeypatch.setattr(log.Log, "_fetch", fetch)
     monkeypatch.setattr(records, "MEMBER_BYTES", 1)
     with closing(Writer(file)) as writer:
-        records.copy(CLUSTER, writer, [["t", 0, 0, end]], print)
+        records.copy(CLUSTER, writer, [["t", 0, 0, end]])
         assert not records.lost(writer.names)
         writer.complete()
     with closing(Reader(file)) as archive:

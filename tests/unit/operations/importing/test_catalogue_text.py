@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 import yaml
 
-from messaging.operations.importing.catalogue_text import InsertError, added
+from messaging.errors import MessagingError
+from messaging.operations.importing.catalogue_text import added
 
 NEW = {"topics": {"orders": {"owner": "shop", "sizes": {"dev": {"partitions": 1}}}}}
 
@@ -38,5 +39,5 @@ def test_entries_are_added_and_everything_else_stays(text: str) -> None:
 
 @pytest.mark.parametrize("text", ["topics: {a: {owner: b}}\n", "{topics: {}}\n", "deleted: []\n...\n"])
 def test_where_there_is_no_safe_place_nothing_is_written(text: str) -> None:
-    with pytest.raises(InsertError, match="on lines of its own"):
+    with pytest.raises(MessagingError, match="on lines of its own"):
         added(text, NEW)
