@@ -1,6 +1,9 @@
 """The Pulumi components of the platform. ``KafkaPlatform`` puts them together.
 
 kafka_platform    the whole platform as one component
+stream            a stream in a user's own program
+client            an application's rights, addresses and login
+declarations      what streams and clients know of their platform
 kafka_cluster     the brokers and their KRaft quorum
 existing_cluster  a Kafka cluster that somebody else runs
 load_balancer     HAProxy
@@ -20,10 +23,14 @@ from importlib import import_module
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
+    from components.client import Client as Client
     from components.kafka_platform import KafkaPlatform as KafkaPlatform
+    from components.stream import Stream as Stream
 
 _MODULES = {
+    "Client": "client",
     "KafkaPlatform": "kafka_platform",
+    "Stream": "stream",
 }
 
 

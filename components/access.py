@@ -29,6 +29,8 @@ class Users(pulumi.ComponentResource):
 
     service_acls: list[pulumi.Resource]
     """The ACLs of the platform's own services, which depend on them."""
+    credentials: dict[str, pulumi.Resource]
+    """The SCRAM credential of each user."""
 
     def __init__(
         self,
@@ -45,10 +47,11 @@ class Users(pulumi.ComponentResource):
         opts = pulumi.ResourceOptions(parent=parent, providers=[cluster.provider])
         super().__init__(tokens.USERS, name, None, opts)
         options = pulumi.ResourceOptions(parent=self, deleted_with=cluster.identity)
-        acls = {rule: _acl(rule, f"User:{rule.user}", options, prefix) for rule in (*own, *rules)}
+        acls = {rule: acl(rule, f"User:{rule.user}", options, prefix) for rule in (*own, *rules)}
         self.service_acls = [acls[rule] for rule in own]
+        self.credentials = {}
         for user, login in certificates.logins.items() if certificates.profile == SCRAM else ():
-            kafka.UserScramCredential(
+            self.credentials[user] = kafka.UserScramCredential(
                 f"{prefix}{user}-credential",
                 username=user,
                 password=login["password"],
@@ -67,23 +70,20 @@ class Rights(pulumi.ComponentResource):
     ) -> None:
         super().__init__(tokens.RIGHTS, name, None, pulumi.ResourceOptions(parent=cluster))
         inside = pulumi.ResourceOptions(parent=self, provider=cluster.provider)
-        # A topic's first ACL can lock out every client that has none, including this program.
-        own = [
-            _acl(
-                replace(rule, user=_PLATFORM, operation="All"),
-                existing.principal(existing.user),
-                inside,
-                prefix,
-            )
-            for rule in {(rule.kind, rule.name, rule.pattern): rule for rule in rules}.values()
-        ]
+        own = [acl(rule, existing.principal(existing.user), inside, prefix) for rule in own_rules(rules)]
         others = pulumi.ResourceOptions.merge(inside, pulumi.ResourceOptions(depends_on=own))
         for rule in rules:
-            _acl(rule, existing.principal(rule.user), others, prefix)
+            acl(rule, existing.principal(rule.user), others, prefix)
         self.register_outputs({})
 
 
-def _acl(rule: Rule, principal: str, options: pulumi.ResourceOptions, prefix: str = "") -> kafka.Acl:
+def own_rules(rules: Iterable[Rule]) -> list[Rule]:
+    """Returns this program's own rules: a topic's first ACL can lock out every client that has none."""
+    distinct = {(rule.kind, rule.name, rule.pattern): rule for rule in rules}
+    return [replace(rule, user=_PLATFORM, operation="All") for rule in distinct.values()]
+
+
+def acl(rule: Rule, principal: str, options: pulumi.ResourceOptions, prefix: str = "") -> kafka.Acl:
     """Declares the ACL that grants a rule to a principal."""
     if rule.former_words:
         # Without the alias, Pulumi would create the ACL again and then delete it with the old resource.

@@ -53,6 +53,8 @@ class EventStreamArgs:
     """The stream's schemas depend on these, in addition to the target's."""
     cluster: KafkaCluster | None = None
     """Set it if the cluster's arguments lack these topics. The stream then checks them itself."""
+    topic: str = ""
+    """The stream's own topic, for policies, if the component may have another name."""
 
 
 class EventStream(pulumi.ComponentResource):
@@ -61,23 +63,19 @@ class EventStream(pulumi.ComponentResource):
     A plain topic is a stream without queues and schemas, so adding a schema later replaces nothing.
     """
 
+    resources: list[pulumi.Resource]
+    """Its topics and subjects."""
+
     def __init__(self, name: str, args: EventStreamArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         summary: dict[str, Any] = {"owner": args.stream.owner, "purpose": args.stream.purpose}
+        if args.topic:
+            summary["topic"] = args.topic
         if has_fewer_queues(args.stream):
             summary["queues"] = queue_classes(args.stream)
         opts = component_options("EventStream", name, opts, kafka=args.target.provider)
         super().__init__(tokens.EVENT_STREAM, name, summary, opts)
         target = args.target
-        checks = []
-        if args.cluster:
-            inputs = args.cluster.connection_inputs | {
-                "partitions": {topic.name: topic.partitions for topic in args.topics},
-                PREVIEWING: pulumi.runtime.is_dry_run(),
-            }
-            after_cluster = pulumi.ResourceOptions(
-                parent=self, depends_on=[args.cluster.ready], deleted_with=target.identity
-            )
-            checks.append(TopicCheck(f"{name}-check", inputs, after_cluster))
+        checks, types = self._declare_first(name, args)
         topics = [
             kafka.Topic(
                 f"{target.prefix}{topic.name}-topic",
@@ -98,13 +96,17 @@ class EventStream(pulumi.ComponentResource):
         ]
         for quota in args.stream.quotas:
             kafka.Quota(
-                f"{name}-{quota.client}-quota",
+                # A quota under a new name would be erased with the old one.
+                f"{target.prefix + args.topic if args.topic else name}-{quota.client}-quota",
                 entity_name=quota.client,
                 entity_type="client-id",
                 config=dict(quota.config),
                 # The Kafka provider erases a quota that it updates in place.
                 opts=pulumi.ResourceOptions(
-                    parent=self, deleted_with=target.identity, delete_before_replace=True
+                    parent=self,
+                    depends_on=checks if args.topic else None,
+                    deleted_with=target.identity,
+                    delete_before_replace=True,
                 ),
             )
         # Subjects come after the topics. The engine runs a limited number of operations at once, and subjects
@@ -112,15 +114,31 @@ class EventStream(pulumi.ComponentResource):
         options = pulumi.ResourceOptions(
             parent=self,
             deleted_with=target.identity,
-            depends_on=[*target.depends_on, *args.depends_on, *topics],
+            depends_on=[*target.depends_on, *types, *topics],
             protect=target.protect_data,
         )
+        self.resources = [*topics]
         for subject in args.stream.subjects:
             inputs = target.registry.to_inputs() | wanted_inputs(subject)
-            Subject(f"{target.prefix}{subject.name}-subject", inputs, options)
+            self.resources.append(Subject(f"{target.prefix}{subject.name}-subject", inputs, options))
         outputs = {"topics": [topic.name for topic in args.topics]}
         # Stack policies see outputs, not inputs.
-        self.register_outputs(outputs | ({"queues": summary["queues"]} if "queues" in summary else {}))
+        self.register_outputs(outputs | {key: summary[key] for key in ("queues", "topic") if key in summary})
+
+    def _declare_first(
+        self, name: str, args: EventStreamArgs
+    ) -> tuple[Sequence[pulumi.Resource], Sequence[pulumi.Resource]]:
+        """Returns what the topics wait for, and what the subjects wait for."""
+        if not args.cluster:
+            return [], args.depends_on
+        inputs = args.cluster.connection_inputs | {
+            "partitions": {topic.name: topic.partitions for topic in args.topics},
+            PREVIEWING: pulumi.runtime.is_dry_run(),
+        }
+        options = pulumi.ResourceOptions(
+            parent=self, depends_on=[args.cluster.ready], deleted_with=args.target.identity
+        )
+        return [TopicCheck(f"{name}-check", inputs, options)], args.depends_on
 
 
 class SharedTypes(pulumi.ComponentResource):

@@ -11,14 +11,17 @@ import pulumi
 from components import platform_arguments
 from components.access import Rights, Users
 from components.container import OtherService
+from components.declarations import Applications, Declarations
 from components.docker_hosts import DockerHosts
+from components.dynamic.existing import login_inputs
+from components.dynamic.haproxy import LoadBalancerConfig
 from components.event_stream import StreamCatalogue, Target, make_streams
 from components.existing_cluster import ExistingCluster
 from components.kafka_cluster import KafkaCluster, KafkaClusterArgs
 from components.kafka_ui import KafkaUI
 from components.load_balancer import LoadBalancer
 from components.monitoring import Monitoring
-from components.plan import existing_cluster, platform, topology
+from components.plan import client, existing_cluster, platform, topology
 from components.runtime import policy_check, unknown
 from components.runtime.options import component_options, is_protected
 from components.schema_registry import SchemaRegistry
@@ -65,6 +68,8 @@ class KafkaPlatform(pulumi.ComponentResource):
         if is_protected(opts):
             # Streams are not the platform's children, but their data is the platform's.
             self.target = replace(self.target, protect_data=True)
+        self.declarations = self._declarations(f"KafkaPlatform {name!r}", catalogue.deleted)
+        self.declarations.guard_removals()
         self.register_outputs(
             self.exports() | {"instance": settings.owner.instance, "environment": settings.environment}
         )
@@ -99,6 +104,7 @@ class KafkaPlatform(pulumi.ComponentResource):
         self.cluster: KafkaCluster | ExistingCluster
         self.certificates: Certificates | None = None
         self.hosts: DockerHosts | None = None
+        self.users: Users | None = None
         if settings.existing:
             self._exports = self._existing_cluster(settings.existing)
         else:
@@ -115,6 +121,50 @@ class KafkaPlatform(pulumi.ComponentResource):
         self.ui_url = when_ready(self._exports.get("uiUrl", ""))
         self.cluster_id = when_ready(self._exports["clusterId"])
         self.network = when_ready(self.plan.topology.network if self.hosts else "")
+
+    def _declarations(self, label: str, deleted: Sequence[str]) -> Declarations:
+        """Returns what streams and clients need to know of the platform."""
+        settings, cluster, certificates = self.settings, self.cluster, self.certificates
+        ready: list[pulumi.Resource]
+        if isinstance(cluster, KafkaCluster):
+            promises = platform.promises(settings)
+            balancers = (part for part in self.target.depends_on if isinstance(part, LoadBalancerConfig))
+            ready = [cluster.ready, *balancers]
+            check = {"nodes": cluster.connection_inputs["nodes"], "clusterId": self.plan.topology.cluster_id}
+            check["overrides"] = settings.overrides
+            applications = Applications(
+                inside=client.inside(self.plan),
+                outside=client.outside(self.plan),
+                trust=certificates.trust if certificates else "",
+                logins=certificates.logins if certificates and self.users else None,
+                credentials=self.users.credentials if self.users else {},
+                acting=settings.security.acting,
+                principal="User:{}".format if self.users else None,
+            )
+        elif existing := settings.existing:
+            promises, ready = existing_cluster.promises(settings), [cluster.identity]
+            login = pulumi.Output.secret(login_inputs(existing.credentials))
+            check = {"brokers": existing.brokers, "clusterId": existing.cluster_id, "login": login}
+            connection = client.to_existing(self.plan, existing)
+            applications = Applications(
+                inside=connection,
+                outside=connection,
+                trust=existing.credentials.trust if existing.credentials else "",
+                principal=existing.principal if existing.has_rights else None,
+                own_principal=existing.principal(existing.user),
+            )
+        return Declarations(
+            platform=self,
+            label=label,
+            environment=settings.environment,
+            promises=promises,
+            target=self.target,
+            ready=ready,
+            check_inputs=check,
+            applications=applications,
+            catalogue=self.catalogue,
+            deleted=deleted,
+        )
 
     def _own_cluster(self) -> dict[str, Any]:
         """Declares a Kafka cluster with its services and streams, and returns the exports."""
@@ -160,7 +210,7 @@ class KafkaPlatform(pulumi.ComponentResource):
         logins = files
         if certificates and security.has_users:
             rules = rights.rules(catalogue.entries, users)
-            acls = Users(
+            self.users = Users(
                 f"{prefix}users",
                 cluster,
                 certificates,
@@ -168,8 +218,8 @@ class KafkaPlatform(pulumi.ComponentResource):
                 rules=rules,
                 prefix=prefix,
                 parent=parent,
-            ).service_acls
-            logins = [*files, *acls]
+            )
+            logins = [*files, *self.users.service_acls]
         registry_args = hosts.service(SCHEMA_REGISTRY, *logins, *cluster.started)
         registries = SchemaRegistry(f"{prefix}schema-registry", registry_args, hosts.options).containers
         # The UI starts after the brokers, which need the CPU while they start.
@@ -194,7 +244,7 @@ class KafkaPlatform(pulumi.ComponentResource):
         """Declares streams and services for a cluster that somebody else runs, and returns the exports."""
         settings, catalogue = self.settings, self.catalogue
         prefix, parent = self.prefix, self._parent_of_parts
-        self.plan = plan = existing_cluster.plan(settings, existing, catalogue)
+        self.plan = plan = existing_cluster.plan(settings, existing, catalogue, has_more_streams=bool(prefix))
         registry = settings.registry_access or RegistryAccess(url="")
 
         streams = StreamCatalogue(f"{prefix}streams", catalogue, registry, is_external=True, parent=parent)

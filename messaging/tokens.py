@@ -15,6 +15,7 @@ TOPIC = "kafka:index/topic:Topic"
 
 COMPONENT_PREFIX = "messaging:index:"
 CERTIFICATES = "messaging:index:Certificates"
+CLIENT = "messaging:index:Client"
 DOCKER_HOST = "messaging:index:DockerHost"
 EVENT_STREAM = "messaging:index:EventStream"
 EXISTING_CLUSTER = "messaging:index:ExistingCluster"
@@ -52,5 +53,6 @@ LOAD_BALANCER_CONFIG = "pulumi-python:dynamic/messaging:LoadBalancerConfig"
 PASSWORD = "pulumi-python:dynamic/messaging:Password"  # noqa: S105
 PREFLIGHT = "pulumi-python:dynamic/messaging:Preflight"
 SECRET_FILES = "pulumi-python:dynamic/messaging:SecretFiles"  # noqa: S105
+STREAM_CHECK = "pulumi-python:dynamic/messaging:StreamCheck"
 SUBJECT = "pulumi-python:dynamic/messaging:Subject"
 TOPIC_CHECK = "pulumi-python:dynamic/messaging:TopicCheck"

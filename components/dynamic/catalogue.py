@@ -20,24 +20,31 @@ from messaging.streams.dead_letters import DeadLetterClass, queue_names
 
 REGISTRY_MUST_ANSWER = "registryMustAnswer"
 """A check-only input: the registry is external, so no update will start it."""
+PLATFORM = "platform"
+"""A check-only input: names the component whose ``Stream``s these are. A catalogue has none."""
 
 
 class CatalogueCheckProvider(EmptyProvider):
     """Does all its work in its check."""
 
     id_format = "catalogue"
-    check_only = (REGISTRY_MUST_ANSWER,)
+    check_only = (REGISTRY_MUST_ANSWER, PLATFORM)
 
     def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
-        """Refuse what would lose data or break consumers, and replace the schemas with their digests."""
-        refused = _refused(olds, news)
-        # The schemas themselves are in the state of their subjects.
-        news["subjects"] = {name: _digest(values) for name, values in news["subjects"].items()}
-        return [*_losses(olds, news), *refused]
+        """Refuse what would lose data or break consumers."""
+        return [*_losses(olds, news), *schema_refusals(olds, news)]
 
 
 class CatalogueCheck(DynamicResource, provider=CatalogueCheckProvider):
     """The catalogue's streams, and the declared schema of each subject."""
+
+
+def schema_refusals(olds: Mapping[str, Any], news: dict[str, Any]) -> list[str]:
+    """Return what the registry would refuse, and replace the schemas in ``news`` with their digests."""
+    refused = _refused(olds, news)
+    # The schemas themselves are in the state of their subjects.
+    news["subjects"] = {name: _digest(values) for name, values in news["subjects"].items()}
+    return refused
 
 
 def _digest(values: Mapping[str, Any]) -> str:
@@ -50,17 +57,20 @@ def _digest(values: Mapping[str, Any]) -> str:
 def _losses(olds: Mapping[str, Any], news: Mapping[str, Any]) -> list[str]:
     """Return a refusal for each topic that would be deleted without being listed in `deleted`."""
     before, after, deleted = _queues(olds), _queues(news), {*news["deleted"]}
+    place, consent = "the catalogue", "the list `deleted` in schemas/streams.yaml"
+    if PLATFORM in news:
+        place, consent = "the program", f"the argument `deleted` of {news[PLATFORM]}"
     streams = [
-        f"the {'stream' if before[name] else 'topic'} {name} is no longer in the catalogue, and would be "
+        f"the {'stream' if before[name] else 'topic'} {name} is no longer in {place}, and would be "
         f"removed with all its messages. Put it back; or to keep it outside of this stack, run `messaging "
-        f"topic release {name}`; or if the messages may go, add {name} to the list `deleted` in "
-        "schemas/streams.yaml. A renamed one is a new one: keep both until nobody reads the old one"
+        f"topic release {name}`; or if the messages may go, add {name} to {consent}. "
+        "A renamed one is a new one: keep both until nobody reads the old one"
         for name in before
         if name not in after and name not in deleted
     ]
     queues = [
         f"the dead letter queue {queue} would be removed with its messages. Keep the queues of {name}; or if "
-        f"these messages may go, add {queue} to the list `deleted` in schemas/streams.yaml"
+        f"these messages may go, add {queue} to {consent}"
         for name in before
         if name in after
         for queue in before[name]

@@ -5,7 +5,7 @@ broker has written data. Topics and subjects are ``deleted_with`` it, so destroy
 running broker.
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from components.dynamic.provider import DynamicResource, EmptyProvider, notify
@@ -82,8 +82,13 @@ def refusals(olds: Mapping[str, Any], news: Mapping[str, Any]) -> Iterator[str]:
             "the old ones would reject the new ones. Go step by step, each with `pulumi up`: "
             f"{[old[0], new[0]]}, then {[new[0], old[0]]}, then {[new[0]]}"
         )
-    for change, problem in _overridable(olds, news):
-        if reason := news["overrides"].get(change):
+    yield from overridable_refusals(_overridable(olds, news), news["overrides"])
+
+
+def overridable_refusals(changes: Iterable[tuple[str, str]], overrides: Mapping[str, str]) -> Iterator[str]:
+    """Yield a refusal for each change, given with its problem, that no override allows."""
+    for change, problem in changes:
+        if reason := overrides.get(change):
             notify(f"accepted by messaging:overrides: {change}, because {reason}")
         else:
             override = f"messaging:overrides: {{'{change}': {{reason: ..., approvedBy: ...}}}}"
@@ -131,9 +136,14 @@ def _overridable(olds: Mapping[str, Any], news: Mapping[str, Any]) -> Iterator[t
             "`messaging health` says that the upgrade is not finished"
         )
         yield f"Kafka {old} -> {new}", problem
-    for topic in olds["topics"].keys() & news["topics"].keys():
+    yield from shrinking_topics(olds["topics"], news["topics"])
+
+
+def shrinking_topics(olds: Mapping[str, Any], news: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
+    """Yield each loss of partitions or replicas, with its problem."""
+    for topic in sorted(olds.keys() & news.keys()):
         for fact, noun, consequence in _ONLY_GROWING:
-            before, after = int(olds["topics"][topic][fact]), int(news["topics"][topic][fact])
+            before, after = int(olds[topic][fact]), int(news[topic][fact])
             if after < before:
                 problem = f"{topic} has {before} {noun} and would have {after}: {consequence}"
                 yield f"{topic} {noun} {before} -> {after}", f"{problem}. Put {before} back"

@@ -15,27 +15,22 @@ _MAX_BROKERS = 2**15
 """Stands for the unknown number of brokers. The cluster's identity checks the replication factors."""
 
 
-def plan(settings: Settings, existing: ExistingCluster, catalogue: Catalogue) -> Platform:
-    """Returns a platform without Kafka nodes."""
+def plan(
+    settings: Settings, existing: ExistingCluster, catalogue: Catalogue, *, has_more_streams: bool = False
+) -> Platform:
+    """Returns a platform without Kafka nodes. With ``has_more_streams``, the program may declare more."""
     if settings.registry_access is None and catalogue.subjects:
         raise MessagingError(
             "messaging:schemaRegistry.url is missing: the registry for the schemas of "
             "schemas/streams.yaml. Topics under `topics` there need none"
         )
-    level = settings.level
-    promises = topics.Promises(
-        brokers=_MAX_BROKERS,
-        replication_factor=level.replication_factor,
-        min_insync_replicas=level.min_insync_replicas,
-        is_durable=level.durable,
-        has_other_topics=True,
-    )
     streams = {
         stream: tuple(_without_fixed_settings(topic, existing) for topic in group)
-        for stream, group in topics.plan(catalogue.entries, settings.environment, promises).items()
+        for stream, group in topics.plan(catalogue.entries, settings.environment, promises(settings)).items()
     }
     names = [topic.name for group in streams.values() for topic in group]
-    if unknown := [name for name in existing.adopted if name not in names]:
+    unknown = [name for name in existing.adopted if name not in names]
+    if unknown and not has_more_streams:
         raise MessagingError(
             f"messaging:kafka.adopt has topics that are not in schemas/streams.yaml: {', '.join(unknown)}. "
             "Write their entries first, or take the names out of the list"
@@ -45,6 +40,18 @@ def plan(settings: Settings, existing: ExistingCluster, catalogue: Catalogue) ->
     if service := monitoring.service(settings, no_nodes, services.values(), names):
         services[MONITORING] = service
     return Platform(settings=settings, topology=no_nodes, nodes=(), services=services, streams=streams)
+
+
+def promises(settings: Settings) -> topics.Promises:
+    """Returns the defaults and limits for topics in a cluster that others use, too."""
+    level = settings.level
+    return topics.Promises(
+        brokers=_MAX_BROKERS,
+        replication_factor=level.replication_factor,
+        min_insync_replicas=level.min_insync_replicas,
+        is_durable=level.durable,
+        has_other_topics=True,
+    )
 
 
 def _without_fixed_settings(topic: Topic, existing: ExistingCluster) -> Topic:

@@ -154,7 +154,7 @@ def plan(settings: Settings, catalogue: Catalogue) -> Platform:
         topology=cluster,
         nodes=tuple(kafka_cluster.blueprint(node, cluster, settings) for node in cluster.nodes),
         services=_services(cluster, settings),
-        streams=topics.plan(catalogue.entries, settings.environment, _promises(settings)),
+        streams=topics.plan(catalogue.entries, settings.environment, promises(settings)),
     )
 
 
@@ -172,7 +172,8 @@ def _services(cluster: Topology, settings: Settings) -> dict[str, Service]:
     return services
 
 
-def _promises(settings: Settings) -> topics.Promises:
+def promises(settings: Settings) -> topics.Promises:
+    """Returns the cluster's defaults and limits for topics."""
     level = settings.level
     largest = settings.cluster.kafka_settings.get("message.max.bytes", model.LARGEST_BYTES)
     return topics.Promises(

@@ -43,7 +43,7 @@ class CatalogueError(MessagingError):
 
 def load(folder: Path) -> Catalogue:
     """Reads the catalogue in a folder; raises a CatalogueError with all faults."""
-    reader = _Reader(folder)
+    reader = Reader(folder)
     catalogue = reader.catalogue()
     if reader.faults:
         listed = "\n".join(
@@ -56,13 +56,13 @@ def load(folder: Path) -> Catalogue:
 
 def plain_topic(name: str, entry: Mapping[str, Any]) -> tuple[Stream, list[str]]:
     """Reads one entry for `topics` without a file; returns it with its faults."""
-    reader = _Reader(Path())
+    reader = Reader(Path())
     topic = reader.topic(name, reader.values({"topics": {name: entry}})["topics"][name])
     problems = [problem.removeprefix(f"topics.{name}.") for _, _, problem in sorted(reader.faults)]
     return topic, problems + [problem for _, problem in name_faults(Catalogue(streams=(), topics=(topic,)))]
 
 
-class _Reader:
+class Reader:
     """Reads the folder once."""
 
     def __init__(self, folder: Path) -> None:
@@ -77,6 +77,7 @@ class _Reader:
         self._pins: dict[str, Pin] = {}
 
     def catalogue(self) -> Catalogue:
+        """Reads everything, and records the faults."""
         try:
             document, self._lines = read_yaml_with_lines(read_text(self._folder / FILE))
         except (OSError, ValueError) as error:
@@ -108,6 +109,7 @@ class _Reader:
         return catalogue
 
     def values(self, document: object) -> dict[str, Any]:
+        """Checks a document by the catalogue's keys, and fills in the defaults."""
         faults: list[Fault] = []
         values = read(Fields(document, faults), CATALOGUE)
         for fault in faults:
@@ -131,6 +133,7 @@ class _Reader:
         )
 
     def topic(self, name: str, entry: Mapping[str, Any]) -> Stream:
+        """Returns a plain topic from its checked values."""
         return Stream(low_volume=False, subjects=(), queues=(), **self._shared(("topics", name), entry))
 
     def _shared(self, at: tuple[str, str], entry: Mapping[str, Any]) -> dict[str, Any]:

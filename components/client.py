@@ -1,0 +1,150 @@
+"""Client: an application's rights on a platform, with the addresses and the login that it needs."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from functools import cached_property
+from typing import Any, Required, TypedDict
+
+import pulumi
+
+from components.access import acl, own_rules
+from components.declarations import Declarations, Platform, after, declarations_of, refusal
+from components.plan import client
+from components.runtime import program_end
+from components.stream import Stream
+from messaging import tokens
+from messaging.naming import SERVICE_RULE
+from messaging.streams import rights
+from messaging.streams.arguments import unknown_arguments
+from messaging.text import shown
+
+_RIGHTS = ("produce", "consume", "repair")
+
+
+class ClientArgs(TypedDict, total=False):
+    """The arguments of a :class:`Client`."""
+
+    platform: Required[Platform]
+    name: str
+    """Its name among the platform's ``services``. Default: the component's."""
+    produce: Sequence[Stream]
+    """The streams that it writes to."""
+    consume: Sequence[Stream]
+    """The streams that it reads, in groups called NAME or NAME-…. It may write their dead letters."""
+    repair: Sequence[Stream]
+    """The streams whose dead letters it reads and replays."""
+
+
+class Client(pulumi.ComponentResource):
+    """An application of a platform. Its outputs resolve once its rights, login, topics and schemas exist."""
+
+    envs: pulumi.Output[list[str]]
+    """``NAME=value``, for a container in the platform's network. A secret."""
+    external_envs: pulumi.Output[dict[str, str]]
+    """The variables by name, for an application outside that network. A secret, with password or key."""
+
+    def __init__(self, name: str, args: ClientArgs, opts: pulumi.ResourceOptions | None = None) -> None:
+        declarations = declarations_of("Client", name, args)
+        service = args.get("name") or name
+        given: Mapping[str, Any] = args
+        used = {right: given.get(right) or () for right in _RIGHTS}
+        faults = unknown_arguments(args, ("platform", "name", *_RIGHTS))
+        faults += [*_name_faults(service, declarations, used), *_stream_faults(used, declarations)]
+        if faults:
+            raise refusal("Client", name, faults)
+        declarations.clients.add(service)
+        providers = pulumi.ResourceOptions(providers=[declarations.target.provider])
+        super().__init__(
+            tokens.CLIENT, name, {"service": service}, pulumi.ResourceOptions.merge(providers, opts)
+        )
+
+        applications = declarations.applications
+        needed = [*declarations.ready, *self._declare_acls(service, used, declarations)]
+        needed += [
+            resource for streams in used.values() for stream in streams for resource in stream.resources
+        ]
+        if service in applications.credentials:
+            needed.append(applications.credentials[service])
+        login = after(needed, applications.logins[service] if applications.logins else {})
+
+        def variables(connection: client.Connection) -> pulumi.Output[dict[str, str]]:
+            values = pulumi.Output.all(applications.trust, login)
+            return pulumi.Output.secret(values.apply(lambda both: client.variables(connection, *both)))
+
+        self._variables, self.external_envs = variables(applications.inside), variables(applications.outside)
+        takes_uploads = program_end.value_at_end(lambda: "uploads" in vars(self))
+        self.envs = pulumi.Output.all(self._variables, takes_uploads).apply(lambda both: _envs(*both))
+        self.register_outputs({"service": service})
+
+    @cached_property
+    def uploads(self) -> pulumi.Output[list[Any]]:
+        """The password, key and certificates as files of a container.
+
+        If the program uses this anywhere, :attr:`envs` names the files and holds nothing secret.
+        """
+        return self._variables.apply(
+            lambda values: [
+                {"file": path, "content": content} for path, content in client.with_files(values)[1].items()
+            ]
+        )
+
+    def _declare_acls(
+        self, service: str, used: Mapping[str, Sequence[Stream]], declarations: Declarations
+    ) -> list[pulumi.Resource]:
+        applications, target = declarations.applications, declarations.target
+        if applications.principal is None:
+            return []
+        users = {user: acts_as for user, acts_as in applications.acting.items() if acts_as == service}
+        entries = [
+            replace(stream.entry, **{right: (service,)})  # type: ignore[arg-type]
+            for right, streams in used.items()
+            for stream in streams
+        ]
+        # No older stack has these ACLs under a former name.
+        rules = [replace(rule, has_twin=True) for rule in rights.rules(entries, {service: service} | users)]
+        first = []
+        if applications.own_principal:
+            shared = pulumi.ResourceOptions(parent=declarations.platform, provider=target.provider)
+            for rule in own_rules(rules):
+                if rule not in declarations.own_acls:
+                    declarations.own_acls[rule] = acl(rule, applications.own_principal, shared, target.prefix)
+                first.append(declarations.own_acls[rule])
+        # ACLs stay in a cluster that others use, too, unless they are deleted.
+        gone_with = None if declarations.promises.has_other_topics else target.identity
+        options = pulumi.ResourceOptions(parent=self, deleted_with=gone_with, depends_on=first)
+        return [acl(rule, applications.principal(rule.user), options, target.prefix) for rule in rules]
+
+
+def _envs(values: Mapping[str, str], takes_uploads: bool) -> list[str]:
+    chosen = client.with_files(values)[0] if takes_uploads else values
+    return [f"{name}={value}" for name, value in chosen.items()]
+
+
+def _name_faults(service: object, declarations: Declarations, used: Mapping[str, Any]) -> Iterator[str]:
+    logins, label = declarations.applications.logins, declarations.label
+    if not isinstance(service, str) or not SERVICE_RULE.fullmatch(service):
+        given = "an Output" if isinstance(service, pulumi.Output) else shown(service)
+        yield f"name is {given}. It must be a service's name, such as sensor-gateway"
+    elif logins is not None and service not in logins:
+        yield (
+            f"name is {service}, which has no login. Add it to services of {label}, which has: "
+            f"{', '.join(logins) or 'none'}"
+        )
+    elif service in declarations.clients:
+        yield f"another Client of {label} is {service} already. Give one Client all of its streams"
+    elif any(used.values()) and any(
+        service in getattr(entry, right) for entry in declarations.catalogue.entries for right in _RIGHTS
+    ):
+        yield f"{service} has its rights in the catalogue's `access`. Give them all in one place"
+
+
+def _stream_faults(used: Mapping[str, Any], declarations: Declarations) -> Iterator[str]:
+    for right, streams in used.items():
+        if not isinstance(streams, list | tuple) or not all(isinstance(stream, Stream) for stream in streams):
+            yield f"{right} must be a list of Streams, such as [orders], not their names or topics"
+            continue
+        for stream in streams:
+            if stream.declarations is not declarations:
+                yield f"{right} has {stream.entry.name}, which is a stream of {stream.declarations.label}"
+            elif right == "repair" and not stream.entry.queues:
+                yield f"repair has {stream.entry.name}, which has no dead letter queues"

@@ -1,0 +1,217 @@
+"""Declarations: the streams and clients of one platform, and all that they need to know of it."""
+
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from operator import itemgetter
+from typing import Any, Protocol
+
+import pulumi
+
+from components.dynamic.catalogue import PLATFORM, REGISTRY_MUST_ANSWER, CatalogueCheck
+from components.dynamic.provider import PREVIEWING
+from components.dynamic.subject import Subject, wanted_inputs
+from components.event_stream import Target, has_fewer_queues, queue_classes
+from components.plan.client import Connection
+from components.runtime import program_end
+from messaging.errors import MessagingError
+from messaging.registry.subject import Subject as DeclaredSubject
+from messaging.streams import model, topics
+from messaging.streams.arguments import reworded
+from messaging.streams.catalogue_names import collision_message, collisions
+from messaging.streams.rights import Rule
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Applications:
+    """How applications reach a cluster, and who they are there."""
+
+    inside: Connection
+    """From the platform's Docker network."""
+    outside: Connection
+    trust: pulumi.Input[str] = ""
+    """The authorities that sign the brokers' certificates, as PEM; empty for the system's."""
+    logins: Mapping[str, pulumi.Input[Mapping[str, Any]]] | None = None
+    """By service: username and password, or certificate and key. None if the platform issues no logins."""
+    credentials: Mapping[str, pulumi.Resource] = field(default_factory=dict)
+    """The resource that makes a user's login work, where it takes one."""
+    acting: Mapping[str, str] = field(default_factory=dict)
+    """Further users, each with the service whose rights it has."""
+    principal: Callable[[str], str] | None = None
+    """Returns a user's principal. None if the platform makes no ACLs."""
+    own_principal: str = ""
+    """The principal of this program, if it needs ACLs itself."""
+
+
+@dataclass(kw_only=True, eq=False)
+class Declarations:
+    """Collects what is declared on a platform, and refuses what does not fit together."""
+
+    platform: pulumi.Resource | None
+    """The parent of what several streams or clients share."""
+    label: str
+    """Names the platform in messages."""
+    environment: str
+    promises: topics.Promises
+    target: Target
+    ready: Sequence[pulumi.Resource]
+    """Topics can be made after these. None of them is a container."""
+    check_inputs: Mapping[str, Any]
+    """How a ``StreamCheck`` reaches the cluster."""
+    applications: Applications
+    catalogue: model.Catalogue = field(default_factory=lambda: model.Catalogue(streams=()))
+    """What the platform has declared itself."""
+    deleted: Collection[str] = ()
+    streams: dict[str, model.Stream] = field(default_factory=dict, init=False)
+    clients: set[str] = field(default_factory=set, init=False)
+    own_acls: dict[Rule, pulumi.Resource] = field(default_factory=dict, init=False)
+    _types: dict[str, tuple[dict[str, Any], pulumi.Resource]] = field(default_factory=dict, init=False)
+
+    def guard_removals(self) -> None:
+        """Declares the check that refuses to remove a stream, once the program has declared all of them.
+
+        Nothing depends on the check: the engine deletes only after every check has passed.
+        """
+        program_end.at_end(self._declare_check)
+
+    def plan(self, declared: model.Catalogue) -> tuple[tuple[model.Topic, ...], list[str]]:
+        """Returns the topics of a catalogue's only entry, and why the platform cannot have it."""
+        (stream,) = declared.entries
+        faults = list(self._conflicts(declared))
+        planned: tuple[model.Topic, ...] = ()
+        try:
+            planned = topics.plan([stream], self.environment, self.promises)[stream.name]
+        except MessagingError as error:
+            faults.append(str(error))
+        without = self.target.without
+        return (
+            tuple(
+                replace(
+                    topic, config={key: value for key, value in topic.config.items() if key not in without}
+                )
+                for topic in planned
+            ),
+            [reworded(fault) for fault in faults],
+        )
+
+    def check_of(self, declared: model.Catalogue, planned: Sequence[model.Topic]) -> dict[str, Any]:
+        """Returns the inputs of the ``StreamCheck`` of a catalogue's only entry."""
+        (stream,) = declared.entries
+        inputs = {
+            **self.check_inputs,
+            **self.target.registry.to_inputs(),
+            "subjects": {subject.name: wanted_inputs(subject) for subject in declared.subjects},
+            "topics": {
+                topic.name: {
+                    "partitions": topic.partitions,
+                    "replicationFactor": topic.replication_factor,
+                    "config": dict(topic.config),
+                }
+                for topic in planned
+            },
+            PREVIEWING: pulumi.runtime.is_dry_run(),
+        }
+        if not self.promises.has_other_topics:
+            return inputs
+        overruled = stream.overruled(self.environment)
+        return inputs | {
+            "mustBeNamed": False,
+            "adopted": [name for name in stream.topic_names if name in self.target.adopted],
+            "without": list(self.target.without),
+            "overruled": {stream.name: overruled} if overruled else {},
+            "quotas": sorted(quota.client for quota in stream.quotas),
+            REGISTRY_MUST_ANSWER: True,
+        }
+
+    def shared_types(self, types: Sequence[DeclaredSubject], after: pulumi.Resource) -> list[pulumi.Resource]:
+        """Returns the subjects of shared types. Declares those that no other stream has named yet."""
+        target = self.target
+        subjects: list[pulumi.Resource] = []
+        for type_ in types:
+            if type_.name not in self._types:
+                options = pulumi.ResourceOptions(
+                    parent=self.platform,
+                    deleted_with=target.identity,
+                    depends_on=[after, *target.depends_on, *subjects],
+                    protect=target.protect_data,
+                )
+                wanted = wanted_inputs(type_)
+                name = f"{target.prefix}types-{type_.name}-subject"
+                self._types[type_.name] = wanted, Subject(name, target.registry.to_inputs() | wanted, options)
+            subjects.append(self._types[type_.name][1])
+        return subjects
+
+    def _conflicts(self, declared: model.Catalogue) -> Iterator[str]:
+        (stream,) = declared.entries
+        others = (*self.catalogue.entries, *self.streams.values())
+        taken = {topic: other.name for other in others for topic in other.topic_names}
+        if shared := [topic for topic in stream.topic_names if topic in taken]:
+            yield f"name gives it the topic {shared[0]}, which the stream {taken[shared[0]]} has already"
+        for pair in collisions({*taken, *stream.topic_names}):
+            if stream.name in pair or not taken.keys().isdisjoint(pair):
+                yield collision_message(*pair)
+                break
+        for name in sorted({*stream.topic_names} & {*self.deleted}):
+            yield f"it has the topic {name}, which is in deleted of {self.label}. Remove one of them"
+        limited = {quota.client: other.name for other in others for quota in other.quotas}
+        for client in sorted(limited.keys() & {quota.client for quota in stream.quotas}):
+            yield f"quotas.{client} has its quota in the stream {limited[client]} already; a client has one"
+        if declared.subjects and not self.target.registry.url:
+            yield f"value needs a Schema Registry. Give {self.label} schema_registry.url"
+        in_catalogue = {type_.name for type_ in self.catalogue.types}
+        for type_ in declared.types:
+            if type_.name in in_catalogue:
+                yield f"types has {type_.name}, which the platform's catalogue registers. Add its `version`"
+            elif type_.name in self._types and self._types[type_.name][0] != wanted_inputs(type_):
+                yield f"types has {type_.name}, which another Stream has with another schema or compatibility"
+
+    def _declare_check(self) -> None:
+        streams = self.streams.values()
+        declared = {topic for stream in (*self.catalogue.entries, *streams) for topic in stream.topic_names}
+        if unknown := [topic for topic in self.target.adopted if topic not in declared]:
+            raise pulumi.RunError(
+                f"{self.label}: kafka.adopt has topics that no Stream has: {', '.join(unknown)}. Declare "
+                "their streams, or take the names out of the list"
+            )
+        inputs = {
+            "streams": sorted(self.streams),
+            "queues": {stream.name: queue_classes(stream) for stream in streams if has_fewer_queues(stream)},
+            "deleted": list(self.deleted),
+            "subjects": {},
+            PLATFORM: self.label,
+        }
+        options = pulumi.ResourceOptions(parent=self.platform, protect=False)
+        CatalogueCheck(f"{self.target.prefix}removals-check", inputs, options)
+
+
+class Platform(Protocol):
+    """A ``KafkaPlatform`` or a ``SharedPlatform``."""
+
+    declarations: Declarations
+
+
+def declarations_of(kind: str, name: str, args: object) -> Declarations:
+    """Returns those of the platform in a component's arguments. Raises if nothing can be declared there."""
+    if not isinstance(args, Mapping):
+        raise refusal(kind, name, ["its arguments must be a dict, such as {'platform': kafka, ...}"])
+    if program_end.is_inside_apply():
+        reason = (
+            "it is declared inside `apply`, which a preview may skip: the preview would show its deletion, "
+            "and no check would see it. Declare it outside, with plain values"
+        )
+        raise refusal(kind, name, [reason])
+    declarations = getattr(args.get("platform"), "declarations", None)
+    if not isinstance(declarations, Declarations):
+        given = f"a {type(args['platform']).__name__}" if args.get("platform") is not None else "missing"
+        raise refusal(kind, name, [f"platform is {given}. It must be a KafkaPlatform or a SharedPlatform"])
+    return declarations
+
+
+def refusal(kind: str, name: str, faults: Sequence[str]) -> pulumi.RunError:
+    """Returns the error with all faults of a component, which Pulumi shows without a traceback."""
+    return pulumi.RunError(f"{kind} {name!r}:" + "".join(f"\n  - {fault}" for fault in faults))
+
+
+def after(resources: Sequence[pulumi.Resource], value: pulumi.Input[Any]) -> pulumi.Output[Any]:
+    """Returns a value once the resources exist. A preview knows it, and what uses it depends on them."""
+    urns = [resource.urn for resource in resources]
+    return pulumi.Output.all(value, *urns).apply(itemgetter(0))

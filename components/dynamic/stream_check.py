@@ -1,0 +1,54 @@
+"""StreamCheck: the catalogue's checks for one ``Stream``, before any of its topics or schemas changes."""
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from components.dynamic import topics
+from components.dynamic.catalogue import REGISTRY_MUST_ANSWER, schema_refusals
+from components.dynamic.existing import ExistingIdentityProvider
+from components.dynamic.identity import overridable_refusals, shrinking_topics
+from components.dynamic.provider import PREVIEWING, DynamicResource, EmptyProvider
+from messaging.streams.arguments import reworded
+
+
+class StreamCheckProvider(EmptyProvider):
+    """Does all its work in its check."""
+
+    id_format = "stream"
+    ignored_inputs = ("overruled",)
+    check_only = (
+        *ExistingIdentityProvider.check_only,
+        *("label", "nodes", "overrides", PREVIEWING, REGISTRY_MUST_ANSWER),
+    )
+
+    def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
+        """Refuse schemas that the registry would reject, and topics that the cluster cannot have."""
+        refused = schema_refusals(olds, news)
+        if "nodes" in news:
+            refused += _in_own_cluster(olds, news)
+        else:
+            refused += ExistingIdentityProvider().check_inputs(olds, news)
+        return [f"{news['label']}: {reworded(reason)}" for reason in refused]
+
+
+class StreamCheck(DynamicResource, provider=StreamCheckProvider):
+    """A stream's ``topics`` and ``subjects``.
+
+    On the platform's own cluster it has the brokers in ``nodes``. On a cluster that others use, too, it has
+    the inputs of an ``ExistingIdentity``.
+    """
+
+
+def _in_own_cluster(olds: Mapping[str, Any], news: dict[str, Any]) -> Iterator[str]:
+    wanted = news["topics"]
+    shrinking = dict(shrinking_topics(olds.get("topics", {}), wanted))
+    yield from overridable_refusals(shrinking.items(), news["overrides"])
+    yield from topics.refusals(
+        news
+        | {
+            "partitions": {name: topic["partitions"] for name, topic in wanted.items()},
+            "topicSettings": {name: topic["config"] for name, topic in wanted.items()},
+            # The comparison with the state has judged these already.
+            "overrides": [*news["overrides"], *shrinking],
+        }
+    )

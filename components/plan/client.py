@@ -1,0 +1,104 @@
+"""Plans what an application gets: addresses, environment variables and files."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+from components.plan import haproxy_config, listeners, load_balancer, schema_registry
+from components.plan.platform import Platform
+from messaging.config.existing_cluster import ExistingCluster
+from messaging.config.security import SCRAM
+
+FOLDER = "/etc/kafka-client"
+_FILES = {
+    "KAFKA_SSL_CA_PEM": ("KAFKA_SSL_CA_LOCATION", "ca.pem"),
+    "KAFKA_SSL_CERTIFICATE_PEM": ("KAFKA_SSL_CERTIFICATE_LOCATION", "certificate.pem"),
+    "KAFKA_SSL_KEY_PEM": ("KAFKA_SSL_KEY_LOCATION", "key.pem"),
+    "KAFKA_SASL_PASSWORD": ("KAFKA_SASL_PASSWORD_FILE", "password"),
+    "SCHEMA_REGISTRY_SSL_CA_PEM": ("SCHEMA_REGISTRY_SSL_CA_LOCATION", "registry-ca.pem"),
+    "SCHEMA_REGISTRY_BASIC_AUTH_USER_INFO": ("SCHEMA_REGISTRY_BASIC_AUTH_USER_INFO_FILE", "registry-login"),
+}
+"""The variables that can be files, each with the variable that names the file, and the file."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Connection:
+    """The addresses of a cluster and its registry, as seen from one place."""
+
+    servers: str
+    registry: str
+    protocol: str = "PLAINTEXT"
+    mechanism: str = ""
+    registry_trust: str = ""
+    """The authority of the registry's certificate, if it is not the brokers'."""
+
+
+def inside(plan: Platform) -> Connection:
+    """Returns the connection from the Docker network of the platform's first host."""
+    settings = plan.settings
+    offset = listeners.SECURE if settings.security.is_on else 0
+    if settings.other_hosts:
+        # Docker cannot resolve the names of brokers on other hosts.
+        servers = plan.outputs["bootstrapServers"]
+    elif balancer := load_balancer.name(settings, settings.host):
+        # This address stays when brokers are added.
+        servers = f"{balancer}:{haproxy_config.INSIDE_PORT + offset}"
+    else:
+        servers = ",".join(f"{node.name}:{listeners.CLIENT_PORT + offset}" for node in plan.topology.brokers)
+    return _own(plan, servers, schema_registry.address(settings, settings.host))
+
+
+def outside(plan: Platform) -> Connection:
+    """Returns the connection from everywhere else."""
+    outputs = plan.outputs
+    registry = outputs.get("schemaRegistryUrls") or outputs["schemaRegistryUrl"]
+    return _own(plan, outputs["bootstrapServers"], registry)
+
+
+def _own(plan: Platform, servers: str, registry: str) -> Connection:
+    security = plan.settings.security
+    if security.profile == SCRAM and security.is_on:
+        return Connection(servers=servers, registry=registry, protocol="SASL_SSL", mechanism="SCRAM-SHA-512")
+    return Connection(servers=servers, registry=registry, protocol="SSL" if security.is_on else "PLAINTEXT")
+
+
+def to_existing(plan: Platform, existing: ExistingCluster) -> Connection:
+    """Returns the connection to a cluster that somebody else runs, without the platform's own login."""
+    login = existing.credentials.librdkafka() if existing.credentials else {}
+    registry = plan.settings.registry_access
+    return Connection(
+        servers=existing.brokers,
+        registry=registry.url if registry else "",
+        protocol=login.get("security.protocol", "PLAINTEXT"),
+        mechanism=login.get("sasl.mechanism", ""),
+        registry_trust=registry.trust if registry else "",
+    )
+
+
+def variables(connection: Connection, trust: str, login: Mapping[str, str]) -> dict[str, str]:
+    """Returns the variables that both clients read. Those with ``KAFKA_`` are librdkafka's settings."""
+    has_registry_login = connection.registry.startswith("https:") and "password" in login
+    values = {
+        "KAFKA_BOOTSTRAP_SERVERS": connection.servers,
+        "KAFKA_SECURITY_PROTOCOL": connection.protocol,
+        "KAFKA_SASL_MECHANISM": connection.mechanism,
+        "KAFKA_SASL_USERNAME": login.get("username"),
+        "KAFKA_SASL_PASSWORD": login.get("password"),
+        "KAFKA_SSL_CA_PEM": trust,
+        "KAFKA_SSL_CERTIFICATE_PEM": login.get("certificate"),
+        "KAFKA_SSL_KEY_PEM": login.get("key"),
+        "SCHEMA_REGISTRY_URL": connection.registry,
+        "SCHEMA_REGISTRY_SSL_CA_PEM": connection.registry_trust,
+        "SCHEMA_REGISTRY_BASIC_AUTH_USER_INFO": has_registry_login
+        and "{username}:{password}".format(**login),
+    }
+    return {name: value for name, value in values.items() if value}
+
+
+def with_files(values: Mapping[str, str]) -> tuple[dict[str, str], dict[str, str]]:
+    """Moves passwords, keys and certificates into files. Returns the variables, and the files by path."""
+    kept = {name: value for name, value in values.items() if name not in _FILES}
+    paths = {name: f"{FOLDER}/{file}" for name, (_, file) in _FILES.items() if name in values}
+    return (
+        kept | {_FILES[name][0]: path for name, path in paths.items()},
+        {path: values[name] for name, path in paths.items()},
+    )

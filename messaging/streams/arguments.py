@@ -1,0 +1,196 @@
+"""Reads the arguments of a ``Stream`` by the catalogue's rules. Faults name the argument, not a file."""
+
+import re
+from collections.abc import Mapping
+from dataclasses import replace
+from difflib import get_close_matches
+from os import PathLike
+from pathlib import Path
+from typing import Any
+
+from messaging.avro import schema as avro
+from messaging.avro.schema import AvroSchema
+from messaging.streams.catalogue import Reader
+from messaging.streams.catalogue_keys import ENVIRONMENTS, STRING_KEY
+from messaging.streams.catalogue_names import name_faults
+from messaging.streams.model import Catalogue
+from messaging.text import read_text, shown
+
+_SIZE = {
+    "partitions": "partitions",
+    "retention": "retention",
+    "replicas": "replicas",
+    "min_insync_replicas": "minInsyncReplicas",
+}
+"""The arguments that the catalogue has below `environments`, each with its key."""
+_OF_TOPICS = ("owner", "purpose", "cleanup", "settings", "inherit", "quotas")
+_OF_STREAMS = ("key", "value", "compatibility", "key_compatibility", "volume", "dead_letters", "types")
+ARGUMENTS = ("platform", "name", *_SIZE, *_OF_TOPICS, *_OF_STREAMS)
+_INSTEAD = {
+    "access": "Give an application its rights with Client",
+    "environments": f"Give {', '.join(_SIZE)} for the platform's environment",
+}
+_SNAKE_CASE = {"keyCompatibility": "key_compatibility", "deadLetters": "dead_letters"} | {
+    key: argument for argument, key in _SIZE.items()
+}
+DEFAULT_PARTITIONS, DEFAULT_RETENTION = 1, "7d"
+
+
+def read_stream(name: str, args: Mapping[str, Any]) -> tuple[Catalogue, list[str]]:
+    """Returns a catalogue with the one stream or plain topic and its shared types, and all faults."""
+    reader = _Arguments()
+    catalogue = reader.read(name, {key: value for key, value in args.items() if value is not None})
+    return catalogue, reader.problems()
+
+
+def unknown_arguments(args: Mapping[str, Any], known: tuple[str, ...]) -> list[str]:
+    """Returns a fault for each argument that is not ``known``."""
+    faults = []
+    for key in args:
+        if key not in known:
+            close = get_close_matches(str(key), known, n=1)
+            meant = f"Did you mean {close[0]}? " if close else ""
+            faults.append(f"{key} is not known. {meant}Valid here: {', '.join(sorted(known))}")
+    return faults
+
+
+def reworded(message: str) -> str:
+    """Returns a message about the catalogue or a stack's file as one about components' arguments."""
+    message = message.replace("schemas/streams.yaml", "the Stream's arguments")
+    message = message.replace("messaging:overrides: {", "messaging:overrides, {").replace(
+        "approvedBy", "approved_by"
+    )
+    return re.sub(
+        r"(?:the list )?messaging:([a-zA-Z.]*[a-zA-Z])",
+        lambda key: f"the platform's argument {re.sub('(?=[A-Z])', '_', key[1]).lower()}",
+        message,
+    )
+
+
+class _Arguments(Reader):
+    """Gives each schema the name of a file, so that the catalogue's reader can check it."""
+
+    def __init__(self) -> None:
+        super().__init__(Path())
+        self._problems: list[str] = []
+        self._arguments: dict[str, str] = {}
+        """The argument that each schema comes from, by its file's name."""
+
+    def problems(self) -> list[str]:
+        of_schemas = (
+            f"{self._arguments[file]}, line {line}: {problem}" for file, line, problem in sorted(self.faults)
+        )
+        return list(dict.fromkeys((*self._problems, *of_schemas)))
+
+    def read(self, name: str, args: Mapping[str, Any]) -> Catalogue:
+        self._problems += unknown_arguments({key: 0 for key in args if key not in _INSTEAD}, ARGUMENTS)
+        self._problems += [f"{key} is not known. {_INSTEAD[key]}" for key in _INSTEAD if key in args]
+        if "value" in args:
+            catalogue = self._read_stream(name, args)
+        else:
+            self._problems += [
+                f"{key} needs value: without it, this is a plain topic, with no schemas and no dead letters"
+                for key in _OF_STREAMS
+                if key in args
+            ]
+            entry = self.values({"topics": {name: _topic_entry(args)}})["topics"][name]
+            catalogue = Catalogue(streams=(), topics=(self.topic(name, entry),))
+        for path, problem in name_faults(catalogue):
+            self._fault(path, problem)
+        return catalogue
+
+    def _read_stream(self, name: str, args: Mapping[str, Any]) -> Catalogue:
+        letters = args.get("dead_letters", {})
+        if isinstance(letters, Mapping):
+            letters = {key: value for key, value in letters.items() if value is not None}
+            if "retention" in letters:
+                letters["retention"] = dict.fromkeys(ENVIRONMENTS, letters["retention"])
+        key = args.get("key", STRING_KEY)
+        entry = _topic_entry(args) | {
+            "key": key if key == STRING_KEY else self._file("key", key),
+            "value": self._file("value", args["value"]),
+            "compatibility": args.get("compatibility", "BACKWARD"),
+            "keyCompatibility": args.get("key_compatibility", "FULL"),
+            "volume": args.get("volume", "low"),
+            "deadLetters": letters,
+        }
+        values = self.values({"streams": {name: entry}, "types": self._type_entries(args.get("types", ()))})
+        if not self._read_types(values["types"]):
+            # Everything that uses a broken type would be reported, too.
+            values["streams"][name] |= {"key": "", "value": ""}
+        catalogue = Catalogue(
+            streams=(self._stream(name, values["streams"][name]),),
+            types=tuple(type_ for type_name, type_ in self._types.items() if type_name not in self._pins),
+        )
+        for subject in catalogue.subjects:
+            self._check_new_schema(subject, ())
+        return replace(catalogue, pinned=tuple((self._types[key], pin) for key, pin in self._pins.items()))
+
+    def _type_entries(self, types: object) -> dict[str, Any]:
+        if not isinstance(types, list | tuple):
+            self._problems.append(f"types is {shown(types)}. It must be a list of schemas")
+            return {}
+        entries = {}
+        for number, given in enumerate(types):
+            entry = dict(given) if isinstance(given, Mapping) and "schema" in given else {"schema": given}
+            file = self._file(f"types[{number}]", entry.pop("schema"))
+            # Only the catalogue's documentation shows a type's owner.
+            entries[file] = {"owner": "shared", "compatibility": "BACKWARD"} | entry
+        return entries
+
+    def _file(self, argument: str, schema: object) -> str:
+        """Keeps the text of a schema, and returns the name under which the reader asks for it."""
+        file = f"{argument}.avsc"
+        self._arguments[file] = argument
+        if isinstance(schema, PathLike):
+            self._arguments[file] = f"{argument} ({schema})"
+            try:
+                self._texts[file] = read_text(Path(schema))
+            except (OSError, ValueError) as error:
+                reason = getattr(error, "strerror", None) or error
+                self._problems.append(f"{argument} is {schema}, which cannot be read: {reason}")
+        elif not isinstance(schema, str):
+            self._problems.append(
+                f"{argument} is {shown(schema)}. It must be an Avro schema's text, or a Path"
+            )
+        elif re.fullmatch(r"[^{\"\n]+\.(avsc|json)", schema):
+            self._problems.append(f"{argument} is the name of a file. Pass Path({schema!r})")
+        else:
+            self._texts[file] = schema.removeprefix("\N{BYTE ORDER MARK}")
+        return file
+
+    def _schema(
+        self, file: str, _at: tuple[str, ...], known: Mapping[str, AvroSchema] | None
+    ) -> AvroSchema | None:
+        try:
+            return avro.read(self._texts[file], known) if file in self._texts else None
+        except avro.SchemaError as error:
+            self.faults |= {(file, line, problem) for line, problem in error.faults}
+            return None
+
+    def _fault(self, path: tuple[str, ...], problem: str) -> None:
+        if path[0] == "types":
+            keys = [path[1].removesuffix(".avsc"), *path[2:]] if path[1:] else ["types"]
+        elif path[2:3] == ("environments",):
+            keys = [*path[4:]]
+        elif path[2:4] == ("deadLetters", "retention"):
+            keys = [*path[2:4]]
+        else:
+            keys = [*path[2:]] or ["name"]
+        argument = ".".join((_SNAKE_CASE.get(keys[0], keys[0]), *keys[1:]))
+        self._problems.append(f"{argument} {problem.replace('deadLetters', 'dead_letters')}")
+
+
+def _topic_entry(args: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns the keys that streams and plain topics share. The size is the same in each environment."""
+    entry = {key: args[key] for key in _OF_TOPICS if key in args}
+    if isinstance(entry.get("inherit"), tuple):
+        entry["inherit"] = list(entry["inherit"])
+    size: dict[str, Any] = {"partitions": DEFAULT_PARTITIONS}
+    if not any(
+        isinstance(names := entry.get(key), Mapping | list) and "retention.ms" in names
+        for key in ("settings", "inherit")
+    ):
+        size["retention"] = DEFAULT_RETENTION
+    size |= {key: args[argument] for argument, key in _SIZE.items() if argument in args}
+    return entry | {"environments": dict.fromkeys(ENVIRONMENTS, size)}
