@@ -10,7 +10,8 @@ import pulumi
 from components.access import acl, own_rules
 from components.declarations import Declarations, Platform, after, declarations_of, refusal
 from components.plan import client
-from components.runtime import program_end
+from components.runtime import program_end, unknown
+from components.runtime.options import component_options
 from components.stream import Stream
 from messaging import tokens
 from messaging.naming import SERVICE_RULE
@@ -53,10 +54,8 @@ class Client(pulumi.ComponentResource):
         if faults:
             raise refusal("Client", name, faults)
         declarations.clients.add(service)
-        providers = pulumi.ResourceOptions(providers=[declarations.target.provider])
-        super().__init__(
-            tokens.CLIENT, name, {"service": service}, pulumi.ResourceOptions.merge(providers, opts)
-        )
+        opts = component_options("Client", name, opts, kafka=declarations.target.provider)
+        super().__init__(tokens.CLIENT, name, {"service": service}, opts)
 
         applications = declarations.applications
         needed = [*declarations.ready, *self._declare_acls(service, used, declarations)]
@@ -69,7 +68,8 @@ class Client(pulumi.ComponentResource):
 
         def variables(connection: client.Connection) -> pulumi.Output[dict[str, str]]:
             values = pulumi.Output.all(applications.trust, login)
-            return pulumi.Output.secret(values.apply(lambda both: client.variables(connection, *both)))
+            chosen = values.apply(lambda both: client.variables(connection, *both))
+            return pulumi.Output.secret(chosen.apply(_known))
 
         self._variables, self.external_envs = variables(applications.inside), variables(applications.outside)
         takes_uploads = program_end.value_at_end(lambda: "uploads" in vars(self))
@@ -113,6 +113,11 @@ class Client(pulumi.ComponentResource):
         gone_with = None if declarations.promises.has_other_topics else target.identity
         options = pulumi.ResourceOptions(parent=self, deleted_with=gone_with, depends_on=first)
         return [acl(rule, applications.principal(rule.user), options, target.prefix) for rule in rules]
+
+
+def _known(values: dict[str, str]) -> pulumi.Output[dict[str, str]]:
+    """Returns the variables, which are unknown in a preview that lacks an address."""
+    return pulumi.Output.from_input(unknown.hide(values))
 
 
 def _envs(values: Mapping[str, str], takes_uploads: bool) -> list[str]:

@@ -72,7 +72,9 @@ class EventStream(pulumi.ComponentResource):
             summary["topic"] = args.topic
         if has_fewer_queues(args.stream):
             summary["queues"] = queue_classes(args.stream)
-        opts = component_options("EventStream", name, opts, kafka=args.target.provider)
+        opts = component_options(
+            "Stream" if args.topic else "EventStream", name, opts, kafka=args.target.provider
+        )
         super().__init__(tokens.EVENT_STREAM, name, summary, opts)
         target = args.target
         checks, types = self._declare_first(name, args)

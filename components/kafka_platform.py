@@ -68,7 +68,7 @@ class KafkaPlatform(pulumi.ComponentResource):
         if is_protected(opts):
             # Streams are not the platform's children, but their data is the platform's.
             self.target = replace(self.target, protect_data=True)
-        self.declarations = self._declarations(f"KafkaPlatform {name!r}", catalogue.deleted)
+        self.declarations = self._declarations(f"KafkaPlatform {name!r}")
         self.declarations.guard_removals()
         self.register_outputs(
             self.exports() | {"instance": settings.owner.instance, "environment": settings.environment}
@@ -122,7 +122,7 @@ class KafkaPlatform(pulumi.ComponentResource):
         self.cluster_id = when_ready(self._exports["clusterId"])
         self.network = when_ready(self.plan.topology.network if self.hosts else "")
 
-    def _declarations(self, label: str, deleted: Sequence[str]) -> Declarations:
+    def _declarations(self, label: str) -> Declarations:
         """Returns what streams and clients need to know of the platform."""
         settings, cluster, certificates = self.settings, self.cluster, self.certificates
         ready: list[pulumi.Resource]
@@ -163,7 +163,7 @@ class KafkaPlatform(pulumi.ComponentResource):
             check_inputs=check,
             applications=applications,
             catalogue=self.catalogue,
-            deleted=deleted,
+            deleted=self.catalogue.deleted,
         )
 
     def _own_cluster(self) -> dict[str, Any]:

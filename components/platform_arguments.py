@@ -3,7 +3,7 @@
 import weakref
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -55,6 +55,10 @@ def read(name: str, args: Mapping[str, Any], problems: Iterable[str] = ()) -> Ar
             streams = catalogue.load(Path(own["catalogue"]))
         except MessagingError as error:
             faults.append(Fault(("catalogue",), f"cannot be used: {error}".removesuffix(".")))
+    present = {topic for entry in streams.entries for topic in entry.topic_names}
+    problem = "has {}, which is still in the catalogue. Remove one of them"
+    faults += (Fault(("deleted",), problem.format(topic)) for topic in own["deleted"] if topic in present)
+    streams = replace(streams, deleted=(*streams.deleted, *own["deleted"]))
     checked = settings.read(ArgumentSources(title(name), values, Path.cwd(), faults))
     if from_site := site.own_values(checked.from_site):
         listed = ", ".join(f"{arguments.argument([key])}: {value}" for key, value in from_site.items())
@@ -65,7 +69,9 @@ def read(name: str, args: Mapping[str, Any], problems: Iterable[str] = ()) -> Ar
     with errors_of(name):
         existing = checked.existing
         plan = (
-            existing_cluster.plan(checked, existing, streams) if existing else platform.plan(checked, streams)
+            existing_cluster.plan(checked, existing, streams, has_more_streams=True)
+            if existing
+            else platform.plan(checked, streams)
         )
     _check_neighbours(name, plan)
     return Arguments(settings=checked, catalogue=streams, services=own["services"])

@@ -9,6 +9,7 @@ import pulumi
 from components.declarations import Platform, after, declarations_of, refusal
 from components.dynamic.stream_check import StreamCheck
 from components.event_stream import EventStream, EventStreamArgs
+from components.runtime import unknown
 from messaging.streams import overruled
 from messaging.streams.arguments import read_stream, reworded
 
@@ -98,7 +99,7 @@ class Stream(EventStream):
 
     def __init__(self, name: str, args: StreamArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         self.declarations = declarations = declarations_of("Stream", name, args)
-        if outputs := [key for key, value in args.items() if _has_output(value)]:
+        if outputs := unknown.outputs_in(args):
             reason = "is an Output. It must be a plain value, so that a preview can check it"
             raise refusal("Stream", name, [f"{key} {reason}" for key in outputs])
         topic = args.get("name") or name
@@ -112,7 +113,6 @@ class Stream(EventStream):
             for setting, value in self.entry.overruled(declarations.environment).items():
                 pulumi.log.warn(reworded(overruled.message(self.entry.name, setting, value)))
         target = declarations.target
-        opts = pulumi.ResourceOptions.merge(pulumi.ResourceOptions(providers=[target.provider]), opts)
         super().__init__(
             name, EventStreamArgs(stream=self.entry, topics=topics, target=target, topic=topic), opts
         )
@@ -128,11 +128,3 @@ class Stream(EventStream):
         # Named after the topic, so that it remembers the topic when the component is renamed.
         check = StreamCheck(f"{args.target.prefix}{args.stream.name}-check", inputs, options)
         return [check], declarations.shared_types(self._declared.types, check)
-
-
-def _has_output(value: object) -> bool:
-    if isinstance(value, Mapping):
-        return any(map(_has_output, value.values()))
-    if isinstance(value, list | tuple):
-        return any(map(_has_output, value))
-    return isinstance(value, pulumi.Output)

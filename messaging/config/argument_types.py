@@ -274,3 +274,5 @@ class KafkaPlatformArgs(TypedDict, total=False):
     """The applications that get a login, besides those that the catalogue names."""
     catalogue: str | Path | None
     """A folder with streams.yaml and its schemas."""
+    deleted: Sequence[str] | None
+    """The streams and dead letter queues that `pulumi up` may delete with all messages and subjects."""

@@ -11,7 +11,7 @@ from typing import Any
 from messaging.config import keys
 from messaging.config.fields import Fault, Fields
 from messaging.config.rules import Key, text, texts
-from messaging.naming import SERVICE_RULE
+from messaging.naming import SERVICE_RULE, TOPIC_RULE
 
 OWN_KEYS = (
     Key(
@@ -20,6 +20,11 @@ OWN_KEYS = (
         "the applications that get a login, besides those that the catalogue names",
     ),
     Key("catalogue", text("a folder, such as schemas"), "a folder with streams.yaml and its schemas"),
+    Key(
+        "deleted",
+        texts("names of streams, topics or dead letter queues", TOPIC_RULE.pattern),
+        "the streams and dead letter queues that `pulumi up` may delete with all messages and subjects",
+    ),
 )
 """The arguments that a stack's file does not have."""
 TREE = (*keys.TREE, *OWN_KEYS)

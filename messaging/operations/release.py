@@ -26,22 +26,22 @@ def without_entry(deployment: Mapping[str, Any], name: str, stack: str) -> tuple
     """
     resources = copy.deepcopy(deployment.get("resources") or [])
     streams = {
-        item["urn"].rpartition("::")[2]: item["urn"]
-        for item in resources
-        if item["type"] == tokens.EVENT_STREAM
+        item["urn"] for item in resources if item["type"] == tokens.EVENT_STREAM and _is_stream(item, name)
     }
+    if len(streams) > 1:
+        raise CommandError(
+            f"several platforms of the stack {stack} have a stream {name}. Nothing was released"
+        )
     checked = [
         item.get("inputs", {}).get("streams", ())
         for item in resources
         if item["type"] == tokens.CATALOGUE_CHECK
     ]
-    if name not in streams and not any(name in names for names in checked):
+    if not streams and not any(name in names for names in checked):
         raise CommandError(f"the stack {stack} has no stream or plain topic {name}")
     if deployment.get("pending_operations"):
         raise CommandError("the stack has unfinished operations. Run `messaging repair` first")
-    gone = [
-        item for item in resources if name in streams and streams[name] in (item["urn"], item.get("parent"))
-    ]
+    gone = [item for item in resources if streams & {item["urn"], item.get("parent")}]
     urns = {item["urn"] for item in gone}
     topics = sorted({name, *(item["id"] for item in gone if item["type"] == tokens.TOPIC)})
     clients = {item["inputs"]["entityName"] for item in gone if "entityName" in item.get("inputs", {})}
@@ -59,6 +59,12 @@ def without_entry(deployment: Mapping[str, Any], name: str, stack: str) -> tuple
         elif item["type"] == tokens.CLUSTER_IDENTITY:
             _forget(item, topics=topics)
     return {**deployment, "resources": kept}, topics
+
+
+def _is_stream(component: Mapping[str, Any], name: str) -> bool:
+    """Whether a component is the stream with this topic. In a user's program, its own name may differ."""
+    topics = (component.get("outputs") or {}).get("topics") or [(component.get("inputs") or {}).get("topic")]
+    return bool(name == (topics[0] or component["urn"].rpartition("::")[2]))
 
 
 def _forget(resource: dict[str, Any], **names: Collection[str]) -> None:
