@@ -30,4 +30,4 @@ def clashes(plan: Platform, other: Platform, title: str) -> Iterator[Fault]:
     if taken:
         offset, listed = plan.settings.port_offset, ", ".join(map(str, sorted(taken)))
         problem = f"is {offset}, which gives ports that {title} publishes on the same host: {listed}"
-        yield Fault(("portOffset",), f"{problem}. Choose another one, such as {offset + 500}")
+        yield Fault(("port_offset",), f"{problem}. Choose another one, such as {offset + 500}")

@@ -58,7 +58,7 @@ def _section(
 ) -> dict[str, Any]:
     fields = Fields(args, faults, path)
     values = {
-        key.path: _value(args[name], key, (*path, key.path), faults)
+        key.path: _value(args[name], key, (*path, name), faults)
         for key in tree
         if fields.has(name := snake_case(key.path)) and args[name] is not None
     }
@@ -104,9 +104,9 @@ def reworded(message: str) -> str:
 
 
 def report(component: str, faults: Sequence[Fault]) -> str:
-    """Describe all faults of a component's arguments."""
+    """Describe all faults of a component's arguments. Their paths are the arguments' names."""
     count = "1 fault" if len(faults) == 1 else f"{len(faults)} faults"
-    lines = (f"  - {argument(fault.path) or 'args'} {reworded(fault.problem)}." for fault in faults)
+    lines = (f"  - {'.'.join(fault.path)} {fault.problem}." for fault in faults)
     return "\n".join((f"{component} has {count} in its arguments:", *lines))
 
 

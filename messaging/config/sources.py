@@ -95,10 +95,17 @@ class ArgumentSources(Sources):
 
     def report(self) -> str:
         """Describe all faults; empty if there are none."""
-        # An argument that was refused is left out, which is no second fault.
-        refused = {arguments.argument(fault.path) for fault in self._earlier}
-        later = self._faults[self._stack_file]
-        later[:] = [*self._earlier, *(new for new in later if arguments.argument(new.path) not in refused)]
+        faults = self._faults[self._stack_file]
+        refused = {".".join(fault.path) for fault in self._earlier}
+        absent = f"has no effect in the environment {self.config.environment}. Remove it"
+        faults[:] = self._earlier + [
+            Fault(
+                (name,), absent if fault.problem.endswith(": nothing") else arguments.reworded(fault.problem)
+            )
+            for fault in faults
+            # An argument that was refused is left out, which is no second fault.
+            if (name := arguments.argument(fault.path)) not in refused
+        ]
         return super().report()
 
     def _describe(self, file: str, faults: list[Fault]) -> str:

@@ -92,7 +92,7 @@ class TestInAnotherProject:
 
         assert message.startswith("KafkaPlatform 'shop' has 7 faults")
         for name in (
-            "port_offset?",
+            "portOffset is not known. Did you mean port_offset?",
             "cluster.min_insync_replicas",
             "nodes.1.jmx_port",
             "receiver_secrets.on-call",
@@ -105,6 +105,7 @@ class TestInAnotherProject:
         ("args", "named"),
         [
             (None, "mapping"),
+            (DEV | {"load_balancer": {"mode": "proxy"}}, "load_balancer.mode has no effect"),
             ({}, "environment is missing"),
             (DEV | {"roll_first": "kafka-9"}, "roll_first"),
             (DEV | {"security": {"profile": "mtls", "users": {"ada": {}}}}, "security.users"),
@@ -119,7 +120,7 @@ class TestInAnotherProject:
         assert named in message
         assert not re.search(r"messaging:|pulumi config|Pulumi\.|schemas/streams", message)
 
-    @pytest.mark.parametrize("given", [str])
+    @pytest.mark.parametrize("given", [str, pulumi.Output.secret])
     def test_passwords_are_secrets_in_every_resource(self, engine, given):
         def program():
             own = {

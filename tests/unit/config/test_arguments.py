@@ -1,7 +1,5 @@
 """The keys of a stack's file as arguments: their names, their types, and messages about them."""
 
-import typing
-
 import pytest
 
 from messaging.config import argument_types, arguments, reference
@@ -11,7 +9,7 @@ from messaging.config.keys import KEYS
 def test_the_types_are_those_of_the_keys():
     """If this fails, run `python -m messaging.config.reference`."""
     assert reference.TYPES.read_text() == reference.types()
-    hints = typing.get_type_hints(argument_types.KafkaPlatformArgs)
+    hints = argument_types.KafkaPlatformArgs.__annotations__
     assert set(hints) == {arguments.snake_case(key.path) for key in arguments.TREE}
     assert argument_types.KafkaPlatformArgs.__required_keys__ == {"environment"}
 
