@@ -5,14 +5,18 @@ would be replaced without waiting for their replicas. Each check here must run a
 for which the SDK has only private names.
 """
 
+import asyncio
+import atexit
+import os
 import re
-import sys
 from collections.abc import Mapping
 from typing import Any
 
 import pulumi
-from pulumi.runtime import settings
+from google.protobuf.struct_pb2 import Value
+from pulumi.runtime._callbacks import _CallbackServicer
 
+from components.runtime.policy_check import ERROR_WAS_SHOWN
 from messaging import tokens
 from messaging.naming import ROLE_LABEL
 
@@ -48,9 +52,11 @@ class NodeWatch:
 
     def _follow_transforms(self) -> None:
         """Adds a check as the stack's last transform, if the program has any. The engine runs those last."""
-        callbacks = settings.SETTINGS.callbacks
-        if callbacks and callbacks._transforms:  # noqa: SLF001
-            callbacks.register_stack_transform(self._check_transformed)
+        # Each task that registers a transform may have started a server of its own.
+        for server in _CallbackServicer._servicers:  # noqa: SLF001
+            if server._transforms and server._loop is asyncio.get_running_loop():  # noqa: SLF001
+                server.register_stack_transform(self._check_transformed)
+                return
 
     async def _check_transformed(self, args: pulumi.ResourceTransformArgs) -> None:
         if (args.type_, args.name) not in self._declared or not self._gate:
@@ -59,9 +65,10 @@ class NodeWatch:
         urns = [await resource.urn.future() for resource in waits_for]
         has_gate = args.type_ == tokens.VOLUME or await self._gate.urn.future() in urns
         if refusal := self._refusal("transform", args, has_gate=has_gate):
-            # The SDK would add a traceback to the message.
-            sys.tracebacklimit = 0
-            raise pulumi.RunError(refusal)
+            # An exception would come back from the engine as a traceback. Unanswered, it registers nothing.
+            pulumi.log.error(refusal)
+            atexit._run_exitfuncs()  # noqa: SLF001 - what os._exit leaves out
+            os._exit(ERROR_WAS_SHOWN)
 
     def _refusal(
         self,
@@ -94,10 +101,14 @@ def _compared(args: pulumi.ResourceTransformationArgs | pulumi.ResourceTransform
         inputs.pop("labels", None)
     options = {option: getattr(args.opts, option) for option in _OPTIONS}
     return inputs | {
-        f"the option {option}": _as_sent(value)
-        for option, value in options.items()
-        if isinstance(value, pulumi.Output) or value
+        f"the option {option}": _as_sent(value) for option, value in options.items() if _is_set(value)
     }
+
+
+def _is_set(option: object) -> bool:
+    if isinstance(option, Value):  # how a transform gets replacement_trigger, also if there is none
+        return option.WhichOneof("kind") not in (None, "null_value")
+    return isinstance(option, pulumi.Output) or bool(option)
 
 
 def _as_sent(value: Any) -> Any:

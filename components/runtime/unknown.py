@@ -36,6 +36,8 @@ _SECRETS = {
 }
 _KEY = "kafka_key"
 """Has no stand-in: it must match a certificate."""
+_numbers: dict[pulumi.Output[Any], int] = {}
+"""Each Output has a stand-in of its own, wherever the program uses it: equal addresses mean one machine."""
 
 
 @dataclass(slots=True)
@@ -61,7 +63,6 @@ class Resolved:
 def resolve(args: Mapping[str, Any]) -> Resolved:
     """Waits for the Outputs among a platform's arguments."""
     resolved = Resolved(faults=list(_first_host_faults(args)))
-    numbers: dict[int, int] = {}
 
     def plain(value: Any, path: _Path) -> Any:
         if isinstance(value, Mapping):
@@ -73,8 +74,7 @@ def resolve(args: Mapping[str, Any]) -> Resolved:
             ]
         if not isinstance(value, pulumi.Output):
             return value
-        # The same Output gets the same stand-in: docker.host is one of the hosts' engines.
-        return _wait_for(value, path, numbers.setdefault(id(value), len(numbers) + 1), resolved)
+        return _wait_for(value, path, resolved)
 
     resolved.values = plain(args, ())
     if "listeners.advertised_host" in resolved.unknown:
@@ -113,7 +113,7 @@ def hide(value: Any) -> Any:
     return _unknown() if stand_ins and has_stand_in(value) else value
 
 
-def _wait_for(output: pulumi.Output[Any], path: _Path, number: int, resolved: Resolved) -> Any:
+def _wait_for(output: pulumi.Output[Any], path: _Path, resolved: Resolved) -> Any:
     """Returns an Output's value or its stand-in, and records its sources and faults."""
     name = ".".join(path)
     address, secret = _stand_in(_ADDRESSES, path), _stand_in(_SECRETS, path)
@@ -123,7 +123,7 @@ def _wait_for(output: pulumi.Output[Any], path: _Path, number: int, resolved: Re
             "addresses, Docker engines and passwords can be Outputs"
         )
         return None
-    stand_in = (address or secret).format(number)
+    stand_in = (address or secret).format(_numbers.setdefault(output, len(_numbers) % 254 + 1))
     resolved.sources += _sync_await(output.resources())
     if address and _sync_await(output.is_secret()):
         resolved.faults.append(

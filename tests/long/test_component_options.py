@@ -34,7 +34,7 @@ class Machine(dynamic.Resource):
 def labelled(result, skipped=""):
     def transform(args):
         if args.type_ != "docker:index/container:Container" or skipped and skipped in str(args.props["labels"]):
-            return None
+            return result(args.props, args.opts)
         return result({**args.props, "labels": [*args.props["labels"], {"label": "team", "value": "a"}]}, args.opts)
 
     return transform
