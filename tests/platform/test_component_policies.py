@@ -2,39 +2,27 @@
 
 import re
 
-import pytest
-
 from tests.support import harness, manual, programs
 
 PROGRAM = """
 import pulumi, pulumi_docker as docker
 from messaging.components import KafkaPlatform, Stream
 
-docker.Container("database", image="postgres", envs=["POSTGRES_PASSWORD=theirs"])
-for name, offset, environment in (("a", 1000, "prod"), ("b", 2000, "prod"), ("c", 3000, "%s")):
+for name, offset, environment in (("a", 1000, "prod"), ("b", 2000, "prod"), ("c", 3000, "dev")):
     kafka = KafkaPlatform(name, {"environment": environment, "port_offset": offset})
     stream = {"platform": kafka, "owner": "shop", "purpose": "Orders.", "value": '"string"', "name": "orders"}
     Stream(f"{name}-stream", stream | ({"min_insync_replicas": 1} if name == "b" else {}))
-    envs = ["KAFKA_SASL_PASSWORD_FILE=/run/password"]
+    envs = ["KAFKA_SASL_PASSWORD_FILE=/run/password", "POSTGRES_PASSWORD=theirs"]
     options = pulumi.ResourceOptions(provider=kafka.docker_provider)
     docker.Container(name, image="app", envs=envs, opts=options)
 """
 
 
-@pytest.fixture
-def preview(tmp_path):
-    def run(third, *options):
-        variables = {"DOCKER_HOST": manual.NO_ENGINE, "PULUMI_CONFIG_PASSPHRASE": "of this test"}
-        shop = programs.project(
-            tmp_path / "shop", harness.BIN.parent, PROGRAM % third, stack="prod", **variables
-        )
-        return shop.pulumi("preview", *options, check=False)
+def test_only_min_isr_1_is_refused_among_three_platforms_and_applications(tmp_path):
+    variables = {"DOCKER_HOST": manual.NO_ENGINE, "PULUMI_CONFIG_PASSPHRASE": "of this test"}
+    shop = programs.project(tmp_path / "shop", harness.BIN.parent, PROGRAM, stack="prod", **variables)
 
-    return run
-
-
-def test_only_min_isr_1_is_refused_among_three_platforms_and_applications(preview):
-    run = preview("dev")
+    run = shop.pulumi("preview", check=False)
 
     refused = re.findall(r"(?m)^ +([a-z-]+) \((\S+)\): ", run.text)
     assert run.code != 0

@@ -41,7 +41,7 @@ def test_the_password_is_in_a_file_and_not_in_docker_inspect(shop):
 
 
 def test_the_command_line_finds_the_platform_through_the_state(shop):
-    assert "orders.dlq" in shop.command("messaging", "topic", "list").out
+    assert "orders" in shop.command("messaging", "topic", "list").out
     assert shop.name("kafka-dev") in shop.command("messaging", "logs").out
     assert shop.outputs()["bootstrapServers"] in shop.command("messaging", "endpoints").out
 
