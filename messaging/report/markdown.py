@@ -122,7 +122,7 @@ def _schemas(case: Case) -> list[str]:
 
 
 def _about_schemas(message: Message) -> bool:
-    return any(part in message.urn for part in ("messaging:Subject::", "messaging:CatalogueCheck::"))
+    return any(f"messaging:{kind}::" in message.urn for kind in ("Subject", "CatalogueCheck", "StreamCheck"))
 
 
 def _other_messages(preview: Preview) -> list[str]:
