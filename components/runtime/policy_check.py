@@ -196,7 +196,7 @@ class _CheckingMonitor:
         }
         self._analyze(self._pack.Analyze, analyzer_pb2.AnalyzeRequest(**resource), request.name)
         response = self._monitor.RegisterResource(request)
-        if request.type == tokens.EXISTING_IDENTITY and response.object.fields:
+        if request.type in (tokens.EXISTING_IDENTITY, tokens.STREAM_CHECK) and response.object.fields:
             # Its provider adds the cluster's settings to the inputs. It changes nothing in the cluster.
             resource["properties"] = response.object
             self._analyze(self._pack.Analyze, analyzer_pb2.AnalyzeRequest(**resource), request.name)

@@ -7,6 +7,7 @@ from guardrails.reading import (
     BROKER_SETTINGS,
     CONTAINER,
     EXISTING_CLUSTER,
+    STREAM_CHECK,
     TOPIC,
     Findings,
     Resource,
@@ -45,7 +46,14 @@ def _enough(resource: Resource, spare: int) -> int:
     return (number(value_of(resource, _ISR)) or 1) + spare
 
 
-@about("topic-min-isr", TOPIC, EXISTING_CLUSTER, fix="Raise it for the environment's topics.", minimum=2)
+@about(
+    "topic-min-isr",
+    TOPIC,
+    EXISTING_CLUSTER,
+    STREAM_CHECK,
+    fix="Raise it for the environment's topics.",
+    minimum=2,
+)
 def _topic_min_isr(resource: Resource, minimum: int) -> Iterable[str]:
     """A topic's min.insync.replicas is high enough."""
     is_own = resource.type == TOPIC and not resource.leaves(_ISR)
@@ -58,7 +66,7 @@ def _topic_min_isr(resource: Resource, minimum: int) -> Iterable[str]:
 
 def _in_force(resource: Resource, name: str) -> Iterable[tuple[str, str]]:
     """Settings that an existing cluster decides, for topics that leave them to it."""
-    decided = resource.props.get("inForce") or {} if resource.type == EXISTING_CLUSTER else {}
+    decided = resource.props.get("inForce") or {} if resource.type in {EXISTING_CLUSTER, STREAM_CHECK} else {}
     return [(topic, settings[name]) for topic, settings in sorted(decided.items()) if name in settings]
 
 
@@ -120,7 +128,7 @@ def _internal_topics(resource: Resource, minimum: int, spare: int) -> Iterable[s
 
 @about(
     "topic-retention",
-    *(TOPIC, EXISTING_CLUSTER, CONTAINER, BROKER_SETTINGS),
+    *(TOPIC, EXISTING_CLUSTER, STREAM_CHECK, CONTAINER, BROKER_SETTINGS),
     fix="Raise it, and set no size limit.",
     hours=24,
 )

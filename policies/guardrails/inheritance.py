@@ -2,7 +2,15 @@
 
 from collections.abc import Iterable
 
-from guardrails.reading import BROKER_SETTINGS, CONTAINER, EXISTING_CLUSTER, Resource, nodes, number
+from guardrails.reading import (
+    BROKER_SETTINGS,
+    CONTAINER,
+    EXISTING_CLUSTER,
+    STREAM_CHECK,
+    Resource,
+    nodes,
+    number,
+)
 
 _OF_BROKERS = {
     "cleanup.policy": (("log.cleanup.policy",), "delete"),
@@ -23,7 +31,12 @@ def value_of(resource: Resource, setting: str) -> str | None:
         for other in [*resource.declared.values()]
         if other.type in kinds and other.platform == platform and not other.is_foreign
     ]
-    for cluster in (other for other in declared if other.type == EXISTING_CLUSTER):
+    checks = [
+        other
+        for other in [*resource.declared.values()]
+        if other.type == STREAM_CHECK and other.source.opts.parent == resource.source.opts.parent
+    ]
+    for cluster in (*checks, *(other for other in declared if other.type == EXISTING_CLUSTER)):
         for source in ("inForce", "inherited"):
             topics, name = cluster.props.get(source) or {}, resource.props.get("name")
             if name in topics and setting in topics[name]:

@@ -17,6 +17,8 @@ BROKER_SETTINGS = "pulumi-python:dynamic/messaging:ClusterSettings"
 """Common settings of all brokers, which have priority over those in containers."""
 EXISTING_CLUSTER = "pulumi-python:dynamic/messaging:ExistingIdentity"
 """An existing cluster, with the values of settings that it decides, by topic."""
+STREAM_CHECK = "pulumi-python:dynamic/messaging:StreamCheck"
+"""Has the same values for the topics of one `Stream`."""
 _PLATFORMS = ("messaging:index:KafkaPlatform", "messaging:index:SharedPlatform")
 _WHOLE_STACK = ("messaging:index:StreamCatalogue", "messaging:index:KafkaCluster")
 """Components that have no parent if the platform is the whole stack."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING, Any
 
-from guardrails.reading import EXISTING_CLUSTER
+from guardrails.reading import EXISTING_CLUSTER, STREAM_CHECK
 from guardrails.rule import RULES
 
 from tests.conftest import PRODUCTION_IMAGES, PROJECT
@@ -36,7 +36,7 @@ def test_the_production_program_breaks_no_mandatory_policy(production: Engine) -
     assert broken("prod", production.registered) == set()
     # Of a type that has another name by now, a policy would never be asked.
     judged = {kind for rule in RULES.values() for kind in rule.types}
-    assert judged - {EXISTING_CLUSTER} <= {one.type for one in production.registered}
+    assert judged - {EXISTING_CLUSTER, STREAM_CHECK} <= {one.type for one in production.registered}
 
 
 def test_the_development_program_is_not_even_warned(program: Engine) -> None:

@@ -12,6 +12,7 @@ from guardrails.reading import (
     EXISTING_CLUSTER,
     NETWORK,
     STREAM,
+    STREAM_CHECK,
     SUBJECT,
     TOPIC,
     VOLUME,
@@ -266,6 +267,14 @@ def test_an_inherited_setting_is_judged_by_the_clusters_value(
     policy: str, setting: str, cluster: list[Any], *, passes: bool
 ) -> None:
     assert (said(policy, [*cluster, inheriting(setting)]) == []) is passes
+
+
+@pytest.mark.parametrize("source", ["inherited", "inForce"])
+@pytest.mark.parametrize("value", ["1", "2"])
+def test_the_check_of_a_stream_tells_the_clusters_values(source: str, value: str) -> None:
+    check = resource(STREAM_CHECK, "check", {source: {"sensor-data": {"min.insync.replicas": value}}})
+
+    assert bool(said("topic-min-isr", [check, inheriting("min.insync.replicas")])) is (value == "1")
 
 
 def test_dead_letters_outlast_an_inherited_retention_too() -> None:
