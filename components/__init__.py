@@ -11,6 +11,8 @@ schema_registry   the Schema Registry
 kafka_ui          Kafka UI, or the project's console
 monitoring        Prometheus, Alertmanager, exporters and Grafana
 event_stream      a stream: its topic, dead letter queues and schemas
+team              the logins of a team, for its prefix
+shared_platform   the platform of another stack, as a team uses it
 access            users and ACLs
 certificates      certificate authorities, certificates and passwords
 docker_hosts      the Docker engines, with their networks and preflight checks
@@ -25,9 +27,11 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from components.client import Client as Client
     from components.kafka_platform import KafkaPlatform as KafkaPlatform
+    from components.shared_platform import SharedPlatform as SharedPlatform
     from components.stream import Stream as Stream
 
 _MODULES = {
+    "SharedPlatform": "shared_platform",
     "Client": "client",
     "KafkaPlatform": "kafka_platform",
     "Stream": "stream",

@@ -82,6 +82,10 @@ class Certificates(pulumi.ComponentResource):
         operators = {"servers": servers, **plan.login.inputs, **plan.own_urls}
         return {**logins, "authorities": self.trust, "operators": operators}
 
+    def client_certificate(self, user: str) -> Certificate:
+        """Declares the certificate with which an application logs in as ``user``."""
+        return self._certificate(f"{user}-user", user, (), self._signer, DAYS)
+
     def _authority(self, name: str) -> Authority:
         common_name = f"{self._plan.topology.network} {name}"
         return Authority(f"{self._prefix}{name}-authority", {"commonName": common_name}, self._child)
@@ -103,7 +107,7 @@ class Certificates(pulumi.ComponentResource):
 
     def _login(self, user: str) -> pulumi.Output[dict[str, Any]]:
         if self._security.profile == MTLS:
-            issued = self._certificate(f"{user}-user", user, (), self._signer, DAYS)
+            issued = self.client_certificate(user)
             return pulumi.Output.secret({"certificate": issued.certificate, "key": issued.key})
         configured = self._security.users.get(user)
         password: pulumi.Input[str] = (

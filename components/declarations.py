@@ -11,6 +11,7 @@ from components.dynamic.catalogue import PLATFORM, REGISTRY_MUST_ANSWER, Catalog
 from components.dynamic.provider import PREVIEWING
 from components.dynamic.subject import Subject, wanted_inputs
 from components.event_stream import Target, has_fewer_queues, queue_classes
+from components.plan import teams as team_plan
 from components.plan.client import Connection
 from components.runtime import program_end
 from messaging.errors import MessagingError
@@ -63,8 +64,16 @@ class Declarations:
     deleted: Collection[str] = ()
     streams: dict[str, model.Stream] = field(default_factory=dict, init=False)
     clients: set[str] = field(default_factory=set, init=False)
+    teams: list[str] = field(default_factory=list, init=False)
+    """The teams that own a prefix of the platform."""
     own_acls: dict[Rule, pulumi.Resource] = field(default_factory=dict, init=False)
     _types: dict[str, tuple[dict[str, Any], pulumi.Resource]] = field(default_factory=dict, init=False)
+
+    @property
+    def names(self) -> list[str]:
+        """The topics and subjects that have been declared so far."""
+        streams = model.Catalogue(streams=tuple(self.streams.values()))
+        return [*team_plan.names_in(self.catalogue), *team_plan.names_in(streams), *self._types]
 
     def guard_removals(self) -> None:
         """Declares the check that refuses to remove a stream, once the program has declared all of them.
@@ -142,6 +151,8 @@ class Declarations:
 
     def _conflicts(self, declared: model.Catalogue) -> Iterator[str]:
         (stream,) = declared.entries
+        for team in self.teams:
+            yield from team_plan.taken(team, team_plan.names_in(declared))
         others = (*self.catalogue.entries, *self.streams.values())
         taken = {topic: other.name for other in others for topic in other.topic_names}
         if shared := [topic for topic in stream.topic_names if topic in taken]:

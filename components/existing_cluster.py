@@ -10,7 +10,7 @@ from components.plan.platform import Platform
 from messaging import tokens
 from messaging.config.existing_cluster import ExistingCluster as Cluster
 from messaging.security import aws
-from messaging.security.credentials import PasswordAccount
+from messaging.security.credentials import Credentials, PasswordAccount
 from messaging.streams.model import Catalogue, Topic
 
 _MECHANISMS = {"PLAIN": "plain", "SCRAM-SHA-256": "scram-sha256", "SCRAM-SHA-512": "scram-sha512"}
@@ -54,7 +54,7 @@ class ExistingCluster(pulumi.ComponentResource):
         self.provider = kafka.Provider(
             f"{name}-provider",
             bootstrap_servers=cluster.brokers.split(","),
-            **_login(cluster),
+            **provider_login(cluster.credentials, cluster.brokers),
             opts=pulumi.ResourceOptions(parent=self, depends_on=[self.identity]),
         )
         self.register_outputs({"bootstrapServers": cluster.brokers})
@@ -68,9 +68,10 @@ def _topic_inputs(topic: Topic) -> Mapping[str, object]:
     }
 
 
-def _login(cluster: Cluster) -> dict[str, pulumi.Input[str] | pulumi.Input[bool]]:
+def provider_login(
+    login: Credentials | None, brokers: str = ""
+) -> dict[str, pulumi.Input[str] | pulumi.Input[bool]]:
     """Returns the Kafka provider's TLS and SASL arguments."""
-    login = cluster.credentials
     if login is None:
         return {"tls_enabled": False}
     arguments: dict[str, pulumi.Input[str] | pulumi.Input[bool]] = {"tls_enabled": login.is_encrypted}
@@ -86,5 +87,5 @@ def _login(cluster: Cluster) -> dict[str, pulumi.Input[str] | pulumi.Input[bool]
             "sasl_password": pulumi.Output.secret(account.password),
         }
     elif account:
-        arguments |= {"sasl_mechanism": "aws-iam", "sasl_aws_region": aws.region_of(cluster.brokers)}
+        arguments |= {"sasl_mechanism": "aws-iam", "sasl_aws_region": aws.region_of(brokers)}
     return arguments

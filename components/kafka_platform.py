@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Self
 
@@ -22,7 +22,8 @@ from components.kafka_ui import KafkaUI
 from components.load_balancer import LoadBalancer
 from components.monitoring import Monitoring
 from components.plan import client, existing_cluster, platform, topology
-from components.runtime import policy_check, unknown
+from components.plan.haproxy_config import Config
+from components.runtime import policy_check, program_end, unknown
 from components.runtime.options import component_options, is_protected
 from components.schema_registry import SchemaRegistry
 from messaging import tokens
@@ -36,6 +37,7 @@ if TYPE_CHECKING:
     import pulumi_docker as docker
 
     from components.certificates import Certificates
+    from components.team import Team
     from messaging.config.existing_cluster import ExistingCluster as Cluster
 
 
@@ -85,6 +87,20 @@ class KafkaPlatform(pulumi.ComponentResource):
         """Returns the outputs that a stack with only this platform exports, by name."""
         return dict(self._exports)
 
+    def team(self, name: str) -> pulumi.Output[dict[str, Any]]:
+        """Gives a team the topics, groups and subjects that begin with ``NAME.``.
+
+        Returns a secret. Export it; the team's stack passes it to ``SharedPlatform``.
+        """
+        # Imported here: it loads cryptography, which only secured platforms need.
+        from components.team import declare_team
+
+        if not (isinstance(name, str) and name in self._teams):
+            self._teams[name] = declare_team(
+                name, self.declarations, self.plan, self.cluster, self.certificates
+            )
+        return self._teams[name].access
+
     @property
     def docker_provider(self) -> docker.Provider | None:
         """The provider for containers beside the platform, on its first host. None without containers."""
@@ -104,6 +120,7 @@ class KafkaPlatform(pulumi.ComponentResource):
         self.cluster: KafkaCluster | ExistingCluster
         self.certificates: Certificates | None = None
         self.hosts: DockerHosts | None = None
+        self._teams: dict[str, Team] = {}
         self.users: Users | None = None
         if settings.existing:
             self._exports = self._existing_cluster(settings.existing)
@@ -192,7 +209,7 @@ class KafkaPlatform(pulumi.ComponentResource):
         if LOAD_BALANCER in plan.services:
             args = hosts.service(LOAD_BALANCER, *files)
             balancers = LoadBalancer(
-                f"{prefix}load-balancer", args, plan.haproxy_configs, hosts.options
+                f"{prefix}load-balancer", args, self._haproxy_configs(), hosts.options
             ).ready
         # In proxy mode, the gates reach the brokers only through the load balancer.
         proxies = balancers if topology.is_proxied(settings) else []
@@ -239,6 +256,13 @@ class KafkaPlatform(pulumi.ComponentResource):
         )
         make_streams(catalogue, plan.streams, self.target, parent)
         return plan.outputs | (certificates.exports if certificates else {})
+
+    def _haproxy_configs(self) -> pulumi.Input[Mapping[str, Config]]:
+        """Returns HAProxy's configurations. They name the teams, which the program adds later."""
+        if not (self.prefix and self.settings.security.has_users):
+            return self.plan.haproxy_configs
+        teams = program_end.value_at_end(lambda: [self._teams[name].digests for name in sorted(self._teams)])
+        return teams.apply(lambda digests: pulumi.Output.all(*digests)).apply(self.plan.haproxy_configs_with)
 
     def _existing_cluster(self, existing: Cluster) -> dict[str, Any]:
         """Declares streams and services for a cluster that somebody else runs, and returns the exports."""

@@ -18,14 +18,21 @@ class LoadBalancer(pulumi.ComponentResource):
     """Resources that connect through the load balancer depend on these."""
 
     def __init__(
-        self, name: str, args: ServiceArgs, configs: Mapping[str, Config], opts: pulumi.ResourceOptions
+        self,
+        name: str,
+        args: ServiceArgs,
+        configs: pulumi.Input[Mapping[str, Config]],
+        opts: pulumi.ResourceOptions,
     ) -> None:
         """Declares the containers. ``configs`` maps each container's name to its configuration."""
         opts = component_options("LoadBalancer", name, opts, engine=args.settings.host.engine)
         super().__init__(tokens.LOAD_BALANCER, name, None, opts)
         self.ready = []
         for blueprint in args.service.containers:
-            prefix, config = f"{name}{blueprint.host.suffix}", configs[blueprint.name]
+            prefix, config = (
+                f"{name}{blueprint.host.suffix}",
+                pulumi.Output.from_input(configs)[blueprint.name],
+            )
             proxy = args.container(
                 f"{prefix}-container", blueprint, parent=self, data=f"{name}-config-volume"
             )
@@ -33,8 +40,8 @@ class LoadBalancer(pulumi.ComponentResource):
                 **blueprint.reference,
                 "containerId": proxy.id,
                 "path": FILE,
-                "config": config.text,
-                "version": config.version,
+                "config": config.apply(lambda config: config.text),
+                "version": config.apply(lambda config: config.version),
                 "versionUrl": f"http://127.0.0.1:{ports.STATISTICS}{VERSION_PATH}",
             }
             options = pulumi.ResourceOptions(parent=self)

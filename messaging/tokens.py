@@ -33,6 +33,7 @@ SERVICE = "messaging:index:Service"
 SHARED_PLATFORM = "messaging:index:SharedPlatform"
 SHARED_TYPES = "messaging:index:SharedTypes"
 STREAM_CATALOGUE = "messaging:index:StreamCatalogue"
+TEAM = "messaging:index:Team"
 USERS = "messaging:index:Users"
 
 DYNAMIC_PREFIX = "pulumi-python:dynamic/messaging:"

@@ -9,10 +9,11 @@ platform has users. The other is for the platform's own programs, and requires a
 
 import hashlib
 from collections.abc import Iterator, Mapping, Sequence
-from typing import NamedTuple
+from dataclasses import dataclass
 
-from components.plan import listeners
+from components.plan import haproxy_teams, listeners
 from components.plan.blueprint import Blueprint
+from components.plan.haproxy_teams import TeamLogins
 from components.plan.pages import Page
 from components.plan.service import Service
 from components.plan.topology import Node, Topology, is_proxied
@@ -54,17 +55,24 @@ _TLS_BY_STEP = {PLAIN: (False,), DONE: (True,)}
 """Whether clients reach the brokers over TLS, by security step. During a transition, both work."""
 
 
-class Config(NamedTuple):
+@dataclass(frozen=True, slots=True)
+class Config:
     """A configuration with its version."""
 
     text: str
     version: str
 
 
-def render(settings: Settings, cluster: Topology, services: Mapping[str, Service], host: Host) -> Config:
+def render(
+    settings: Settings,
+    cluster: Topology,
+    services: Mapping[str, Service],
+    host: Host,
+    teams: Sequence[TeamLogins] = (),
+) -> Config:
     """Returns the configuration of a host's load balancer. ``services`` are by role."""
     registries = services[SCHEMA_REGISTRY].containers
-    parts = [_general(settings)]
+    parts = [_general(settings, haproxy_teams.GLOBAL if teams else "")]
     for secure in _TLS_BY_STEP.get(settings.security.step, (False, True)):
         parts += _brokers(cluster, settings, secure=secure)
     parts.append(_registry(registries, host, settings))
@@ -72,13 +80,13 @@ def render(settings: Settings, cluster: Topology, services: Mapping[str, Service
         parts += (_between_hosts(cluster, services, host), *_other_registry(registries, host, settings))
     if settings.security.is_on:
         pages = (page for service in services.values() for page in service.pages)
-        parts += (_page_frontend(page, settings.security) for page in pages if page.is_on(host))
+        parts += (_page_frontend(page, settings.security, teams) for page in pages if page.is_on(host))
     body = "\n".join(parts)
     version = hashlib.sha256((body + _statistics("")).encode()).hexdigest()[:16]
     return Config(text=body + "\n" + _statistics(version), version=version)
 
 
-def _general(settings: Settings) -> str:
+def _general(settings: Settings, tuning: str) -> str:
     connections = min(4_000, (settings.level.open_files - _HEADROOM) // _FILES_OF_A_CONNECTION)
     drain_seconds = settings.load_balancer.drain_seconds if settings.load_balancer else 0
     return f"""\
@@ -90,7 +98,7 @@ global
   # For a name that no container has now, Docker asks the host's name servers. Where those never answer, each
   # such server below would hold up the start for 20 s; this way it does for 2.
   setenv RES_OPTIONS "timeout:1 attempts:1"
-
+{tuning}
 defaults
   mode tcp
   log global
@@ -281,14 +289,6 @@ PAGE = """\
 
 _FORBIDDEN = '{"error_code":40301,"message":"services register no schemas: pulumi up does, from git"}'
 _REFUSAL = f"status 403 content-type application/json string '{_FORBIDDEN}'"
-_REGISTRY_RULES = f"""\
-  acl user req.fhdr(authorization) -m str -f {SECRETS}/{USERS_FILE}
-  acl user ssl_c_used
-  http-request auth unless operator or user
-  # Services ask for schemas, and whether one would do.
-  acl question path_reg ^/(subjects/[^/]+|compatibility/.+)$
-  http-request return {_REFUSAL} unless operator or METH_GET or METH_POST question
-"""
 _BUILT_IN = {
     ports.SCHEMA_REGISTRY: "  default_backend registries\n",
     ports.STATISTICS: PAGE,
@@ -296,7 +296,22 @@ _BUILT_IN = {
 """Pages that need no backend of their own."""
 
 
-def _page_frontend(page: Page, security: Security) -> str:
+def _registry_rules(teams: Sequence[TeamLogins]) -> str:
+    """Returns who may send which requests to the registry."""
+    identify, limit, or_team = (
+        (haproxy_teams.identify(teams), haproxy_teams.limit(teams), " or team") if teams else ("", "", "")
+    )
+    return f"""\
+  acl user req.fhdr(authorization) -m str -f {SECRETS}/{USERS_FILE}
+  acl user ssl_c_used
+{identify}  http-request auth unless operator or user
+{limit}  # Services ask for schemas, and whether one would do.
+  acl question path_reg ^/(subjects/[^/]+|compatibility/.+)$
+  http-request return {_REFUSAL} unless operator or METH_GET or METH_POST question{or_team}
+"""
+
+
+def _page_frontend(page: Page, security: Security, teams: Sequence[TeamLogins]) -> str:
     port, server = page.port, page.container
     operator_port = port + listeners.OPERATOR
     client_auth = (
@@ -304,7 +319,9 @@ def _page_frontend(page: Page, security: Security) -> str:
         if security.profile == MTLS
         else ""
     )
-    allowed = _REGISTRY_RULES if port == ports.SCHEMA_REGISTRY else "  http-request auth unless operator\n"
+    allowed = (
+        _registry_rules(teams) if port == ports.SCHEMA_REGISTRY else "  http-request auth unless operator\n"
+    )
     login = f"""\
   acl operator dst_port {operator_port}
   acl operator req.fhdr(authorization) -m str -f {SECRETS}/{OPERATORS_FILE}

@@ -1,6 +1,6 @@
 """Plans the whole platform: its Kafka nodes, services and topics."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -16,6 +16,7 @@ from components.plan import (
 )
 from components.plan.blueprint import Blueprint
 from components.plan.broker_properties import JMX_HOST
+from components.plan.haproxy_teams import TeamLogins
 from components.plan.pages import Page, are_behind_balancer
 from components.plan.service import Service
 from components.plan.topology import Topology
@@ -105,8 +106,14 @@ class Platform:
     @property
     def haproxy_configs(self) -> dict[str, haproxy_config.Config]:
         """The configuration of each load balancer, by container name."""
+        return self.haproxy_configs_with(())
+
+    def haproxy_configs_with(self, teams: Sequence[TeamLogins]) -> dict[str, haproxy_config.Config]:
+        """Returns the configurations for a platform with these teams."""
         return {
-            balancer.name: haproxy_config.render(self.settings, self.topology, self.services, balancer.host)
+            balancer.name: haproxy_config.render(
+                self.settings, self.topology, self.services, balancer.host, teams
+            )
             for balancer in self.containers_of(LOAD_BALANCER)
         }
 

@@ -49,3 +49,6 @@ docker.Container(
 
 pulumi.export("bootstrapServers", kafka.bootstrap_servers)
 pulumi.export("uiUrl", kafka.ui_url)
+
+# For the stack of another team, which passes it to SharedPlatform.
+pulumi.export("billing", kafka.team("billing"))

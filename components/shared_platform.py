@@ -1,0 +1,172 @@
+"""SharedPlatform: the platform of another stack, on which a team declares streams under its prefix."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+import pulumi
+import pulumi_kafka as kafka
+from pulumi.runtime.sync_await import _sync_await
+
+from components.declarations import Applications, Declarations, refusal
+from components.dynamic.existing import login_inputs
+from components.dynamic.provider import STAND_IN_TEXT, stand_ins
+from components.event_stream import Target
+from components.existing_cluster import provider_login
+from components.plan import teams as team_plan
+from components.plan.client import Connection
+from components.runtime import policy_check, unknown
+from components.runtime.options import component_options
+from messaging import tokens
+from messaging.config.settings import RegistryAccess
+from messaging.errors import MessagingError
+from messaging.security import team_access, teams
+from messaging.security.team_access import TeamLogin
+from messaging.streams import model
+from messaging.streams.topics import Promises
+
+
+class SharedPlatform(pulumi.ComponentResource):
+    """Takes the place of a ``KafkaPlatform`` in ``Stream`` and ``Client``. It needs no Docker engine."""
+
+    bootstrap_servers: pulumi.Output[str]
+    schema_registry_url: pulumi.Output[str]
+    cluster_id: pulumi.Output[str]
+
+    def __init__(
+        self,
+        name: str,
+        access: pulumi.Input[Any],
+        opts: pulumi.ResourceOptions | None = None,
+        *,
+        deleted: Sequence[str] = (),
+        adopt: Sequence[str] = (),
+    ) -> None:
+        """Connects with ``access``, which is what the platform's ``team()`` returned.
+
+        ``deleted`` names the streams that may be removed with their messages, ``adopt`` the existing topics
+        that this stack takes over.
+        """
+        faults = [
+            f"{argument} must be a list of names"
+            for argument, names in (("deleted", deleted), ("adopt", adopt))
+            if not isinstance(names, list | tuple) or not all(isinstance(topic, str) for topic in names)
+        ]
+        try:
+            values = _wait_for(access)
+        except MessagingError as error:
+            faults.append(str(error))
+        if faults:
+            raise refusal("SharedPlatform", name, faults)
+        if values["team"]:
+            policy_check.enforce_platform(name, values["environment"])
+        super().__init__(tokens.SHARED_PLATFORM, name, None, component_options("SharedPlatform", name, opts))
+        servers, registry, trust = (
+            values[key] for key in ("bootstrapServers", "schemaRegistryUrl", "authorities")
+        )
+        stack = TeamLogin.of(values["stack"])
+        provider = kafka.Provider(
+            f"{name}-provider",
+            bootstrap_servers=servers.split(",") if values["team"] else unknown.hide(servers),
+            **unknown.hide(provider_login(stack.credentials(trust))),
+            opts=pulumi.ResourceOptions(parent=self),
+        )
+        has_login = registry.startswith("https:")
+        self.declarations: Declarations = _TeamDeclarations(
+            team=values["team"],
+            platform=self,
+            label=f"SharedPlatform {name!r}",
+            environment=values["environment"],
+            promises=Promises(
+                brokers=int(values["brokers"]),
+                replication_factor=int(values["replicationFactor"]),
+                min_insync_replicas=int(values["minInsyncReplicas"]),
+                largest_bytes=int(values["largestBytes"]),
+                is_durable=values["durable"],
+                has_other_topics=True,
+            ),
+            target=Target(
+                provider=provider,
+                registry=RegistryAccess(
+                    url=registry, user=stack.username, password=stack.password, trust=trust
+                )
+                if has_login
+                else RegistryAccess(url=registry),
+                identity=None,
+                depends_on=[],
+                protect_data=values["protectData"],
+                adopted=tuple(adopt),
+                prefix=f"{name}-",
+            ),
+            ready=[],
+            check_inputs={
+                "brokers": servers,
+                "clusterId": values["clusterId"],
+                "login": pulumi.Output.secret(login_inputs(stack.credentials(trust))),
+            },
+            applications=_applications(values),
+            deleted=tuple(deleted),
+        )
+        self.declarations.guard_removals()
+        outputs = {
+            key: unknown.hide(values[key]) for key in ("bootstrapServers", "schemaRegistryUrl", "clusterId")
+        }
+        self.bootstrap_servers, self.schema_registry_url, self.cluster_id = (
+            pulumi.Output.from_input(value) for value in outputs.values()
+        )
+        self.register_outputs(outputs | {"team": values["team"], "environment": values["environment"]})
+
+
+@dataclass(kw_only=True, eq=False)
+class _TeamDeclarations(Declarations):
+    team: str
+    """Empty while a preview does not know it."""
+
+    def plan(self, declared: model.Catalogue) -> tuple[tuple[model.Topic, ...], list[str]]:
+        """Also refuses what the team's login may not do."""
+        topics, faults = super().plan(declared)
+        return topics, [*team_plan.stream_faults(self.team, declared), *faults]
+
+
+class _SameLogin(dict[str, Any]):
+    """Gives every Client the login of the team's applications: Kafka cannot let a team grant rights."""
+
+    def __contains__(self, _service: object) -> bool:
+        return True
+
+    def __missing__(self, _service: str) -> Any:
+        return next(iter(self.values()))
+
+
+def _applications(values: Mapping[str, Any]) -> Applications:
+    login = TeamLogin.of(values["applications"])
+    connection = Connection(
+        servers=values["bootstrapServers"],
+        registry=values["schemaRegistryUrl"],
+        protocol="SSL" if login.certificate else "SASL_SSL",
+        mechanism="" if login.certificate else team_access.MECHANISM,
+    )
+    keys = ("certificate", "key") if login.certificate else ("username", "password")
+    secret = pulumi.Output.secret(unknown.hide({key: getattr(login, key) for key in keys}))
+    logins = _SameLogin({teams.application_user(values["team"]): secret})
+    return Applications(inside=connection, outside=connection, trust=values["authorities"], logins=logins)
+
+
+def _wait_for(access: pulumi.Input[Any]) -> Mapping[str, Any]:
+    """Returns what ``team()`` exported, or stand-ins in a preview that does not know it yet."""
+    output = pulumi.Output.from_input(access)
+    try:
+        is_known, value = _sync_await(output.is_known()), _sync_await(output.future())
+    except KeyError as error:
+        raise MessagingError(
+            f"the platform's stack has no output {error}. Export kafka.team(…) there under this name, and "
+            "run `pulumi up` there first"
+        ) from None
+    if is_known:
+        return team_access.checked(value)
+    pulumi.log.warn(
+        "the team's access is not known yet. This preview checks neither prefix nor cluster, and shows "
+        "streams as updates. `pulumi up` runs all checks"
+    )
+    stand_ins.add("access")
+    return team_access.stand_in(STAND_IN_TEXT)

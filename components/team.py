@@ -1,0 +1,108 @@
+"""Team: the logins with which another stack and its applications use one prefix of a platform.
+
+They are ordinary logins, like those of services. The authority ``own`` signs none of them, so the listeners
+and ports of nodes and operators refuse them during the TLS handshake.
+"""
+
+from typing import Any
+
+import pulumi
+import pulumi_kafka as kafka
+
+from components.access import acl
+from components.certificates import Certificates
+from components.declarations import Declarations, refusal
+from components.dynamic.password import Password
+from components.kafka_cluster import KafkaCluster
+from components.plan import haproxy_teams
+from components.plan import teams as team_plan
+from components.plan.platform import Platform, promises
+from components.runtime import program_end, unknown
+from messaging import tokens
+from messaging.config.security import SCRAM
+from messaging.security import team_access, teams
+
+
+class Team(pulumi.ComponentResource):
+    """A team's two logins with their ACLs: one for its stack, one for its applications."""
+
+    access: pulumi.Output[dict[str, Any]]
+    """What the team's stack passes to ``SharedPlatform``. A secret."""
+    digests: pulumi.Output[haproxy_teams.TeamLogins]
+    """How HAProxy recognizes the logins."""
+
+    def __init__(
+        self,
+        name: str,
+        team: str,
+        *,
+        plan: Platform,
+        cluster: KafkaCluster,
+        certificates: Certificates,
+        parent: pulumi.Resource | None,
+    ) -> None:
+        opts = pulumi.ResourceOptions(parent=parent, providers=[cluster.provider])
+        super().__init__(tokens.TEAM, name, {"prefix": teams.prefix(team)}, opts)
+        self._name, self._certificates = name, certificates
+        self._in_kafka = pulumi.ResourceOptions(parent=self, deleted_with=cluster.identity)
+        for rule in team_plan.rules(team):
+            acl(rule, f"User:{rule.user}", self._in_kafka, f"{name}.")
+        stack = self._login("stack", teams.stack_user(team))
+        applications = self._login("applications", teams.application_user(team))
+        passwords = pulumi.Output.all(stack["password"], applications["password"])
+        self.digests = pulumi.Output.unsecret(
+            passwords.apply(lambda both: haproxy_teams.logins_of(team, *both))
+        )
+        limits, outputs = promises(plan.settings), plan.outputs
+        access = {
+            "version": team_access.VERSION,
+            "team": team,
+            "environment": plan.settings.environment,
+            "clusterId": plan.topology.cluster_id,
+            "bootstrapServers": outputs["bootstrapServers"],
+            "schemaRegistryUrl": outputs.get("schemaRegistryUrls") or outputs["schemaRegistryUrl"],
+            "authorities": certificates.trust,
+            "brokers": limits.brokers,
+            "replicationFactor": limits.replication_factor,
+            "minInsyncReplicas": limits.min_insync_replicas,
+            "largestBytes": limits.largest_bytes,
+            "durable": limits.is_durable,
+            "protectData": plan.settings.level.protect_data,
+            "stack": stack,
+            "applications": applications,
+        }
+        self.access = pulumi.Output.secret(unknown.hide(access))
+        self.register_outputs({"prefix": teams.prefix(team)})
+
+    def _login(self, role: str, user: str) -> dict[str, Any]:
+        password = Password(f"{self._name}.{role}-password", {}, pulumi.ResourceOptions(parent=self)).value
+        login = {"username": user, "password": password}
+        if self._certificates.profile != SCRAM:
+            issued = self._certificates.client_certificate(user)
+            return login | {"certificate": issued.certificate, "key": issued.key}
+        kafka.UserScramCredential(
+            f"{self._name}.{role}-credential",
+            username=user,
+            password=password,
+            scram_mechanism=team_access.MECHANISM,
+            scram_iterations=8192,
+            opts=self._in_kafka,
+        )
+        return login
+
+
+def declare_team(
+    team: str, declarations: Declarations, plan: Platform, cluster: object, certificates: Certificates | None
+) -> Team:
+    """Declares a team of a platform, or raises with all reasons why the platform cannot have it."""
+    faults = list(team_plan.faults(team, plan.settings, certificates.logins if certificates else ()))
+    faults += team_plan.taken(team, declarations.names) if isinstance(team, str) else ()
+    if program_end.is_inside_apply():
+        faults.append("it is called inside `apply`, which a preview may skip. Call it outside")
+    if faults or certificates is None or not isinstance(cluster, KafkaCluster):
+        raise refusal(f"{declarations.label}, team", team if isinstance(team, str) else "?", faults)
+    declarations.teams.append(team)
+    name = f"{declarations.target.prefix}team.{team}"
+    return Team(
+        name, team, plan=plan, cluster=cluster, certificates=certificates, parent=declarations.platform
+    )
