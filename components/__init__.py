@@ -29,11 +29,13 @@ if TYPE_CHECKING:
     from components.kafka_platform import KafkaPlatform as KafkaPlatform
     from components.shared_platform import SharedPlatform as SharedPlatform
     from components.stream import Stream as Stream
+    from messaging.config.argument_types import KafkaPlatformArgs as KafkaPlatformArgs
 
 _MODULES = {
     "SharedPlatform": "shared_platform",
     "Client": "client",
     "KafkaPlatform": "kafka_platform",
+    "KafkaPlatformArgs": "kafka_platform",
     "Stream": "stream",
 }
 

@@ -56,6 +56,7 @@ class Client(pulumi.ComponentResource):
         declarations.clients.add(service)
         opts = component_options("Client", name, opts, kafka=declarations.target.provider)
         super().__init__(tokens.CLIENT, name, {"service": service}, opts)
+        declarations.guarded.append(self)
 
         applications = declarations.applications
         needed = [*declarations.ready, *self._declare_acls(service, used, declarations)]

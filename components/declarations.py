@@ -62,6 +62,8 @@ class Declarations:
     catalogue: model.Catalogue = field(default_factory=lambda: model.Catalogue(streams=()))
     """What the platform has declared itself."""
     deleted: Collection[str] = ()
+    guarded: list[pulumi.Resource] = field(default_factory=list)
+    """Streams and clients add themselves, so that `pulumi destroy` on the wrong engine stops before them."""
     streams: dict[str, model.Stream] = field(default_factory=dict, init=False)
     clients: set[str] = field(default_factory=set, init=False)
     teams: list[str] = field(default_factory=list, init=False)

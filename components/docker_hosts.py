@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import os
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
@@ -19,7 +18,7 @@ from components.dynamic.provider import FROM_SITE, PREVIEWING
 from components.plan import hosts_file
 from components.plan.blueprint import label_list
 from components.plan.host_requirements import claim, images
-from components.runtime import absent_engine, sdk_tuning
+from components.runtime import absent_engine, program_end, sdk_tuning
 from components.runtime.options import own_providers
 from messaging import tokens
 from messaging.config.keys import LOCAL
@@ -35,8 +34,6 @@ if TYPE_CHECKING:
     from components.plan.platform import Platform
     from components.plan.topology import Topology
     from messaging.config.hosts import Host
-
-_POLL_SECONDS = 0.05
 
 
 class DockerHost(pulumi.ComponentResource):
@@ -133,14 +130,6 @@ async def _all_but_guards() -> list[pulumi.Resource]:
     return [resource for resource in sdk_tuning.declared if not isinstance(resource, EngineGuard)]
 
 
-async def _after_the_program(resources: list[pulumi.Resource]) -> list[pulumi.Resource]:
-    """Returns a list once the program has ended. A plain coroutine runs at its first synchronous call."""
-    stack = pulumi.runtime.get_root_resource()
-    while not getattr(stack, "_outputs_registered", True):  # noqa: ASYNC110 - the SDK has no event for it
-        await asyncio.sleep(_POLL_SECONDS)
-    return resources
-
-
 def _preflight_inputs(plan: Platform, host: Host) -> dict[str, Any]:
     """Returns the inputs of a host's preflight check. The first host's check covers all hosts."""
     settings = plan.settings
@@ -201,7 +190,7 @@ class DockerHosts:
         self.guarded = [parent] if parent else []
         if parent:
             pulumi.runtime.register_stack_transformation(self._guard_if_on_a_host)
-        guarded = _after_the_program(self.guarded) if parent else _all_but_guards()
+        guarded = program_end.value_at_end(lambda: self.guarded) if parent else _all_but_guards()
         guard = EngineGuard(
             f"{name}-guard",
             {"project": owner.project, "stack": owner.stack, "instance": owner.instance, "hosts": hosts},

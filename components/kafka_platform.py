@@ -181,6 +181,7 @@ class KafkaPlatform(pulumi.ComponentResource):
             applications=applications,
             catalogue=self.catalogue,
             deleted=self.catalogue.deleted,
+            guarded=self.hosts.guarded if self.hosts else [],
         )
 
     def _own_cluster(self) -> dict[str, Any]:

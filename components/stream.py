@@ -116,6 +116,7 @@ class Stream(EventStream):
         super().__init__(
             name, EventStreamArgs(stream=self.entry, topics=topics, target=target, topic=topic), opts
         )
+        declarations.guarded.append(self)
         self.topic = after(self.resources, self.entry.name)
         self.dead_letter_topics = after(self.resources, list(self.entry.topic_names[1:]))
 

@@ -9,12 +9,13 @@ import pulumi_docker as docker
 import pytest
 from pulumi.runtime import rpc
 
-from components import KafkaPlatform
+from components import Client, KafkaPlatform, Stream
 from components.mocks import Mocks
 from messaging.security import certificates
 
 PROJECT = Path(__file__).resolve().parents[3]
 PASSWORD = "a password that nobody sees"
+SCHEMA = '{"type": "record", "name": "Order", "fields": [{"name": "id", "type": "string"}]}'
 DEV = {"environment": "dev"}
 EXISTING = {"brokers": "b-1.example.org:9096", "login": "scram-sha-512", "user": "platform"}
 
@@ -40,7 +41,8 @@ def comparable(engine, prefix):
 
     rows = {}
     for resource in engine.registered:
-        if resource.type.endswith((":Stack", ":KafkaPlatform")):
+        # Only the component can have a Stream, whose removal this check refuses.
+        if resource.type.endswith((":Stack", ":KafkaPlatform")) or resource.name == f"{prefix}removals-check":
             continue
         text = re.sub(r'urn:pulumi:[^"]*', short, json.dumps(resource.options))
         options = json.loads(re.sub(rf'"{prefix}([^"]*)"', r'"\1"', text))
@@ -48,7 +50,10 @@ def comparable(engine, prefix):
             options.pop(key, None)
         if resource.parent_type.endswith((":Stack", ":KafkaPlatform")):
             del options["parent"]
-        options["dependencies"] = sorted(options.get("dependencies", []))
+        options["dependencies"] = sorted(
+            {*options.get("dependencies", [])}
+            - {"pulumi-python:dynamic/messaging:CatalogueCheck removals-check"}
+        )
         for urns in options.get("propertyDependencies", {}).values():
             urns.get("urns", []).sort()
         rows[resource.type, resource.name.removeprefix(prefix)] = options
@@ -178,11 +183,14 @@ class TestInAnotherProject:
             opts = pulumi.ResourceOptions(provider=kafka.docker_provider, depends_on=[kafka])
             docker.Container("app", image="app:1", opts=opts)
             docker.Volume("unrelated")
+            args = {"platform": kafka, "owner": "shop", "purpose": "Orders.", "value": SCHEMA}
+            orders = Stream("orders", args, pulumi.ResourceOptions(depends_on=[kafka]))
+            Client("checkout", {"platform": kafka, "produce": [orders]})
 
         engine.run(program)
 
         guarded = engine.named("shop-docker-guard").depends_on()
-        assert {"app", "shop-kafka-1-data", "shop-kafka-identity"} <= guarded
+        assert {"app", "shop-orders-topic", "shop-kafka-1-data", "shop-kafka-identity"} <= guarded
         assert "unrelated" not in guarded
 
     @pytest.mark.parametrize("profile", ["none", "tls", "tls+scram", "mtls"])
@@ -197,3 +205,14 @@ class TestInAnotherProject:
             exports = rpc.unwrap_rpc_secret(engine.outputs["shop"]["logins"])
             login = rpc.unwrap_rpc_secret(exports["checkout"])
             assert certificates.is_signed_by(login["certificate"], engine.outputs["shop"]["authorities"])
+
+
+def test_the_mocks_answer_a_stack_reference(engine):
+    engine.mocks = Mocks({"organization/shop/prod": {"image": "shop:1"}})
+
+    def program():
+        docker.Container("app", image=pulumi.StackReference("organization/shop/prod").require_output("image"))
+
+    engine.run(program)
+
+    assert engine.mocks.inputs("Container")["app"]["image"] == "shop:1"
