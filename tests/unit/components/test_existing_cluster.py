@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 import yaml
 
-from components.program import _existing_cluster
+from components import KafkaPlatform
 from messaging.config import existing_cluster, keys
 from messaging.config.fields import Fields
 from messaging.errors import MessagingError
@@ -56,10 +56,10 @@ def test_a_registry_is_needed_for_schemas_alone(dev: Settings, engine: Engine) -
     whole = catalogue.load(PROJECT / "schemas")
     plain = replace(whole, streams=(), topics=(replace(whole.streams[0], subjects=(), queues=()),))
 
-    engine.run(lambda: _existing_cluster(dev, existing, plain))
+    engine.run(lambda: KafkaPlatform.as_stack(replace(dev, existing=existing), plain))
     assert [resource.inputs["name"] for resource in engine.of_type("topic:Topic")] == [plain.topics[0].name]
     with pytest.raises(MessagingError, match="schemaRegistry"):
-        _existing_cluster(dev, existing, whole)
+        KafkaPlatform.as_stack(replace(dev, existing=existing), whole)
 
 
 @pytest.mark.parametrize("environment", ["dev", "prod"])
