@@ -12,8 +12,12 @@ from typing import Any, TypeVar
 
 import pulumi
 from pulumi.runtime import settings
+from pulumi.runtime import stack as sdk_stack
 
 T = TypeVar("T")
+
+_awaited: set[asyncio.Future[None]] = set()
+_wait_for_registrations = sdk_stack._wait_for_pending_rpcs  # noqa: SLF001
 
 
 def at_end(action: Callable[[], None], *, also_after_error: bool = False) -> None:
@@ -41,10 +45,23 @@ def at_end(action: Callable[[], None], *, also_after_error: bool = False) -> Non
 def value_at_end(compute: Callable[[], T]) -> pulumi.Output[T]:
     """Returns what ``compute`` gives when the program has ended. The program must not wait for it."""
     ended: asyncio.Future[None] = asyncio.get_event_loop().create_future()
+    _awaited.add(ended)
+    ended.add_done_callback(_awaited.discard)
+    sdk_stack._wait_for_pending_rpcs = _wait_unless_endless  # noqa: SLF001
     # The SDK waits for every Output, also after an error.
     at_end(lambda: ended.set_result(None), also_after_error=True)
     waiting: pulumi.Output[None] = pulumi.Output.from_input(ended)
     return waiting.apply(lambda _: compute())
+
+
+def _wait_unless_endless() -> None:
+    """Replaces the SDK's wait before a new stack transform, which would hang on what waits for the end."""
+    if any(not ended.done() for ended in _awaited):
+        raise pulumi.RunError(
+            "a transform for the whole stack is registered after a KafkaPlatform or a Client, whose resources "
+            "wait for the end of the program. Register it before them"
+        )
+    _wait_for_registrations()
 
 
 def is_inside_apply() -> bool:
