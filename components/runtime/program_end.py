@@ -58,8 +58,8 @@ def _wait_unless_endless() -> None:
     """Replaces the SDK's wait before a new stack transform, which would hang on what waits for the end."""
     if any(not ended.done() for ended in _awaited):
         raise pulumi.RunError(
-            "a transform for the whole stack is registered after a KafkaPlatform or a Client, whose resources "
-            "wait for the end of the program. Register it before them"
+            "a transform for the whole stack is registered after a KafkaPlatform or a Client, whose "
+            "resources wait for the end of the program. Register it before them"
         )
     _wait_for_registrations()
 

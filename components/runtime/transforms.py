@@ -78,6 +78,8 @@ class NodeWatch:
         has_gate: bool,
     ) -> str:
         declared, final = self._declared[args.type_, args.name], _compared(args)
+        # Without this option, nothing is replaced that would not be otherwise.
+        final.setdefault("the option replace_on_changes", declared.get("the option replace_on_changes"))
         changed = sorted(key for key in {*declared, *final} if declared.get(key) != final.get(key))
         if args.type_ == tokens.CONTAINER and not has_gate:
             changed.append("the option depends_on")

@@ -85,8 +85,8 @@ def resolve(args: Mapping[str, Any]) -> Resolved:
     if resolved.unknown and not resolved.faults:
         stand_ins.update(resolved.unknown)
         pulumi.log.warn(
-            f"not known yet: {', '.join(resolved.unknown)}. This preview checks neither hosts nor brokers, "
-            "and shows what depends on these values as updates. `pulumi up` runs all checks, and replaces a "
+            f"not known yet: {', '.join(resolved.unknown)}. This preview skips the checks that need these "
+            "values, and shows what depends on them as updates. `pulumi up` runs all checks, and replaces a "
             "container only if its values have changed"
         )
     return resolved
@@ -172,6 +172,9 @@ def _without_connections(
         props["host"] = _unknown()
     elif args.type_ == tokens.KAFKA_PROVIDER:
         props["bootstrap_servers"] = _unknown()
+    elif args.type_ == tokens.CONTAINER:
+        # No plugin fills in its defaults now, so the engine would take their absence for a change.
+        args.opts.replace_on_changes = None
     else:
         return None
     return pulumi.ResourceTransformationResult(props, args.opts)
