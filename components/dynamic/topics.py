@@ -34,7 +34,10 @@ class TopicCheck(DynamicResource, provider=TopicCheckProvider):
 
 
 def refusals(props: Mapping[str, Any]) -> list[str]:
-    """Refuse topics that would lose ``partitions`` or have invalid ``topicSettings``, if a broker answers."""
+    """Refuse topics that would lose ``partitions`` or have invalid ``topicSettings``, if a broker answers.
+
+    None of ``newTopics`` may exist yet.
+    """
     timeout = LOOK_SECONDS / len(props["nodes"]) if props.get(PREVIEWING) else ANSWER_SECONDS
 
     def present(address: Address) -> tuple[Address, dict[str, int]]:
@@ -48,6 +51,12 @@ def refusals(props: Mapping[str, Any]) -> list[str]:
     with suppress(NodeError):
         address, counts = first(addresses(props).values(), present)
         refused += shrinking(counts, wanted, props.get("overrides", ()))
+        if foreign := [name for name in props.get("newTopics", ()) if name in counts]:
+            refused.append(
+                f"the cluster already has topics that it would create: {', '.join(foreign)}. If the Stream "
+                "has another parent now, name the old one in the option `aliases`. Otherwise choose another "
+                "name; or if the messages may go, run `messaging topic delete` for each"
+            )
         topics = {
             # One replica, because this update may change the number of brokers.
             name: WantedTopic(size=Size(partitions=wanted[name], replicas=1), settings=values)

@@ -56,6 +56,7 @@ def unknown_arguments(args: Mapping[str, Any], known: tuple[str, ...]) -> list[s
 
 def reworded(message: str) -> str:
     """Returns a message about the catalogue or a stack's file as one about components' arguments."""
+    message = message.replace("its stream in schemas/", "schemas/")
     message = message.replace("schemas/streams.yaml", "the Stream's arguments")
     message = message.replace("messaging:overrides: {", "messaging:overrides, {").replace(
         "approvedBy", "approved_by"

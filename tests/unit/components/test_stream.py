@@ -12,7 +12,7 @@ from components import KafkaPlatform, Stream
 from components.dynamic import catalogue, existing, topics
 from components.dynamic.catalogue import CatalogueCheckProvider
 from components.dynamic.stream_check import StreamCheckProvider
-from messaging.kafka import wanted_topics
+from messaging.kafka import cluster, wanted_topics
 from messaging.operations.release import without_entry
 
 MONEY = '{"type": "fixed", "name": "shop.Money", "size": 8}'
@@ -200,6 +200,19 @@ def test_fewer_partitions_or_replicas_and_refused_schemas_stop_a_stream(engine, 
     for reason, words in zip(reasons, ("orders-value", "2 partitions", "3 replicas"), strict=True):
         assert reason.startswith("Stream 'orders': ")
         assert words in reason
+
+
+def test_a_stream_that_pulumi_takes_for_a_new_one_does_not_replace_its_topics(engine, monkeypatch):
+    monkeypatch.setattr(cluster, "confirm", lambda *_, **__: None)
+    monkeypatch.setattr(cluster, "partition_counts", lambda *_, **__: {"orders": 1})
+    monkeypatch.setattr(wanted_topics, "refused_settings", lambda *_, **__: [])
+    engine.run(lambda: stream(platform()))
+    inputs = engine.mocks.inputs("StreamCheck")["shop-orders-check"]
+
+    (reason,) = failures(StreamCheckProvider, {}, inputs)
+
+    assert "aliases" in reason
+    assert not failures(StreamCheckProvider, {"topics": inputs["topics"]}, inputs)
 
 
 @pytest.mark.parametrize("adopt", [[], ["orders"]])
