@@ -263,7 +263,8 @@ class KafkaPlatform(pulumi.ComponentResource):
         if not (self.prefix and self.settings.security.has_users):
             return self.plan.haproxy_configs
         teams = program_end.value_at_end(lambda: [self._teams[name].digests for name in sorted(self._teams)])
-        return teams.apply(lambda digests: pulumi.Output.all(*digests)).apply(self.plan.haproxy_configs_with)
+        logins: pulumi.Output[list[Any]] = teams.apply(lambda digests: pulumi.Output.all(*digests))
+        return logins.apply(self.plan.haproxy_configs_with)
 
     def _existing_cluster(self, existing: Cluster) -> dict[str, Any]:
         """Declares streams and services for a cluster that somebody else runs, and returns the exports."""

@@ -6,6 +6,7 @@ from typing import Any
 
 import pulumi
 import pulumi_kafka as kafka
+from pulumi.runtime.settings import SETTINGS
 from pulumi.runtime.sync_await import _sync_await
 
 from components.declarations import Applications, Declarations, refusal
@@ -158,6 +159,9 @@ def _wait_for(access: pulumi.Input[Any]) -> Mapping[str, Any]:
     try:
         is_known, value = _sync_await(output.is_known()), _sync_await(output.future())
     except KeyError as error:
+        # The SDK would raise the same error again when the program ends, in place of this message.
+        failed = [task for task in SETTINGS.outputs if task.done() and task.exception() is error]
+        SETTINGS.outputs.difference_update(failed)
         raise MessagingError(
             f"the platform's stack has no output {error}. Export kafka.team(…) there under this name, and "
             "run `pulumi up` there first"

@@ -134,6 +134,13 @@ def test_a_teams_preview_deletes_nothing_while_its_access_is_unknown(billing):
     assert [change for change in billing.operations() if change[0] != "read"] == []
 
 
+def test_an_output_that_the_platform_lacks_is_named(billing):
+    refused = billing.pulumi("preview", environment={"OUTPUT": "biling"}, check=False).text
+
+    assert "no output 'biling'" in refused
+    assert "Traceback" not in refused
+
+
 def test_a_team_leaves_with_its_topics_and_then_loses_its_logins(shop, billing):
     billing.pulumi("destroy", "--yes", "--skip-preview")
     topics, stack = shop.command("messaging", "topic", "list").out, team_admin(shop, "stack")
