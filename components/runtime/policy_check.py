@@ -171,10 +171,14 @@ class _CheckingMonitor:
         types = request.type if parent_type in {"", tokens.STACK} else f"{parent_type}${request.type}"
         urn, provider = f"{self._urn_start}{types}::{request.name}", request.provider.rpartition("::")[0]
         is_platform = request.type in {tokens.KAFKA_PLATFORM, tokens.SHARED_PLATFORM}
+        owners = {request.parent, request.deletedWith, provider}
+        if request.type == tokens.STREAM_CHECK:  # it has no provider; only a team's waits for no platform
+            teams = [known for known in [*self._checked] if f"{tokens.SHARED_PLATFORM}::" in known]
+            owners.update(request.dependencies or teams)
         if (
             self.platforms is None
             or (is_platform and request.name in self.platforms)
-            or not self._checked.isdisjoint({request.parent, request.deletedWith, provider})
+            or not self._checked.isdisjoint(owners)
         ):
             self._checked.add(urn)
         elif request.type != tokens.EVENT_STREAM:  # only its topics tell which platform a stream is on
