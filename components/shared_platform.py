@@ -17,7 +17,7 @@ from components.existing_cluster import provider_login
 from components.plan import teams as team_plan
 from components.plan.client import Connection
 from components.runtime import policy_check, unknown
-from components.runtime.options import component_options
+from components.runtime.options import component_options, is_protected
 from messaging import tokens
 from messaging.config.settings import RegistryAccess
 from messaging.errors import MessagingError
@@ -95,7 +95,7 @@ class SharedPlatform(pulumi.ComponentResource):
                 else RegistryAccess(url=registry),
                 identity=None,
                 depends_on=[],
-                protect_data=values["protectData"],
+                protect_data=values["protectData"] or is_protected(opts),
                 adopted=tuple(adopt),
                 prefix=f"{name}-",
             ),
