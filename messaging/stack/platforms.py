@@ -53,7 +53,7 @@ def part(resources: Resources, name: str) -> Resources:
     topics = [item["inputs"]["name"] for item in own if item["type"] == tokens.TOPIC and item.get("inputs")]
     # A first update that has failed leaves containers, but no outputs.
     labels = [label for item in own for label in _labels(item) if label["label"] == INSTANCE_LABEL]
-    outputs = {"instance": labels[0]["value"] if labels else name, **outputs, "topics": topics}
+    outputs = {"instance": labels[0]["value"] if labels else name, **outputs, "topics": sorted(topics)}
     return [{"type": tokens.STACK, "urn": "", "outputs": outputs}, *own]
 
 
