@@ -123,11 +123,18 @@ class Engine(mocks.MockMonitor):
                 custom=request.custom,
             )
         )
-        # The mock makes an event loop in each of its threads and leaves it open.
+        return self._in_own_loop(super().RegisterResource, request)
+
+    def ReadResource(self, request: Any) -> Any:  # noqa: N802 - the protocol's name
+        return self._in_own_loop(super().ReadResource, request)
+
+    @staticmethod
+    def _in_own_loop(answer: Callable[[Any], Any], request: Any) -> Any:
+        """The mock makes an event loop in each of its threads and leaves it open."""
         loop = asyncio.new_event_loop()
         asyncio.set_event_loop(loop)
         try:
-            return super().RegisterResource(request)  # type: ignore[no-untyped-call]  # the SDK's mock is untyped
+            return answer(request)
         finally:
             asyncio.set_event_loop(None)
             loop.close()

@@ -19,6 +19,7 @@ Base = TypeVar("Base")
 
 COMPONENTS = {
     "Certificates": "messaging:index:Certificates",
+    "Client": "messaging:index:Client",
     "DockerHost": "messaging:index:DockerHost",
     "EventStream": "messaging:index:EventStream",
     "ExistingCluster": "messaging:index:ExistingCluster",
@@ -33,8 +34,11 @@ COMPONENTS = {
     "RetainedVolume": "messaging:index:RetainedVolume",
     "Rights": "messaging:index:Rights",
     "SchemaRegistry": "messaging:index:SchemaRegistry",
+    "SharedPlatform": "messaging:index:SharedPlatform",
     "SharedTypes": "messaging:index:SharedTypes",
+    "Stream": "messaging:index:EventStream",
     "StreamCatalogue": "messaging:index:StreamCatalogue",
+    "Team": "messaging:index:Team",
     "Users": "messaging:index:Users",
 }
 DYNAMIC_RESOURCES = {
@@ -55,6 +59,7 @@ DYNAMIC_RESOURCES = {
     "Password": "dynamic/messaging:Password",
     "Preflight": "dynamic/messaging:Preflight",
     "SecretFiles": "dynamic/messaging:SecretFiles",
+    "StreamCheck": "dynamic/messaging:StreamCheck",
     "Subject": "dynamic/messaging:Subject",
     "TopicCheck": "dynamic/messaging:TopicCheck",
 }
@@ -76,6 +81,7 @@ PROVIDERS = {
     "components.dynamic.password.PasswordProvider",
     "components.dynamic.secret_files.SecretFilesProvider",
     "components.dynamic.preflight.PreflightProvider",
+    "components.dynamic.stream_check.StreamCheckProvider",
     "components.dynamic.subject.SubjectProvider",
     "components.dynamic.topics.TopicCheckProvider",
 }
@@ -95,6 +101,8 @@ def classes(base):
 
 def token_in_source(component):
     """The first argument of the component's call of its base's constructor."""
+    if component.__base__ is not pulumi.ComponentResource:
+        return token_in_source(component.__base__)
     source = ast.parse(inspect.getsource(component))
     for node in ast.walk(source):
         if isinstance(node, ast.Call) and ast.unparse(node.func) == "super().__init__":
