@@ -149,14 +149,18 @@ def container(details: Mapping[str, Any], docker_host: str = "", *, is_local: bo
         operators = replace(operators, login=login)
     networks = (details.get("NetworkSettings") or {}).get("Networks") or {}
     ips = [network["IPAddress"] for network in networks.values() if network.get("IPAddress")]
-    client = listeners.get("CLIENT")
+    client, state = listeners.get("CLIENT"), details["State"]
     return Container(
-        state=str(details["State"]["Status"]),
+        state=str(state["Status"]),
         built_from=str((details["Config"].get("Labels") or {}).get(BUILT_FROM_LABEL, "")),
         cpus=details["HostConfig"].get("NanoCpus", 0) / _NANO,
         advertised=listeners.get("EXTERNAL", operators),
         operators=operators,
         inside=Address(host=ips[0], port=client.port) if client and ips and is_local else None,
+        is_off_network=state["Status"] == "running" and "NetworkSettings" in details and not networks,
+        health=str((state.get("Health") or {}).get("Status", "")),
+        exit_code=state.get("ExitCode", 0),
+        exceeded_memory=details["HostConfig"].get("Memory", 0) // 2**20 if state.get("OOMKilled") else 0,
     )
 
 

@@ -47,6 +47,14 @@ class Container:
     """The same for the platform's own programs, on a secured node."""
     inside: Address | None = None
     """Its address on this machine's Docker network; None if it has none."""
+    is_off_network: bool = False
+    """Whether it runs, but was disconnected from its Docker network."""
+    health: str = ""
+    """The result of Docker's health check: starting, healthy or unhealthy; empty if it has none."""
+    exit_code: int = 0
+    exceeded_memory: int = 0
+    """Its memory limit in MiB if it was killed for exceeding it; otherwise 0."""
+    is_out_of_disk: bool = False
 
     @property
     def runs(self) -> bool:

@@ -1,0 +1,90 @@
+"""What a diagnosis finds. `health`, `doctor`, `repair`, the drift report and the gates all present these."""
+
+import enum
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+from typing import Any, Self
+
+
+class Status(enum.IntEnum):
+    """The severity of a finding."""
+
+    HEALTHY = 0
+    """The platform works; the finding is only a hint."""
+    UNKNOWN = 1
+    """A question got no answer in time."""
+    DEGRADED = 2
+    """Everything is available, but with reduced redundancy or durability."""
+    CRITICAL = 3
+    """Something is unavailable."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Change:
+    """A value that was changed by hand."""
+
+    name: str
+    declared: str | None
+    """None if the stack sets no value."""
+    actual: str | None
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Finding:
+    """One fault: what has it, why, and what ends it."""
+
+    kind: str
+    """A word for programs, such as ``paused``; the manual lists them."""
+    subject: str
+    """The container, host or registry subject at fault, or a part of the platform."""
+    cause: str
+    """A sentence without a full stop that names the subject."""
+    status: Status = Status.DEGRADED
+    cure: str = ""
+    """A command that ends the fault and can be run as it stands; empty if there is none."""
+    advice: str = ""
+    """What else to do or to know: a sentence without a full stop."""
+    change: Change | None = None
+
+    @property
+    def remedy(self) -> str:
+        """The advice and the cure, for people."""
+        return ". ".join(filter(None, (self.advice, self.cure and f"Run `{self.cure}`")))
+
+    @property
+    def text(self) -> str:
+        """The cause and the remedy, for people."""
+        return ". ".join(filter(None, (self.cause, self.remedy)))
+
+    def plain(self) -> dict[str, Any]:
+        """Returns the finding for JSON."""
+        change = self.change
+        return {
+            "kind": self.kind,
+            "subject": self.subject,
+            "status": self.status.name.lower(),
+            "cause": self.cause,
+            "cure": self.cure,
+            "advice": self.advice,
+            "change": change and {"name": change.name, "declared": change.declared, "actual": change.actual},
+        }
+
+    @classmethod
+    def of_plain(cls, members: Mapping[str, Any]) -> Self:
+        """Reads a finding from JSON."""
+        change = members.get("change")
+        return cls(
+            **{name: str(members[name]) for name in ("kind", "subject", "cause", "cure", "advice")},
+            status=Status[members["status"].upper()],
+            change=Change(**change) if change else None,
+        )
+
+
+def worst(findings: Iterable[Finding]) -> Status:
+    """Returns the gravest status."""
+    return max((finding.status for finding in findings), default=Status.HEALTHY)
+
+
+def command(words: str, stack: str, platform: str = "") -> str:
+    """Returns a command of `messaging` for a stack, and for one of its platforms."""
+    return f"messaging {words} --stack {stack}{platform and f' --platform {platform}'}"
