@@ -9,9 +9,8 @@ Its check validates new settings with the new image first (:mod:`components.dyna
 broker is removed for good, deleting its gate unregisters the broker from the cluster.
 """
 
-import re
 import socket
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 
 from components.dynamic import start_check
@@ -24,13 +23,18 @@ from components.dynamic.provider import (
     addresses,
     notify,
     notify_waiting,
+    show_status,
+    stack_name,
     without_traceback,
 )
+from components.dynamic.restart_reasons import reasons
 from messaging.config import site
 from messaging.docker_engine import EngineError, NoAnswerError
 from messaging.kafka import cluster, observe, roll
 from messaging.kafka.cluster import View
+from messaging.kafka.findings import Finding
 from messaging.kafka.leadership import LeaderRebalance
+from messaging.kafka.node_findings import judge_nodes
 from messaging.kafka.protocol import Address, NodeError, first
 from messaging.text import some
 from messaging.waiting import until
@@ -40,14 +44,14 @@ TIMES_IN_A_ROW = 4
 PAUSE_SECONDS = 0.4
 HOPELESS_SECONDS = 12.0
 PROGRESS_SECONDS = 5.0
-
-_LONGEST = 100
-"""Longest description of a change that still shows both values."""
-_DIGEST = re.compile(r"(@sha256:\w{8})\w+")
-_HEAP = re.compile(r"-Xms\S+ -Xmx(?P<size>\S+)")
+SHOWN_EFFECTS = 2
+_NOT_SERVING = ("starting", "hangs", "out-of-disk")
+"""Kinds of findings about a node that is out of the cluster and answers no client."""
 
 CHOSEN = "chosen"
 """A check-only input: whether the stack has Kafka settings of its own."""
+_checked: dict[str, Mapping[str, Any]] = {}
+"""The inputs of a gate of each cluster in this run, by the cluster's id."""
 
 
 class BrokerGateProvider(EmptyProvider):
@@ -59,13 +63,14 @@ class BrokerGateProvider(EmptyProvider):
 
     def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> Iterator[str]:
         """Check that Kafka would start and be reachable, and report the changes that need a restart."""
+        _checked[str(news.get("clusterId"))] = news
         previewing, chosen = news.get(PREVIEWING, False), news.get(CHOSEN, False)
         if refusal := _site_host_refusal(olds, news, news.get(FROM_SITE, {})):
             yield refusal
             return
         before = olds.get("settings", {})
-        if olds and (changed := changes(before, news["settings"])):
-            notify(f"restarting {news['node']}: {some(changed)}")
+        if olds and (changed := reasons(before, news["settings"])):
+            (notify if previewing else show_status)(f"restarting {news['node']}: {some(changed)}")
         yield from _unknown_hosts(olds, news)
         # A new node shows by itself whether it starts. One broker and one controller stand for all others.
         own = _own(news)
@@ -77,7 +82,12 @@ class BrokerGateProvider(EmptyProvider):
         """Whether the running container differs from the declared one."""
         own = _own(news)
         running = observe.containers({own.name: _engines(olds, news)[own.name]})[own.name]
-        return super().changed(olds, news) if running is None else not own.is_built(running)
+        if running is None:
+            return super().changed(olds, news)
+        # The check has already reported the program's own changes.
+        if not own.is_built(running) and olds.get("settings") == news["settings"]:
+            notify(f"restarting {own.name}: {_difference(running, own, news['settings'])}")
+        return not own.is_built(running)
 
     def apply(self, olds: dict[str, Any], news: dict[str, Any]) -> None:
         """Wait until the node may stop; on create too, as its container may be older than its gate."""
@@ -99,7 +109,11 @@ class BrokerGateProvider(EmptyProvider):
             return roll.decide(target, nodes, current, behind=observe.bytes_behind(answering, views))
 
         wait_until_safe(
-            ask, target.name, timeout=float(news["timeoutSeconds"]), prepare=lambda: leaders.move_batch(facts)
+            ask,
+            target.name,
+            timeout=float(news["timeoutSeconds"]),
+            prepare=lambda: leaders.move_batch(facts),
+            diagnose=lambda: judge_nodes(nodes, facts, stack=stack_name()),
         )
 
     @without_traceback
@@ -136,24 +150,13 @@ class BrokerGate(DynamicResource, provider=BrokerGateProvider):
     """
 
 
-def changes(olds: Mapping[str, str], news: Mapping[str, str]) -> list[str]:
-    """List the settings that differ, each as ``name old -> new``; long values are left out.
-
-    Lower-case names, such as ``heap``, come before Kafka's variables.
-    """
-    olds, news = _described(olds), _described(news)
-    names = [name for name in sorted({*olds, *news}, key=str.swapcase) if olds.get(name) != news.get(name)]
-    texts = {name: f"{olds.get(name, 'default')} -> {news.get(name, 'default')}" for name in names}
-    return [f"{name} {text}" if len(text) <= _LONGEST else name for name, text in texts.items()]
-
-
-def _described(settings: Mapping[str, str]) -> dict[str, str]:
-    """A node's settings, with the heap taken out of its start command, and short digests of images."""
-    command, image = settings.get("command", ""), settings.get("image", "")
-    described = {**settings, "image": _DIGEST.sub(r"\1", image)}
-    if heap := _HEAP.search(command):
-        described |= {"heap": heap["size"], "command": _HEAP.sub("", command)}
-    return described
+def _difference(running: roll.Container, node: roll.Node, wanted: Mapping[str, str]) -> str:
+    """Say how a container differs from the declared one, when the state does not show it."""
+    if running.state == roll.MISSING:
+        return "its container was removed, by hand or by an interrupted update"
+    actual = {name: running.settings.get(name, value) for name, value in wanted.items()}
+    limit = [f"CPU limit {running.cpus:g} -> {node.cpus:g}"] if running.cpus != node.cpus else []
+    return some([*limit, *reasons(actual, wanted)]) or "new options of its container"
 
 
 def _site_host_refusal(olds: Mapping[str, Any], news: Mapping[str, Any], from_site: Mapping[str, str]) -> str:
@@ -201,6 +204,12 @@ def _start_refusals(props: Mapping[str, Any], before: Mapping[str, str], *, pull
         return []
 
 
+def declared_nodes(cluster_id: str) -> tuple[list[roll.Node], dict[str, tuple[str, ...]]]:
+    """Return a cluster's nodes and their Docker engines, as its gates have declared them in this run."""
+    props = _checked.get(cluster_id)
+    return (_nodes(props), _engines({}, props)) if props else ([], {})
+
+
 def _nodes(props: Mapping[str, Any]) -> list[roll.Node]:
     keys = ("name", "broker", "voter", "wanted", "cpus")
     return [roll.Node(id=int(node["id"]), **{key: node[key] for key in keys}) for node in props["nodes"]]
@@ -229,8 +238,32 @@ def _by_name(props: Mapping[str, Any]) -> dict[str, Address]:
     return {names[broker]: address for broker, address in addresses(props).items()}
 
 
+def _refusal(name: str, waited: float, verdict: roll.Verdict, findings: Sequence[Finding]) -> str:
+    """Say why a node was not restarted: the nodes at fault with their cures, then what follows from that."""
+    at_fault = {finding.subject for finding in findings}
+    effects = [reason for reason in verdict.reasons if reason.partition(" ")[0] not in at_fault]
+    if findings and len(effects) > SHOWN_EFFECTS:
+        effects[SHOWN_EFFECTS:] = ["and more: `messaging health` shows all"]
+    refused = f"{name} and the nodes after it were not restarted: that would interrupt clients now"
+    lines = [
+        f"{refused}. After {waited:.0f} s:",
+        *(f"  - {line}" for line in (*(finding.text for finding in findings), *effects)),
+        *([f"{verdict.advice}."] if verdict.advice else []),
+        "When the cluster has recovered, run `pulumi up` again: it continues here.",
+    ]
+    # Only a node that serves nobody may be stopped by hand; its gate then passes.
+    if any(finding.subject == name and finding.kind in _NOT_SERVING for finding in findings):
+        lines.append(f"If only this update can repair {name}: `docker stop {name}`, then `pulumi up`.")
+    return "\n".join(lines)
+
+
 def wait_until_safe(
-    ask: Callable[[], roll.Verdict], name: str, *, timeout: float, prepare: Callable[[], bool]
+    ask: Callable[[], roll.Verdict],
+    name: str,
+    *,
+    timeout: float,
+    prepare: Callable[[], bool],
+    diagnose: Callable[[], Sequence[Finding]] = tuple,
 ) -> None:
     """Wait until the node may stop several times in a row, or raise a Refusal.
 
@@ -247,19 +280,14 @@ def wait_until_safe(
 
     def give_up(verdict: roll.Verdict, waited: float) -> None:
         if not verdict.passes and patience.is_over(verdict, waited):
-            reasons = "".join(f"\n  - {reason}" for reason in verdict.reasons)
-            advice = f"{verdict.advice}.\n" if verdict.advice else ""
-            raise Refusal(
-                f"{name} and the nodes after it were not restarted: that would interrupt clients now. After "
-                f"{waited:.0f} s:{reasons}\n{advice}When the cluster has recovered, run `pulumi up` again: "
-                f"it continues here. If {name} itself will never recover: `docker stop {name}`, then "
-                "`pulumi up`."
-            )
+            raise Refusal(_refusal(name, waited, verdict, diagnose()))
 
     def progress(verdict: roll.Verdict, waited: float) -> None:
         if not verdict.passes:
-            behind = f"; {verdict.progress[-1] / 1e6:.1f} MB to copy" if verdict.progress[-1] else ""
-            notify_waiting(f"to restart {name}", waited, "; ".join(verdict.reasons[:3]) + behind)
+            megabytes = verdict.progress[-1] / 1e6
+            # One significant digit, so that the line changes a few times, not at every look.
+            behind = f"; about {float(f'{megabytes:.1g}'):,.0f} MB to copy" if megabytes >= 1 else ""
+            notify_waiting(f"to restart {name}", waited, (verdict.summary or verdict.reasons[0]) + behind)
 
     verdict = until(
         ask, done=is_safe, pause=PAUSE_SECONDS, give_up=give_up, progress=progress, every=PROGRESS_SECONDS

@@ -1,26 +1,28 @@
 """ClusterSettings: Kafka's cluster-wide dynamic settings, which change without a restart.
 
-Kafka keeps such a setting even if the update that set it fails, so the live values are compared, too.
+Kafka keeps such a setting even if the update that set it fails, so the live values are compared, too. A
+value for one broker alone overrides the cluster-wide one, so an update removes it.
 
 The check runs before any topic changes, so it also refuses to replace topics that have more partitions than
 declared.
 """
 
 from collections.abc import Mapping
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from functools import partial
 from operator import not_
 from typing import Any
 
 from components.dynamic import topics
-from components.dynamic.broker_gate import changes
 from components.dynamic.provider import PREVIEWING, DynamicResource, EmptyProvider, Refusal, addresses, notify
+from components.dynamic.restart_reasons import changes
 from components.dynamic.topics import LOOK_SECONDS
 from messaging.config.broker_settings import DYNAMIC, same
 from messaging.kafka import cluster
 from messaging.kafka.availability import is_internal
 from messaging.kafka.protocol import ANSWER_SECONDS, Address, NodeError, first
-from messaging.report import retention
+from messaging.report import by_hand, retention
 from messaging.waiting import until
 
 APPLIED_SECONDS = 15.0
@@ -39,7 +41,7 @@ class ClusterSettingsProvider(EmptyProvider):
         refused = topics.refusals(news)
         before, wanted = olds.get("settings", {}), news["settings"]
         if olds and before != wanted:
-            _report_changes(before, wanted, "while the brokers run")
+            _report_changes(before, wanted)
             with suppress(NodeError):
                 address, _ = _live_settings(news, LOOK_SECONDS / len(news["nodes"]))
                 refused += _objections(address, dict(wanted.items() - before.items()))
@@ -56,10 +58,12 @@ class ClusterSettingsProvider(EmptyProvider):
                 {name: value for name, value in values.items() if before.get(name) == wanted.get(name)}
                 for values in (_managed(live, wanted), wanted)
             )
-            _report_changes(
-                actual, declared, "while the brokers run: it was changed by hand or by an interrupted update"
-            )
+            _report_by_hand(by_hand.ALL_BROKERS, actual, declared)
             drifted = actual != declared
+            for broker, own in _own_settings(news, LOOK_SECONDS).items():
+                common = {name: wanted[name] for name in own if name in wanted}
+                _report_by_hand(f"broker {broker}", own, common)
+                drifted = drifted or own != common
         return drifted or super().changed(olds, news)
 
     def apply(self, olds: dict[str, Any], news: dict[str, Any]) -> None:
@@ -71,6 +75,9 @@ class ClusterSettingsProvider(EmptyProvider):
         changed: dict[str, str | None] = dict(_unapplied(live, wanted))
         changed |= dict.fromkeys({*olds.get("settings", {}), *_managed(live, wanted)} - wanted.keys())
         cluster.configure(address, cluster.BROKER, {cluster.WHOLE_CLUSTER: changed})
+        for broker, own in _own_settings(news).items():
+            # Only a broker itself changes its own settings.
+            cluster.configure(addresses(news)[broker], cluster.BROKER, {str(broker): dict.fromkeys(own)})
         _wait_until_applied(news)
 
 
@@ -91,6 +98,22 @@ def _live_settings(
         return address, settings[cluster.WHOLE_CLUSTER]
 
     return first(addresses(props).values(), read)
+
+
+def _own_settings(props: Mapping[str, Any], timeout: float = ANSWER_SECONDS) -> dict[int, dict[str, str]]:
+    """Return, for each broker that answers, its own values of the settings that a stack can set."""
+
+    def read(broker: int, address: Address) -> dict[str, str]:
+        try:
+            cluster.confirm(address, str(props["clusterId"]), timeout=timeout)
+            return _managed(cluster.own_settings(address, broker, timeout=timeout), props["settings"])
+        except NodeError:
+            return {}
+
+    brokers = addresses(props)
+    with ThreadPoolExecutor(len(brokers)) as pool:
+        answers = zip(brokers, pool.map(read, brokers, brokers.values()), strict=True)
+        return {broker: own for broker, own in answers if own}
 
 
 def _objections(address: Address, changed: Mapping[str, str]) -> list[str]:
@@ -121,7 +144,17 @@ def _unapplied(live: Mapping[str, str], wanted: Mapping[str, str]) -> dict[str, 
     return {name: value for name, value in wanted.items() if name not in live or not same(live[name], value)}
 
 
-def _report_changes(before: Mapping[str, str], after: Mapping[str, str], how: str) -> None:
+def _report_by_hand(owner: str, actual: Mapping[str, str], declared: Mapping[str, str]) -> None:
+    """Print each live value that an update takes back."""
+    shorter = retention.OF_BROKERS if retention.brokers_keep_less(actual, declared) else ()
+    for name in sorted({*actual, *declared}):
+        now, wanted = (values.get(name, by_hand.DEFAULT) for values in (actual, declared))
+        if now != wanted:
+            setting = by_hand.Setting(owner=owner, name=name, declared=wanted, actual=now)
+            notify(f"{retention.LESS if name in shorter else 'dynamic: '}{setting}")
+
+
+def _report_changes(before: Mapping[str, str], after: Mapping[str, str]) -> None:
     """Print the changes, with a separate line for those that shorten retention."""
     shorter = retention.OF_BROKERS if retention.brokers_keep_less(before, after) else ()
     listed = changes(before, after)
@@ -131,7 +164,7 @@ def _report_changes(before: Mapping[str, str], after: Mapping[str, str], how: st
         ("dynamic: ", [change for change in listed if change not in destructive]),
     ):
         if lines:
-            notify(f"{kind}{', '.join(lines)} {how}")
+            notify(f"{kind}{', '.join(lines)} while the brokers run")
 
 
 def _min_in_sync_refusals(address: Address, olds: Mapping[str, Any], news: Mapping[str, Any]) -> list[str]:
@@ -148,7 +181,7 @@ def _min_in_sync_refusals(address: Address, olds: Mapping[str, Any], news: Mappi
     own = cluster.configuration(address, cluster.TOPIC, short, keys=[cluster.MIN_IN_SYNC], dynamic=True)
     return [
         f"min.insync.replicas cannot be raised to {least}: with any broker away, nothing could be written to "
-        f"{topic}. First: `messaging rebalance --stack STACK --copies {least + 1} --execute`, which takes "
+        f"{topic}. First: `messaging rebalance --copies {least + 1} --execute`, which takes "
         f"{least + 1} brokers"
         for topic in sorted(short)
         if not own.get(topic)
@@ -167,7 +200,7 @@ def _wait_until_applied(props: Mapping[str, Any]) -> None:
             ask = partial(unapplied, str(broker), address)
             if names := until(ask, done=not_, seconds=APPLIED_SECONDS, pause=PAUSE_SECONDS):
                 raise Refusal(
-                    f"broker {broker} does not take {', '.join(names)}. A setting for that broker alone "
-                    "overrides it; to remove one: `kafka-configs --bootstrap-server ... --alter "
-                    f"--entity-type brokers --entity-name {broker} --delete-config NAME`"
+                    f"broker {broker} has not applied {', '.join(names)} after {APPLIED_SECONDS:.0f} s. "
+                    "`messaging health` shows whether it is cut off from the controllers. Then run "
+                    "`pulumi up` again"
                 )

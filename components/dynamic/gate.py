@@ -10,6 +10,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from typing import Any
 
+from components.dynamic.broker_gate import declared_nodes
 from components.dynamic.broker_guard import removal_refusals
 from components.dynamic.provider import (
     DynamicResource,
@@ -18,10 +19,13 @@ from components.dynamic.provider import (
     addresses,
     notify,
     notify_waiting,
+    stack_name,
 )
 from messaging.kafka import cluster, observe
 from messaging.kafka.availability import Problems, missing, unserved
 from messaging.kafka.cluster import View
+from messaging.kafka.findings import Finding
+from messaging.kafka.node_findings import judge_nodes
 from messaging.kafka.protocol import Address, NodeError
 from messaging.waiting import until
 
@@ -72,7 +76,14 @@ class ClusterReadyProvider(EmptyProvider):
                 else Problems(blocking=reasons)
             )
 
-        wait_until_complete(find_problems, names, timeout=float(news["timeoutSeconds"]))
+        def diagnose() -> list[Finding]:
+            nodes, engines = declared_nodes(str(news["clusterId"]))
+            facts = observe.facts(
+                candidates, observe.containers(engines), engines, cluster_id=str(news["clusterId"])
+            )
+            return judge_nodes(nodes, facts, stack=stack_name())
+
+        wait_until_complete(find_problems, names, timeout=float(news["timeoutSeconds"]), diagnose=diagnose)
         if topics := news.get("topics"):
             _create_topics(topics, list(brokers.values()))
 
@@ -95,7 +106,20 @@ def _create_topics(topics: Sequence[str], brokers: Sequence[Address]) -> None:
         notify(f"warning: the Schema Registry creates its topics itself, which takes longer: {error}")
 
 
-def wait_until_complete(ask: Callable[[], Problems], containers: Sequence[str], *, timeout: float) -> None:
+def _summary(problems: Problems) -> str:
+    """Return the problems, without lists of partitions that change at every look."""
+    return "; ".join(
+        text.partition(",")[0] if text.startswith("partitions ") else text for text in problems.pending
+    )
+
+
+def wait_until_complete(
+    ask: Callable[[], Problems],
+    containers: Sequence[str],
+    *,
+    timeout: float,
+    diagnose: Callable[[], Sequence[Finding]] = tuple,
+) -> None:
     """Wait until the cluster has no problems several times in a row, or raise a Refusal."""
     problems = until(
         ask,
@@ -103,15 +127,17 @@ def wait_until_complete(ask: Callable[[], Problems], containers: Sequence[str], 
         times=TIMES_IN_A_ROW if len(containers) > 1 else 1,
         pause=PAUSE_SECONDS,
         give_up=lambda now, waited: waited > timeout + (GRACE_SECONDS if now.blocking else 0),
-        progress=lambda now, waited: notify_waiting("for the Kafka cluster", waited, "; ".join(now.pending)),
+        progress=lambda now, waited: notify_waiting("for the Kafka cluster", waited, _summary(now)),
         every=PROGRESS_SECONDS,
     )
     if problems.blocking:
+        findings = diagnose()
         reasons = "".join(f"\n  - {reason}" for reason in problems.blocking)
         logs = "".join(f"\n  docker logs {name} --tail 50" for name in containers)
+        causes = "".join(f"\n  - {finding.text}" for finding in findings)
+        why = f"The nodes at fault:{causes}" if findings else f"The brokers' logs say why:{logs}"
         raise Refusal(
-            f"the Kafka cluster was not ready within {timeout:.0f} s. Missing:{reasons}\n"
-            f"The brokers' logs say why:{logs}\n"
+            f"the Kafka cluster was not ready within {timeout:.0f} s. Missing:{reasons}\n{why}\n"
             "Then run `pulumi up` again. A host that is only slow needs a longer "
             "messaging:cluster.readyTimeout. If data is lost for good, `messaging repair` lists it, and "
             'continues with --accept-loss: docs/runbooks.md, "A partition has no leader".'

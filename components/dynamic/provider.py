@@ -9,12 +9,17 @@ import functools
 import gc
 import pickle
 import sys
+import textwrap
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from contextlib import suppress
 from typing import Any, ClassVar, ParamSpec, TypeVar
 
+import grpc
 import pulumi
 from pulumi import dynamic
+from pulumi.runtime.proto import engine_pb2, engine_pb2_grpc
 
+from components.dynamic.advice import with_stack
 from messaging.config.arguments import with_arguments
 from messaging.errors import MessagingError
 from messaging.kafka.protocol import Address
@@ -33,6 +38,12 @@ stand_ins: set[str] = set()
 """In the program: the arguments that have a stand-in. Without any, such a text is a user's own."""
 _MAY_HAVE_STAND_IN = "standIn"
 """An input that only a preview with stand-ins sets. The check keeps it if the resource has one."""
+_STACK = "stackName"
+"""An input that every check takes out: the SDK does not tell a provider the name of its stack."""
+_run: dict[str, str] = {}
+"""In the providers' process, which serves one run: the stack's name, once any resource was checked."""
+_last_reasons: dict[str, str] = {}
+_LONGEST_REASON = 140
 _PICKLE_PROTOCOL = 4
 """The default up to Python 3.13, which the states have."""
 
@@ -62,7 +73,7 @@ def without_traceback(method: Callable[P, R]) -> Callable[P, R]:
             return method(*args, **kwargs)
         except MessagingError as error:
             sys.tracebacklimit = 0
-            raise Refusal(with_arguments(str(error))) from None
+            raise Refusal(_completed(str(error))) from None
 
     return call
 
@@ -91,10 +102,12 @@ class EmptyProvider(dynamic.ResourceProvider):
 
     def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> dynamic.CheckResult:
         """Report all refusals at once, in a preview too. Inputs with a stand-in are not checked."""
+        if stack := news.pop(_STACK, ""):
+            _run[_STACK] = stack
         if news.pop(_MAY_HAVE_STAND_IN, False) and has_stand_in(news):
             news[_MAY_HAVE_STAND_IN] = True
         reasons = None if _MAY_HAVE_STAND_IN in news else self.check_inputs(_olds, news)
-        failures = [dynamic.CheckFailure("", with_arguments(reason)) for reason in reasons or ()]
+        failures = [dynamic.CheckFailure("", _completed(reason)) for reason in reasons or ()]
         return dynamic.CheckResult({key: news[key] for key in news if key not in self.check_only}, failures)
 
     def apply(self, olds: dict[str, Any], news: dict[str, Any]) -> dict[str, Any] | None:
@@ -138,6 +151,7 @@ class DynamicResource(dynamic.Resource):
         if self.computed:
             secret = pulumi.ResourceOptions(additional_secret_outputs=[self.computed[-1]])
             opts = pulumi.ResourceOptions.merge(opts, secret)
+        inputs = {**inputs, _STACK: pulumi.get_stack()}
         if stand_ins and pulumi.runtime.is_dry_run():
             inputs = {**inputs, _MAY_HAVE_STAND_IN: True}
         # The SDK stores the provider in Python's default protocol, which would differ between operators.
@@ -168,12 +182,37 @@ def addresses(props: Mapping[str, Any]) -> dict[int, Address]:
     }
 
 
+def stack_name() -> str:
+    """Return the name of the run's stack; empty in a run without a program, such as a refresh."""
+    return _run.get(_STACK, "")
+
+
+def _completed(message: str) -> str:
+    return with_stack(with_arguments(message), stack_name())
+
+
 def notify_waiting(what: str, seconds: float, reason: str) -> None:
-    """Show what a provider is waiting for, since when, and why."""
-    notify(f"waiting {what} ({seconds:.0f} s): {reason}")
+    """Show what a provider is waiting for and why, unless the reason is the same as the last time."""
+    if _last_reasons.get(what) != reason:
+        _last_reasons[what] = reason
+        short = textwrap.shorten(reason, _LONGEST_REASON, placeholder=" ...")
+        show_status(f"waiting {what} ({seconds:.0f} s): {short}")
+
+
+def show_status(message: str) -> None:
+    """Show a line while the run lasts. Pulumi does not repeat it under "Diagnostics"."""
+    # The engine passes its address to every plugin as the last argument. The SDK's server does not use it.
+    server = getattr(sys.modules["__main__"].__spec__, "name", "")
+    if server == "pulumi.dynamic.__main__" and sys.argv[1:]:
+        request = engine_pb2.LogRequest(severity=engine_pb2.INFO, message=message, ephemeral=True)
+        direct = [("grpc.enable_http_proxy", 0)]
+        with suppress(grpc.RpcError), grpc.insecure_channel(sys.argv[-1], direct) as channel:
+            engine_pb2_grpc.EngineStub(channel).Log(request, timeout=5)
+            return
+    notify(message)
 
 
 def notify(message: str) -> None:
     """Show a line to the user: Pulumi forwards what a provider's process prints."""
-    sys.stdout.write(message + "\n")
+    sys.stdout.write(with_stack(message, stack_name()) + "\n")
     sys.stdout.flush()

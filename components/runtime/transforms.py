@@ -93,6 +93,8 @@ class NodeWatch:
         return (
             f"{start}. That would restart Kafka nodes without waiting for in-sync replicas. Skip containers "
             f"with the label {ROLE_LABEL}={self._role} in it, and change nodes through the cluster's settings"
+            ". If the running nodes already have this change, skipping them replaces them, too: then change "
+            "the cluster's heap by 1m in the same update, so that each node waits for the one before it"
         )
 
 

@@ -10,6 +10,7 @@ from messaging.cli import context
 from messaging.cli.output import Form, options, show_json
 from messaging.report import assemble, markdown
 from messaging.report.changes import Caution
+from messaging.report.drift import Outcome, outcome
 from messaging.report.redact import Redactor
 from messaging.stack_files import file_name
 
@@ -22,6 +23,7 @@ Events = Annotated[str, typer.Argument(help="Events, as `pulumi preview --json` 
 Base = Annotated[Path | None, typer.Option(help="Events of the base, for runners without a state.")]
 Asked = Annotated[Path | None, typer.Option(help="Events of the change as if the base were deployed.")]
 Judged = Annotated[Path | None, typer.Option(help="Events of the change under the base's policies.")]
+Health = Annotated[Path | None, typer.Option(help="With --drift: the output of `messaging health --json`.")]
 
 
 @app.command("preview-report")
@@ -37,13 +39,15 @@ def preview_report(
     after: Annotated[Path, typer.Option(help="The project's folder with the change.")] = Path(),
     base_name: Annotated[str, typer.Option(help="The name of the base in the report.")] = "",
     note: Annotated[list[str] | None, typer.Option(help="An additional note for the report.")] = None,
+    health: Health = None,
 ) -> None:
     """Report a change's steps, policy violations and schema compatibility in Markdown.
 
     Exits with 0 if the change is allowed, 1 if it is blocked, and with --drift 7 if something drifted.
     """
     stack = context.target(ctx).stack
-    branch = assemble.read_events(events, 0 if drift and ended == DRIFTED else ended)
+    faults = assemble.read_faults(health) if drift and health else []
+    branch = assemble.read_beside(faults, events, 0 if drift and ended == DRIFTED else ended)
     case = assemble.compare(branch, base, base_name)
     case.cautions += map(Caution, note or ())
     if before is not None:
@@ -52,13 +56,14 @@ def preview_report(
         assemble.add_base_violations(case, judged)
     if asked is not None:
         assemble.add_refusals(case, asked)
-    case = Redactor(os.environ).value(case)
+    case, faults = Redactor(os.environ).value((case, faults))
     if options.output is Form.JSON:
-        show_json(assemble.as_json(case, drift=drift))
+        show_json(assemble.as_json(case, drift=drift, faults=faults))
     elif drift:
-        typer.echo(markdown.drift_report(stack, case.preview, case.changes), nl=False)
+        typer.echo(markdown.drift_report(stack, case.preview, case.changes, faults), nl=False)
     else:
         typer.echo(markdown.comment(stack, case), nl=False)
-    if drift and not case.preview.failed:
-        raise typer.Exit(DRIFTED if case.preview.drift or case.changes else 0)
-    raise typer.Exit(BLOCKED if drift or case.blocked else 0)
+    if drift:
+        codes = {Outcome.AGREES: 0, Outcome.DRIFTED: DRIFTED}
+        raise typer.Exit(codes.get(outcome(case.preview, case.changes, faults), BLOCKED))
+    raise typer.Exit(BLOCKED if case.blocked else 0)

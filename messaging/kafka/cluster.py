@@ -25,6 +25,7 @@ _UNKNOWN_TOPIC, _TOPIC_EXISTS, _NOT_REGISTERED = 3, 36, 102
 _INVALID = (40, 42)
 """Kafka reports a wrong setting as an invalid config or as an invalid request."""
 _DYNAMIC_SOURCES = {TOPIC: (1,), BROKER: (2, 3)}
+_OF_ONE_BROKER = 2
 _SET, _DELETE = 0, 1
 _UPGRADE = 1
 _ANY_NAMED = 2
@@ -152,6 +153,19 @@ def configuration(
                 if entry.value is not None and (not dynamic or entry.config_source in _DYNAMIC_SOURCES[kind])
             }
     return settings
+
+
+def own_settings(address: Address, broker: int, *, timeout: float = ANSWER_SECONDS) -> dict[str, str]:
+    """Return the dynamic settings of this broker alone, which override those of the whole cluster."""
+    resources = [(BROKER, str(broker), None)]
+    fields = {"resources": resources, "include_synonyms": False, "include_documentation": False}
+    (result,) = call(address, "DescribeConfigs", **fields, version=4, timeout=timeout).results
+    _raise(address, "cannot describe its configuration", result)
+    return {
+        entry.name: entry.value
+        for entry in result.configs
+        if entry.value is not None and entry.config_source == _OF_ONE_BROKER
+    }
 
 
 def configure(address: Address, kind: int, changes: Mapping[str, Mapping[str, str | None]]) -> None:

@@ -85,9 +85,12 @@ def candidate_addresses(
 
 def advertised(details: Mapping[str, Any]) -> dict[str, Address]:
     """Return the addresses that a broker's container advertises, by listener; empty for other nodes."""
-    variables = dict(entry.partition("=")[::2] for entry in details["Config"].get("Env") or ())
-    listeners = _ADVERTISED.findall(variables.get("KAFKA_ADVERTISED_LISTENERS", ""))
+    listeners = _ADVERTISED.findall(_variables(details).get("KAFKA_ADVERTISED_LISTENERS", ""))
     return {name: Address(host=host, port=int(port)) for name, host, port in listeners}
+
+
+def _variables(details: Mapping[str, Any]) -> dict[str, str]:
+    return dict(entry.partition("=")[::2] for entry in details["Config"].get("Env") or ())
 
 
 def containers(engines: Mapping[str, Sequence[str]]) -> dict[str, Container | None]:
@@ -156,6 +159,11 @@ def container(details: Mapping[str, Any], docker_host: str = "", *, is_local: bo
         cpus=details["HostConfig"].get("NanoCpus", 0) / _NANO,
         advertised=listeners.get("EXTERNAL", operators),
         operators=operators,
+        settings={
+            "image": details["Config"].get("Image", ""),
+            "command": " ".join(details["Config"].get("Cmd") or ()),
+            **_variables(details),
+        },
         inside=Address(host=ips[0], port=client.port) if client and ips and is_local else None,
         is_off_network=state["Status"] == "running" and "NetworkSettings" in details and not networks,
         health=str((state.get("Health") or {}).get("Status", "")),

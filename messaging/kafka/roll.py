@@ -2,7 +2,7 @@
 
 import math
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from messaging.kafka import availability
 from messaging.kafka.availability import Quorum
@@ -55,6 +55,8 @@ class Container:
     exceeded_memory: int = 0
     """Its memory limit in MiB if it was killed for exceeding it; otherwise 0."""
     is_out_of_disk: bool = False
+    settings: Mapping[str, str] = field(default_factory=dict, compare=False, repr=False)
+    """Its ``image``, its ``command`` and its variables."""
 
     @property
     def runs(self) -> bool:
@@ -95,10 +97,12 @@ class Verdict:
     passes: bool
     reasons: tuple[str, ...] = ()
     """Why not, or what the operator should know."""
+    summary: str = ""
+    """The main reason in a few words, which stay the same while that reason lasts."""
     hopeless: bool = False
     """Whether waiting cannot help, so that the operator must act."""
     advice: str = ""
-    """What the operator can do."""
+    """What the operator can do besides curing the nodes at fault."""
     progress: tuple[int, ...] = ()
     """Numbers that fall while the cluster recovers."""
 
@@ -135,7 +139,12 @@ def _safe(target: Node, nodes: Sequence[Node], facts: Mapping[str, Fact], behind
     views = {name: fact.view for name, fact in facts.items() if isinstance(fact.view, View)}
     # If Docker does not answer, the quorum shows whether a controller runs.
     down = [(node, fact) for node, fact in others if not fact.runs and (node.broker or fact.container)]
-    not_back = [
+    stuck = [
+        f"{node.name} is {'paused' if fact.container.state == 'paused' else 'off its Docker network'}"
+        for node, fact in others
+        if fact.container and (fact.container.state == "paused" or fact.container.is_off_network)
+    ]
+    not_back = stuck + [
         f"{node.name} is {fact.container.state if fact.container else f'silent: {fact.view}'}"
         for node, fact in down
         if fact.container is None or node.is_built(fact.container)
@@ -145,6 +154,7 @@ def _safe(target: Node, nodes: Sequence[Node], facts: Mapping[str, Fact], behind
         f"{node.name} runs but is not ready: {fact.view}"
         for node, fact in others
         if node.broker and fact.runs and not fact.answers
+        if not any(reason.startswith(f"{node.name} ") for reason in stuck)
     ]
     unknown = [
         f"{node.name} has not joined the cluster yet, according to {', '.join(unaware)}"
@@ -165,11 +175,19 @@ def _safe(target: Node, nodes: Sequence[Node], facts: Mapping[str, Fact], behind
     progress = (len(silent) + len(not_back), len(unknown), len(quorums), len(in_danger), behind)
     if not reasons:
         return Verdict(passes=True, reasons=_interrupted(target, views.values()), progress=progress)
+    summaries = [
+        *not_back,
+        *(reason.partition(":")[0] for reason in silent),
+        *(reason.partition(",")[0] for reason in unknown),
+        *(["the other controllers have not caught up"] if quorums else []),
+        *(["replicas on other brokers are not in sync yet"] if in_danger else []),
+    ]
     stays = any(fact.container and fact.container.state not in {"restarting", "removing"} for _, fact in down)
     return Verdict(
         passes=False,
         reasons=tuple(reasons),
-        hopeless=stays and not silent,
+        summary=next(iter(summaries), reasons[0]),
+        hopeless=(stays or bool(stuck)) and not silent,
         advice=_advice(down),
         progress=progress,
     )
@@ -194,9 +212,7 @@ def _advice(down: Sequence[tuple[Node, Fact]]) -> str:
                 f"{node.name} is down, and this change may repair it. Then restart it first: `pulumi "
                 f"config set messaging:rollFirst {node.name}`, then `pulumi up`"
             )
-    names = [node.name for node, _ in down]
-    advice = "`messaging repair` starts them"
-    return f"{', '.join(names)}: {advice}; `docker logs {names[0]}` says why it ended" if names else ""
+    return ""
 
 
 class Patience:

@@ -1,12 +1,15 @@
 """Assembles the report of a change from the events of its previews."""
 
 import sys
+from collections.abc import Sequence
 from dataclasses import asdict, replace
 from pathlib import Path
 
+from messaging.documents import load_json
+from messaging.report import by_hand, sources
 from messaging.report import changes as classes
-from messaging.report import sources
 from messaging.report.changes import Case, Caution
+from messaging.report.drift import Fault
 from messaging.report.preview import EventsError, Message, Preview, read
 from messaging.text import MAX_GENERATED_BYTES, read_stream, read_text, text_of
 
@@ -32,6 +35,28 @@ def read_events(events: str, exit_code: int = 0) -> Preview:
         preview.messages.append(Message(severity="error", text=text))
         preview.failed = True
     return preview
+
+
+def read_faults(file: Path) -> list[Fault]:
+    """Read the findings from the output of `messaging health --json`, without those that are only hints."""
+    try:
+        faults = list(map(Fault.of_json, load_json(read_text(file, MAX_GENERATED_BYTES))["findings"]))
+    except (OSError, ValueError, KeyError, TypeError) as error:
+        raise EventsError(
+            f"{file} does not hold the findings of `messaging health --json`: {error}"
+        ) from None
+    return [fault for fault in faults if fault.status != "healthy"]
+
+
+def read_beside(faults: Sequence[Fault], events: str, exit_code: int) -> Preview:
+    """Read a preview. If the findings already show drift, one without events counts as failed."""
+    try:
+        return read_events(events, exit_code)
+    except EventsError:
+        if not any(fault.is_drift for fault in faults):
+            raise
+    text = f"The preview ended early with exit code {exit_code}, so topics and schemas were not compared."
+    return Preview(messages=[Message(severity="error", text=text)], failed=True)
 
 
 def _read_extra(file: Path) -> tuple[Preview, str]:
@@ -105,7 +130,7 @@ def add_refusals(case: Case, events: Path) -> None:
     case.preview.messages += [message for message in added if message.severity != "error"]
 
 
-def as_json(case: Case, *, drift: bool) -> dict[str, object]:
+def as_json(case: Case, *, drift: bool, faults: Sequence[Fault] = ()) -> dict[str, object]:
     """Return the report as a JSON document."""
     preview = case.preview
     by_own = [asdict(violation) | {"byBase": False} for violation in preview.violations]
@@ -122,5 +147,7 @@ def as_json(case: Case, *, drift: bool) -> dict[str, object]:
         "drift": [
             {"urn": item.urn, "gone": item.gone, "changed": list(item.changed)} for item in preview.drift
         ],
+        "brokerSettings": [asdict(setting) for setting in by_hand.settings(preview.messages)],
+        "findings": [asdict(fault) for fault in faults],
         "errors": [{"urn": error.urn, "message": error.text} for error in case.errors],
     }

@@ -8,11 +8,14 @@ import json
 import re
 from collections import Counter
 from collections.abc import Sequence
+from dataclasses import replace
 from os.path import commonprefix
 from typing import Any
 
 from messaging import tokens
+from messaging.report import by_hand
 from messaging.report.changes import Case, Change, Kind, differences
+from messaging.report.drift import Fault, Outcome, outcome
 from messaging.report.preview import CREATE, DELETE, Message, Preview, Step, Violation, top
 from messaging.text import counted
 
@@ -40,22 +43,52 @@ def comment(stack: str, case: Case) -> str:
     return "\n".join(lines).rstrip() + "\n"
 
 
-def drift_report(stack: str, preview: Preview, changes: Sequence[Change]) -> str:
+def drift_report(
+    stack: str, preview: Preview, changes: Sequence[Change], faults: Sequence[Fault] = ()
+) -> str:
     """The report of differences between a stack's state and its real resources."""
-    drift = preview.drift
-    verdict = "❌ failed" if preview.failed else "⚠️ drifted" if drift or changes else "✅ no drift"
+    verdict = outcome(preview, changes, faults)
     lines = [f"<!-- messaging preview-report drift {stack} -->", f"## Drift of {_code(stack)}: {verdict}", ""]
+    if faults:
+        found = [(fault.status, _advice(fault.cause), _remedy(fault)) for fault in faults]
+        lines += ["### What is wrong with the running platform", ""]
+        lines += _table(("status", "cause", "what to do"), found, _MOST_OF_CHANGES)
     lines += _errors(preview.errors)
-    if drift:
-        rows = [(_resource(step), "it is gone" if step.gone else _differing(step)) for step in drift]
+    if rows := _changed_outside(preview, faults):
         lines += ["### What was changed outside of the program", ""]
-        lines += _table(("resource", "found"), rows, _MOST_OF_CHANGES)
-    elif not preview.failed:
+        lines += _table(("resource", "declared → found"), rows, _MOST_OF_CHANGES)
+    elif verdict is Outcome.AGREES:
         lines += ["All resources match the state.", ""]
     if changes:
         lines += ["### What an update would do about it", "", *_changes(changes)]
-    lines += [*_policies(preview), *_other_messages(preview)]
+    others = [message for message in preview.messages if not by_hand.settings([message])]
+    lines += [*_policies(preview), *_other_messages(replace(preview, messages=others))]
     return "\n".join(lines).rstrip() + "\n"
+
+
+def _changed_outside(preview: Preview, faults: Sequence[Fault]) -> list[tuple[str, str]]:
+    """Each changed resource and setting once, with the declared and the live value."""
+    rows = [(_resource(step), "it is gone" if step.gone else _differing(step)) for step in preview.drift]
+    settings = by_hand.settings(preview.messages)
+    rows += [(item.owner, f"{_code(item.name)}: {_pair(item.declared, item.actual)}") for item in settings]
+    named = {item.name for item in settings} | {step.name for step in preview.drift}
+    named |= {step.new.get("subject", "") for step in preview.drift}
+    return rows + [
+        (_code(fault.subject), f"{_code(str(change['name']))}: {_pair(change['declared'], change['actual'])}")
+        for fault in faults
+        if (change := fault.change) and named.isdisjoint((change["name"], fault.subject))
+    ]
+
+
+def _remedy(fault: Fault) -> str:
+    return _advice(". ".join(filter(None, (fault.advice, fault.cure and f"Run `{fault.cure}`"))))
+
+
+def _advice(text: str) -> str:
+    """Text within one cell whose commands in backticks stay whole, so that they can be pasted."""
+    parts = re.split(r"\s*`([^`]+)`", text)
+    shown = (_code(part, 600) if index % 2 else _text(part) for index, part in enumerate(parts))
+    return re.sub(r"(?<=`) (?=[.,;:](?: |$))", "", " ".join(filter(None, shown)))
 
 
 def _errors(errors: Sequence[Message]) -> list[str]:
@@ -151,7 +184,8 @@ def _differing(step: Step) -> str:
     ]
     lines = [f"{_code(path)}: {_pair(old, new)}" for path, old, new in paths[:_PATHS]]
     lines += [f"and {len(paths) - _PATHS} more"] if len(paths) > _PATHS else []
-    return "<br>".join(lines) or ", ".join(map(_code, step.changed[:_PATHS])) or "its outputs"
+    unnamed = "the brokers' live settings" if step.type == tokens.CLUSTER_SETTINGS else "its outputs"
+    return "<br>".join(lines) or ", ".join(map(_code, step.changed[:_PATHS])) or unnamed
 
 
 def _pair(old: Any, new: Any) -> str:
@@ -196,9 +230,9 @@ def _text(text: str) -> str:
     return re.sub(r"(@|#(?=\d))", "\\1\u200b", shown)
 
 
-def _code(text: str) -> str:
+def _code(text: str, longest: int = 120) -> str:
     """A code span within one cell or line."""
-    shown = _cut(" ".join(text.split()), 120).replace("`", "'").replace("|", "\\|")
+    shown = _cut(" ".join(text.split()), longest).replace("`", "'").replace("|", "\\|")
     return f"`{shown}`" if shown else "empty"
 
 

@@ -9,6 +9,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from messaging import tokens
 from messaging.documents import load_json
 from messaging.errors import MessagingError
 
@@ -21,7 +22,7 @@ _COLOURS = re.compile(r"<\{%[^%]*%\}>")
 """Colour codes that the Pulumi CLI leaves in texts."""
 _PROBLEM = " has a problem: "
 """The engine's text between a property with its value and the problem."""
-_NETWORKS = "networkDatas"
+_NETWORKS, _LEVEL = "networkDatas", "compatibility"
 
 
 class EventsError(MessagingError):
@@ -160,6 +161,11 @@ def _step(metadata: Mapping[str, Any]) -> Step:
     if operation == REFRESH and _networks(old) == _networks(new):
         # A restarted container has new addresses in the same networks; that is no drift.
         keys = [key for key in keys if not key.startswith(_NETWORKS)]
+    if metadata["type"] == tokens.SUBJECT and operation in {REFRESH, UPDATE}:
+        # The engine does not name the changed properties of a dynamic resource.
+        later = new.get("outputs" if operation == REFRESH else "inputs") or {}
+        had, has = (old.get("outputs") or {}).get(_LEVEL), later.get(_LEVEL)
+        keys += [_LEVEL] if had and has and had != has else []
     changed = tuple(dict.fromkeys(key for key in keys if not key.startswith("__")))
     before, after = _public(old.get("inputs") or {}), _public(new.get("inputs") or {})
     if before == after and operation in {REFRESH, UPDATE}:

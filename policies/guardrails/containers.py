@@ -159,11 +159,33 @@ def _loopback(container: Resource, secured: list[str]) -> Iterable[str]:
         yield f"{container} publishes all its ports."
     safe = {f"{container.props.get('name')}:{port}" for port in _secured_ports(container)} | {*secured}
     for entry in container.items("ports"):
-        address, inside = entry.get("ip") or "0.0.0.0", number(entry["internal"])  # noqa: S104 - Docker's default
-        is_open = not address.startswith("127.") and address != "::1"
-        if is_open and f"{container.props.get('name')}:{inside}" not in safe:
+        address, inside = _address(entry), number(entry["internal"])
+        if _is_open(entry) and f"{container.props.get('name')}:{inside}" not in safe:
             outside = f"{address}:{number(entry.get('external'))}"
             yield f"{container} publishes its port {inside} as {outside}, and does not secure it."
+
+
+def _address(port: dict[str, Any]) -> str:
+    return port.get("ip") or "0.0.0.0"  # noqa: S104 - Docker's default
+
+
+def _is_open(port: dict[str, Any]) -> bool:
+    """Whether other machines can reach a published port."""
+    return not _address(port).startswith("127.") and _address(port) != "::1"
+
+
+def _is_local(node: Resource) -> bool:
+    """Whether a node publishes ports on loopback only, and sends its external clients there, too.
+
+    The advertised host shows a load balancer or a tunnel in front of it.
+    """
+    advertised = re.search(r"EXTERNAL://([^,]*):\d+", node.settings.get("advertised.listeners", ""))
+    is_near = not advertised or re.fullmatch(r"localhost|127\.[\d.]+|\[?::1\]?", advertised[1])
+    return (
+        bool(is_near)
+        and not node.props.get("publishAllPorts")
+        and not any(map(_is_open, node.items("ports")))
+    )
 
 
 def _protocols(container: Resource) -> dict[str, str]:
@@ -185,9 +207,9 @@ def _secured_ports(container: Resource) -> list[str]:
 
 @about("external-tls", CONTAINER, fix="Set messaging:security.profile, or put a TLS proxy in front.")
 def _external_tls(container: Resource) -> Iterable[str]:
-    """Clients outside the Docker network speak TLS."""
+    """Clients on other machines speak TLS."""
     protocol = _protocols(container).get("EXTERNAL", "SSL")
-    if protocol not in _SECURED:
+    if protocol not in _SECURED and not _is_local(container):
         yield f"{container} speaks {protocol} on its EXTERNAL listener; everybody on the network can read it."
 
 

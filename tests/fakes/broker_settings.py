@@ -15,6 +15,8 @@ class Brokers:
     def __init__(self):
         self.live = {"log.retention.ms": "5"}
         self.told = []
+        self.own = {}
+        """By a broker's id: the settings of that broker alone."""
         self.keeps = {}
         """What the brokers go on with, whatever the controllers have stored."""
         self.silent = set()
@@ -48,6 +50,9 @@ class Brokers:
         )
         return {name: dict(found) if dynamic else found | self.keeps for name in names}
 
+    def own_settings(self, _address, broker, **_):
+        return dict(self.own.get(broker, {}))
+
     def tried(self, _address, values):
         return next((why for names, why in self.wrong.items() if names <= values.keys()), "")
 
@@ -59,6 +64,11 @@ class Brokers:
     def configure(self, address, _kind, changes):
         if address.port in self.silent:
             raise NodeError(f"{address} does not answer")
+        if "" not in changes:
+            own = self.own[address.port - 9091]
+            for name in changes[str(address.port - 9091)]:
+                del own[name]
+            return
         self.told += [changes[""]] if changes[""] else []
         for name, value in changes[""].items():
             self.live.pop(name, None)

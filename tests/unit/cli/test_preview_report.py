@@ -6,6 +6,7 @@ import pytest
 from typer.testing import CliRunner
 
 from messaging.cli.main import app
+from messaging.kafka.findings import Change, Finding, Status
 from tests.fakes.pulumi_cli import TOPIC, step
 
 VIOLATION = {"policyEvent": {"policyName": "p", "enforcementLevel": "mandatory", "message": "no"}}
@@ -64,6 +65,38 @@ def test_a_preview_that_failed_without_a_word_failed_and_drift_has_a_code_of_its
     drift = {code: report([found, UNJUDGED], "--drift", "--ended", str(code))[0] for code in (1, 7)}
     assert (ended, drift) == ({0: 0, 1: 1, 7: 1}, {1: 1, 7: 7})
     assert report([UNJUDGED], "--drift")[0] == 0
+
+
+def health(kind, **more):
+    finding = Finding(
+        kind=kind, subject="kafka-2", cause="kafka-2 is ill", cure="messaging repair --stack a_b", **more
+    )
+    return [{"findings": [finding.plain()]}]
+
+
+@pytest.mark.parametrize(
+    ("events", "found", "code"),
+    [
+        ([UNJUDGED], health("paused"), 7),
+        ([said("no answer"), FAILED], health("off-network"), 7),
+        ([], health("hangs"), 7),
+        ([UNJUDGED], health("unknown", status=Status.UNKNOWN), 1),
+        ([UNJUDGED], health("certificate"), 0),
+    ],
+)
+def test_the_drift_report_presents_the_diagnosis(report, events, found, code):
+    ended, text = report(events, "--drift", health=found)
+
+    assert (ended, "no drift" in text) == (code, code == 0)
+    assert "| kafka-2 is ill | Run `messaging repair --stack a_b` |" in text
+
+
+def test_the_drift_report_has_both_values_and_no_secret(report):
+    change = Change(name="some.url", declared="1", actual="https://user:s3cr3tpw@host")
+
+    text = report([UNJUDGED], "--drift", health=health("setting", change=change))[1]
+
+    assert "`some.url`: `1` → `https://***@host`" in text
 
 
 @pytest.mark.parametrize("more", [[], ["--json"], ["--drift"]])

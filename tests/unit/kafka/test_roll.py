@@ -148,7 +148,12 @@ def test_a_replaced_node_that_broke_keeps_the_next_one_as_it_is():
 
     assert not found.passes
     assert found.reasons[0] == "kafka-1 is restarting"
-    assert "docker logs kafka-1" in found.advice
+
+
+def test_a_paused_node_is_named_and_not_waited_for_long():
+    found = verdict(1, up(), down("paused"), up())
+
+    assert (found.passes, found.hopeless, found.reasons) == (False, True, ("kafka-2 is paused",))
 
 
 def test_a_broken_node_blocks_even_where_no_partition_needs_it():

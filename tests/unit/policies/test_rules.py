@@ -16,6 +16,7 @@ from guardrails.reading import (
     SUBJECT,
     TOPIC,
     VOLUME,
+    Resource,
 )
 from guardrails.rule import RULES
 
@@ -25,6 +26,14 @@ from tests.unit.policies.judging import DATA, broker, resource, said, stack, top
 UNCLEAN = "unclean.leader.election.enable"
 REGISTRY = {"name": "registry", "envs": ["SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS=kafka-1:9092"]}
 PLAINTEXT = {"KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "EXTERNAL:PLAINTEXT"}
+
+
+@pytest.mark.parametrize(("host", "advised"), [("localhost", False), ("kafka.example.org", True)])
+def test_a_port_on_loopback_needs_tls_only_if_clients_come_through_a_proxy(host, advised):
+    variables = PLAINTEXT | {"KAFKA_ADVERTISED_LISTENERS": f"EXTERNAL://{host}:9092"}
+    node = broker(env=variables, ports=[{"internal": 19092.0, "ip": "127.0.0.1"}])
+
+    assert bool([*RULES["external-tls"].against(Resource(node, {}), {})]) is advised
 
 
 def told(name: str, value: str) -> Any:

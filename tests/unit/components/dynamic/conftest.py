@@ -20,6 +20,13 @@ class Time:
 
 
 @pytest.fixture(autouse=True)
+def _new_run(monkeypatch):
+    """Forgets what the providers' process keeps during one run."""
+    monkeypatch.setattr("components.dynamic.provider._run", {})
+    monkeypatch.setattr("components.dynamic.provider._last_reasons", {})
+
+
+@pytest.fixture(autouse=True)
 def clock(monkeypatch):
     made = Time()
     monkeypatch.setattr(waiting, "time", made)
@@ -32,6 +39,7 @@ def brokers(monkeypatch):
     made = Brokers()
     monkeypatch.setattr(cluster, "configuration", made.configuration)
     monkeypatch.setattr(cluster, "configure", made.configure)
+    monkeypatch.setattr(cluster, "own_settings", made.own_settings)
     monkeypatch.setattr(cluster, "confirm", made.confirm)
     monkeypatch.setattr(cluster, "look", made.look)
     monkeypatch.setattr(cluster, "objection", made.tried)

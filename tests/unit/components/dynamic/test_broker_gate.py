@@ -6,6 +6,7 @@ from components.dynamic import broker_gate, start_check
 from components.dynamic.provider import Refusal
 from messaging.docker_engine import NoAnswerError
 from messaging.kafka import cluster, observe
+from messaging.kafka.findings import Finding
 from messaging.kafka.protocol import NodeError
 from messaging.kafka.roll import Container, Verdict
 
@@ -61,8 +62,8 @@ def test_the_refusal_names_the_partitions_and_the_way_out(capsys):
     assert "\n  - orders-0 is at its minimum\n" in told
     assert "`pulumi up`" in told
     lines = capsys.readouterr().out.splitlines()
-    assert 4 <= len(lines) <= 7, "a line now and then, not one for each question"
-    assert all("orders-0 is at its minimum; 3.0 MB to copy" in line for line in lines)
+    assert len(lines) == 1, "a line only when the reason changes"
+    assert all("orders-0 is at its minimum; about 3 MB to copy" in line for line in lines)
 
 
 def test_what_only_a_person_can_change_is_refused_soon():
@@ -134,8 +135,7 @@ def test_a_preview_says_what_only_changes_with_the_container(capsys):
     assert broker_gate.BrokerGateProvider().check(olds, news).failures == []
 
     assert capsys.readouterr().out == (
-        "restarting kafka-2: heap 300m -> 310m, image i:1 -> i:2, "
-        "KAFKA_B 2 -> default, KAFKA_C default -> 3\n"
+        "restarting kafka-2: new image i:1 -> i:2, heap 300m -> 310m, c default -> 3, b 2 -> default\n"
     )
     broker_gate.BrokerGateProvider().check({}, news)
     assert capsys.readouterr().out == "", "a new node is not a change"
@@ -155,6 +155,62 @@ def test_a_change_of_many_and_long_settings_is_told_in_one_short_line(capsys):
     assert "8.1.0@sha256:aaaaaaaa -> cp-kafka:8.1.1@sha256:bbbbbbbb" in said
     assert "and 27 more" in said
     assert len(said) < 200
+
+
+def test_the_parts_of_the_start_command_have_names_of_their_own(capsys):
+    olds, news = (
+        gate(command=f'bash -c script {{"rules":[{number}]}} run KAFKA_JVM_PERFORMANCE_OPTS=-Da={number} -Db')
+        for number in (1, 2)
+    )
+
+    broker_gate.BrokerGateProvider().check(olds, news)
+
+    said = capsys.readouterr().out
+    assert said == "restarting kafka-1: JVM options -Da=1 -Db -> -Da=2 -Db, metrics agent's settings\n"
+
+
+@pytest.mark.parametrize(
+    ("state", "reason"), [("missing", "container was removed"), ("running", "heap 300m -> 310m")]
+)
+def test_a_restart_that_a_killed_run_has_left_undone_has_its_reason(monkeypatch, capsys, state, reason):
+    old, new = (f"run KAFKA_HEAP_OPTS=-Xms{heap}m -Xmx{heap}m" for heap in (300, 310))
+    running = Container(state=state, built_from="old", settings={"command": old})
+    monkeypatch.setattr(observe, "containers", lambda _engines: {"kafka-1": running})
+
+    broker_gate.BrokerGateProvider().diff("kafka-1", gate(command=new), gate(command=new))
+
+    assert reason in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(
+    ("subject", "kind", "may_stop"),
+    [
+        ("kafka-3", "paused", False),
+        ("kafka-3", "hangs", False),
+        ("kafka-2", "unreachable", False),
+        ("kafka-2", "hangs", True),
+    ],
+)
+def test_the_refusal_has_the_cure_and_stops_only_a_node_that_serves_nobody(subject, kind, may_stop):
+    finding = Finding(
+        kind=kind, subject=subject, cause=f"{subject} is out", cure="messaging repair --stack p"
+    )
+
+    with pytest.raises(Refusal) as refused:
+        broker_gate.wait_until_safe(
+            lambda: WAIT, "kafka-2", timeout=5, prepare=bool, diagnose=lambda: [finding]
+        )
+
+    assert finding.text in str(refused.value)
+    assert ("docker stop" in str(refused.value)) is may_stop
+
+
+def test_commands_in_a_refusal_name_the_stack_which_stays_out_of_the_state(monkeypatch):
+    checked = broker_gate.BrokerGateProvider().check({}, gate() | {"stackName": "prod"})
+
+    assert "stackName" not in checked.inputs
+    with pytest.raises(Refusal, match="`pulumi up --stack prod`"):
+        removed(monkeypatch, answers=False)
 
 
 def removed(monkeypatch, *, broker=True, answers=True, strangers=()):
@@ -236,6 +292,7 @@ def gate(number=1, hosts=("localhost",) * 3, first=1, **settings):
     own = {"KAFKA_NODE_ID": str(number), "image": "i:1", "command": "run", "ports": f"909{number}:9092"}
     nodes = [
         {"id": one, "name": f"kafka-{one}", "host": host, "port": 9092, "broker": True}
+        | {"voter": True, "wanted": "h", "cpus": 0}
         for one, host in enumerate(hosts, start=1)
     ]
     previous = [] if number == first else ["c"]

@@ -5,6 +5,8 @@ import pytest
 from components.dynamic.cluster_settings import ClusterSettingsProvider
 from components.dynamic.provider import Refusal
 from messaging.kafka.availability import Partition
+from messaging.report import by_hand
+from messaging.report.preview import Message
 from tests.fakes.broker_settings import NODES, props
 
 
@@ -90,7 +92,7 @@ def test_what_a_broker_does_not_apply_ends_the_run_until_it_does(brokers):
     olds, news = props(log_retention_ms="5"), props(log_retention_ms="5", log_retention_bytes="1000")
 
     for _ in range(2):
-        with pytest.raises(Refusal, match=r"broker 1 does not take log\.retention\.bytes\..*--delete-config"):
+        with pytest.raises(Refusal, match=r"broker 1 has not applied log\.retention\.bytes"):
             ClusterSettingsProvider().update("settings", olds, news)
     brokers.keeps = {}
     ClusterSettingsProvider().update("settings", olds, news)
@@ -127,6 +129,21 @@ def test_a_value_that_the_brokers_have_otherwise_is_a_change(brokers, capsys, li
     assert f"{kind}: log.retention.ms {was} -> 5 while the brokers run" in capsys.readouterr().out
 
 
+def test_a_setting_of_one_broker_is_a_change_that_reaches_the_report_and_is_removed(brokers, capsys):
+    brokers.own = {2: {"log.retention.ms": "9", "leader.replication.throttled.rate": "1"}}
+    wanted = props(log_retention_ms="5")
+
+    assert ClusterSettingsProvider().diff("settings", wanted, wanted).changes
+    said = capsys.readouterr().out
+    ClusterSettingsProvider().update("settings", wanted, wanted)
+
+    assert said.startswith("shorter retention")
+    assert by_hand.settings([Message(severity="info", text=said)]) == [
+        by_hand.Setting(owner="broker 2", name="log.retention.ms", declared="5", actual="9")
+    ]
+    assert brokers.own == {2: {"leader.replication.throttled.rate": "1"}}
+
+
 def test_settings_that_no_program_could_have_set_are_left_to_those_who_did(brokers):
     brokers.live |= {"leader.replication.throttled.rate": "1", "min.insync.replicas": "2"}
     wanted = props(log_retention_ms="5")
@@ -142,7 +159,7 @@ def test_the_first_broker_that_answers_is_asked_once_and_not_for_long(brokers):
     wanted = props(log_retention_ms="5")
 
     assert ClusterSettingsProvider().diff("settings", wanted, wanted).changes
-    assert brokers.timeouts == [1.0, 1.0, 1.0]
+    assert brokers.timeouts == [1.0, 1.0, 1.0, 2.0, 2.0], "then all brokers at once, for their own settings"
 
 
 def test_without_any_broker_a_preview_compares_state_and_program(brokers):
@@ -196,7 +213,10 @@ def refused(brokers):
     brokers.partitions = [copies("sensor-data", 5), copies("__consumer_offsets", 3), copies("_schemas", 5)]
 
     def check(olds, news):
-        return [failure.reason for failure in ClusterSettingsProvider().check(olds, news).failures]
+        return [
+            failure.reason
+            for failure in ClusterSettingsProvider().check(olds, news | {"stackName": "prod"}).failures
+        ]
 
     return check
 
@@ -206,7 +226,7 @@ def test_a_minimum_that_leaves_an_internal_topic_no_copy_to_spare_is_refused(ref
 
     assert "cannot be raised to 4" in reason
     assert "__consumer_offsets" in reason
-    assert "`messaging rebalance --stack STACK --copies 5 --execute`" in reason
+    assert "`messaging rebalance --copies 5 --execute --stack prod`" in reason
     assert refused(minimum(2), minimum(2)) == refused(minimum(3), minimum(2)) == []
 
 

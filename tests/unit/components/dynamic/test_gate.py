@@ -55,7 +55,7 @@ def test_the_refusal_says_what_was_missing_and_where_to_look(capsys):
     assert "docker logs kafka-1 --tail 50" in told
     assert "messaging:cluster.readyTimeout" in told
     lines = capsys.readouterr().out.splitlines()
-    assert 4 <= len(lines) <= 7, "a line now and then, not one for each question"
+    assert len(lines) == 1, "a line only when the reason changes"
     assert all("kafka-2: no leader; broker: 2" in line for line in lines)
 
 
@@ -100,7 +100,7 @@ def test_a_partition_below_its_minimum_is_waited_for_and_then_named(clock, capsy
 
     assert clock.now > 1030
     lines = capsys.readouterr().out.splitlines()
-    assert 4 <= len(lines) <= 8, "progress is told"
+    assert len(lines) == 2, "progress is told once, as the reason stays the same"
     assert lines[0].endswith("s): partitions below their min.insync.replicas: a-0")
     assert lines[-1] == (
         "warning: the Kafka cluster is ready, but for partitions below their min.insync.replicas: a-0. "

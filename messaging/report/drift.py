@@ -1,0 +1,69 @@
+"""Decides from a refreshing preview and the platform's diagnosis whether a stack has drifted. Pure."""
+
+import enum
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, Self
+
+from messaging.report import by_hand
+from messaging.report.changes import Change
+from messaging.report.preview import Preview
+
+_NO_DRIFT = {
+    "partitions",
+    "quorum",
+    "behind",
+    "moving",
+    "upgrade",
+    "disk",
+    "certificate",
+    "monitoring",
+    "backend",
+}
+"""Kinds of findings that a platform can have while it is exactly as declared."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Fault:
+    """A finding, as `messaging health --json` gives it."""
+
+    kind: str
+    subject: str
+    status: str
+    cause: str
+    cure: str = ""
+    advice: str = ""
+    change: Mapping[str, str | None] | None = None
+
+    @classmethod
+    def of_json(cls, members: Mapping[str, Any]) -> Self:
+        """Read a finding."""
+        texts = {
+            name: str(members[name]) for name in ("kind", "subject", "status", "cause", "cure", "advice")
+        }
+        return cls(**texts, change=members.get("change"))
+
+    @property
+    def is_drift(self) -> bool:
+        """Whether it shows for certain that the platform is not as declared."""
+        return self.status in {"degraded", "critical"} and self.kind not in _NO_DRIFT
+
+
+class Outcome(enum.StrEnum):
+    """The result of the comparison, as the report's headline."""
+
+    DRIFTED = "⚠️ drifted"
+    FAILED = "❌ failed"
+    UNKNOWN = "❌ unknown"
+    AGREES = "✅ no drift"
+
+
+def outcome(preview: Preview, changes: Sequence[Change], faults: Sequence[Fault]) -> Outcome:
+    """Return the result. A broker that hangs may fail the preview, and is drift all the same."""
+    if any(fault.is_drift for fault in faults):
+        return Outcome.DRIFTED
+    if preview.failed:
+        return Outcome.FAILED
+    if preview.drift or changes or by_hand.settings(preview.messages):
+        return Outcome.DRIFTED
+    return Outcome.UNKNOWN if any(fault.status == "unknown" for fault in faults) else Outcome.AGREES
