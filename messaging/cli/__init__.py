@@ -1,1 +1,6 @@
 """The operators' command line."""
+
+import time
+
+STARTED = time.monotonic()
+"""When the command began to load."""

@@ -3,18 +3,35 @@
 import typer
 
 from messaging.cli import context, output
-from messaging.operations.health.doctor import diagnose
+from messaging.kafka.findings import Finding
+from messaging.operations.health.machine import examine
 
 app = typer.Typer(add_completion=False)
+
+_ABOUT = {
+    "host": "Docker",
+    "platform-stopped": "stopped",
+    "stopped": "container",
+    "killed": "memory",
+    "unreachable": "advertised address",
+    "other-install": "another install",
+}
+"""The member ``about`` for these kinds of findings; for all others it is the subject."""
 
 
 @app.command()
 def doctor(ctx: typer.Context) -> None:
     """Find out why a platform does not work. Exit code 1: something is wrong, and it says what to do."""
-    troubles = diagnose(context.stack(ctx), lambda: context.connect(ctx), lambda: context.platform(ctx))
+    with output.working("asking the platform, and previewing an update"):
+        findings = examine(context.stack(ctx), lambda: context.connect(ctx))
     if output.options.output is output.Form.TABLE:
-        text = "\n".join(f"{about}: {problem}\n    {advice}" for about, problem, advice in troubles)
+        text = "\n".join(f"{one.cause}\n    {one.remedy}".rstrip() for one in findings)
         typer.echo(text or "no problems found: clients can reach every broker and the Schema Registry")
     else:
-        output.show([trouble._asdict() for trouble in troubles])
-    raise typer.Exit(bool(troubles))
+        output.show([_row(finding) for finding in findings])
+    raise typer.Exit(bool(findings))
+
+
+def _row(finding: Finding) -> dict[str, object]:
+    about = _ABOUT.get(finding.kind, finding.subject)
+    return {"about": about, "found": finding.cause, "do": finding.remedy, **finding.plain()}

@@ -1,28 +1,37 @@
 """``messaging health`` and ``upgrade-metadata``."""
 
+import time
+from typing import Annotated
+
 import typer
 
-from messaging.cli import context, output
+from messaging.cli import STARTED, context, output
+from messaging.kafka.findings import Status
 from messaging.operations import upgrade
-from messaging.operations.health.cluster import Status
-from messaging.operations.health.report import report
+from messaging.operations.health.diagnosis import diagnose
 
-EXIT_CODES = {Status.HEALTHY: 0, Status.DEGRADED: 3, Status.CRITICAL: 4}
+EXIT_CODES = {Status.HEALTHY: 0, Status.UNKNOWN: 3, Status.DEGRADED: 3, Status.CRITICAL: 4}
+ANSWER_SECONDS = 8.0
+"""Leaves 2 of 10 s for Python to start and to end."""
+
+Timeout = Annotated[float, typer.Option(min=1, help="Seconds after which what has not answered is unknown.")]
 
 app = typer.Typer(add_completion=False)
 
 
 @app.command()
-def health(ctx: typer.Context, watch: output.Watch = None) -> None:
-    """Show the platform's health. Exit code 0: healthy, 3: degraded, 4: unavailable."""
+def health(ctx: typer.Context, watch: output.Watch = None, timeout: Timeout = ANSWER_SECONDS) -> None:
+    """Show the platform's health. Exit code 0: healthy, 3: degraded or unknown, 4: unavailable."""
     stack, status = context.stack(ctx), Status.HEALTHY
+    seconds = max(timeout - (time.monotonic() - STARTED), timeout / 2)
 
     def show() -> None:
         nonlocal status
-        result = report(stack.reloaded(), lambda: context.connect(ctx))
+        with output.working("asking the platform"):
+            result = diagnose(stack.reloaded(), lambda: context.connect(ctx), seconds=seconds)
         status = result.status
-        problems = [f"{problem.status.name.lower()}: {problem.text}" for problem in result.problems]
-        text = "\n".join((*result.summary, *(problems or ["healthy"])))
+        findings = [f"{finding.status.name.lower()}: {finding.text}" for finding in result.findings]
+        text = "\n".join((*result.summary(), *(findings or ["healthy"])))
         output.show_result(text, stack=stack.name, **result.plain())
 
     output.repeat(show, watch)

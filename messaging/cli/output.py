@@ -6,9 +6,10 @@ Results go to standard output, everything else to standard error.
 import json
 import re
 import sys
+import threading
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from enum import StrEnum
@@ -169,6 +170,31 @@ def note(line: str) -> None:
     """Print a message for people to standard error."""
     if not options.quiet:
         typer.echo(line, err=True)
+
+
+@contextmanager
+def working(what: str) -> Iterator[None]:
+    """Show on a terminal that the command is at work, and for how long; the line is erased afterwards."""
+    if options.quiet or not sys.stderr.isatty():
+        yield
+        return
+    ended, start = threading.Event(), time.monotonic()
+
+    def count() -> None:
+        while True:
+            # The cursor returns to the line's start, so that a note overwrites the line.
+            typer.echo(f"\x1b[K{what}: {time.monotonic() - start:.0f} s\r", nl=False, err=True)
+            if ended.wait(1):
+                typer.echo("\x1b[K", nl=False, err=True)
+                return
+
+    counter = threading.Thread(target=count, daemon=True)
+    counter.start()
+    try:
+        yield
+    finally:
+        ended.set()
+        counter.join()
 
 
 def ask_for(name: str, loss: str, *, yes: bool) -> None:

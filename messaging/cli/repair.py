@@ -1,4 +1,4 @@
-"""``messaging repair``: starts stopped containers, creates missing ones again, and reports lost data."""
+"""``messaging repair``: cures what the diagnosis finds, and reports lost data."""
 
 from typing import Annotated
 
@@ -6,6 +6,7 @@ import typer
 
 from messaging.cli import context, output
 from messaging.errors import CommandError
+from messaging.operations.health.diagnosis import diagnose
 from messaging.operations.repair import plan, run
 from messaging.stack.containers import unanswered
 
@@ -16,17 +17,27 @@ AcceptLoss = Annotated[bool, typer.Option("--accept-loss", help="Continue withou
 
 @app.command()
 def repair(ctx: typer.Context, dry_run: output.DryRun = False, accept_loss: AcceptLoss = False) -> None:
-    """Bring back containers that were stopped or removed by hand; their data is on their volumes."""
+    """Cure what `health` finds: containers that are stopped, gone or hang, and changes made by hand."""
     stack = context.stack(ctx)
     with stack.containers(partly=True) as containers:
-        steps = run.prepare(stack, containers, accept_loss=accept_loss)
+        with output.working("asking the platform"):
+            diagnosis = diagnose(stack)
+        steps = run.prepare(stack, containers, plan.cures(diagnosis), accept_loss=accept_loss)
         if not dry_run:
             for step in steps:
-                run.apply(step, containers)
+                run.apply(step, stack, containers)
     changes = list(plan.describe(*steps))
     text = "\n".join(f"would {change}" if dry_run else change for change in changes)
     nothing = f"nothing to repair{' on the hosts that answer' if containers.silent else ''}"
-    output.show_result(text or nothing, dryRun=dry_run, steps=changes)
+    findings = diagnosis.findings
+    if findings and not steps:
+        nothing = "\n".join((f"{nothing}, but:", *(f"  {finding.text}" for finding in findings)))
+    output.show_result(
+        text or nothing, dryRun=dry_run, steps=changes, findings=[one.plain() for one in findings]
+    )
+    for finding in findings if steps else ():
+        if finding.advice and not finding.cure:
+            output.note(f"not repaired: {finding.text}")
     if containers.silent:
         raise CommandError(
             f"{'; '.join(unanswered(containers.silent))}. If that machine is lost, set up another one with "

@@ -7,8 +7,8 @@ from typing import Protocol
 from messaging.kafka import availability
 from messaging.kafka.availability import NO_LEADER, Quorum
 from messaging.kafka.cluster import View
-from messaging.kafka.findings import Finding, Status, command
-from messaging.kafka.roll import MISSING, Container, Fact
+from messaging.kafka.findings import TOO_LATE, Finding, Status, command
+from messaging.kafka.roll import MISSING, Container, Fact, Probe
 
 _KILLED = 137
 _NOT_LISTENING = ("closed the connection", "Connection refused")
@@ -78,54 +78,77 @@ def judge_container(name: str, container: Container, repair: str) -> Finding | N
             advice = "Give it more, or a smaller heap: messaging:cluster in the stack's file (memory, heap)"
         elif container.exit_code == _KILLED:
             cause += ": it was killed, by a person, or because the host ran out of memory"
-        return found(kind="stopped", cause=cause, advice=advice)
+        kind = "killed" if container.exceeded_memory or container.exit_code == _KILLED else "stopped"
+        return found(kind=kind, cause=cause, advice=advice)
     if container.is_off_network:
         return found(kind="off-network", cause=f"{name} is disconnected from its Docker network")
     return None
 
 
-def restart_obstacle(node: DeclaredNode, view: View | None, quorum: Quorum | None) -> str:
-    """Says why a restart of the node could make things worse; empty if it cannot."""
+def restart_obstacle(node: DeclaredNode, fact: Fact, view: View | None, quorum: Quorum | None) -> str:
+    """Says why a restart of a node that is at fault could make things worse; empty if it cannot."""
     if view is None or quorum is None:
-        return "the other nodes do not say whether the cluster can do without it"
-    reasons = [
-        availability.quorum_obstacle(quorum, node.id),
-        *availability.obstacles(view.partitions, node.id).values(),
-    ]
-    return next(filter(None, reasons), "")
+        # A process that does not even answer inside its container serves no partition and casts no vote.
+        hangs = fact.container and fact.container.probe is Probe.HANGS
+        return "" if hangs else "the other nodes do not say whether the cluster can do without it"
+    for partition in view.partitions:
+        if node.id in partition.in_sync and len(partition.in_sync) <= partition.min_in_sync:
+            return f"{partition.name} needs it for its minimum of in-sync replicas"
+    return "" if node.id in quorum.behind else availability.quorum_obstacle(quorum, node.id) or ""
 
 
 def _judge_answers(
     node: DeclaredNode, fact: Fact, view: View | None, quorum: Quorum | None, repair: str
 ) -> Finding | None:
-    name, container = node.name, fact.container
-    found, logs = partial(Finding, subject=name), f"`docker logs {name} --tail 50`"
+    name = node.name
+    if not (kind := _kind(node, fact, view, quorum)):
+        return None
+    logs = f"`docker logs {name} --tail 50`"
+    why = fact.view if fact.container else "its Docker host does not answer"
+    cause, advice = {
+        "unknown": (f"the state of {name} is unknown: {why}", ""),
+        "behind": (f"{name} is behind the leader of the controllers", f"If that lasts, read {logs}"),
+        "starting": (f"{name} is starting", f"Wait; {logs} shows its progress"),
+        "unreachable": (
+            f"{name} runs, but this machine cannot reach it: {fact.view}",
+            "If all else is well, set messaging:listeners.advertisedHost to a name that clients can reach",
+        ),
+        "hangs": (f"{name} runs but does not answer", ""),
+        "cut-off": (
+            f"{name} is cut off from its peers: it does not reach the active controller",
+            "Check firewalls and routes between the nodes",
+        ),
+        "fenced": (f"{name} is fenced: it has not joined the cluster, or its heartbeats are late", ""),
+    }[kind]
+    found = partial(Finding, kind=kind, subject=name, cause=cause)
+    if kind not in {"hangs", "cut-off", "fenced"}:
+        return found(advice=advice, status=Status.UNKNOWN if kind == "unknown" else Status.DEGRADED)
+    if obstacle := restart_obstacle(node, fact, view, quorum):
+        return found(advice=f"Do not restart it now: {obstacle}. Read {logs}")
+    return found(cure=repair, advice=advice)
+
+
+def _kind(node: DeclaredNode, fact: Fact, view: View | None, quorum: Quorum | None) -> str:
+    """Returns the fault of a node whose container shows none; empty if it is well."""
+    container = fact.container
+    probe = container.probe if container else None
     is_behind = quorum is not None and node.id in quorum.behind
     is_out = view is not None and node.id not in view.broker_ids if node.broker else is_behind
-    if container is None and (is_out or (node.broker and not fact.answers)):
-        cause = f"the state of {name} is unknown: its Docker host does not answer"
-        return found(kind="unknown", status=Status.UNKNOWN, cause=cause)
-    if not is_out and (fact.answers or not node.broker):
-        cause = f"{name} is behind the leader of the controllers"
-        return found(kind="behind", cause=cause, advice=f"If that lasts, read {logs}") if is_behind else None
-    is_silent = node.broker and not fact.answers
-    if container and container.health == "starting":
-        return found(kind="starting", cause=f"{name} is starting", advice=f"Wait; {logs} shows its progress")
-    if is_silent and view and not is_out:
-        cause = f"{name} is in the cluster, but does not answer this machine: {fact.view}"
-        advice = "If that lasts, set messaging:listeners.advertisedHost to a name that clients can reach"
-        return found(kind="unreachable", cause=cause, advice=advice)
-    if is_silent and any(words in str(fact.view) for words in _NOT_LISTENING):
-        # A restart would begin the recovery of its logs again.
-        cause = f"{name} runs but does not listen yet: {fact.view}"
-        return found(kind="starting", cause=cause, advice=f"Wait; {logs} shows its progress")
-    if is_silent:
-        kind, cause = "hangs", f"{name} runs but does not answer: {fact.view}"
-    elif is_behind or not isinstance(fact.quorum, Quorum):
-        kind, cause = "cut-off", f"{name} is cut off from its peers: it does not reach the active controller"
-    else:
-        kind, cause = "fenced", f"{name} is fenced: it has not joined the cluster, or its heartbeats are late"
-    if obstacle := restart_obstacle(node, view, quorum):
-        return found(kind=kind, cause=cause, advice=f"Do not restart it now: {obstacle}. Read {logs}")
-    advice = "Check firewalls and routes between the nodes" if kind == "cut-off" else ""
-    return found(kind=kind, cause=cause, cure=repair, advice=advice)
+    is_silent = not fact.answers if node.broker else probe is Probe.HANGS
+    if not is_out and not is_silent:
+        return "behind" if is_behind else ""
+    # A node listens only after it has recovered its logs, and a restart would begin that again.
+    is_closed = (probe is Probe.FAILS and not node.broker) or (
+        isinstance(fact.view, str) and any(words in fact.view for words in _NOT_LISTENING)
+    )
+    first_match = (
+        (container is None, "unknown"),
+        (container is not None and container.health == "starting" and probe is not Probe.ANSWERS, "starting"),
+        (is_silent and probe is Probe.HANGS, "hangs"),
+        (is_silent and not is_out and probe is Probe.ANSWERS, "unreachable"),
+        (is_silent and not is_out and (view is not None or str(fact.view).startswith(TOO_LATE)), "unknown"),
+        (is_closed and probe is not Probe.ANSWERS, "starting"),
+        (is_silent and probe is not Probe.ANSWERS, "hangs"),
+        (is_behind or not isinstance(fact.quorum, Quorum), "cut-off"),
+    )
+    return next((kind for applies, kind in first_match if applies), "fenced")

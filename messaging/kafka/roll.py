@@ -1,5 +1,6 @@
 """Whether a node may stop now, so that its container can be replaced. Pure."""
 
+import enum
 import math
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -32,6 +33,14 @@ class Node:
         return container.built_from == self.wanted and container.cpus == self.cpus
 
 
+class Probe(enum.Enum):
+    """The result of a health check inside a container."""
+
+    ANSWERS = enum.auto()
+    HANGS = enum.auto()
+    FAILS = enum.auto()
+
+
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Container:
     """A node's container as Docker describes it."""
@@ -57,6 +66,8 @@ class Container:
     is_out_of_disk: bool = False
     settings: Mapping[str, str] = field(default_factory=dict, compare=False, repr=False)
     """Its ``image``, its ``command`` and its variables."""
+    probe: Probe | None = None
+    """None if its health check was not run just now."""
 
     @property
     def runs(self) -> bool:

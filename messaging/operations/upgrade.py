@@ -1,7 +1,7 @@
 """Finishes an upgrade of Kafka: raises the cluster's features to the levels of its release."""
 
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from messaging.errors import CommandError
@@ -24,7 +24,7 @@ def finish(containers: StackContainers, nodes: KafkaNodes, *, dry_run: bool) -> 
     """Raises all features to the levels of the brokers' release; returns the levels before and after."""
     # Every broker must answer, so that no level is finalized that one of them does not support.
     features = {name: cluster.features(address) for name, address in nodes.addresses.items()}
-    levels = unfinished([*features.values()], released_levels(containers, features))
+    levels = unfinished([*features.values()], released_levels(containers.run, features))
     if levels:
         cluster.finalize(nodes.anyone(), {name: new for name, (_, new) in levels.items()}, dry_run=dry_run)
     before = max(broker.finalized[METADATA_VERSION] for broker in features.values())
@@ -33,7 +33,9 @@ def finish(containers: StackContainers, nodes: KafkaNodes, *, dry_run: bool) -> 
     return {"before": before, "after": after, "dryRun": dry_run, "features": changes}
 
 
-def released_levels(containers: StackContainers, features: Mapping[str, cluster.Features]) -> dict[str, int]:
+def released_levels(
+    run: Callable[[str, Sequence[str], Mapping[str, str]], str], features: Mapping[str, cluster.Features]
+) -> dict[str, int]:
     """Asks Kafka's tool on the oldest broker for the levels of its release; empty if none can be raised."""
     if not any(
         broker.finalized.get(name, 0) < level
@@ -43,7 +45,7 @@ def released_levels(containers: StackContainers, features: Mapping[str, cluster.
     ):
         return {}
     oldest = min(features, key=lambda name: features[name].supported[METADATA_VERSION])
-    text = containers.run(oldest, _VERSION_MAPPING, _TOOL_JVM)
+    text = run(oldest, _VERSION_MAPPING, _TOOL_JVM)
     if not (levels := re.findall(r"^([a-z.]+)=(\d+)", text, re.MULTILINE)):
         raise CommandError(f"{oldest} did not list the features of its Kafka release: {text.strip()}")
     return {name: int(level) for name, level in levels if name != _NEVER_RAISED}

@@ -206,10 +206,6 @@ class StackContainers:
         names = _ordered(items, (*_ROLES, *_other_roles(items)))
         return {name: str(self._details(name)["State"]["Status"]) for name in names}
 
-    def is_stopped(self) -> bool:
-        """Whether all of the stack's containers have ended, as `messaging stop` leaves them."""
-        return {*self.states().values()} == {"exited"}
-
     def start(self, names: Collection[str], *, wait: bool = True) -> None:
         """Starts containers that were stopped or paused, group after group; `wait` until each is healthy."""
         self.confirm()

@@ -2,10 +2,11 @@
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from messaging import tokens
+from messaging.kafka.protocol import Address
 from messaging.security.credentials import Credentials, Login, of_registry
 
 SCHEMAS_TOPIC = "_schemas"
@@ -47,6 +48,13 @@ class Declared:
     deployed_topics: tuple[DeployedTopic, ...] = ()
     subject_inputs: tuple[Mapping[str, Any], ...] = ()
     """The inputs of each subject. Shared types come before the subjects that reference them."""
+    node_ids: dict[str, int] = field(default_factory=dict)
+    addresses: Mapping[str, Address] = field(default_factory=dict)
+    """Where each broker answers the platform's own programs."""
+    settings: Mapping[str, str] | None = None
+    """The dynamic settings of all brokers; None until they are deployed."""
+    networks: Mapping[str, Mapping[str, tuple[str, ...]]] = field(default_factory=dict)
+    """By container: its networks, each with its aliases there."""
 
     @property
     def nodes(self) -> set[str]:
@@ -85,6 +93,11 @@ def read(resources: Iterable[Mapping[str, Any]]) -> Declared:
     voters = frozenset(
         str(voter).partition("@")[2].rpartition(":")[0] for voter in identity.get("voters") or ()
     )
+    quorum = (str(voter).rpartition(":")[0].partition("@") for voter in identity.get("voters") or ())
+    node_ids = {name: int(number) for number, _, name in quorum} | {name: n for n, name in brokers.items()}
+    ready, settings = (
+        next(iter(inputs[kind]), {}) for kind in (tokens.CLUSTER_READY, tokens.CLUSTER_SETTINGS)
+    )
     return Declared(
         topics=topics,
         wanted_topics=frozenset(topics) | (identity.get("topics") or {}).keys(),
@@ -99,6 +112,22 @@ def read(resources: Iterable[Mapping[str, Any]]) -> Declared:
         urns=tuple(urns),
         deployed_topics=deployed,
         subject_inputs=tuple(inputs[tokens.SUBJECT]),
+        node_ids=node_ids,
+        addresses={
+            node["name"]: Address(
+                host=node["host"], port=int(node["port"]), login=Login.of(node.get("login"))
+            )
+            for node in ready.get("nodes") or ()
+            if node.get("name") and node.get("port")
+        },
+        settings=settings.get("settings"),
+        networks={
+            str(container.get("name")): {
+                network["name"]: tuple(network.get("aliases") or ())
+                for network in container.get("networksAdvanced") or ()
+            }
+            for container in inputs[tokens.CONTAINER]
+        },
     )
 
 

@@ -101,9 +101,14 @@ def read(stack: str, platform: str = "") -> State:
     own = {resource["urn"] for resource in platforms.part([*resources, *pending], platform)}
     resources = platforms.part(resources, platform)
     pending = [resource for resource in pending if resource["urn"] in own]
+    return replace(of(resources, pending), there=True)
+
+
+def of(resources: platforms.Resources, pending: platforms.Resources = ()) -> State:
+    """Build the state from a platform's resources, and from those that a run has left pending."""
     providers = by_provider(resources)
     return State(
-        there=True,
+        there=bool(resources),
         objects=[
             _object(resource, providers) for resource in (*resources, *pending) if resource["type"] in _KINDS
         ],

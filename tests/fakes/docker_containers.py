@@ -2,6 +2,8 @@
 
 from dataclasses import replace
 
+from docker.errors import APIError
+
 from messaging.naming import Owner
 
 OWNER = Owner(project="messaging", stack="dev", instance="")
@@ -58,7 +60,14 @@ class Engine:
             "Health": {"Status": "healthy" if formed else "unhealthy"},
         }
         roles = "broker" if name in self.plain_brokers else "broker,controller"
-        return {"State": state, "Config": {"StopTimeout": 45, "Env": [f"KAFKA_PROCESS_ROLES={roles}"]}}
+        config = {"StopTimeout": 45, "Env": [f"KAFKA_PROCESS_ROLES={roles}"]}
+        return {"State": state, "Config": config, "HostConfig": {}}
+
+    def exec_create(self, name, command):
+        raise APIError("this engine runs no commands")
+
+    def logs(self, name, **_):
+        return b""
 
     def stop(self, name, timeout):
         self.calls.append(("stop", name, str(timeout)))

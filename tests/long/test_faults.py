@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import os
 import random
-import subprocess
 import threading
 import time
 from contextlib import suppress
@@ -17,7 +16,6 @@ import pytest
 from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from components.plan.broker_properties import DATA_FOLDER
 from messaging.kafka import cluster as kafka
 from messaging.kafka import observe
 from tests.support import harness
@@ -35,6 +33,7 @@ from tests.support.cluster import (
     killed,
     set_kafka,
 )
+from tests.support.disks import MEGABYTE, SmallDisk
 from tests.support.traffic import QUIET
 
 if TYPE_CHECKING:
@@ -50,7 +49,6 @@ ROLL_SECONDS = 60
 """Less than a roll takes on any machine: it is always killed before its end."""
 PATIENCE = 120
 """Seconds in which nothing may get better, as the stack says: less than what is behind takes to be copied."""
-MEGABYTE = 1_000_000
 
 
 @pytest.fixture(autouse=True)
@@ -232,55 +230,6 @@ def test_a_partition_at_its_minimum_stops_the_roll_and_is_waited_for_while_it_re
     assert_unnoticed(stretch, nodes=2)
     assert ids(production)[0] == first, "what was done is not done again"
     assert not set(ids(production)[1:]) & set(before)
-
-
-class SmallDisk:
-    """A disk of its own for the data of kafka-3, which comes to it as to a lost volume."""
-
-    def __init__(self, workspace: Workspace, folder: Path, *, megabytes: int) -> None:
-        self._folder = folder
-        folder.mkdir()
-        size = f"size={megabytes * MEGABYTE}"
-        subprocess.run(["mount", "-t", "tmpfs", "-o", size, "disk", str(folder)], check=True)
-        try:
-            self._take(workspace)
-        except BaseException:
-            self.unmount()
-            raise
-
-    def _take(self, workspace: Workspace) -> None:
-        engine, name = harness.client(), workspace.name("kafka-3-data")
-        owner, group = workspace.execute("kafka-3", "stat", "-c", "%u %g", DATA_FOLDER).split()
-        os.chown(self._folder, int(owner), int(group))
-        workspace.container("kafka-3").remove(force=True, v=True)
-        labels = engine.volumes.get(name).attrs["Labels"]
-        engine.volumes.get(name).remove()
-        bound = {"type": "none", "o": "bind", "device": str(self._folder)}
-        engine.volumes.create(name, driver="local", driver_opts=bound, labels=labels)
-        workspace.command("messaging", "repair", "--stack", "prod", timeout=UP_SECONDS)
-        if workspace.execute("kafka-3", "stat", "-f", "-c", "%T", DATA_FOLDER).strip() != "tmpfs":
-            pytest.skip("this Docker engine does not see what is mounted here")
-
-    @property
-    def used(self) -> int:
-        """Bytes."""
-        there = os.statvfs(self._folder)
-        return (there.f_blocks - there.f_bfree) * there.f_frsize
-
-    @property
-    def free(self) -> int:
-        """Bytes."""
-        there = os.statvfs(self._folder)
-        return there.f_bfree * there.f_frsize
-
-    def grow(self, *, megabytes: int) -> None:
-        """Makes room."""
-        size = f"remount,size={megabytes * MEGABYTE}"
-        subprocess.run(["mount", "-o", size, str(self._folder)], check=True)
-
-    def unmount(self) -> None:
-        """Takes it away, whoever uses it."""
-        subprocess.run(["umount", "--lazy", str(self._folder)], check=True)
 
 
 @pytest.fixture

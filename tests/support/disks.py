@@ -9,12 +9,19 @@ import subprocess
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
+import pytest
+
+from components.plan.broker_properties import DATA_FOLDER
 from tests.support import harness
+from tests.support.cluster import UP_SECONDS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
+    from tests.support.harness import Workspace
+
+MEGABYTE = 1_000_000
 SHUTDOWN = 0x8004587D
 """The request that ends a file system at once, as its tests do: FS_IOC_SHUTDOWN of Linux."""
 WITHOUT_LOG = 2
@@ -50,6 +57,55 @@ class Disk:
         harness.wait_for(
             lambda: subprocess.run(["umount", self.mount], check=False).returncode == 0, "it is unmounted", 30
         )
+
+
+class SmallDisk:
+    """A disk of its own for the data of kafka-3, which comes to it as to a lost volume."""
+
+    def __init__(self, workspace: Workspace, folder: Path, *, megabytes: int) -> None:
+        self.folder = folder
+        folder.mkdir()
+        size = f"size={megabytes * MEGABYTE}"
+        subprocess.run(["mount", "-t", "tmpfs", "-o", size, "disk", str(folder)], check=True)
+        try:
+            self._take(workspace)
+        except BaseException:
+            self.unmount()
+            raise
+
+    def _take(self, workspace: Workspace) -> None:
+        engine, name = harness.client(), workspace.name("kafka-3-data")
+        owner, group = workspace.execute("kafka-3", "stat", "-c", "%u %g", DATA_FOLDER).split()
+        os.chown(self.folder, int(owner), int(group))
+        workspace.container("kafka-3").remove(force=True, v=True)
+        labels = engine.volumes.get(name).attrs["Labels"]
+        engine.volumes.get(name).remove()
+        bound = {"type": "none", "o": "bind", "device": str(self.folder)}
+        engine.volumes.create(name, driver="local", driver_opts=bound, labels=labels)
+        workspace.command("messaging", "repair", "--stack", "prod", timeout=UP_SECONDS)
+        if workspace.execute("kafka-3", "stat", "-f", "-c", "%T", DATA_FOLDER).strip() != "tmpfs":
+            pytest.skip("this Docker engine does not see what is mounted here")
+
+    @property
+    def used(self) -> int:
+        """Bytes."""
+        there = os.statvfs(self.folder)
+        return (there.f_blocks - there.f_bfree) * there.f_frsize
+
+    @property
+    def free(self) -> int:
+        """Bytes."""
+        there = os.statvfs(self.folder)
+        return there.f_bfree * there.f_frsize
+
+    def grow(self, *, megabytes: int) -> None:
+        """Makes room."""
+        size = f"remount,size={megabytes * MEGABYTE}"
+        subprocess.run(["mount", "-o", size, str(self.folder)], check=True)
+
+    def unmount(self) -> None:
+        """Takes it away, whoever uses it."""
+        subprocess.run(["umount", "--lazy", str(self.folder)], check=True)
 
 
 @contextmanager

@@ -17,7 +17,7 @@ def repair_containers(containers, *, dry_run=False, accept_loss=False):
     """Returns the steps."""
     steps = run.prepare(Stack(Path.cwd(), "dev"), containers, accept_loss=accept_loss)
     for step in () if dry_run else steps:
-        run.apply(step, containers)
+        run.apply(step, Stack(Path.cwd(), "dev"), containers)
     return steps
 
 

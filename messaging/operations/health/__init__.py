@@ -1,1 +1,1 @@
-"""Checks the health of a stack."""
+"""Diagnoses a stack: `survey` asks, the pure modules judge, and `diagnosis` joins them."""

@@ -5,6 +5,7 @@ from dataclasses import dataclass, replace
 
 from messaging.kafka.availability import NO_BROKER, Partition
 from messaging.kafka.cluster import View
+from messaging.kafka.findings import command
 from messaging.naming import data_volume
 from messaging.stack.declared import SCHEMAS_TOPIC, Declared
 from messaging.text import counted, some
@@ -106,7 +107,7 @@ def electable(view: View, *, emptied: Collection[int]) -> set[Key]:
     }
 
 
-def explain(loss: Loss, stack: str) -> str:
+def explain(loss: Loss, stack: str, platform: str = "") -> str:
     """Says what is lost, and what the user can do."""
     problems, advice = [], []
     if loss.is_new:
@@ -120,8 +121,9 @@ def explain(loss: Loss, stack: str) -> str:
         advice.append("Kafka may still elect the last leader, which takes up to five minutes")
     if loss.missing_topics:
         problems.append(f"Kafka lacks {summary(loss.missing_topics)}")
-    accept = f"`messaging repair --accept-loss --stack {stack}`"
-    advice.append(f"Or accept the loss: {accept} creates the topics again, empty, and registers the subjects")
+    accept = f"`{command('repair --accept-loss', stack, platform)}`"
+    how = f"{accept} creates the topics again, empty, and registers the subjects"
+    advice.append(f"{'Or accept' if advice else 'To accept'} the loss: {how}")
     return ". ".join(("; ".join(problems), *advice))
 
 

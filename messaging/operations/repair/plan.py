@@ -4,10 +4,15 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 from messaging.errors import CommandError
+from messaging.kafka.findings import Change
 from messaging.naming import BROKER, CONTROLLER, SCHEMA_REGISTRY, data_volume
+from messaging.operations.health.diagnosis import Diagnosis
 from messaging.operations.repair.loss import Loss, explain, summary
 from messaging.stack.declared import SCHEMAS_TOPIC
 from messaging.stack.state import Item, State
+
+RESTARTED = frozenset({"hangs", "cut-off", "fenced"})
+"""The kinds of findings that a restart cures."""
 
 
 class Step:
@@ -28,6 +33,38 @@ class Start(Step):
 
     statuses: Mapping[str, str]
     wait: bool
+
+
+@dataclass(frozen=True)
+class Reconnect(Step):
+    """Connects a container to its networks, each with its aliases."""
+
+    name: str
+    networks: Mapping[str, Sequence[str]]
+
+
+@dataclass(frozen=True)
+class Restart(Step):
+    """Restarts a container that has a finding of this kind, if that is still needed and safe by then."""
+
+    name: str
+    kind: str
+
+
+@dataclass(frozen=True)
+class RevertSetting(Step):
+    """Reverts a setting of one broker, or of all."""
+
+    subject: str
+    change: Change
+
+
+@dataclass(frozen=True)
+class RevertLevel(Step):
+    """Reverts a subject's compatibility level."""
+
+    subject: str
+    change: Change
 
 
 @dataclass(frozen=True)
@@ -82,15 +119,47 @@ class Damage:
     redo: Sequence[str]
     """URNs of resources whose work was on missing volumes or replaced hosts."""
     loss: Loss
+    cures: Sequence[Step] = ()
+    """The steps that cure the diagnosis' other findings."""
+    platform: str = ""
+    """The name of the `KafkaPlatform`, if the stack has several."""
+
+
+def cures(diagnosis: Diagnosis) -> list[Step]:
+    """Returns the steps for the findings that need neither a start nor Pulumi."""
+    answers = diagnosis.answers
+    # A container that is stopped or paused may be off its network, too.
+    steps: list[Step] = [
+        Reconnect(name, networks)
+        for name, seen in answers.containers.items()
+        if seen.container.is_off_network and (networks := answers.declared.networks.get(name))
+    ]
+    for finding in diagnosis.findings:
+        if finding.cure != answers.command("repair"):
+            continue
+        if finding.kind in RESTARTED:
+            steps.append(Restart(finding.subject, finding.kind))
+        elif finding.change:
+            revert = RevertLevel if finding.kind == "level" else RevertSetting
+            steps.append(revert(finding.subject, finding.change))
+    return steps
 
 
 def plan_repair(state: State, damage: Damage, *, accept_loss: bool = False) -> list[Step]:
     """Returns the steps that undo the damage; raises an error if data is lost and that is not accepted."""
+    # Nothing gets healthy off its network. Restarts come last, when the other nodes are back.
+    has_network = all(item.kind != "network" for item in damage.missing)
+    first = [step for step in damage.cures if isinstance(step, Reconnect) and has_network]
+    last = [step for step in damage.cures if step not in first]
+    return [*first, *_bring_back(state, damage, accept_loss=accept_loss), *last]
+
+
+def _bring_back(state: State, damage: Damage, *, accept_loss: bool) -> list[Step]:
     stopped, missing, loss = damage.stopped, damage.missing, damage.loss
     # An earlier loss is no reason not to restore the rest.
-    is_restorable = stopped or any(item.urn for item in missing)
+    is_restorable = stopped or damage.cures or any(item.urn for item in missing)
     if not accept_loss and (loss.is_new or (loss and not is_restorable)):
-        raise CommandError(f"nothing was repaired: {explain(loss, damage.stack)}")
+        raise CommandError(f"nothing was repaired: {explain(loss, damage.stack, damage.platform)}")
     # A stopped node may need a missing one for a quorum, and cannot get healthy before that one is back.
     lacks_nodes = any(item.role in {BROKER, CONTROLLER} for item in missing)
     start = [Start(stopped, wait=not lacks_nodes)] if stopped else []
@@ -123,6 +192,13 @@ def describe(*steps: Step) -> Iterator[str]:
                 yield from (f"add the topic {name}, which a killed run left, to the state" for name in topics)
             case Start(statuses):
                 yield from (f"start {name} ({status})" for name, status in statuses.items())
+            case Reconnect(name, networks):
+                yield f"connect {name} to the network {', '.join(networks)}"
+            case Restart(name, kind):
+                yield f"restart {name} ({kind})"
+            case RevertSetting(subject, change) | RevertLevel(subject, change):
+                values = f"{change.actual or 'not set'} -> {change.declared or 'not set'}"
+                yield f"revert {change.name} of {subject}: {values}"
             case Recreate(items):
                 for item in items:
                     yield f"make the {item.kind} {item.name} again{item.host and f' on host {item.host}'}"

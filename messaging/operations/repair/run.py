@@ -16,7 +16,7 @@ from messaging.errors import CommandError
 from messaging.kafka import cluster
 from messaging.kafka.protocol import NodeError
 from messaging.naming import BROKER, SCHEMA_REGISTRY, data_volume
-from messaging.operations.repair import killed_run, lost_hosts, plan
+from messaging.operations.repair import curing, killed_run, lost_hosts, plan
 from messaging.operations.repair.loss import Key, Loss, assess, electable, leaderless
 from messaging.report.preview import CREATE, DELETE, REPLACE, UPDATE
 from messaging.stack import Stack, platforms, pulumi_cli
@@ -40,7 +40,9 @@ _FINISH = "now finish the run that was killed: `pulumi up --refresh --stack %s`"
 _START = "To start only the stopped containers, run `messaging start --stack {}`"
 
 
-def prepare(stack: Stack, containers: StackContainers, *, accept_loss: bool = False) -> list[plan.Step]:
+def prepare(
+    stack: Stack, containers: StackContainers, cures: Sequence[plan.Step] = (), *, accept_loss: bool = False
+) -> list[plan.Step]:
     """Returns the steps of a repair; raises an error if they would lose data or deploy other changes."""
     state = stack.read_unlocked()
     if not state.there:
@@ -70,6 +72,8 @@ def prepare(stack: Stack, containers: StackContainers, *, accept_loss: bool = Fa
         missing=missing,
         redo=lost_hosts.work_to_redo(containers, state, missing, replaced),
         loss=_loss(containers, state, [item.name for item in missing if item.kind == "volume"]),
+        cures=cures,
+        platform=stack.component if stack.component and len(platforms.names(stack.all_resources)) > 1 else "",
     )
     steps = plan.plan_repair(state, damage, accept_loss=accept_loss)
     if missing or accept_loss:
@@ -78,8 +82,22 @@ def prepare(stack: Stack, containers: StackContainers, *, accept_loss: bool = Fa
     return steps
 
 
-def apply(step: plan.Step, containers: StackContainers) -> None:
+def apply(step: plan.Step, stack: Stack, containers: StackContainers) -> None:
     """Carries out one step."""
+    match step:
+        case plan.Reconnect():
+            curing.reconnect(step, containers)
+        case plan.Restart(name):
+            curing.restart(name, stack, containers)
+        case plan.RevertSetting(subject, change):
+            curing.revert_setting(subject, change, containers)
+        case plan.RevertLevel(subject, change):
+            curing.revert_level(subject, change, stack)
+        case _:
+            _bring_back(step, containers)
+
+
+def _bring_back(step: plan.Step, containers: StackContainers) -> None:
     stack = containers.stack
     match step:
         case plan.CleanUp(items, topics):
@@ -96,7 +114,7 @@ def apply(step: plan.Step, containers: StackContainers) -> None:
         case plan.ElectLeaders(loss, during):
             with _electing(containers, loss):
                 for inner in during:
-                    apply(inner, containers)
+                    _bring_back(inner, containers)
         case plan.WaitUntilHealthy(names):
             containers.wait_for(names)
         case plan.RecreateLostData(registries, urns):

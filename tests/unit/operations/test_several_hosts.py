@@ -1,6 +1,8 @@
 """Stacks on several Docker hosts: each object is found, stopped, removed and made again where it is."""
 
 import json
+import threading
+import time
 from contextlib import contextmanager
 
 import pytest
@@ -12,9 +14,9 @@ from messaging.errors import CommandError, MessagingError
 from messaging.kafka import cluster
 from messaging.kafka.availability import Quorum
 from messaging.kafka.protocol import NodeError
-from messaging.operations.health.report import report
+from messaging.operations.health.diagnosis import diagnose
 from messaging.operations.repair import lost_hosts
-from messaging.stack import Stack, containers, engines
+from messaging.stack import Stack, engines
 from messaging.stack.containers import StackContainers
 from messaging.stack.state_file import find_project
 from tests.fakes.docker_containers import Engine
@@ -167,21 +169,23 @@ def test_a_volume_that_a_moved_node_left_behind_is_reclaimed_there_alone(machine
     assert ("remove volume", "kafka-1-data") not in machines.calls
 
 
-def test_a_host_that_does_not_answer_makes_only_its_own_nodes_unknown(machines, monkeypatch):
-    machines.silent = {"b"}
-    monkeypatch.setattr(
-        StackContainers,
-        "nodes",
-        lambda *_, **__: containers.KafkaNodes(ids={"kafka-1": 1, "kafka-3": 3}, containers={}),
-    )
+@pytest.mark.parametrize("hangs", [False, True])
+def test_a_host_that_does_not_answer_makes_only_its_own_nodes_unknown(machines, hangs):
+    ended, started = threading.Event(), time.monotonic()
+    if hangs:
+        machines.engines["b"].containers = lambda **_: ended.wait(60) and []
+    else:
+        machines.silent = {"b"}
 
-    found = report(stack(), stack().connect)
+    found = diagnose(stack(), seconds=3)
+    waited = time.monotonic() - started
+    ended.set()
 
-    assert "host b does not answer: no route" in str(found.problems)
-    assert "repair" not in next(one.text for one in found.problems if "host b" in one.text)
-    states = {one["name"]: one["container"] for one in found.facts["nodes"]}
-    assert states["kafka-2"] == "unknown"
-    assert {"name": "b", "answers": False} in found.facts["hosts"]
+    assert waited < 30
+    assert (found.findings[0].kind, found.findings[0].subject, found.findings[0].cure) == ("host", "b", "")
+    states = {one["name"]: one["container"] for one in found.plain()["nodes"]}
+    assert states == {"kafka-1": "running", "kafka-2": "unknown", "kafka-3": "running"}
+    assert {"name": "b", "answers": False} in found.plain()["hosts"]
 
 
 @pytest.fixture

@@ -6,9 +6,13 @@ import pytest
 
 from messaging.kafka.availability import NO_LEADER, Partition, Quorum
 from messaging.kafka.cluster import Broker, Features, View
-from messaging.kafka.roll import Container, Fact
-from messaging.operations.health.cluster import Schemas, Status
-from messaging.operations.health.cluster import judge as judge_of
+from messaging.kafka.findings import Change, Finding, Status
+from messaging.kafka.roll import Container, Fact, Probe
+from messaging.operations.health import diagnosis
+from messaging.operations.health.answers import Answers, Node
+from messaging.operations.health.hosts import Seen
+from messaging.operations.health.questions import NoAnswer
+from messaging.operations.repair import plan
 from messaging.stack.declared import NOTHING
 
 BEHIND = Quorum(leader_id=1, voters={1: 9000, 3: 1})
@@ -17,7 +21,8 @@ QUORUM = Quorum(leader_id=2, voters=dict.fromkeys((1, 2, 3), 9000))
 
 
 def judge(nodes, brokers, **known):
-    return judge_of(nodes, brokers, stack="prod", **known)
+    declared = [Node(number, name, broker=True) for name, number in brokers.items()]
+    return diagnosis.judge(Answers(stack="prod", nodes=declared, facts=nodes, **known))
 
 
 def view(*in_sync, leader=1, brokers=(1, 2, 3)):
@@ -51,18 +56,18 @@ def test_a_cluster_that_lacks_nothing_is_healthy():
     found = judge(facts(up(), up(), up()), NAMES, features=features(27, 27, 27, 27))
 
     assert found.status == Status.HEALTHY
-    assert found.problems == ()
-    assert found.facts["quorumLeader"] == 2
-    assert found.facts["metadataVersion"] == {"finalized": 27, "supported": 27}
+    assert found.findings == ()
+    assert found.plain()["quorumLeader"] == 2
+    assert found.plain()["metadataVersion"] == {"finalized": 27, "supported": 27}
 
 
 @pytest.mark.parametrize(
     ("nodes", "status", "words"),
     [
-        (facts(up(), up(), DOWN), Status.DEGRADED, "kafka-3 is exited: `messaging repair`"),
-        (facts(up(), up(), replace(up(), view="silence")), Status.DEGRADED, "kafka-3 runs but does not"),
+        (facts(up(), up(), DOWN), Status.DEGRADED, "kafka-3 is exited. `docker logs kafka-3"),
+        (facts(up(), up(), replace(up(), view="silence")), Status.UNKNOWN, "kafka-3 is unknown"),
         (facts(*[up(view(1, 2))] * 3), Status.DEGRADED, "1 partition at min ISR: no broker"),
-        (facts(*[up(view(1, 2, brokers=(1, 2)))] * 3), Status.DEGRADED, "kafka-3 has not joined the cluster"),
+        (facts(*[up(view(1, 2, brokers=(1, 2)))] * 3), Status.DEGRADED, "kafka-3 is fenced"),
         (facts(*[up(view(1))] * 3), Status.CRITICAL, "1 partition below min ISR"),
         (facts(*[up(view(leader=-1))] * 3), Status.CRITICAL, "1 partition without a leader: orders-0"),
         (facts(DOWN, DOWN, DOWN), Status.CRITICAL, "no broker answers"),
@@ -74,7 +79,7 @@ def test_a_cluster_that_lacks_nothing_is_healthy():
         (
             facts(*[replace(up(), quorum=BEHIND)] * 3),
             Status.DEGRADED,
-            "controller 3 is behind the leader",
+            "kafka-3 is behind the leader",
         ),
     ],
 )  # fmt: skip
@@ -82,8 +87,8 @@ def test_what_is_wrong_is_told_and_how_bad_it_is(nodes, status, words):
     found = judge(nodes, NAMES)
 
     assert found.status == status
-    assert any(words in problem.text for problem in found.problems), found.problems
-    assert found.problems[0].status == status, "the worst comes first"
+    assert any(words in problem.text for problem in found.findings), found.findings
+    assert found.plain()["problems"][0]["status"] == status.name.lower(), "the worst comes first"
 
 
 @pytest.mark.parametrize(
@@ -96,8 +101,8 @@ def test_a_topic_with_fewer_copies_than_its_minimum_is_told_with_the_command_tha
 
     found = judge(facts(*[up(replace(view(1, 2, 3), partitions=(single,)))] * 3), NAMES)
 
-    assert found.facts["partitions"]["underMinInSync"] == [], "nothing is refused while all are in sync"
-    (problem,) = found.problems
+    assert found.plain()["partitions"]["underMinInSync"] == [], "nothing is refused while all are in sync"
+    (problem,) = found.findings
     assert problem.status == Status.DEGRADED
     assert "scratch-0" in problem.text
     assert way in problem.text
@@ -110,9 +115,9 @@ def test_the_leader_of_the_controllers_is_believed_before_the_others():
 
 
 def test_an_upgrade_that_was_not_finished_is_told_only_when_all_brokers_have_it():
-    assert judge(facts(up(), up(), up()), NAMES, features=features(25, 27, 25, 27)).problems == ()
+    assert judge(facts(up(), up(), up()), NAMES, features=features(25, 27, 25, 27)).findings == ()
 
-    (problem,) = judge(facts(up(), up(), up()), NAMES, features=features(25, 27, 27, 27)).problems
+    (problem,) = judge(facts(up(), up(), up()), NAMES, features=features(25, 27, 27, 27)).findings
 
     assert "metadata.version is 25 and could be 27" in problem.text
     assert "messaging upgrade-metadata --stack prod" in problem.text
@@ -125,11 +130,11 @@ def test_an_upgrade_of_the_metadata_alone_is_not_finished():
 
     (problem,) = judge(
         facts(up(), up(), up()), NAMES, features=[shared] * 3, released={"share.version": 1}
-    ).problems
+    ).findings
 
     assert "share.version is 0 and could be 1" in problem.text
     assert (
-        judge(facts(up(), up(), up()), NAMES, features=[shared], released={"share.version": 0}).problems == ()
+        judge(facts(up(), up(), up()), NAMES, features=[shared], released={"share.version": 0}).findings == ()
     )
 
 
@@ -149,17 +154,22 @@ STACK = replace(
     subjects=frozenset({"orders-value"}),
     wanted_subjects=frozenset({"orders-value", "returns-value"}),
 )
-ALL_SUBJECTS = Schemas(subjects=frozenset({"orders-value", "returns-value"}))
+ALL_SUBJECTS = {"subjects": frozenset({"orders-value", "returns-value"})}
+
+
+def registry(probe):
+    container = Container(state="running", built_from="h", probe=probe)
+    return {"registry": Seen(name="registry", role="schema-registry", host="", container=container)}
 
 
 def declared(*topics, schemas=ALL_SUBJECTS):
     partitions = tuple(replace(view(1, 2, 3).partitions[0], topic=topic) for topic in topics)
     seen = replace(view(1, 2, 3), partitions=partitions)
-    return judge(facts(*[up(seen)] * 3), NAMES, declared=STACK, schemas=schemas)
+    return judge(facts(*[up(seen)] * 3), NAMES, declared=STACK, **schemas)
 
 
 def test_a_cluster_with_all_that_the_stack_declares_is_healthy():
-    assert declared("orders", "returns").problems == ()
+    assert declared("orders", "returns").findings == ()
 
 
 @pytest.mark.parametrize(
@@ -169,32 +179,116 @@ def test_a_cluster_with_all_that_the_stack_declares_is_healthy():
         (("orders",), ALL_SUBJECTS, Status.DEGRADED, "not created: 1 topic of the stack (returns)"),
         (
             ("orders", "returns"),
-            Schemas(subjects=frozenset({"returns-value"})),
+            {"subjects": frozenset({"returns-value"})},
             Status.CRITICAL,
-            "missing: 1 subject of the stack (orders-value). `pulumi refresh`",
+            "missing: 1 subject of the stack (orders-value)",
         ),
         (
             ("orders", "returns"),
-            Schemas(subjects=frozenset({"orders-value"})),
+            {"subjects": frozenset({"orders-value"})},
             Status.DEGRADED,
-            "not created: 1 subject of the stack (returns-value). `pulumi up`",
+            "not created: 1 subject of the stack (returns-value). Run `pulumi up --stack prod`",
         ),
         (
             ("orders", "returns"),
-            replace(ALL_SUBJECTS, containers=("schema-registry-dev",)),
+            ALL_SUBJECTS | {"containers": registry(Probe.ANSWERS)},
             Status.CRITICAL,
-            "answers from memory and is read-only. `docker restart schema-registry-dev`",
+            "answers from memory and is read-only",
         ),
         (
             ("orders", "returns"),
-            Schemas(error="no answer"),
+            {"subjects": NoAnswer("no answer", OSError())},
             Status.CRITICAL,
             "schemas are unavailable: no answer",
         ),
     ],
 )
 def test_what_the_stack_declares_and_is_not_there_is_told(topics, schemas, status, words):
-    (problem,) = declared(*topics, schemas=schemas).problems
+    (problem,) = declared(*topics, schemas=schemas).findings
 
     assert problem.status == status
     assert words in problem.text
+
+
+REPAIR = "messaging repair --stack prod"
+WITHOUT_3 = replace(
+    up(view(1, 2, brokers=(1, 2))), quorum=Quorum(leader_id=2, voters={1: 9000, 2: 9000, 3: 1})
+)
+
+
+def third(*, seen="timed out", quorum="timed out", **container):
+    return Fact(
+        container=Container(**{"state": "running", "built_from": "h"} | container), view=seen, quorum=quorum
+    )
+
+
+@pytest.mark.parametrize(
+    ("fact", "kind", "cure"),
+    [
+        (third(state="missing"), "gone", REPAIR),
+        (third(state="paused"), "paused", REPAIR),
+        (third(state="exited", exit_code=137), "killed", REPAIR),
+        (third(state="restarting", is_out_of_disk=True), "out-of-disk", REPAIR),
+        (third(is_off_network=True), "off-network", REPAIR),
+        (third(probe=Probe.HANGS), "hangs", REPAIR),
+        (third(probe=Probe.ANSWERS), "cut-off", REPAIR),
+        (third(seen=view(1, 2, 3)), "cut-off", REPAIR),
+        (third(health="starting", probe=Probe.FAILS), "starting", ""),
+        (third(seen="it closed the connection", health="unhealthy", probe=Probe.FAILS), "starting", ""),
+        (replace(third(), container=None), "unknown", ""),
+    ],
+)
+def test_only_the_node_at_fault_is_named_with_its_cause_and_cure(fact, kind, cure):
+    found = judge(facts(WITHOUT_3, WITHOUT_3, fact), NAMES).findings
+
+    assert [(one.subject, one.kind, one.cure) for one in found if one.subject in NAMES] == [
+        ("kafka-3", kind, cure)
+    ]
+    assert [Finding.of_plain(one.plain()) for one in found] == list(found)
+
+
+@pytest.mark.parametrize(
+    ("in_sync", "steps"), [((1, 2, 3), [plan.Restart("kafka-3", "hangs")]), ((1, 3), [])]
+)
+def test_a_node_is_not_restarted_while_a_partition_needs_it(in_sync, steps):
+    others = up(view(*in_sync))
+
+    assert plan.cures(judge(facts(others, others, third(probe=Probe.HANGS)), NAMES)) == steps
+
+
+@pytest.mark.parametrize(
+    ("topic", "steps"), [("_schemas", [plan.Restart("registry", "hangs")]), ("orders", [])]
+)
+def test_a_registry_is_restarted_only_if_it_can_read_its_schemas_again(topic, steps):
+    assert plan.cures(declared(topic, schemas={"containers": registry(Probe.HANGS)})) == steps
+
+
+FLUSH, KEPT = "log.flush.interval.messages", "log.retention.ms"
+
+
+@pytest.mark.parametrize(
+    ("default", "own", "changes", "is_cured"),
+    [
+        ({}, {"num.io.threads": "9"}, [], False),
+        ({}, {FLUSH: "1000"}, [("kafka-2", FLUSH, "1", "1000")], True),
+        ({FLUSH: "1000"}, {}, [("all brokers", FLUSH, "1", "1000")], True),
+        ({KEPT: "60000"}, {}, [("all brokers", KEPT, None, "60000")], True),
+        ({}, {KEPT: "-1"}, [("kafka-2", KEPT, None, "-1")], False),
+    ],
+)
+def test_a_setting_changed_by_hand_is_reverted_unless_that_deletes_messages(default, own, changes, is_cured):
+    defaults = dict.fromkeys(NAMES, {FLUSH: "1"} | default)
+    settings = defaults | {"kafka-2": defaults["kafka-2"] | own}
+    stack = replace(NOTHING, settings={FLUSH: "1"})
+
+    found = judge(facts(up(), up(), up()), NAMES, declared=stack, defaults=defaults, settings=settings)
+
+    assert [(one.subject, one.change) for one in found.findings] == [
+        (subject, Change(name=name, declared=old, actual=new)) for subject, name, old, new in changes
+    ]
+    assert bool(plan.cures(found)) == is_cured
+
+
+def test_what_was_not_asked_in_time_is_not_healthy():
+    assert judge(facts(up(), up(), up()), NAMES, subjects=NoAnswer("late")).status == Status.UNKNOWN
+    assert judge(facts(up(), up(), up()), NAMES, unknown={"settings": "late"}).status == Status.UNKNOWN

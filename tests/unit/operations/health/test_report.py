@@ -1,6 +1,7 @@
 """What a health report knows of the state, and of a release that the cluster does not use yet."""
 
 import re
+from contextlib import nullcontext
 
 import pytest
 
@@ -9,24 +10,26 @@ from messaging.errors import CommandError
 from messaging.kafka import cluster
 from messaging.kafka.cluster import Features
 from messaging.kafka.protocol import Address, NodeError
-from messaging.operations.health import report as health
+from messaging.operations.health import survey
+from messaging.operations.health.diagnosis import diagnose
 from messaging.operations.upgrade import finish, released_levels
-from messaging.stack import Stack
-from messaging.stack.containers import KafkaNodes, StackContainers
-from messaging.stack.engines import Engine
-from tests.fakes.docker_containers import OWNER, STOPPED
+from messaging.stack import Stack, engines
+from messaging.stack.containers import KafkaNodes
+from tests.fakes.docker_containers import STOPPED
 from tests.fakes.pulumi_cli import CONTAINER, DYNAMIC, docker, resource
 
 
 @pytest.fixture
-def report(engine, project, caplog):
+def report(engine, project, caplog, monkeypatch):
     """Returns the report, and what was logged."""
+
+    monkeypatch.setattr(engines, "connected", lambda _: nullcontext(engine))
 
     def ask():
         caplog.clear()
         stack = Stack(project.folder, "dev")
         with caplog.at_level("INFO", "messaging.operations"):
-            result = health.own_cluster(stack, StackContainers([Engine(client=engine)], OWNER), stack.connect)
+            result = diagnose(stack)
         return result, "\n".join(caplog.messages).strip()
 
     return ask
@@ -41,8 +44,8 @@ def test_health_misses_the_nodes_and_subjects_that_the_state_knows(report, engin
     found, told = report()
 
     assert EXIT_CODES[found.status] == 4
-    assert "kafka-dev: missing" in found.summary
-    assert (found.facts["missing"]["subjects"], told) == (["readings-value"], "")
+    assert found.findings[0].cause == "kafka-dev is missing"
+    assert (found.plain()["missing"]["subjects"], told) == (["readings-value"], "")
 
     pulumi.knows(broker, resource(f"{DYNAMIC}:Subject", "a", **subject, registryUser="ops"))
     assert report()[1] == f"missing subjects cannot be detected: {registry.url} asks for a password"
@@ -50,19 +53,17 @@ def test_health_misses_the_nodes_and_subjects_that_the_state_knows(report, engin
 
 def test_a_platform_that_was_stopped_is_told_to_be_so_and_how_it_starts(report, engine, pulumi, monkeypatch):
     pulumi.knows(docker(CONTAINER, "kafka-dev", "broker"))
-    silent = KafkaNodes(ids={"kafka-dev": 1}, containers={})
-    monkeypatch.setattr(StackContainers, "nodes", lambda *_, **__: silent)
     own = [name for name in engine.states if name != "other-kafka"]
     engine.states |= dict.fromkeys(own, STOPPED)
 
     found, _ = report()
 
     assert EXIT_CODES[found.status] == 4
-    (problem,) = found.problems
+    (problem,) = found.findings
     assert "`messaging start --stack dev`" in problem.text
 
     engine.states["kafka-ui-dev"] = "running"
-    assert "messaging start" not in str(report()[0].problems), "somebody has stopped single containers"
+    assert "messaging start" not in str(report()[0].findings), "somebody has stopped single containers"
 
 
 @pytest.mark.parametrize(
@@ -71,7 +72,6 @@ def test_a_platform_that_was_stopped_is_told_to_be_so_and_how_it_starts(report, 
 def test_health_says_where_it_can_miss_nothing(report, pulumi, monkeypatch, refusal, reason):
     if refusal:
         pulumi.refuses(refusal)
-    monkeypatch.setattr(StackContainers, "nodes", lambda *_, **__: NOBODY)
 
     told = report()[1]
 
@@ -134,7 +134,7 @@ def test_an_upgrade_is_finished_with_all_that_the_release_brings_but_the_quorums
 def test_the_oldest_broker_says_what_the_release_brings(brokers):
     engine = Containers()
 
-    released_levels(engine, brokers | {"kafka-2": OLD})
+    released_levels(engine.run, brokers | {"kafka-2": OLD})
 
     assert engine.asked == ["kafka-2"]
 
@@ -142,7 +142,7 @@ def test_the_oldest_broker_says_what_the_release_brings(brokers):
 def test_the_tool_starts_where_an_image_adds_a_garbage_collector_of_its_own(brokers):
     engine = Containers()
 
-    released_levels(engine, brokers)
+    released_levels(engine.run, brokers)
 
     naming = [name for name, value in engine.environment.items() if re.search(r"-XX:\+Use\w+GC", value)]
     assert naming == ["KAFKA_JVM_PERFORMANCE_OPTS"], "Confluent's scripts keep theirs unless this one is set"
@@ -152,8 +152,7 @@ def test_health_says_that_it_cannot_see_an_unfinished_upgrade(report, monkeypatc
     def silent(*_):
         raise CommandError("kafka-dev says nothing")
 
-    monkeypatch.setattr(health, "released_levels", silent)
-    monkeypatch.setattr(StackContainers, "nodes", lambda *_, **__: NOBODY)
+    monkeypatch.setattr(survey, "released_levels", silent)
 
     assert "kafka-dev says nothing" in report()[1]
 

@@ -1,0 +1,62 @@
+"""What a survey has learned about a stack, as plain values."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from messaging.kafka.cluster import Features
+from messaging.kafka.findings import command
+from messaging.kafka.roll import Fact
+from messaging.operations.health.hosts import Seen
+from messaging.operations.health.questions import NoAnswer
+from messaging.stack.declared import NOTHING, Declared
+
+
+class Node(NamedTuple):
+    """One of Kafka's nodes."""
+
+    id: int
+    name: str
+    broker: bool
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Answers:
+    """All that a diagnosis judges. None stands for a part that the stack does not have."""
+
+    stack: str
+    platform: str = ""
+    """The name of the `KafkaPlatform`, if the stack has several."""
+    is_own: bool = True
+    """Whether the stack runs the brokers."""
+    declared: Declared = NOTHING
+    hosts: Mapping[str, NoAnswer | None] = field(default_factory=dict)
+    """Why each Docker host does not answer; None for one that does."""
+    containers: Mapping[str, Seen] = field(default_factory=dict)
+    """The containers on the hosts that answer, with the missing ones."""
+    nodes: Sequence[Node] = ()
+    facts: Mapping[str, Fact] = field(default_factory=dict)
+    is_late: bool = False
+    """Whether the time ran out before any broker had answered or failed."""
+    features: Sequence[Features] = ()
+    released: Mapping[str, int] = field(default_factory=dict)
+    """The feature levels of the brokers' release."""
+    moving: Sequence[str] = ()
+    """The partitions that are being reassigned."""
+    defaults: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
+    """The dynamic settings of all brokers, by the broker that reports them."""
+    settings: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
+    """The dynamic settings that each broker uses: the defaults, and its own."""
+    subjects: frozenset[str] | NoAnswer | None = None
+    levels: Mapping[str, str | None] = field(default_factory=dict)
+    lag: Mapping[str, int] | NoAnswer | None = None
+    backends_down: Sequence[str] | NoAnswer | None = None
+    unscraped: Sequence[str] | NoAnswer | None = None
+    expiry: tuple[int, str] | None = None
+    """Days left and holder of the certificate that expires first."""
+    unknown: Mapping[str, str] = field(default_factory=dict)
+    """Why there is no answer, by what was asked."""
+
+    def command(self, words: str) -> str:
+        """Returns a command of `messaging` for this platform."""
+        return command(words, self.stack, self.platform)

@@ -1,0 +1,160 @@
+"""The one diagnosis of a stack, which `health`, `doctor`, `repair` and the drift report present."""
+
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from typing import Any
+
+from messaging.admin import formats
+from messaging.kafka.availability import Quorum
+from messaging.kafka.cluster import METADATA_VERSION, View
+from messaging.kafka.findings import Finding, Status, worst
+from messaging.kafka.node_findings import judge_nodes, newest
+from messaging.operations.health import by_hand, cluster, services
+from messaging.operations.health.answers import Answers
+from messaging.operations.health.questions import NoAnswer
+from messaging.operations.health.survey import Survey
+from messaging.stack import Stack
+from messaging.stack.connection import Connection
+from messaging.text import counted
+
+PATIENT_SECONDS = 20.0
+"""For commands that would rather wait than call something unknown."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Diagnosis:
+    """A platform at one moment."""
+
+    findings: tuple[Finding, ...]
+    """The causes first, then what follows from them."""
+    answers: Answers
+    view: View | None
+    quorum: Quorum | None
+
+    @property
+    def status(self) -> Status:
+        """The gravest status of the findings."""
+        return worst(self.findings)
+
+    def summary(self) -> Iterator[str]:
+        """Yields the facts as lines for people."""
+        answers = self.answers
+        if disk := services.fullest(answers):
+            yield f"disk: {formats.size(disk[1])} of {formats.size(disk[2])} free"
+        if isinstance(answers.lag, NoAnswer):
+            yield "consumer lag: unknown"
+        elif answers.lag:
+            yield f"consumer lag: {', '.join(f'{name} {lag:,}' for name, lag in answers.lag.items())}"
+        if answers.expiry:
+            days, holder = answers.expiry
+            yield f"certificates: the next to expire is that of {holder}, in {days} days"
+        for node in self._nodes():
+            state = node["container"] or ("answers" if node["answers"] else "does not answer")
+            active = ", active controller" if self.quorum and node["broker"] == self.quorum.leader_id else ""
+            role = "" if node["broker"] is None else f", broker {node['broker']}{active}"
+            yield f"{node['name']}: {state}{role}"
+        if self.view:
+            behind = len(cluster.troubled(self.view)["underReplicated"])
+            yield f"{counted(len(self.view.partitions), 'partition')}, {behind} under-replicated"
+
+    def plain(self) -> dict[str, Any]:
+        """Returns the diagnosis for JSON."""
+        answers, features = self.answers, self.answers.features
+        topics, subjects = cluster.present(answers, self.view)
+        gravest_first = sorted(self.findings, key=lambda finding: -finding.status)
+        return {
+            "status": self.status.name.lower(),
+            "problems": [{"status": one.status.name.lower(), "text": one.text} for one in gravest_first],
+            "findings": [finding.plain() for finding in self.findings],
+            "nodes": self._nodes(),
+            "quorumLeader": self.quorum.leader_id if self.quorum else None,
+            "partitions": {
+                "total": len(self.view.partitions) if self.view else 0,
+                **{
+                    kind: [part.name for part in parts] for kind, parts in cluster.troubled(self.view).items()
+                },
+                "moving": list(answers.moving),
+            },
+            "missing": {
+                "topics": sorted(answers.declared.topics.keys() - topics),
+                "subjects": sorted(answers.declared.subjects - subjects),
+            },
+            "metadataVersion": {
+                "finalized": max((feature.finalized[METADATA_VERSION] for feature in features), default=None),
+                "supported": min((feature.supported[METADATA_VERSION] for feature in features), default=None),
+            },
+            **dict(self._parts()),
+        }
+
+    def _nodes(self) -> list[dict[str, Any]]:
+        absent = "unknown" if self.answers.is_own else None
+        return [
+            {
+                "name": node.name,
+                "broker": node.id if node.broker else None,
+                "container": fact.container.state if fact.container else absent,
+                "answers": fact.answers,
+            }
+            for node in self.answers.nodes
+            for fact in [self.answers.facts[node.name]]
+        ]
+
+    def _parts(self) -> Iterator[tuple[str, Any]]:
+        """Yields the members for the parts that the stack has."""
+        answers = self.answers
+        if len(answers.hosts) > 1:
+            yield "hosts", [{"name": name, "answers": not why} for name, why in sorted(answers.hosts.items())]
+        if disk := services.fullest(answers):
+            seen, free, size = disk
+            yield "disk", {"freeBytes": free, "bytes": size} | ({"host": seen.host} if seen.host else {})
+        if answers.lag is not None and not isinstance(answers.lag, NoAnswer):
+            yield "lag", dict(answers.lag)
+        if (down := answers.backends_down) is not None:
+            is_silent = isinstance(down, NoAnswer)
+            yield "loadBalancer", {"down": [] if is_silent else down, "answers": not is_silent}
+        if answers.expiry:
+            yield "certificates", {"holder": answers.expiry[1], "days": answers.expiry[0]}
+        if answers.unscraped is not None:
+            yield "monitoring", {"blind": services.blindness(answers)}
+
+
+def diagnose(
+    stack: Stack, connect: Callable[[], Connection] | None = None, *, seconds: float = PATIENT_SECONDS
+) -> Diagnosis:
+    """Asks everything that the stack declares, for at most so many seconds, and judges the answers."""
+    return judge(Survey(stack, connect or stack.connect, seconds).answers())
+
+
+def judge(answers: Answers) -> Diagnosis:
+    """Turns answers into findings. Pure."""
+    view, quorum = newest(answers.nodes, answers.facts)
+    return Diagnosis(
+        findings=tuple(_findings(answers, view, quorum)), answers=answers, view=view, quorum=quorum
+    )
+
+
+def _findings(answers: Answers, view: View | None, quorum: Quorum | None) -> list[Finding]:
+    states = {seen.container.state for seen in answers.containers.values()}
+    if states == {"exited"} and not any(answers.hosts.values()):
+        cause, start = "the platform is stopped", answers.command("start")
+        return [
+            Finding(
+                kind="platform-stopped", subject="platform", status=Status.CRITICAL, cause=cause, cure=start
+            )
+        ]
+    nodes = answers.nodes if answers.is_own else ()
+    causes = [
+        *services.judge_hosts(answers),
+        *judge_nodes(nodes, answers.facts, stack=answers.stack, platform=answers.platform),
+        *services.judge_containers(answers, view),
+    ]
+    at_fault = {finding.subject for finding in causes}
+    return [
+        *causes,
+        *by_hand.judge_settings(answers, answers.facts.keys() - at_fault),
+        *by_hand.judge_levels(answers),
+        *cluster.judge_cluster(answers, view, quorum),
+        *services.judge_registry(answers, view),
+        *services.judge_surroundings(answers, at_fault),
+        *(services.unknown(what, reason) for what, reason in answers.unknown.items()),
+    ]

@@ -1,0 +1,94 @@
+"""Asks a Docker host about a stack's containers."""
+
+import re
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from typing import Any
+
+import docker
+
+from messaging import naming
+from messaging.kafka import observe
+from messaging.kafka.roll import Container, Probe
+from messaging.stack import engines
+from messaging.stack.containers import KAFKA_ROLES
+
+DATA_FOLDER = "/var/lib/kafka/data"
+PROBE_SECONDS = 3
+_PROBED = (*KAFKA_ROLES, naming.SCHEMA_REGISTRY, naming.LOAD_BALANCER)
+_TIMED_OUT = 124
+_FULL_BYTES = 1024 * 1024
+_NO_SPACE = b"No space left on device"
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Seen:
+    """One of the stack's containers, as its host describes it."""
+
+    name: str
+    role: str
+    host: str
+    container: Container
+    node_id: int = 0
+    check: Sequence[str] = ()
+    """The command of its health check."""
+    disk: tuple[int, int] | None = None
+    """Free and total bytes of the disk of a Kafka node's data."""
+
+
+def containers(host: str, address: str, owner: naming.Owner, networks: Mapping[str, Any]) -> list[Seen]:
+    """Lists the stack's containers; `networks` has the declared networks of each."""
+    found = []
+    with engines.connected(address) as client:
+        labels = {"label": [f"{name}={value}" for name, value in owner.labels().items()]}
+        for listed in client.containers(all=True, filters=labels):
+            if not owner.owns(listed["Labels"]):
+                continue
+            name, role = listed["Names"][0][1:], listed["Labels"].get(naming.ROLE_LABEL, "")
+            with suppress(docker.errors.NotFound):  # an update is replacing it
+                details = client.inspect_container(name)
+                container = observe.container(details, address)
+                if declared := networks.get(name):
+                    attached = details["NetworkSettings"]["Networks"] or {}
+                    container = replace(container, is_off_network=not declared.keys() <= attached.keys())
+                variables = dict(entry.partition("=")[::2] for entry in details["Config"]["Env"] or ())
+                form, *words = (details["Config"].get("Healthcheck") or {}).get("Test") or ["NONE"]
+                seen = Seen(
+                    name=name,
+                    role=role,
+                    host=host,
+                    container=container,
+                    node_id=int(variables.get("KAFKA_NODE_ID", 0)),
+                    check=["/bin/sh", "-c", *words] if form == "CMD-SHELL" else words,
+                )
+                found.append(seen)
+    return found
+
+
+def examine(seen: Seen, address: str) -> Seen:
+    """Looks into a container: whether its process answers now, and whether its disk is full."""
+    if seen.role not in _PROBED:
+        return seen
+    container, disk = seen.container, None
+    with engines.connected(address) as client, suppress(docker.errors.APIError):  # it has just ended
+        if container.state == "running":
+            if seen.role in KAFKA_ROLES:
+                usage = _run(client, seen.name, ["df", "-Pk", DATA_FOLDER])[1]
+                if sizes := re.search(r"(\d+) +\d+ +(\d+) +\d+%", usage):
+                    disk = int(sizes[2]) * 1024, int(sizes[1]) * 1024
+                    container = replace(container, is_out_of_disk=disk[0] < _FULL_BYTES)
+            if seen.check:
+                # Docker calls a container unhealthy only after a minute of failed checks.
+                code = _run(client, seen.name, ["timeout", str(PROBE_SECONDS), *seen.check])[0]
+                probe = {0: Probe.ANSWERS, _TIMED_OUT: Probe.HANGS}.get(code, Probe.FAILS)
+                container = replace(container, probe=probe)
+        elif seen.role in KAFKA_ROLES and container.state != "paused":
+            container = replace(container, is_out_of_disk=_NO_SPACE in client.logs(seen.name, tail=200))
+    return replace(seen, container=container, disk=disk)
+
+
+def _run(client: docker.APIClient, container: str, command: Sequence[str]) -> tuple[int, str]:
+    started = client.exec_create(container, command)["Id"]
+    text = client.exec_start(started).decode(errors="replace")
+    return client.exec_inspect(started)["ExitCode"], text

@@ -1,0 +1,77 @@
+"""Asks many questions at once, and stops waiting at one deadline."""
+
+import threading
+import time
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any, Generic, TypeVar
+
+import docker
+import requests
+
+from messaging.errors import MessagingError
+from messaging.kafka.findings import TOO_LATE
+
+Answer = TypeVar("Answer")
+
+_EXPECTED = (MessagingError, docker.errors.DockerException, requests.RequestException, OSError)
+
+
+@dataclass(frozen=True, slots=True)
+class NoAnswer:
+    """Why a question has no answer."""
+
+    reason: str
+    error: Exception | None = None
+    """None if the time ran out."""
+
+    @property
+    def is_late(self) -> bool:
+        """Whether the time ran out, which proves no fault."""
+        return self.error is None
+
+
+class Deadline:
+    """The time that all questions of a diagnosis share."""
+
+    def __init__(self, seconds: float) -> None:
+        self.seconds = seconds
+        self._start = time.monotonic()
+
+    def left(self, share: float = 1.0) -> float:
+        """Returns the seconds until a share of the time has passed."""
+        return max(0.0, self._start + share * self.seconds - time.monotonic())
+
+    def ask(self, function: Callable[..., Answer], *arguments: Any) -> "Question[Answer]":
+        """Starts a question, and returns at once."""
+        return Question(self, lambda: function(*arguments))
+
+
+class Question(Generic[Answer]):
+    """A call in the background."""
+
+    def __init__(self, deadline: Deadline, call: Callable[[], Answer]) -> None:
+        self._deadline = deadline
+        self._answer: Answer | NoAnswer = NoAnswer(f"{TOO_LATE} {deadline.seconds:.0f} s")
+        # A daemon: unlike with a thread pool, the process ends without waiting for what hangs.
+        self._thread = threading.Thread(target=self._run, args=[call], daemon=True)
+        self._thread.start()
+
+    def _run(self, call: Callable[[], Answer]) -> None:
+        try:
+            self._answer = call()
+        except Exception as error:  # noqa: BLE001 - `answer` raises the unexpected ones
+            self._answer = NoAnswer(str(error), error)
+
+    def answer(self, share: float = 1.0) -> Answer | NoAnswer:
+        """Waits for the answer, at most until a share of the deadline's time has passed."""
+        self._thread.join(self._deadline.left(share))
+        answer = self._answer
+        if isinstance(answer, NoAnswer) and answer.error and not isinstance(answer.error, _EXPECTED):
+            raise answer.error
+        return answer
+
+    def answer_or(self, default: Answer, share: float = 1.0) -> Answer:
+        """Returns the answer, or else the default."""
+        answer = self.answer(share)
+        return default if isinstance(answer, NoAnswer) else answer

@@ -1,0 +1,142 @@
+"""Judges the other parts: hosts, disks, registries, load balancers, certificates and monitoring. Pure."""
+
+from collections.abc import Collection, Iterator
+from functools import partial
+
+from messaging.admin import formats
+from messaging.kafka.availability import NO_BROKER
+from messaging.kafka.cluster import View
+from messaging.kafka.findings import Finding, Status
+from messaging.kafka.node_findings import judge_container
+from messaging.kafka.roll import Probe
+from messaging.naming import SCHEMA_REGISTRY
+from messaging.operations.health.answers import Answers
+from messaging.operations.health.hosts import Seen
+from messaging.operations.health.questions import NoAnswer
+from messaging.stack.containers import KAFKA_ROLES
+from messaging.stack.declared import SCHEMAS_TOPIC
+from messaging.text import root_cause
+
+LEAST_FREE = 0.1
+"""The share of a disk that must be free: a broker stops when its disk is full."""
+_EXPIRY_DAYS = 14
+
+
+def judge_hosts(answers: Answers) -> Iterator[Finding]:
+    """Yields the Docker hosts that do not answer."""
+    for host, why in answers.hosts.items():
+        if why:
+            cause = f"the Docker host {host and f'{host} '}does not answer: {why.reason}"
+            status, advice = Status.DEGRADED, "Start that host or its Docker engine"
+            if why.is_late:
+                patient = f"`{answers.command('health')} --timeout 30`"
+                status, advice = (
+                    Status.UNKNOWN,
+                    f"If it is down, start it; if it is slow, {patient} waits longer",
+                )
+            yield Finding(kind="host", subject=host or "Docker", status=status, cause=cause, advice=advice)
+
+
+def judge_containers(answers: Answers, view: View | None) -> Iterator[Finding]:
+    """Judges the containers that are no Kafka nodes."""
+    repair = answers.command("repair")
+    for name, seen in sorted(answers.containers.items()):
+        if seen.role in KAFKA_ROLES:
+            continue
+        container, logs = seen.container, f"`docker logs {name} --tail 50`"
+        found = partial(Finding, subject=name)
+        is_unwell = container.probe != Probe.ANSWERS if container.probe else container.health == "unhealthy"
+        if finding := judge_container(name, container, repair):
+            yield finding
+        elif is_unwell and container.health == "starting":
+            yield found(
+                kind="starting", cause=f"{name} is starting", advice=f"Wait; {logs} shows its progress"
+            )
+        elif is_unwell:
+            hangs = partial(found, kind="hangs", cause=f"{name} runs but does not answer")
+            if seen.role == SCHEMA_REGISTRY and not _serves_schemas(view):
+                yield hangs(advice=f"Do not restart it now: it could not read {SCHEMAS_TOPIC} from Kafka")
+            else:
+                yield hangs(cure=repair)
+
+
+def _serves_schemas(view: View | None) -> bool:
+    leaders = [part.leader for part in (view.partitions if view else ()) if part.topic == SCHEMAS_TOPIC]
+    return bool(leaders) and NO_BROKER not in leaders
+
+
+def judge_registry(answers: Answers, view: View | None) -> Iterator[Finding]:
+    """Judges the Schema Registry as its clients see it."""
+    found = partial(Finding, kind="registry", subject="Schema Registry", status=Status.CRITICAL)
+    subjects = answers.subjects
+    registries = sorted(name for name, seen in answers.containers.items() if seen.role == SCHEMA_REGISTRY)
+    if isinstance(subjects, NoAnswer):
+        advice = "" if answers.is_own else "Check messaging:schemaRegistry in the stack's file"
+        if subjects.error:
+            yield found(cause=f"schemas are unavailable: {subjects.reason}", advice=advice)
+        else:
+            yield unknown("the Schema Registry's subjects", subjects.reason)
+    elif (
+        subjects is not None
+        and registries
+        and view
+        and all(p.topic != SCHEMAS_TOPIC for p in view.partitions)
+    ):
+        yield found(
+            cause=f"the topic {SCHEMAS_TOPIC} is missing: the registry answers from memory and is read-only",
+            advice="The repair registers the stack's subjects again; all others are lost",
+            cure=answers.command("repair --accept-loss"),
+        )
+
+
+def fullest(answers: Answers) -> tuple[Seen, int, int] | None:
+    """Returns the node with the fullest disk, with its free and total bytes."""
+    disks = [(seen, *seen.disk) for seen in answers.containers.values() if seen.disk and seen.disk[1]]
+    return min(disks, key=lambda disk: disk[1] / disk[2], default=None)
+
+
+def blindness(answers: Answers) -> str:
+    """Says why Prometheus would miss a fault; empty if it would not."""
+    if isinstance(answers.unscraped, NoAnswer):
+        return answers.unscraped.reason
+    names = ", ".join(answers.unscraped or ())
+    return names and f"Prometheus got no metrics from {names} for 2 minutes"
+
+
+def judge_surroundings(answers: Answers, at_fault: Collection[str]) -> Iterator[Finding]:
+    """Judges disk, load balancer, certificates and monitoring; leaves out what is known to be `at_fault`."""
+    if disk := fullest(answers):
+        seen, free, size = disk
+        if free < LEAST_FREE * size and not seen.container.is_out_of_disk:
+            where = f"{seen.name}{seen.host and f' on host {seen.host}'}"
+            cause = f"the disk of {where} has {formats.size(free)} of {formats.size(size)} left"
+            advice = "Free space on it, or shorten the retention of topics; delete no file of Kafka's"
+            yield Finding(kind="disk", subject=seen.name, cause=cause, advice=advice)
+    balancer, down = partial(Finding, kind="backend", subject="load balancer"), answers.backends_down
+    if isinstance(down, NoAnswer) and down.is_late:
+        yield unknown("the load balancer", down.reason)
+    elif isinstance(down, NoAnswer):
+        reason = root_cause(down.error) if down.error else down.reason
+        yield balancer(cause=f"the load balancer does not answer: {reason}")
+    elif names := [name for name in down or () if name not in at_fault]:
+        yield balancer(cause=f"the load balancer has marked {', '.join(names)} as down")
+    if answers.expiry and answers.expiry[0] <= _EXPIRY_DAYS:
+        days, holder = answers.expiry
+        cause = f"the certificate of {holder} expires in {days} days"
+        yield Finding(
+            kind="certificate", subject=holder, cause=cause, cure=f"pulumi up --stack {answers.stack}"
+        )
+    if isinstance(answers.unscraped, NoAnswer) and answers.unscraped.is_late:
+        yield unknown("monitoring", answers.unscraped.reason)
+    elif reason := blindness(answers):
+        advice = "" if answers.is_own else "`docker ps --all` shows whether its container runs"
+        yield Finding(
+            kind="monitoring", subject="Prometheus", cause=f"monitoring is blind: {reason}", advice=advice
+        )
+
+
+def unknown(what: str, reason: str) -> Finding:
+    """Returns the finding for a question without an answer."""
+    return Finding(
+        kind="unknown", subject=what, status=Status.UNKNOWN, cause=f"cannot check {what}: {reason}"
+    )

@@ -1,0 +1,275 @@
+"""Asks everything that a stack declares, at once and with one deadline."""
+
+import logging
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
+from typing import Any, TypeVar
+
+from messaging.admin import lookup
+from messaging.errors import CommandError
+from messaging.kafka import cluster, observe, protocol
+from messaging.kafka.protocol import Address
+from messaging.kafka.roll import MISSING, Container, Fact
+from messaging.naming import BROKER
+from messaging.operations.health import checks, hosts
+from messaging.operations.health.answers import Answers, Node
+from messaging.operations.health.hosts import Seen
+from messaging.operations.health.questions import Deadline, NoAnswer, Question
+from messaging.operations.upgrade import released_levels
+from messaging.security.credentials import Login
+from messaging.stack import Stack, engines, platforms
+from messaging.stack import state as states
+from messaging.stack.connection import Connection
+from messaging.stack.containers import KAFKA_ROLES, StackContainers
+from messaging.stack.state import State
+from messaging.stack.state_file import operator_url
+
+log = logging.getLogger(__name__)
+
+Answer = TypeVar("Answer")
+
+_HOSTS_SHARE = 0.35
+"""Of the time, for the Docker hosts. After it, brokers are asked at their declared address."""
+_LEVEL_READERS = 4
+_NO_LISTENER = "it has no listener for clients"
+
+
+class Survey:
+    """The questions of one diagnosis."""
+
+    def __init__(self, stack: Stack, connect: Callable[[], Connection], seconds: float) -> None:
+        self._stack, self._connect = stack, connect
+        self._deadline = Deadline(seconds)
+        self._ask = self._deadline.ask
+        self._unknown: dict[str, str] = {}
+        self._is_late = False
+
+    def answers(self) -> Answers:
+        """Asks. Raises an error if the stack cannot be read, or if its cluster or all its hosts refuse."""
+        stack, reading = self._stack, self._ask(_read_state, self._stack)
+        protocol.load()
+        state = reading.answer()
+        if isinstance(state, NoAnswer):
+            if state.error:
+                raise state.error
+            return Answers(stack=stack.name, unknown={"the stack's state": state.reason})
+        is_shared = state.there and len(platforms.names(stack.all_resources)) > 1
+        answers = Answers(
+            stack=stack.name,
+            platform=stack.component if is_shared else "",
+            is_own=not stack.uses_existing_cluster,
+            declared=state.declared,
+        )
+        services = self._ask_services(state, is_own=answers.is_own)
+        answers = (self._own_cluster if answers.is_own else self._existing_cluster)(answers, state)
+        return replace(answers, **services(), unknown=self._unknown, is_late=self._is_late)
+
+    def _known(self, what: str, question: Question[Answer], default: Answer) -> Answer:
+        """Returns the answer; without one, notes that it is unknown."""
+        answer = question.answer()
+        if isinstance(answer, NoAnswer):
+            self._unknown[what] = answer.reason
+            return default
+        return answer
+
+    def _ask_services(self, state: State, *, is_own: bool) -> Callable[[], dict[str, Any]]:
+        """Starts the questions to all but Kafka's nodes; the result collects their answers."""
+        stack, declared, outputs = self._stack, state.declared, state.outputs
+        login = Login.of(outputs.get("operators")) if is_own else None
+        questions: dict[str, Question[Any]] = {"lag": self._ask(checks.lag, self._connect)}
+        for name, check, output in (
+            ("backends_down", checks.backends_down, "loadBalancerUrl"),
+            ("unscraped", checks.unscraped, "prometheusUrl"),
+        ):
+            if address := operator_url(output, outputs):
+                questions[name] = self._ask(check, address, login)
+        if is_own and declared.registry_user and (stack.component or not outputs):
+            log.info("missing subjects cannot be detected: %s asks for a password", declared.registry)
+        elif declared.registry or "schemaRegistryUrl" in outputs or not is_own:
+            questions["subjects"] = self._ask(checks.subjects, stack, declared)
+        names = sorted(declared.subjects) if "subjects" in questions else []
+        shares = filter(None, (names[start::_LEVEL_READERS] for start in range(_LEVEL_READERS)))
+        readers = [self._ask(checks.levels, stack, declared, share) for share in shares]
+
+        def collect() -> dict[str, Any]:
+            expiry = checks.next_expiry(stack.resources) if is_own and outputs else None
+            answers = {name: question.answer() for name, question in questions.items()}
+            levels: dict[str, str | None] = {}
+            for reader in readers if isinstance(answers.get("subjects"), frozenset) else ():
+                levels |= self._known("the subjects' compatibility levels", reader, {})
+            return answers | {"levels": levels, "expiry": expiry}
+
+        return collect
+
+    def _existing_cluster(self, answers: Answers, _: State) -> Answers:
+        def find() -> tuple[str, dict[int, Address]]:
+            platform, reader = self._connect()
+            return platform.cluster_id, {
+                broker.id: Address(host=broker.host, port=broker.port, login=reader.login)
+                for broker in reader.metadata(lookup.deadline()).brokers
+            }
+
+        found = self._ask(find).answer()
+        if isinstance(found, NoAnswer):
+            if found.error:
+                raise found.error
+            self._unknown["the cluster's brokers"] = found.reason
+            return answers
+        cluster_id, brokers = found
+        nodes = [Node(number, str(address), broker=True) for number, address in brokers.items()]
+        addresses = {str(address): address for address in brokers.values()}
+        return replace(answers, nodes=nodes, facts=self._facts(nodes, addresses, cluster_id))
+
+    def _own_cluster(self, answers: Answers, state: State) -> Answers:
+        stack, declared = self._stack, state.declared
+        places = engines.addresses(stack, stack.resources if stack.section("hosts") else ())
+        lists = {
+            host: self._ask(hosts.containers, host, address, stack.owner, declared.networks)
+            for host, address in places.items()
+        }
+        examinations = {host: self._ask(self._examine, lists[host], places[host]) for host in places}
+        early = _by_name([seen for listed in lists.values() for seen in listed.answer_or([], _HOSTS_SHARE)])
+        addresses = _addresses(early, state)
+        nodes = _nodes(early, state)
+        brokers = {node.name: (node.id, addresses[node.name]) for node in nodes if node.name in addresses}
+        details = {name: self._ask(_settings_and_features, *broker) for name, broker in brokers.items()}
+        moves = {name: self._ask(cluster.moving, address) for name, address in addresses.items()}
+        facts = self._facts(nodes, addresses)
+        serving = [name for name in brokers if facts[name].answers]
+        known = {
+            name: answer
+            for name in serving
+            if (answer := self._known(f"the settings of {name}", details[name], None))  # type: ignore[arg-type]
+        }
+        features = {name: answer[2] for name, answer in known.items()}
+        # This starts a tool beside a broker, which a cluster in trouble is spared.
+        is_whole = len(known) == len(brokers) and known.keys() <= early.keys()
+        place = {name: places[seen.host] for name, seen in early.items()}
+        release = self._ask(_released, stack, place, features if is_whole else {})
+
+        silent = {host: why for host in lists if isinstance(why := lists[host].answer(), NoAnswer)}
+        if len(silent) == len(lists) and all(why.error for why in silent.values()):
+            raise next(why.error for why in silent.values() if why.error)
+        found = [
+            self._known(f"the process of {seen.name}", question, seen)
+            for examination in examinations.values()
+            for seen, question in examination.answer_or([])
+        ]
+        containers = _missing(state, silent) | _by_name(found)
+        if not nodes and not silent:
+            raise CommandError(
+                f"the stack {stack.name} has no broker here. Make it: `pulumi up --stack {stack.name}`"
+            )
+        if isinstance(released := release.answer(), NoAnswer):
+            log.info("an unfinished upgrade may go unnoticed: %s", released.reason)
+        led = [name for name in serving if not isinstance(facts[name].quorum, str)]
+        moving = self._known("the partition reassignments", moves[led[0]], {}) if led else {}
+        return replace(
+            answers,
+            hosts={host: _why_silent(places[host], silent.get(host)) for host in places},
+            containers=containers,
+            nodes=nodes,
+            facts={
+                name: replace(fact, container=containers[name].container if name in containers else None)
+                for name, fact in facts.items()
+            },
+            features=[*features.values()],
+            released={} if isinstance(released, NoAnswer) else released,
+            moving=[f"{topic}-{number}" for topic, number in sorted(moving)],
+            defaults={name: answer[0] for name, answer in known.items()},
+            settings={name: answer[1] for name, answer in known.items()},
+        )
+
+    def _examine(self, listed: Question[list[Seen]], address: str) -> list[tuple[Seen, Question[Seen]]]:
+        return [(seen, self._ask(hosts.examine, seen, address)) for seen in listed.answer_or([])]
+
+    def _facts(
+        self, nodes: Sequence[Node], addresses: Mapping[str, Address], cluster_id: str = ""
+    ) -> dict[str, Fact]:
+        def look(address: Address) -> cluster.View:
+            return cluster.look(address, cluster_id=cluster_id)
+
+        views = {name: self._ask(look, address) for name, address in addresses.items()}
+        quorums = {name: self._ask(cluster.quorum, address) for name, address in addresses.items()}
+        seen = [question.answer() for question in views.values()]
+        self._is_late = bool(seen) and all(isinstance(view, NoAnswer) and view.is_late for view in seen)
+        return {
+            node.name: Fact(
+                container=None,
+                view=_or_reason(views.get(node.name)),
+                quorum=_or_reason(quorums.get(node.name)),
+                address=addresses.get(node.name),
+            )
+            for node in nodes
+        }
+
+
+def _or_reason(question: Question[Answer] | None) -> Answer | str:
+    answer = question.answer() if question else NoAnswer(_NO_LISTENER)
+    return answer.reason if isinstance(answer, NoAnswer) else answer
+
+
+def _read_state(stack: Stack) -> State:
+    """Returns the last saved state, even during a run; warns if there is none."""
+    _ = stack.owner, stack.uses_existing_cluster  # both may have to start Pulumi
+    try:
+        state, why = states.of(stack.resources), f"Pulumi knows no stack {stack.name}"
+    except CommandError as error:
+        state, why = State(), str(error)
+    if not state.there:
+        log.info("missing nodes, topics and subjects cannot be detected: %s", why)
+    return state
+
+
+def _why_silent(address: str, why: NoAnswer | None) -> NoAnswer | None:
+    return NoAnswer(f"{why.reason} from {address}") if why and why.is_late and address else why
+
+
+def _by_name(containers: Sequence[Seen]) -> dict[str, Seen]:
+    """Indexes containers. A node that moves may be on two hosts: then the one that runs counts."""
+    return {seen.name: seen for seen in sorted(containers, key=lambda seen: (seen.container.runs, seen.name))}
+
+
+def _missing(state: State, silent: Mapping[str, NoAnswer]) -> dict[str, Seen]:
+    """Returns the declared containers of the hosts that answer, as if all were missing."""
+    gone = Container(state=MISSING, built_from="")
+    return {
+        item.name: Seen(name=item.name, role=item.role, host=item.host, container=gone)
+        for item in state.objects
+        if item.kind == "container" and item.host not in silent
+    }
+
+
+def _nodes(found: Mapping[str, Seen], state: State) -> list[Node]:
+    """Returns the nodes that the state or a host has."""
+    ids = state.declared.node_ids | {name: seen.node_id for name, seen in found.items()}
+    roles = {item.name: item.role for item in state.objects if item.kind == "container"}
+    roles |= {name: seen.role for name, seen in found.items()}
+    return sorted(
+        Node(ids.get(name, 0), name, role == BROKER) for name, role in roles.items() if role in KAFKA_ROLES
+    )
+
+
+def _addresses(found: Mapping[str, Seen], state: State) -> dict[str, Address]:
+    """Returns each broker's address: the one that its container advertises, or else the declared one."""
+    containers = observe.prefer_operator_listener({name: seen.container for name, seen in found.items()})
+    advertised = {name: node.advertised for name, node in containers.items() if node.advertised}
+    return {**state.declared.addresses, **advertised}
+
+
+def _settings_and_features(
+    broker: int, address: Address
+) -> tuple[dict[str, str], dict[str, str], cluster.Features]:
+    names = [cluster.WHOLE_CLUSTER, str(broker)]
+    settings = cluster.configuration(address, cluster.BROKER, names, dynamic=True)
+    return settings[cluster.WHOLE_CLUSTER], settings[str(broker)], cluster.features(address)
+
+
+def _released(
+    stack: Stack, places: Mapping[str, str], features: Mapping[str, cluster.Features]
+) -> dict[str, int]:
+    def run(name: str, command: Sequence[str], variables: Mapping[str, str]) -> str:
+        with engines.connected(places[name]) as client:
+            return StackContainers([engines.Engine(client=client)], stack.owner).run(name, command, variables)
+
+    return released_levels(run, features)
