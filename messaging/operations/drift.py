@@ -39,7 +39,15 @@ def findings(stack: str) -> list[dict[str, Any]]:
 
 
 def _health(stack: str, platform: str) -> list[dict[str, Any]]:
-    arguments = ["health", "--json", "--stack", stack, *(("--platform", platform) if platform else ())]
+    arguments = [
+        "health",
+        "--json",
+        "--timeout",
+        "20",
+        "--stack",
+        stack,
+        *(("--platform", platform) if platform else ()),
+    ]
     done = subprocess.run([_program("messaging"), *arguments], capture_output=True, text=True, check=False)
     try:
         answer = json.loads(done.stdout)

@@ -19,6 +19,8 @@ _NO_DRIFT = {
     "certificate",
     "monitoring",
     "backend",
+    "few-replicas",
+    "starting",
 }
 """Kinds of findings that a platform can have while it is exactly as declared."""
 

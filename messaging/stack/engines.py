@@ -42,6 +42,11 @@ def addresses(stack: StackFiles, resources: Sequence[Mapping[str, Any]]) -> dict
     return deployed
 
 
+def client_of(address: str) -> AbstractContextManager[docker.APIClient]:
+    """Connect to one engine."""
+    return connected(address)
+
+
 @contextmanager
 def connected_to(addresses: Mapping[str, str]) -> Iterator[tuple[list[Engine], dict[str, str]]]:
     """Connect to engines by host; yield those that answer, and the error of each other host.

@@ -46,7 +46,7 @@ class Answers:
     defaults: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
     """The dynamic settings of all brokers, by the broker that reports them."""
     settings: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
-    """The dynamic settings that each broker uses: the defaults, and its own."""
+    """The dynamic settings of each broker alone."""
     subjects: frozenset[str] | NoAnswer | None = None
     levels: Mapping[str, str | None] = field(default_factory=dict)
     lag: Mapping[str, int] | NoAnswer | None = None

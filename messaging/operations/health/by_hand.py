@@ -30,13 +30,7 @@ def judge_settings(answers: Answers, current: Collection[str]) -> Iterator[Findi
     for name in brokers[:1]:
         yield from _changed(answers, ALL_BROKERS, declared, answers.defaults[name])
     for name in brokers:
-        defaults = answers.defaults[name]
-        own = {
-            key: value
-            for key, value in answers.settings[name].items()
-            if key not in defaults or not same(value, defaults[key])
-        }
-        yield from _changed(answers, name, declared, {**declared, **own})
+        yield from _changed(answers, name, declared, {**declared, **answers.settings[name]})
 
 
 def _changed(

@@ -40,7 +40,7 @@ class Seen:
 def containers(host: str, address: str, owner: naming.Owner, networks: Mapping[str, Any]) -> list[Seen]:
     """Lists the stack's containers; `networks` has the declared networks of each."""
     found = []
-    with engines.connected(address) as client:
+    with engines.client_of(address) as client:
         labels = {"label": [f"{name}={value}" for name, value in owner.labels().items()]}
         for listed in client.containers(all=True, filters=labels):
             if not owner.owns(listed["Labels"]):
@@ -71,7 +71,7 @@ def examine(seen: Seen, address: str) -> Seen:
     if seen.role not in _PROBED:
         return seen
     container, disk = seen.container, None
-    with engines.connected(address) as client, suppress(docker.errors.APIError):  # it has just ended
+    with engines.client_of(address) as client, suppress(docker.errors.APIError):  # it has just ended
         if container.state == "running":
             if seen.role in KAFKA_ROLES:
                 usage = _run(client, seen.name, ["df", "-Pk", DATA_FOLDER])[1]

@@ -12,7 +12,8 @@ import requests
 from messaging.errors import MessagingError
 from messaging.kafka.findings import TOO_LATE
 
-Answer = TypeVar("Answer")
+Answer_co = TypeVar("Answer_co", covariant=True)
+Default = TypeVar("Default")
 
 _EXPECTED = (MessagingError, docker.errors.DockerException, requests.RequestException, OSError)
 
@@ -42,28 +43,28 @@ class Deadline:
         """Returns the seconds until a share of the time has passed."""
         return max(0.0, self._start + share * self.seconds - time.monotonic())
 
-    def ask(self, function: Callable[..., Answer], *arguments: Any) -> "Question[Answer]":
+    def ask(self, function: Callable[..., Answer_co], *arguments: Any) -> "Question[Answer_co]":
         """Starts a question, and returns at once."""
         return Question(self, lambda: function(*arguments))
 
 
-class Question(Generic[Answer]):
+class Question(Generic[Answer_co]):
     """A call in the background."""
 
-    def __init__(self, deadline: Deadline, call: Callable[[], Answer]) -> None:
+    def __init__(self, deadline: Deadline, call: Callable[[], Answer_co]) -> None:
         self._deadline = deadline
-        self._answer: Answer | NoAnswer = NoAnswer(f"{TOO_LATE} {deadline.seconds:.0f} s")
+        self._answer: Answer_co | NoAnswer = NoAnswer(f"{TOO_LATE} {deadline.seconds:.0f} s")
         # A daemon: unlike with a thread pool, the process ends without waiting for what hangs.
         self._thread = threading.Thread(target=self._run, args=[call], daemon=True)
         self._thread.start()
 
-    def _run(self, call: Callable[[], Answer]) -> None:
+    def _run(self, call: Callable[[], Answer_co]) -> None:
         try:
             self._answer = call()
         except Exception as error:  # noqa: BLE001 - `answer` raises the unexpected ones
             self._answer = NoAnswer(str(error), error)
 
-    def answer(self, share: float = 1.0) -> Answer | NoAnswer:
+    def answer(self, share: float = 1.0) -> Answer_co | NoAnswer:
         """Waits for the answer, at most until a share of the deadline's time has passed."""
         self._thread.join(self._deadline.left(share))
         answer = self._answer
@@ -71,7 +72,7 @@ class Question(Generic[Answer]):
             raise answer.error
         return answer
 
-    def answer_or(self, default: Answer, share: float = 1.0) -> Answer:
+    def answer_or(self, default: Default, share: float = 1.0) -> Answer_co | Default:
         """Returns the answer, or else the default."""
         answer = self.answer(share)
         return default if isinstance(answer, NoAnswer) else answer

@@ -128,7 +128,8 @@ class Survey:
             for host, address in places.items()
         }
         examinations = {host: self._ask(self._examine, lists[host], places[host]) for host in places}
-        early = _by_name([seen for listed in lists.values() for seen in listed.answer_or([], _HOSTS_SHARE)])
+        share = _HOSTS_SHARE if declared.addresses else 2 * _HOSTS_SHARE
+        early = _by_name([seen for listed in lists.values() for seen in listed.answer_or((), share)])
         addresses = _addresses(early, state)
         nodes = _nodes(early, state)
         brokers = {node.name: (node.id, addresses[node.name]) for node in nodes if node.name in addresses}
@@ -139,7 +140,7 @@ class Survey:
         known = {
             name: answer
             for name in serving
-            if (answer := self._known(f"the settings of {name}", details[name], None))  # type: ignore[arg-type]
+            if (answer := self._known(f"the settings of {name}", details[name], None))
         }
         features = {name: answer[2] for name, answer in known.items()}
         # This starts a tool beside a broker, which a cluster in trouble is spared.
@@ -153,10 +154,12 @@ class Survey:
         found = [
             self._known(f"the process of {seen.name}", question, seen)
             for examination in examinations.values()
-            for seen, question in examination.answer_or([])
+            for seen, question in examination.answer_or(())
         ]
         containers = _missing(state, silent) | _by_name(found)
-        if not nodes and not silent:
+        if not nodes and containers.keys() - early.keys():
+            self._unknown["Kafka's nodes"] = "the Docker host answered too late"
+        elif not nodes and not silent:
             raise CommandError(
                 f"the stack {stack.name} has no broker here. Make it: `pulumi up --stack {stack.name}`"
             )
@@ -181,7 +184,7 @@ class Survey:
         )
 
     def _examine(self, listed: Question[list[Seen]], address: str) -> list[tuple[Seen, Question[Seen]]]:
-        return [(seen, self._ask(hosts.examine, seen, address)) for seen in listed.answer_or([])]
+        return [(seen, self._ask(hosts.examine, seen, address)) for seen in listed.answer_or(())]
 
     def _facts(
         self, nodes: Sequence[Node], addresses: Mapping[str, Address], cluster_id: str = ""
@@ -260,16 +263,17 @@ def _addresses(found: Mapping[str, Seen], state: State) -> dict[str, Address]:
 def _settings_and_features(
     broker: int, address: Address
 ) -> tuple[dict[str, str], dict[str, str], cluster.Features]:
-    names = [cluster.WHOLE_CLUSTER, str(broker)]
-    settings = cluster.configuration(address, cluster.BROKER, names, dynamic=True)
-    return settings[cluster.WHOLE_CLUSTER], settings[str(broker)], cluster.features(address)
+    (defaults,) = cluster.configuration(
+        address, cluster.BROKER, [cluster.WHOLE_CLUSTER], dynamic=True
+    ).values()
+    return defaults, cluster.own_settings(address, broker), cluster.features(address)
 
 
 def _released(
     stack: Stack, places: Mapping[str, str], features: Mapping[str, cluster.Features]
 ) -> dict[str, int]:
     def run(name: str, command: Sequence[str], variables: Mapping[str, str]) -> str:
-        with engines.connected(places[name]) as client:
+        with engines.client_of(places[name]) as client:
             return StackContainers([engines.Engine(client=client)], stack.owner).run(name, command, variables)
 
     return released_levels(run, features)

@@ -278,7 +278,7 @@ FLUSH, KEPT = "log.flush.interval.messages", "log.retention.ms"
 )
 def test_a_setting_changed_by_hand_is_reverted_unless_that_deletes_messages(default, own, changes, is_cured):
     defaults = dict.fromkeys(NAMES, {FLUSH: "1"} | default)
-    settings = defaults | {"kafka-2": defaults["kafka-2"] | own}
+    settings = {name: own if name == "kafka-2" else {} for name in NAMES}
     stack = replace(NOTHING, settings={FLUSH: "1"})
 
     found = judge(facts(up(), up(), up()), NAMES, declared=stack, defaults=defaults, settings=settings)
