@@ -15,6 +15,7 @@ from components.declarations import Applications, Declarations
 from components.docker_hosts import DockerHosts
 from components.dynamic.existing import login_inputs
 from components.dynamic.haproxy import LoadBalancerConfig
+from components.dynamic.provider import platforms
 from components.event_stream import StreamCatalogue, Target, make_streams
 from components.existing_cluster import ExistingCluster
 from components.kafka_cluster import KafkaCluster, KafkaClusterArgs
@@ -65,6 +66,7 @@ class KafkaPlatform(pulumi.ComponentResource):
         policy_check.enforce_platform(name, settings.environment)
         options = component_options("KafkaPlatform", name, given.options(opts), engine=settings.host.engine)
         super().__init__(tokens.KAFKA_PLATFORM, name, None, options)
+        platforms.add(name)
         with platform_arguments.errors_of(name):
             self._declare(settings, catalogue, checked.services, prefix=f"{name}-", parent=self)
         if is_protected(opts):

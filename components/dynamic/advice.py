@@ -6,10 +6,20 @@ import shlex
 _COMMAND = re.compile(r"`((?:messaging|pulumi) [^`]+)`")
 
 
-def with_stack(message: str, stack: str) -> str:
-    """Add ``--stack`` to each `pulumi` and `messaging` command in backticks that has none."""
+def with_stack(message: str, stack: str, platform: str = "") -> str:
+    """Add ``--stack`` to `pulumi` and `messaging` commands in backticks, and ``--platform`` to ours."""
 
     def complete(match: re.Match[str]) -> str:
-        return match[0] if "--stack" in match[1] else f"`{match[1]} --stack {shlex.quote(stack)}`"
+        command = match[1]
+        if "--stack" not in command:
+            command += f" --stack {shlex.quote(stack)}"
+        if platform and command.startswith("messaging ") and "--platform" not in command:
+            command += f" --platform {shlex.quote(platform)}"
+        return f"`{command}`"
 
     return _COMMAND.sub(complete, message) if stack else message
+
+
+def docker(engine: str) -> str:
+    """Return the beginning of a `docker` command for an engine; empty stands for the environment's."""
+    return f"docker --host {shlex.quote(engine)}" if engine else "docker"

@@ -13,7 +13,7 @@ import socket
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 
-from components.dynamic import start_check
+from components.dynamic import advice, start_check
 from components.dynamic.provider import (
     FROM_SITE,
     PREVIEWING,
@@ -114,6 +114,7 @@ class BrokerGateProvider(EmptyProvider):
             timeout=float(news["timeoutSeconds"]),
             prepare=lambda: leaders.move_batch(facts),
             diagnose=lambda: judge_nodes(nodes, facts, stack=stack_name()),
+            engine=engines[target.name][-1],
         )
 
     @without_traceback
@@ -238,7 +239,9 @@ def _by_name(props: Mapping[str, Any]) -> dict[str, Address]:
     return {names[broker]: address for broker, address in addresses(props).items()}
 
 
-def _refusal(name: str, waited: float, verdict: roll.Verdict, findings: Sequence[Finding]) -> str:
+def _refusal(
+    name: str, waited: float, verdict: roll.Verdict, findings: Sequence[Finding], engine: str
+) -> str:
     """Say why a node was not restarted: the nodes at fault with their cures, then what follows from that."""
     at_fault = {finding.subject for finding in findings}
     effects = [reason for reason in verdict.reasons if reason.partition(" ")[0] not in at_fault]
@@ -253,7 +256,8 @@ def _refusal(name: str, waited: float, verdict: roll.Verdict, findings: Sequence
     ]
     # Only a node that serves nobody may be stopped by hand; its gate then passes.
     if any(finding.subject == name and finding.kind in _NOT_SERVING for finding in findings):
-        lines.append(f"If only this update can repair {name}: `docker stop {name}`, then `pulumi up`.")
+        stop = f"{advice.docker(engine)} stop {name}"
+        lines.append(f"If only this update can repair {name}: `{stop}`, then `pulumi up`.")
     return "\n".join(lines)
 
 
@@ -264,6 +268,7 @@ def wait_until_safe(
     timeout: float,
     prepare: Callable[[], bool],
     diagnose: Callable[[], Sequence[Finding]] = tuple,
+    engine: str = "",
 ) -> None:
     """Wait until the node may stop several times in a row, or raise a Refusal.
 
@@ -280,7 +285,7 @@ def wait_until_safe(
 
     def give_up(verdict: roll.Verdict, waited: float) -> None:
         if not verdict.passes and patience.is_over(verdict, waited):
-            raise Refusal(_refusal(name, waited, verdict, diagnose()))
+            raise Refusal(_refusal(name, waited, verdict, diagnose(), engine))
 
     def progress(verdict: roll.Verdict, waited: float) -> None:
         if not verdict.passes:

@@ -5,6 +5,7 @@ So two never stop together, and never race to create what they share.
 
 from typing import Any
 
+from components.dynamic.advice import docker
 from components.dynamic.provider import DynamicResource, EmptyProvider, Refusal, notify_waiting
 from messaging.docker_engine import EngineError, connected, health
 from messaging.waiting import until
@@ -29,7 +30,7 @@ class ContainerHealthyProvider(EmptyProvider):
         if state != "healthy":
             raise Refusal(
                 f"{name} is {state} {READY_SECONDS:.0f} s after its start, so the next container of its kind "
-                f"was not replaced. Its log says why: docker logs {name} --tail 50. "
+                f"was not replaced. Its log says why: {docker(news['dockerHost'])} logs {name} --tail 50. "
                 "Then run `pulumi up` again"
             )
 

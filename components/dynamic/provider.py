@@ -38,10 +38,14 @@ stand_ins: set[str] = set()
 """In the program: the arguments that have a stand-in. Without any, such a text is a user's own."""
 _MAY_HAVE_STAND_IN = "standIn"
 """An input that only a preview with stand-ins sets. The check keeps it if the resource has one."""
-_STACK = "stackName"
-"""An input that every check takes out: the SDK does not tell a provider the name of its stack."""
+platforms: set[str] = set()
+"""In the program: the name of each KafkaPlatform, with which the names of its resources begin."""
+_STACK, _PLATFORM = "stackName", "platformName"
+"""Inputs that every check takes out: the SDK does not tell a provider whose resource it has."""
 _run: dict[str, str] = {}
 """In the providers' process, which serves one run: the stack's name, once any resource was checked."""
+_platform_of: dict[str, str] = {}
+"""There, too: the platforms' names by their clusters' ids."""
 _last_reasons: dict[str, str] = {}
 _LONGEST_REASON = 140
 _PICKLE_PROTOCOL = 4
@@ -73,7 +77,8 @@ def without_traceback(method: Callable[P, R]) -> Callable[P, R]:
             return method(*args, **kwargs)
         except MessagingError as error:
             sys.tracebacklimit = 0
-            raise Refusal(_completed(str(error))) from None
+            ids = [props.get("clusterId") for props in args if isinstance(props, dict)]
+            raise Refusal(_completed(str(error), _platform_of.get(str(ids and ids[-1]), ""))) from None
 
     return call
 
@@ -104,10 +109,12 @@ class EmptyProvider(dynamic.ResourceProvider):
         """Report all refusals at once, in a preview too. Inputs with a stand-in are not checked."""
         if stack := news.pop(_STACK, ""):
             _run[_STACK] = stack
+        if (platform := news.pop(_PLATFORM, "")) and "clusterId" in news:
+            _platform_of[str(news["clusterId"])] = platform
         if news.pop(_MAY_HAVE_STAND_IN, False) and has_stand_in(news):
             news[_MAY_HAVE_STAND_IN] = True
         reasons = None if _MAY_HAVE_STAND_IN in news else self.check_inputs(_olds, news)
-        failures = [dynamic.CheckFailure("", _completed(reason)) for reason in reasons or ()]
+        failures = [dynamic.CheckFailure("", _completed(reason, platform)) for reason in reasons or ()]
         return dynamic.CheckResult({key: news[key] for key in news if key not in self.check_only}, failures)
 
     def apply(self, olds: dict[str, Any], news: dict[str, Any]) -> dict[str, Any] | None:
@@ -152,6 +159,8 @@ class DynamicResource(dynamic.Resource):
             secret = pulumi.ResourceOptions(additional_secret_outputs=[self.computed[-1]])
             opts = pulumi.ResourceOptions.merge(opts, secret)
         inputs = {**inputs, _STACK: pulumi.get_stack()}
+        if owners := [platform for platform in platforms if name.startswith(f"{platform}-")]:
+            inputs = {**inputs, _PLATFORM: max(owners, key=len)}
         if stand_ins and pulumi.runtime.is_dry_run():
             inputs = {**inputs, _MAY_HAVE_STAND_IN: True}
         # The SDK stores the provider in Python's default protocol, which would differ between operators.
@@ -187,8 +196,8 @@ def stack_name() -> str:
     return _run.get(_STACK, "")
 
 
-def _completed(message: str) -> str:
-    return with_stack(with_arguments(message), stack_name())
+def _completed(message: str, platform: str) -> str:
+    return with_stack(with_arguments(message), stack_name(), platform)
 
 
 def notify_waiting(what: str, seconds: float, reason: str) -> None:

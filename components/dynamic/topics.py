@@ -55,7 +55,8 @@ def refusals(props: Mapping[str, Any]) -> list[str]:
             refused.append(
                 f"the cluster already has topics that it would create: {', '.join(foreign)}. If the Stream "
                 "has another parent now, name the old one in the option `aliases`. Otherwise choose another "
-                "name; or if the messages may go, run `messaging topic delete` for each"
+                "name; or if the messages may go, run "
+                + ", ".join(f"`messaging topic delete {name}`" for name in foreign)
             )
         topics = {
             # One replica, because this update may change the number of brokers.
