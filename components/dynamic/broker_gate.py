@@ -84,8 +84,8 @@ class BrokerGateProvider(EmptyProvider):
         running = observe.containers({own.name: _engines(olds, news)[own.name]})[own.name]
         if running is None:
             return super().changed(olds, news)
-        # The check has already reported the program's own changes.
-        if not own.is_built(running) and olds.get("settings") == news["settings"]:
+        # The check has already reported the program's own changes. A refresh checks and restarts nothing.
+        if stack_name() and not own.is_built(running) and olds.get("settings") == news["settings"]:
             notify(f"restarting {own.name}: {_difference(running, own, news['settings'])}")
         return not own.is_built(running)
 

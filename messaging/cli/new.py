@@ -8,7 +8,7 @@ from typing import Annotated
 import typer
 
 from messaging.operations import new_project
-from messaging.stack import Stack, pulumi_cli
+from messaging.stack import pulumi_cli
 from messaging.stack.state_file import find_project
 
 app = typer.Typer(add_completion=False)
@@ -44,7 +44,7 @@ def ready() -> None:
         finally:
             cli.terminate()
     pulumi_cli.ask("stack", "select", "--create", "dev")
-    if Stack(folder, "dev").all_resources:
+    if (pulumi_cli.deployment("dev") or {}).get("resources"):
         typer.echo("Everything is ready. The stack dev is deployed: read `pulumi preview --stack dev` next")
     else:
         typer.echo("Everything is ready. Next, start the platform: `pulumi up --stack dev`")

@@ -55,7 +55,7 @@ def _health(stack: str, platform: str) -> list[dict[str, Any]]:
         answer = {"error": done.stderr.strip()}
     if "error" in answer:
         return [_unknown(stack, platform, str(answer["error"]))]
-    return list(answer.get("findings", ()))
+    return list(answer["findings"])
 
 
 def _unknown(stack: str, platform: str, reason: str) -> dict[str, Any]:
