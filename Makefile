@@ -86,7 +86,7 @@ images: host $(VENV)/.installed ## build what has changed of the images, or choo
 ready: tools ## all that `pulumi up` needs: images, the Pulumi CLI, the stack (STACK=dev)
 	@if $(if $(filter file,$(origin STACK)),$(BIN)/pulumi stack --show-name >/dev/null 2>&1 ||) $(ON_STACK); then \
 		stack=$$($(BIN)/pulumi stack --show-name) || exit; \
-		if $(BIN)/pulumi stack export --stack "$$stack" 2>/dev/null | grep -q '"custom": true'; then \
+		if $(BIN)/pulumi stack export --non-interactive --stack "$$stack" 2>/dev/null | grep -q '"custom": true'; then \
 			echo "Everything is ready. The stack $$stack is deployed already."; \
 			echo "After a new release, read its steps in docs/upgrading.md before you update the stack."; \
 			exit; \

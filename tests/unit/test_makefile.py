@@ -123,6 +123,7 @@ PULUMI = """#!/bin/sh
 cd "$(dirname "$0")"
 case "$*" in
   *--create*) if [ -e refuses ]; then echo "incorrect passphrase" >&2; exit 255; fi; echo "$4" > selected ;;
+  *export*) cat state 2>/dev/null ;;
   *--show-name*) cat selected 2>/dev/null ;;
 esac
 """
@@ -157,6 +158,15 @@ def test_ready_leaves_a_stack_to_configure_and_says_how_to_go_on(checkout, prepa
     assert selected.read_text().strip() == after
     assert f"make up STACK={after}\n" in output
     assert "pulumi config set" in output
+
+
+def test_ready_does_not_advise_starting_a_stack_that_is_deployed(checkout, prepare):
+    (checkout.folder / ".venv" / "bin" / "state").write_text('{"resources": [{"custom": true}]}')
+
+    output = prepare("ready").stdout
+
+    assert "make up" not in output
+    assert "docs/upgrading.md" in output
 
 
 def test_a_machine_without_the_stacks_passphrase_is_ready_all_the_same(checkout, prepare):
