@@ -31,6 +31,12 @@ Answer = TypeVar("Answer")
 _HOSTS_SHARE = 0.35
 """Of the time, for the Docker hosts. After it, brokers are asked at their declared address."""
 _LEVEL_READERS = 4
+_ONCE = (
+    "f=/tmp/messaging-release; [ -s $f ] || "
+    '{ mkdir $f.$(($(date +%s) / 300)) && "$@" >$f.$$ && mv $f.$$ $f; }; cat $f'
+)
+"""Keeps a tool's answer in the container, whose image never changes. The tool is a JVM that shares the
+broker's memory and outlives the deadline on a busy host, so it starts at most once in 5 minutes."""
 _NO_LISTENER = "it has no listener for clients"
 
 
@@ -274,6 +280,8 @@ def _released(
 ) -> dict[str, int]:
     def run(name: str, command: Sequence[str], variables: Mapping[str, str]) -> str:
         with engines.client_of(places[name]) as client:
-            return StackContainers([engines.Engine(client=client)], stack.owner).run(name, command, variables)
+            return StackContainers([engines.Engine(client=client)], stack.owner).run(
+                name, ["bash", "-c", _ONCE, "-", *command], variables
+            )
 
     return released_levels(run, features)
