@@ -21,6 +21,7 @@ _RULES = (
     Rule(own_users.UI, rights.TOPIC, "*", "DescribeConfigs"),
     Rule(own_users.UI, rights.GROUP, "*", "Describe"),
     Rule(own_users.UI, rights.CLUSTER, "kafka-cluster", "DescribeConfigs"),
+    Rule(own_users.UI, rights.CLUSTER, "kafka-cluster", "Describe"),  # disk sizes and the active controller
 )
 
 

@@ -6,9 +6,9 @@ letters and a topic's health from these values.
 
 import threading
 import time
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from concurrent.futures import Future
-from contextlib import closing
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from concurrent.futures import Future, ThreadPoolExecutor, as_completed
+from contextlib import closing, suppress
 from typing import Any
 
 from confluent_kafka import KafkaError, KafkaException, TopicPartition
@@ -18,12 +18,14 @@ from messaging.admin import model
 from messaging.admin.model import Described, Offsets, PartitionId, Settings, Watermarks
 from messaging.admin.scan import scan
 from messaging.admin.timed_reads import Deadline, ReadError
-from messaging.kafka.protocol import Address, Connection, NodeError, first, load
+from messaging.kafka.protocol import Address, Answer, Connection, NodeError, first, load
 from messaging.security.credentials import Credentials
 
 CALL_SECONDS = 2.5
 METADATA_SECONDS = 1.0
 SLACK_SECONDS = 0.2
+OPTIONAL_SECONDS = 1.0
+"""How long a page waits for what it can do without."""
 _LIST_OFFSETS, _WITH_MAX_TIMESTAMP = 2, 7
 _TAIL = 20
 """Offsets at the end of a partition that are read for its latest timestamp."""
@@ -129,6 +131,27 @@ class KafkaReader:
         """Return the address of each broker."""
         brokers = self.metadata(deadline).brokers
         return [Address(host=broker.host, port=broker.port, login=self.login) for broker in brokers]
+
+    def ask_brokers(
+        self, ask: Callable[[Address], Answer], deadline: Deadline, enough: int | None = None
+    ) -> dict[int, Answer]:
+        """Asks all brokers at once; returns the answers that arrive soon, by broker, at most `enough`."""
+        brokers = self.metadata(deadline).brokers
+        load()
+        threads = ThreadPoolExecutor(len(brokers), thread_name_prefix="broker")
+        asked = {
+            threads.submit(ask, Address(host=broker.host, port=broker.port, login=self.login)): broker.id
+            for broker in brokers
+        }
+        threads.shutdown(wait=False)
+        answers = {}
+        with suppress(TimeoutError):
+            for future in as_completed(asked, min(OPTIONAL_SECONDS, deadline.left())):
+                with suppress(NodeError):
+                    answers[asked[future]] = future.result()
+                if len(answers) == enough:
+                    break
+        return answers
 
     def describe(self, groups: Sequence[str], deadline: Deadline) -> Described:
         """Return these groups with their members, and what could not be read; an unknown group is dead."""

@@ -18,8 +18,10 @@ def number(value: int | None) -> str:
     return "\u2013" if value is None else f"{value:,}".replace(",", "\u202f")
 
 
-def size(count: int) -> str:
-    """Return `count` bytes with a suitable unit."""
+def size(count: int | None) -> str:
+    """Return `count` bytes with a suitable unit, a dash for None."""
+    if count is None:
+        return "\u2013"
     if count < _KIBI:
         return f"{count} B"
     amount, unit = count / _KIBI, 0

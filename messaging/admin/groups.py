@@ -83,6 +83,8 @@ class GroupList:
     rows: Sequence[GroupLag]
     more: int
     problems: Sequence[str]
+    listed: int
+    """How many groups are not internal, those that were left out included."""
 
 
 def list_groups(cluster: KafkaReader, deadline: Deadline, *, most: int = MAX_GROUPS) -> GroupList:
@@ -92,7 +94,8 @@ def list_groups(cluster: KafkaReader, deadline: Deadline, *, most: int = MAX_GRO
     rows, problems = _lags(cluster, listed, deadline)
     ordered = sorted(rows, key=lambda row: row.internal)
     problems = sorted({*unlisted, *problems})
-    return GroupList(rows=ordered[:most], more=len(ordered[most:]), problems=problems)
+    count = sum(not row.internal for row in rows)
+    return GroupList(rows=ordered[:most], more=len(ordered[most:]), problems=problems, listed=count)
 
 
 def detail(cluster: KafkaReader, group: str, deadline: Deadline) -> GroupLag:

@@ -1,6 +1,6 @@
 """Topics: the list with search and pages, and single topics in detail."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from fnmatch import fnmatchcase
 from typing import Any
 
@@ -15,6 +15,11 @@ PAGE_ROWS = 100
 def fits(text: str, pattern: str) -> bool:
     """Whether a text matches a pattern such as ``sensor*``; without a star, it must contain the pattern."""
     return fnmatchcase(text, pattern) if "*" in pattern else pattern in text
+
+
+def listed(topics: Iterable[Topic]) -> list[Topic]:
+    """Return the topics that are counted for people: no internal ones, and no queues of these topics."""
+    return dead_letters.without_queues([topic for topic in topics if not topic.internal])
 
 
 def list_topics(

@@ -8,7 +8,7 @@ from typing import Any
 
 from flask import abort, request
 
-from messaging.admin import dead_letters, groups, messages, subjects, topics
+from messaging.admin import brokers, dead_letters, groups, messages, subjects, topics
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.messages import Query
 from messaging.admin.positions import PositionError, moment
@@ -46,6 +46,9 @@ def cluster(cluster: Cluster) -> View:
         "summary": partial(overview, cluster.kafka),
         "groups": partial(groups.list_groups, cluster.kafka),
         "dead_letters": partial(dead_letters.summarize, cluster.kafka),
+        "sizes": partial(brokers.disk_sizes, cluster.kafka),
+        "versions": partial(brokers.versions, cluster.kafka),
+        "active_controller": partial(brokers.active_controller, cluster.kafka),
     }
     if registry := cluster.registry:
         readers["subjects"] = lambda _: sorted(registry.subjects())
@@ -78,7 +81,8 @@ def topic_list(cluster: Cluster) -> View:
     read = partial(
         topics.list_topics, cluster.kafka, search, _number("page") or 1, internal=internal, queues=queues
     )
-    return "Topics", {"topics": read}, {"q": search, "internal": internal, "all": every}
+    readers: Readers = {"topics": read, "sizes": partial(brokers.disk_sizes, cluster.kafka)}
+    return "Topics", readers, {"q": search, "internal": internal, "all": every}
 
 
 def topic(cluster: Cluster, name: str) -> View:
@@ -86,6 +90,7 @@ def topic(cluster: Cluster, name: str) -> View:
     readers: Readers = {
         "topic": partial(topics.detail, cluster.kafka, name),
         "configuration": partial(topics.configuration, cluster.kafka, name),
+        "size": lambda deadline: brokers.disk_sizes(cluster.kafka, deadline).topics.get(name),
         "consumers": lambda deadline: [
             row for row in groups.list_groups(cluster.kafka, deadline).rows if name in row.topics
         ],
@@ -106,8 +111,9 @@ def message_list(cluster: Cluster, name: str) -> View:
 
 
 def group_list(cluster: Cluster) -> View:
-    """All consumer groups with their lag."""
-    return "Consumer groups", {"groups": partial(groups.list_groups, cluster.kafka)}, {}
+    """Consumer groups with their lag; people see the internal ones only if they ask for all."""
+    every = request.args.get("all") == "1"
+    return "Consumer groups", {"groups": partial(groups.list_groups, cluster.kafka)}, {"all": every}
 
 
 def group(cluster: Cluster) -> View:
@@ -227,14 +233,14 @@ def _moment(name: str) -> int | None:
 def overview(cluster: KafkaReader, deadline: Deadline) -> dict[str, Any]:
     """The parts of a cluster, and how many partitions have problems."""
     metadata = cluster.metadata(deadline)
-    brokers = {broker.id: broker for broker in metadata.brokers}
+    by_id = {broker.id: broker for broker in metadata.brokers}
     # Brokers' own settings are useful, but the page works without them.
-    configs, _ = attempt(lambda: cluster.broker_configs(brokers, deadline))
+    configs, _ = attempt(lambda: cluster.broker_configs(by_id, deadline.share(0.4)))
     settings = {
         broker: {entry.name: entry.value for entry in entries} for broker, entries in (configs or {}).items()
     }
     partitions = [partition for topic in metadata.topics.values() for partition in topic.partitions]
-    absent = sorted({replica for partition in partitions for replica in partition.replicas} - brokers.keys())
+    absent = sorted({replica for partition in partitions for replica in partition.replicas} - by_id.keys())
     unwell = {
         "under_replicated": sum(partition.under_replicated for partition in partitions),
         "offline": sum(partition.leader is None for partition in partitions),
@@ -255,10 +261,11 @@ def overview(cluster: KafkaReader, deadline: Deadline) -> dict[str, Any]:
                     number in partition.replicas and number not in partition.isr for partition in partitions
                 ),
             }
-            for number, broker in brokers.items()
+            for number, broker in by_id.items()
         ],
         "absent": absent,
         "topics": len(metadata.topics),
+        "listed_topics": len(topics.listed(metadata.topics.values())),
         "partitions": len(partitions),
         **unwell,
         "healthy": not (absent or any(unwell.values())),

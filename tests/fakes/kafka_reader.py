@@ -25,6 +25,8 @@ class FakeKafka:
     found_groups: list = field(default_factory=list)
     offsets: dict = field(default_factory=dict)
     config: tuple = ()
+    answers: dict = field(default_factory=dict)
+    """By the function that asks, the answer of each broker that gives one."""
     down: str | None = None
     no_offsets: str | None = None
     patience: int = 1_000_000
@@ -55,6 +57,10 @@ class FakeKafka:
 
     def broker_configs(self, brokers, deadline):
         return dict.fromkeys(brokers, self.config)
+
+    def ask_brokers(self, ask, deadline, enough=None):
+        self._answer()
+        return self.answers.get(ask, {})
 
     def watermarks(self, places, deadline):
         self._answer()

@@ -79,6 +79,20 @@ def test_dead_letters_are_counted_by_class_and_lag_by_group(console):
     harness.wait_for(lambda: lag in requests.get(f"{front}/metrics", timeout=30).text.splitlines(), lag)
 
 
+def test_the_overview_has_the_brokers_size_and_version_and_the_active_controller(console):
+    page = {}
+
+    def is_whole():
+        page.update(requests.get(console.replace("/clusters/", "/api/clusters/"), timeout=30).json())
+        return (page["sizes"] or {}).get("total") and page["active_controller"] and page["versions"]["1"]
+
+    harness.wait_for(is_whole, "sizes, versions and the active controller")
+
+    assert page["active_controller"] == 1
+    assert 0 < page["sizes"]["topics"]["system-logs"] < page["sizes"]["brokers"]["1"]
+    assert page["versions"]["1"][0].isdigit(), "messaging/admin/brokers.py lacks this version"
+
+
 def test_it_only_reads(console):
     assert requests.post(f"{console}/topics", timeout=30).status_code == 405
 

@@ -120,6 +120,21 @@ def test_topics_are_streams_for_people_and_all_topics_for_programs(client):
     assert "readings.dlq.poison" not in client.get(f"{DEV}/topics").text
 
 
+def test_the_overview_and_the_lists_count_the_same_topics_and_groups(client, kafka):
+    kafka.add_topic("_schemas")
+    kafka.found_groups.append(Group(id="registry", state="empty"))
+    kafka.offsets["registry"] = {("_schemas", 0): 0}
+
+    def count(path, before):
+        text = re.sub(r"<[^>]+>", " ", client.get(path).text.partition("<h1>")[2])
+        return int(re.search(rf"{before}\s+(\d+)", text)[1])
+
+    assert [count(path, "Topics") for path in ("/", DEV, f"{DEV}/topics")] == [1, 1, 1]
+    assert [count(path, "Consumer groups") for path in (DEV, f"{DEV}/groups")] == [1, 1]
+    assert count(f"{DEV}/groups?all=1", "Consumer groups") == 2
+    assert "id=registry" not in client.get(f"{DEV}/groups").text
+
+
 def test_all_but_reads_is_refused_on_every_route(client):
     rules = list(client.application.url_map.iter_rules())
     assert len(rules) > 20
@@ -206,7 +221,8 @@ def test_a_broker_that_is_down_is_said_and_the_rest_is_shown(client, kafka):
     kafka.down = "Kafka did not answer: no route"
     page, document = client.get(DEV), client.get(f"/api{DEV}").get_json()
     assert (page.status_code, kafka.down in page.text) == (200, True)
-    assert set(document["errors"]) == {"summary", "groups", "dead_letters"}
+    assert set(document["errors"]) >= {"summary", "groups", "dead_letters"}
+    assert "subjects" not in document["errors"]
     assert document["subjects"] == ["readings-value"]
     assert client.get(f"{DEV}/topics").status_code == 503
     assert client.get("/actuator/health").get_json() == {"status": "UP"}
