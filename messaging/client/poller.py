@@ -51,8 +51,7 @@ class Poller(threading.Thread):
     def __init__(self, kafka: Mapping[str, Any]) -> None:
         """Connects in the background. Raises a SettingsError if librdkafka rejects the settings."""
         super().__init__(name="messaging-deliveries", daemon=True)
-        is_idempotent = str(kafka.get("enable.idempotence")).lower() in ("true", "t", "1")
-        self._kafka = {_GAPLESS: is_idempotent, **kafka}
+        self._kafka = {_GAPLESS: settings.is_idempotent(kafka), **kafka}
         self._login = Login(self._kafka)
         self._producer = self._create_producer()
         self._accepting_producer = self._producer

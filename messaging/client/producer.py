@@ -59,7 +59,7 @@ class Producer:
         self._delivery_seconds = settings.delivery_seconds(kafka)
         self._inject = inject
         self._process = os.getpid()
-        self._poller = Poller(settings.PRODUCER | kafka)
+        self._poller = Poller(settings.producer(kafka))
         self._unseen = Unseen()
         self._postponed_queue: queue.SimpleQueue[tuple[Delivery, Callable[[], _Encoded]] | None] = (
             queue.SimpleQueue()

@@ -9,6 +9,7 @@ from urllib.parse import urlsplit
 import confluent_kafka
 
 from messaging.client.errors import SettingsError
+from messaging.client_timeouts import FETCH_BYTES, TIMEOUTS
 from messaging.registry.client import RegistryClient, UnreachableError
 from messaging.security.credentials import Credentials, Files
 from messaging.security.secret_variables import settings_in
@@ -47,6 +48,7 @@ PRODUCER: dict[str, Any] = {
 DEAD_LETTER_PRODUCER: dict[str, Any] = PRODUCER | {"linger.ms": 0}
 """Overrides the application's settings: a dead letter must be durable before the offset is stored."""
 CONSUMER: dict[str, Any] = {
+    **TIMEOUTS,
     "auto.offset.reset": "earliest",
     # What was processed since the last commit is processed again after a crash.
     "auto.commit.interval.ms": 1000,
@@ -94,17 +96,31 @@ def delivery_seconds(kafka: Mapping[str, Any]) -> float:
     return int(kafka.get("delivery.timeout.ms") or kafka.get("message.timeout.ms") or 300_000) / 1000
 
 
+def is_idempotent(kafka: Mapping[str, Any]) -> bool:
+    """Whether a producer with these settings writes a message once, however often it repeats a request."""
+    return str(kafka.get("enable.idempotence")).lower() in ("true", "t", "1")
+
+
+def producer(kafka: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns the settings for confluent-kafka's producer; it repeats requests early only if that is safe."""
+    settings = {**PRODUCER, **kafka}
+    return {**TIMEOUTS, **settings} if is_idempotent(settings) else settings
+
+
 def consumer(kafka: Mapping[str, Any], group: str) -> dict[str, Any]:
     """Returns the settings for confluent-kafka's consumer, without those of producers."""
     own = {name: value for name, value in kafka.items() if name not in _OF_PRODUCERS}
     cooperative = {"partition.assignment.strategy": "cooperative-sticky"}
     shared = {} if own.get("group.protocol") == "consumer" else cooperative
-    return CONSUMER | shared | own | FIXED | {"group.id": group, "enable.partition.eof": True}
+    # librdkafka refuses a fetch.max.bytes below message.max.bytes.
+    fetches = {} if "message.max.bytes" in own else {"fetch.max.bytes": FETCH_BYTES}
+    return CONSUMER | fetches | shared | own | FIXED | {"group.id": group, "enable.partition.eof": True}
 
 
 def dead_letter_producer(kafka: Mapping[str, Any]) -> dict[str, Any]:
     """Derives the dead letter producer's settings from the consumer's."""
-    return {name: value for name, value in kafka.items() if name not in _OF_CONSUMERS} | DEAD_LETTER_PRODUCER
+    own = {name: value for name, value in kafka.items() if name not in _OF_CONSUMERS}
+    return producer(own | DEAD_LETTER_PRODUCER)
 
 
 def registry(config: Mapping[str, str]) -> RegistryClient:

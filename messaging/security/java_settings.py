@@ -2,11 +2,12 @@
 
 from collections.abc import Mapping
 
-_NAMES = {
+_PEM_NAMES = {
     "ssl.ca.pem": "ssl.truststore.certificates",
     "ssl.certificate.pem": "ssl.keystore.certificate.chain",
     "ssl.key.pem": "ssl.keystore.key",
 }
+_NAMES = _PEM_NAMES | {"socket.timeout.ms": "request.timeout.ms"}
 _LOGIN_MODULES = {"PLAIN": "plain.PlainLoginModule"}
 """Java's login modules by mechanism; all other mechanisms use SCRAM's."""
 
@@ -17,7 +18,8 @@ def java(settings: Mapping[str, str | int | bool]) -> dict[str, str]:
         _NAMES.get(name, name): str(value).lower() if isinstance(value, bool) else str(value)
         for name, value in settings.items()
     }
-    properties |= {f"ssl.{name.split('.')[1]}.type": "PEM" for name in _NAMES.values() if name in properties}
+    stores = [name.split(".")[1] for name in _PEM_NAMES.values() if name in properties]
+    properties |= {f"ssl.{store}.type": "PEM" for store in stores}
     if "sasl.username" in properties:
         account = {name: escaped(properties.pop(f"sasl.{name}"), '"') for name in ("username", "password")}
         module = _LOGIN_MODULES.get(properties["sasl.mechanism"], "scram.ScramLoginModule")

@@ -43,6 +43,10 @@ const VARIABLES = {
   "ssl.key.location": "KAFKA_SSL_KEY_LOCATION",
 };
 
+/** Gives up a broker that hangs, and turns to the new leader. A message may meet two of these in a row. */
+const TIMEOUTS = { "socket.timeout.ms": 5000, "socket.connection.setup.timeout.ms": 5000 };
+/** On a slow network, the default of 50 MiB would time out again and again. */
+const FETCHES = { "fetch.max.bytes": 1024 * 1024 };
 const PRODUCER = {
   "enable.idempotence": true,
   acks: "all",
@@ -96,20 +100,29 @@ function complain(severity: number, text: string): void {
   if (severity <= 4) console.error(`Kafka: ${text}`);
 }
 
+/** Whether a producer writes a message once, however often it repeats a request. */
+export function isIdempotent(kafka: Settings): boolean {
+  return /^(true|t|1)$/i.test(String(kafka["enable.idempotence"]));
+}
+
+/** A producer repeats requests early only if that is safe. */
 export function ofProducer(kafka: Settings): Settings {
-  return { ...PRODUCER, ...kafka };
+  const settings = { ...PRODUCER, ...kafka };
+  return isIdempotent(settings) ? { ...TIMEOUTS, ...settings } : settings;
 }
 
 /** A dead letter is safe before its original's offset is committed, whatever else is set. */
 export function ofLetters(kafka: Settings): Settings {
-  return { ...kafka, ...PRODUCER, "linger.ms": 0 };
+  return { ...TIMEOUTS, ...kafka, ...PRODUCER, "linger.ms": 0 };
 }
 
 export function ofConsumer(kafka: Settings, group: string): Settings {
   const wrong = Object.entries(FIXED).filter(([name, needed]) => String(kafka[name] ?? needed) !== String(needed));
   if (wrong.length) throw new SettingsError(wrong.map(([name, needed]) => `${name} must be ${needed} here`).join("; "));
   const classic = kafka["group.protocol"] === "consumer" ? {} : CLASSIC;
-  return { ...CONSUMER, ...classic, ...kafka, ...FIXED, "group.id": group, "enable.partition.eof": true };
+  // librdkafka refuses a fetch.max.bytes below message.max.bytes.
+  const fetches = "message.max.bytes" in kafka ? {} : FETCHES;
+  return { ...CONSUMER, ...TIMEOUTS, ...fetches, ...classic, ...kafka, ...FIXED, "group.id": group, "enable.partition.eof": true };
 }
 
 function addressed(given: Partial<RegistrySettings & RegistryAddress>): RegistrySettings {

@@ -8,6 +8,7 @@ import { SettingsError } from "./errors";
 import * as librdkafka from "./librdkafka";
 import type { Log, Producer, Report } from "./librdkafka";
 import { OF_BATCH, refusedMessage } from "./refusals";
+import { isIdempotent } from "./settings";
 import type { KafkaError, Outgoing, Settings, Writer } from "./transport";
 
 const QUEUE_FULL = -184;
@@ -116,9 +117,8 @@ export class LibrdkafkaWriter implements Writer {
   }
 
   #createRun(): Run {
-    const isIdempotent = /^(true|t|1)$/i.test(String(this.settings["enable.idempotence"]));
     // Without it, librdkafka sends later batches before it reports a refused one.
-    const gapless = isIdempotent && { "enable.gapless.guarantee": true, "statistics.interval.ms": STATISTICS_MS };
+    const gapless = isIdempotent(this.settings) && { "enable.gapless.guarantee": true, "statistics.interval.ms": STATISTICS_MS };
     const run = new Run(librdkafka.createClient("Producer", { ...this.settings, ...gapless, dr_cb: true }));
     run.producer.on("delivery-report", (error, report) => this.#onReport(run, error, report));
     run.producer.on("event.stats", ({ message }) => this.#abandon(run, message));

@@ -7,7 +7,7 @@ const { afterEach, test } = require("node:test");
 
 const { Kafka, Producer, SettingsError } = require("../dist");
 const { ofConsumer } = require("../dist/kafkajs");
-const { connection } = require("../dist/settings");
+const { connection, ofProducer } = require("../dist/settings");
 
 const environment = { ...process.env };
 
@@ -145,4 +145,10 @@ test("passwords come from files, however an editor has saved them", (context) =>
     assert.equal(connection().kafka["sasl.password"], "a:ü ");
     assert.deepEqual(connection().registry.auth, { username: "a", password: "ü " });
   }
+});
+
+test("a producer gives up a hanging broker early, unless it could write twice", () => {
+  assert.equal(ofProducer({})["socket.timeout.ms"], 5000);
+  assert.equal(ofProducer({ "socket.timeout.ms": 9000 })["socket.timeout.ms"], 9000);
+  assert.equal(ofProducer({ "enable.idempotence": false })["socket.timeout.ms"], undefined);
 });

@@ -5,6 +5,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from messaging.client_timeouts import FETCH_BYTES, REQUEST, TIMEOUTS
 from messaging.security.client_settings import CONNECTION
 from messaging.security.java_settings import escaped, java
 
@@ -12,6 +13,8 @@ Setting = str | int | bool
 
 _MURMUR = {"partitioner": "murmur2_random"}
 """The partitioner of Java's clients. librdkafka's default differs."""
+_KAFKAJS_MARGIN_MS = 1000
+"""Added to the timeout for kafkajs, whose consumers let a broker wait 5 s for new messages."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -41,6 +44,12 @@ class ClientConfig:
     def kafka(self) -> dict[str, Setting]:
         """The connection settings; the platform's own clients choose all others themselves."""
         return {name: self.settings[name] for name in CONNECTION if name in self.settings}
+
+    @property
+    def consumer(self) -> dict[str, Setting]:
+        """What a consumer needs beside the connection settings."""
+        timeouts = {name: self.settings[name] for name in TIMEOUTS if name in self.settings}
+        return timeouts | {"fetch.max.bytes": FETCH_BYTES} if timeouts else {}
 
 
 def _env(config: ClientConfig) -> str:
@@ -74,7 +83,7 @@ def _quoted(text: str) -> str:
 
 
 def _java(config: ClientConfig) -> str:
-    registry, lines = config.registry, java(config.settings)
+    registry, lines = config.registry, java({**config.settings, **config.consumer})
     extra = {"schema.registry.url": registry.url} if registry.url else {}
     if registry.is_like_brokers:
         extra |= {
@@ -109,6 +118,7 @@ def _python(config: ClientConfig) -> str:
         f"kafka = {{\n{_entries(config.kafka)}}}",
         "# confluent-kafka:",
         f"producer = {{\n    **kafka,\n{_entries(more)}}}",
+        f"consumer = {{\n    **kafka,\n{_entries(config.consumer)}}}",
     ]
     address = {"url": registry.url}
     if registry.is_like_brokers:
@@ -138,6 +148,8 @@ def _nodejs(config: ClientConfig) -> str:
         "brokers": str(settings["bootstrap.servers"]).split(","),
         "retry": {"initialRetryTime": 100, "retries": 8},
     }
+    if REQUEST in settings:
+        client["requestTimeout"] = int(settings[REQUEST]) + _KAFKAJS_MARGIN_MS
     names = {"ca": "ssl.ca.pem", "cert": "ssl.certificate.pem", "key": "ssl.key.pem"}
     certificates = {ours: settings[theirs] for ours, theirs in names.items() if theirs in settings}
     if str(settings.get("security.protocol", "")).endswith("SSL"):
@@ -151,7 +163,7 @@ def _nodejs(config: ClientConfig) -> str:
     if registry.user_info:
         user, _, password = registry.user_info.partition(":")
         access["auth"] = {"username": user, "password": password}
-    in_flight = settings.get("max.in.flight.requests.per.config", 5)
+    in_flight = settings.get("max.in.flight.requests.per.connection", 5)
     parts: dict[str, Any] = {
         "client": client,
         "producer": {"idempotent": is_durable, "maxInFlightRequests": in_flight},

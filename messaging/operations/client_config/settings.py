@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Iterator, Mapping
 
 from messaging import tokens
+from messaging.client_timeouts import TIMEOUTS
 from messaging.errors import CommandError
 from messaging.naming import BROKER
 from messaging.operations.client_config.formats import ClientConfig, Registry, Setting
@@ -19,6 +20,7 @@ _PRODUCER: Mapping[str, Mapping[str, Setting]] = {
         "enable.idempotence": True,
         "max.in.flight.requests.per.connection": 5,
         "compression.type": "snappy",
+        **TIMEOUTS,
     },
 }
 """Producer settings by environment: fast in development, durable in production."""

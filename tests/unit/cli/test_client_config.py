@@ -161,3 +161,26 @@ def test_kafkas_tools_run_in_the_brokers_container(printed, pulumi, is_secured):
     assert all(line.startswith("messaging client-config") == is_secured for line in lines)
     assert ("--topic orders" if is_secured else "--topic readings") in lines[-1]
     assert ("--group billing-tools" in lines[-1]) == is_secured, "the application's group stays where it is"
+
+
+@pytest.mark.parametrize(
+    ("language", "setting"),
+    [
+        ("python", "'socket.timeout.ms': 5000"),
+        ("kcat", "socket.timeout.ms=5000"),
+        ("java", "request.timeout.ms=5000"),
+        ("nodejs", '"requestTimeout": 6000'),
+    ],
+)
+def test_only_idempotent_producers_give_up_a_hanging_broker_early(printed, language, setting):
+    durable = CliRunner().invoke(app, ["--brokers", "127.0.0.1:1", "client-config", "--for", language])
+
+    assert setting in durable.output
+    assert "ssl." not in durable.output
+    assert setting not in printed("--for", language, bootstrapServers="127.0.0.1:1")
+
+
+def test_the_own_producer_gives_up_early_unless_it_could_write_twice():
+    assert settings.producer({})["socket.timeout.ms"] == 5000
+    assert settings.producer({"socket.timeout.ms": 9000})["socket.timeout.ms"] == 9000
+    assert "socket.timeout.ms" not in settings.producer({"enable.idempotence": "false"})

@@ -1,0 +1,14 @@
+"""Settings with which a client gives up a broker that hangs, and turns to the new leader.
+
+The cluster replaces such a broker within seconds, but a client notices that only when its request times out:
+by default after 60 s in librdkafka, and after 30 s in Java. The names are librdkafka's, and
+clients/node/src/settings.ts has the same values.
+"""
+
+from collections.abc import Mapping
+
+REQUEST = "socket.timeout.ms"
+TIMEOUTS: Mapping[str, int] = {REQUEST: 5000, "socket.connection.setup.timeout.ms": 5000}
+"""A message may meet two in a row. A producer needs idempotence for them, or it writes messages twice."""
+FETCH_BYTES = 1024 * 1024
+"""A consumer's `fetch.max.bytes`. On a slow network, the default of 50 MiB would time out again and again."""
