@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 import pulumi
 import pulumi_docker as docker
 
+from components.dynamic.container_files import ContainerFiles
 from components.plan.blueprint import Blueprint, arguments, label_list
 from components.plan.service import Service
 from components.runtime.options import component_options
@@ -79,11 +80,13 @@ def container(
     depends_on: Sequence[pulumi.Resource],
     data: str = "",
     protect: bool | None = None,
+    retain: bool = False,
     provider: docker.Provider | None = None,
 ) -> docker.Container:
     """Declares the container of a blueprint, and its data volume. Only ``depends_on`` orders it.
 
-    ``data`` overrides the volume's logical name. ``protect`` keeps Pulumi from deleting the volume.
+    ``data`` overrides the volume's logical name. ``protect`` keeps Pulumi from deleting the volume. With
+    ``retain``, the volume stays on its host when the stack drops it.
     """
     host = blueprint.host
     inputs = arguments(blueprint, owner)
@@ -91,14 +94,15 @@ def container(
         inputs.setdefault("uploads", []).append({"file": path, "content": pulumi.Output.secret(text)})
     if blueprint.data_volume:
         data = f"{data or f'{logical_name}-data'}{host.suffix}"
-        holder, opts = parent, pulumi.ResourceOptions(protect=protect)
-        if protect and host.name:
-            holder = RetainedVolume(data, parent)
-            # The alias finds the volume of a stack that had a single host before.
-            opts = pulumi.ResourceOptions(retain_on_delete=True, aliases=[pulumi.Alias(parent=parent)])
-        disk = volume(data, blueprint.data_volume, owner, DATA, parent=holder, provider=provider, opts=opts)
+        if retain or (protect and host.name):
+            disk = retained_volume(data, blueprint.data_volume, owner, parent=parent, provider=provider)
+        else:
+            opts = pulumi.ResourceOptions(protect=protect)
+            disk = volume(
+                data, blueprint.data_volume, owner, DATA, parent=parent, provider=provider, opts=opts
+            )
         depends_on = [*depends_on, disk]
-    return docker.Container(
+    declared = docker.Container(
         logical_name,
         **inputs,
         # Not in the fingerprint, because it replaces nothing. Without it, the official plugin forgets the
@@ -115,6 +119,10 @@ def container(
             delete_before_replace=True,
         ),
     )
+    if blueprint.live_files:
+        files = {**blueprint.reference, "containerId": declared.id, "files": dict(blueprint.live_files)}
+        ContainerFiles(f"{logical_name}-live-files", files, pulumi.ResourceOptions(parent=parent))
+    return declared
 
 
 def volume(
@@ -135,10 +143,19 @@ def volume(
     )
 
 
-class RetainedVolume(pulumi.ComponentResource):
-    """Holds a volume that stays on its host when the stack drops it, as when a node moves.
+def retained_volume(
+    logical_name: str, name: str, owner: Owner, *, parent: pulumi.Resource, provider: docker.Provider | None
+) -> docker.Volume:
+    """Declares a data volume that Pulumi never deletes. The alias finds one that was not retained before."""
+    opts = pulumi.ResourceOptions(retain_on_delete=True, aliases=[pulumi.Alias(parent=parent)])
+    holder = RetainedVolume(logical_name, parent)
+    return volume(logical_name, name, owner, DATA, parent=holder, provider=provider, opts=opts)
 
-    `messaging reclaim --volumes` removes it. A protected volume would keep the node from moving.
+
+class RetainedVolume(pulumi.ComponentResource):
+    """Holds a volume that stays on its host when the stack drops it, as when a node moves or leaves.
+
+    `messaging reclaim --volumes` removes it. A protected volume would keep the node where it is.
     """
 
     def __init__(self, name: str, parent: pulumi.Resource) -> None:

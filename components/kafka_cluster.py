@@ -10,12 +10,13 @@ import pulumi
 import pulumi_docker as docker
 import pulumi_kafka as kafka
 
+from components import scaling
 from components.container import container
 from components.dynamic.broker_gate import CHOSEN, BrokerGate
 from components.dynamic.broker_guard import BrokerGuard
 from components.dynamic.cluster_settings import ClusterSettings
 from components.dynamic.gate import ClusterReady
-from components.dynamic.identity import ClusterIdentity
+from components.dynamic.identity import RETAINED, TO_RETAIN, ClusterIdentity
 from components.dynamic.provider import FROM_SITE, PREVIEWING
 from components.plan import broker_properties
 from components.plan.blueprint import arguments, built_from
@@ -29,6 +30,7 @@ from messaging.kafka.release import kafka_release
 
 if TYPE_CHECKING:
     from components.certificates import Certificates
+    from components.dynamic.scaling import BrokerDrain
     from components.plan.blueprint import Blueprint
     from components.plan.topology import Node, Topology
     from messaging.config.settings import Settings
@@ -54,6 +56,8 @@ class KafkaClusterArgs:
     """Pulumi logs in with these. None for a cluster without security."""
     providers: Mapping[str, docker.Provider] = field(default_factory=dict)
     """The Docker provider of each host, by host name. Other hosts use the component's provider."""
+    drain: BrokerDrain | None = None
+    """Set it if something outside the cluster must wait until leaving brokers are empty."""
 
 
 class KafkaCluster(pulumi.ComponentResource):
@@ -80,7 +84,11 @@ class KafkaCluster(pulumi.ComponentResource):
         self.identity = ClusterIdentity(
             f"{name}-identity", _identity_inputs(args), pulumi.ResourceOptions(parent=self)
         )
-        containers = self._declare_nodes(name, args, nodes)
+        settings, topology = args.settings, args.topology
+        provider = args.providers.get(settings.host.name)
+        scaling.retain_former_volumes(name, settings, self.identity, cluster=self, provider=provider)
+        drain = args.drain or scaling.drain(name, settings, topology, parent=self, after=args.depends_on)
+        containers = self._declare_nodes(name, args, nodes, [drain] if drain else [])
         self.ready = ClusterReady(
             f"{name}-ready",
             _ready_inputs(args, brokers, containers),
@@ -94,6 +102,11 @@ class KafkaCluster(pulumi.ComponentResource):
             self.connection_inputs | _settings_inputs(args),
             pulumi.ResourceOptions(parent=self, depends_on=[self.ready], deleted_with=self.identity),
         )
+        # Topics change only when no replica moves any more.
+        settled: list[pulumi.Resource] = [self.ready, dynamic_settings]
+        if drain:
+            options = pulumi.ResourceOptions(parent=self, depends_on=[*settled], deleted_with=self.identity)
+            settled.append(scaling.rebalance(name, settings, topology, drain, options))
         is_secure = args.topology.security.step in SWITCHED
         certificates = args.certificates if is_secure else None
         self.provider = kafka.Provider(
@@ -107,7 +120,7 @@ class KafkaCluster(pulumi.ComponentResource):
             client_cert=certificates and certificates.operator.certificate,
             client_key=certificates and certificates.operator.key,
             # The provider connects once, for its first resource, and never retries after a failure.
-            opts=pulumi.ResourceOptions(parent=self, depends_on=[self.ready, dynamic_settings]),
+            opts=pulumi.ResourceOptions(parent=self, depends_on=settled),
         )
         self.register_outputs({"bootstrapServers": ",".join(args.topology.external_bootstrap)})
 
@@ -116,13 +129,19 @@ class KafkaCluster(pulumi.ComponentResource):
         """The former name of :attr:`connection_inputs`."""
         return self.connection_inputs
 
-    def _declare_nodes(self, name: str, args: KafkaClusterArgs, nodes: _Inputs) -> list[docker.Container]:
+    def _declare_nodes(
+        self, name: str, args: KafkaClusterArgs, nodes: _Inputs, drain: Sequence[pulumi.Resource]
+    ) -> list[docker.Container]:
         """Chains the nodes for a rolling restart, and returns their containers in the topology's order."""
         containers: dict[int, docker.Container] = {}
+        kept = [scaling.kept_volumes(name, args.settings, args.topology, self)] if drain else []
         for node, blueprint in _in_restart_order(args):
             # A node does not wait for the previous one to be healthy: the quorum forms only when a majority
             # runs. Once it has formed, the gates do the waiting.
             previous = list(containers.values())[-1:]
+            may_leave = args.topology.may_leave(node)
+            # The first node waits for the drain, and the others wait for that node.
+            before = [*(previous or drain), *(kept if may_leave else ())]
             guard = self.connection_inputs | {"broker": node.id, "node": node.name}
             containers[node.id] = KafkaNode(
                 f"{name}-{node.id}",
@@ -132,7 +151,8 @@ class KafkaCluster(pulumi.ComponentResource):
                 gate=_gate_inputs(args, blueprint, nodes, previous),
                 guard=guard if node.is_broker else None,
                 # Children do not inherit a component's ``depends_on``.
-                depends_on=[*args.depends_on, self.identity, *previous],
+                depends_on=[*args.depends_on, self.identity, *before],
+                may_leave=may_leave,
                 provider=args.providers.get(blueprint.host.name),
             ).container
         return [containers[node.id] for node in args.topology.nodes]
@@ -156,6 +176,7 @@ class KafkaNode(pulumi.ComponentResource):
         gate: Mapping[str, Any],
         guard: Mapping[str, Any] | None,
         depends_on: Sequence[pulumi.Resource],
+        may_leave: bool = False,
         provider: docker.Provider | None = None,
     ) -> None:
         super().__init__(tokens.KAFKA_NODE, name, None, pulumi.ResourceOptions(parent=cluster))
@@ -169,6 +190,7 @@ class KafkaNode(pulumi.ComponentResource):
             depends_on=[*depends_on, BrokerGate(f"{name}-gate", gate, options)],
             data=f"{name}-data",
             protect=settings.level.protect_data,
+            retain=may_leave,
             provider=provider,
         )
         if guard:
@@ -195,7 +217,10 @@ def _identity_inputs(args: KafkaClusterArgs) -> dict[str, Any]:
         },
         "overrides": settings.overrides,
         "dockerHost": settings.host.engine,
+        TO_RETAIN: None,
     }
+    if retained := [str(node.id) for node in topology.nodes if topology.may_leave(node)]:
+        inputs[RETAINED] = retained
     if settings.other_hosts:
         inputs |= {"spread": topology.spread, "otherEngines": [host.engine for host in settings.other_hosts]}
     if topology.security.is_on:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Self
 
 import pulumi
 
-from components import platform_arguments
+from components import platform_arguments, scaling
 from components.access import Rights, Users
 from components.container import OtherService
 from components.declarations import Applications, Declarations
@@ -208,9 +208,12 @@ class KafkaPlatform(pulumi.ComponentResource):
             self.certificates = Certificates(f"{prefix}certificates", plan, users, hosts, prefix)
         certificates = self.certificates
         files = certificates.files if certificates else []
+        # The load balancer must serve leaving brokers until they are empty.
+        after = [*hosts.ready, streams.checked]
+        drain = scaling.drain(f"{prefix}kafka", settings, plan.topology, parent=parent, after=after)
         balancers = []
         if LOAD_BALANCER in plan.services:
-            args = hosts.service(LOAD_BALANCER, *files)
+            args = hosts.service(LOAD_BALANCER, *files, *([drain] if drain else []))
             balancers = LoadBalancer(
                 f"{prefix}load-balancer", args, self._haproxy_configs(), hosts.options
             ).ready
@@ -224,6 +227,7 @@ class KafkaPlatform(pulumi.ComponentResource):
             depends_on=[*hosts.ready, *files, streams.checked, *proxies],
             certificates=certificates,
             providers=hosts.providers,
+            drain=drain,
         )
         self.cluster = cluster = KafkaCluster(f"{prefix}kafka", cluster_args, hosts.options)
         hosts.pin_node_addresses(after=cluster.ready)

@@ -1,6 +1,7 @@
 """BrokerGuard: refuses the removal of a broker that still has replicas.
 
-It depends on the broker's container, so Pulumi deletes it first. If that fails, the broker stays.
+BrokerDrain has emptied the broker before; this is the last check, as for an update with `--target`. The guard
+depends on the broker's container, so Pulumi deletes it first. If that fails, the broker stays.
 """
 
 from collections.abc import Mapping
@@ -46,7 +47,7 @@ def removal_refusals(brokers: Mapping[int, str], props: Mapping[str, Any]) -> li
     }
     return [
         f"{name} still has replicas of {len(partitions)} partitions ({some(partitions)}), which would "
-        f"be lost. Move them first: `messaging rebalance --without {name} --execute`, then `pulumi up`"
+        f"be lost. Start it if it is stopped, and run `pulumi up` again, which empties it first"
         for name, partitions in held.items()
         if partitions
     ]

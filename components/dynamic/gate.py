@@ -7,11 +7,9 @@ timeout, so that an update can finish a repair. A failed wait is repeated by the
 
 import itertools
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
 from typing import Any
 
 from components.dynamic.broker_gate import declared_nodes
-from components.dynamic.broker_guard import removal_refusals
 from components.dynamic.provider import (
     DynamicResource,
     EmptyProvider,
@@ -43,14 +41,6 @@ class ClusterReadyProvider(EmptyProvider):
     """Waits whenever a node or its container changes."""
 
     ignored_inputs = ("timeoutSeconds", "topics")
-
-    def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
-        """Refuse to remove a broker that has replicas."""
-        before = {int(node["id"]): node["name"] for node in olds.get("nodes", ())}
-        gone = {broker: before[broker] for broker in before.keys() - addresses(news)}
-        with suppress(NodeError):
-            return removal_refusals(gone, olds) if gone else []
-        return []
 
     def resource_id(self, props: Mapping[str, Any]) -> str:
         """Return the nodes' names."""

@@ -13,6 +13,9 @@ from messaging.config.security import PLAIN, STEPS
 from messaging.docker_engine import EngineError, connected
 from messaging.kafka.release import older
 
+RETAINED, TO_RETAIN = "retained", "toRetain"
+"""Inputs: the ids of brokers whose volumes are retained; the volumes, by id, of brokers that leave now and
+that an earlier release did not retain. The check fills in the second."""
 _START_OVER = "If the data may go: `pulumi state unprotect --all`, `pulumi destroy`, then `pulumi up`"
 _DELETED = "Kafka cannot remove partitions, so the topic would be deleted with its messages"
 _ONLY_GROWING = (
@@ -29,6 +32,8 @@ class ClusterIdentityProvider(EmptyProvider):
 
     def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
         """Refuse changes that the cluster's data would not survive."""
+        if (volumes := _volumes_to_retain(olds, news)) or olds.get(TO_RETAIN):
+            news[TO_RETAIN] = volumes
         engines = [str(news.get("dockerHost", "")), *news.get("otherEngines", ())]
         reasons = list(refusals(olds, news)) if olds else []
         return reasons if reasons and any(_holds_data(olds, engine) for engine in engines) else []
@@ -40,6 +45,18 @@ class ClusterIdentity(DynamicResource, provider=ClusterIdentityProvider):
     ``data`` has each node's folders with their volumes. ``imageSource`` decides which product stores the
     schemas. ``overrides`` has the reason for each allowed change, and keeps it in the state.
     """
+
+
+def _volumes_to_retain(olds: Mapping[str, Any], news: Mapping[str, Any]) -> dict[str, str]:
+    """Return the volumes of leaving brokers that Pulumi would delete, or refuse to, by the old state."""
+    if "spread" in olds or len(news["brokers"]) == 1:
+        return {}
+    return {
+        broker: volume
+        for broker, name in olds.get("brokers", {}).items()
+        if broker not in news["brokers"] and broker not in olds.get(RETAINED, ())
+        for volume in olds["data"][name].values()
+    }
 
 
 def _holds_data(facts: Mapping[str, Any], engine: str) -> bool:

@@ -51,6 +51,8 @@ class _Host:
     images: list[str]
     probe: str
     """The image of the probe container; empty for no probe."""
+    joining: frozenset[str] = frozenset()
+    """Its Kafka nodes that the stack had on no host before."""
 
     @classmethod
     def of(cls, claim: dict[str, Any], olds: dict[str, Any]) -> Self:
@@ -59,7 +61,8 @@ class _Host:
         held = host_requirements.held_claim(claim, olds)
         # A preview may run where the engine is not: keep the engine's id.
         claim["engine"] = (held or {}).get("engine", "")
-        return cls(claim, held, images, probe)
+        before = {name for old in (olds, *olds.get("others", ())) for name in old.get("containers", ())}
+        return cls(claim, held, images, probe, frozenset(claim.get("nodes", ())) - before)
 
     @property
     def name(self) -> str:
@@ -178,7 +181,7 @@ def _claim_survivors(hosts: list[_Host], answers: list[HostFacts | EngineError])
 def _faults(host: _Host, facts: HostFacts, *, previewing: bool) -> list[str]:
     """Return what one host lacks, and record its engine's id in the claim."""
     claim = host.claim
-    faults = host_requirements.faults(claim, host.held, facts)
+    faults = host_requirements.faults(claim, host.held, facts, joining=host.joining)
     is_new = stack_engine.is_given_up(claim["stack"]) or not claim["engine"]
     claim["engine"] = facts.engine if is_new else claim["engine"]
     if facts.unseen:

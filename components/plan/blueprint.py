@@ -54,6 +54,8 @@ class Blueprint:
     command: tuple[str, ...] = ()
     files: Mapping[str, str] = field(default_factory=dict)
     """File contents by path. A change replaces the container."""
+    live_files: Mapping[str, str] = field(default_factory=dict)
+    """Like ``files``, but written into the running container, which rereads them."""
     secret_files: Mapping[str, str] = field(default_factory=dict, repr=False)
     """Like ``files``, but secret and not in the fingerprint, so Kafka nodes must have none."""
     ports: Mapping[int, int] = field(default_factory=dict)

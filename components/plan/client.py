@@ -43,7 +43,8 @@ def inside(plan: Platform) -> Connection:
         # This address stays when brokers are added.
         servers = f"{balancer}:{haproxy_config.INSIDE_PORT + offset}"
     else:
-        servers = ",".join(f"{node.name}:{listeners.CLIENT_PORT + offset}" for node in plan.topology.brokers)
+        brokers = plan.topology.lasting_brokers
+        servers = ",".join(f"{node.name}:{listeners.CLIENT_PORT + offset}" for node in brokers)
     return _own(plan, servers, schema_registry.address(settings, settings.host))
 
 

@@ -4,7 +4,7 @@ A claim is the inputs of a preflight resource; in a state, its numbers may have 
 the new claim, ``held`` the one in the state. :mod:`components.dynamic.preflight_facts` inspects the host.
 """
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
@@ -158,11 +158,13 @@ def has_any(claimed: Claim, facts: HostFacts) -> bool:
     return any(_owner(claimed).owns(labels) for _, _, labels in _named(claimed, facts))
 
 
-def faults(wanted: Claim, held: Claim | None, facts: HostFacts) -> list[str]:
+def faults(
+    wanted: Claim, held: Claim | None, facts: HostFacts, *, joining: Collection[str] = ()
+) -> list[str]:
     """Returns a message for each requirement that the host does not meet."""
     return [
         *_names(wanted, held, facts),
-        *_old_copies(wanted, held, facts),
+        *_old_copies(wanted, held, facts, joining),
         *_ports(wanted, held, facts),
         *_capacity(wanted, held, facts),
     ]
@@ -252,11 +254,16 @@ def _names(wanted: Claim, held: Claim | None, facts: HostFacts) -> Iterator[str]
         )
 
 
-def _old_copies(wanted: Claim, held: Claim | None, facts: HostFacts) -> Iterator[str]:
-    """Yields a message for each stale volume, with which a returning node would start."""
+def _old_copies(
+    wanted: Claim, held: Claim | None, facts: HostFacts, joining: Collection[str]
+) -> Iterator[str]:
+    """Yields a message for each stale volume, with which a node that moves back would start.
+
+    A `joining` broker may reuse its volume: it has no replicas yet, so no partition depends on what is there.
+    """
     if held is None:
         return  # a new stack has moved no node
-    claimed = {data_volume(node) for node in wanted.get("nodes", ())}
+    claimed = {data_volume(node) for node in wanted.get("nodes", ()) if node not in joining}
     for name in sorted(claimed.difference(held.get("volumes", ()))):
         if _owner(wanted).owns(facts.labels.get(("volume", name))):
             yield (

@@ -85,7 +85,10 @@ def service(
     config = monitoring_files.prometheus(
         cluster.network, targets, topics, elsewhere=elsewhere, is_secure=is_secure
     )
-    prometheus = _prometheus(monitoring, config, page, cluster, settings)
+    prometheus = replace(
+        _prometheus(monitoring, config, page, cluster, settings),
+        live_files=monitoring_files.kafka_targets(targets["kafka"], elsewhere, is_secure=is_secure),
+    )
     if elsewhere and is_secure:
         # The other hosts' load balancers require a client certificate.
         prometheus = replace(prometheus, user=own_users.NOBODY)

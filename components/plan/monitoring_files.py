@@ -19,6 +19,8 @@ from messaging.security.credentials import FOLDER, OWN_FILE, OWN_TRUST_FILE
 
 DATA = messaging.DATA / "monitoring"
 DASHBOARDS = "/etc/dashboards"
+KAFKA_TARGETS = "/etc/prometheus/kafka-targets.json"
+"""Prometheus rereads this file, so it keeps running when the number of brokers changes."""
 _MATCHERS = {
     ALL: 'severity=~"critical|warning"',
     CRITICAL: 'severity="critical"',
@@ -92,19 +94,30 @@ def prometheus(
     config["scrape_configs"] = [known.get(name, {"job_name": name}) for name in jobs if targets.get(name)]
     for job in config["scrape_configs"]:
         addresses = targets[job["job_name"]]
-        job["static_configs"] = [
-            _target(address, elsewhere, scheme="https" if is_secure else "http") for address in addresses
-        ]
+        if job["job_name"] == "kafka":
+            job["file_sd_configs"] = [{"files": [KAFKA_TARGETS], "refresh_interval": "15s"}]
+        else:
+            job["static_configs"] = [
+                _target(address, elsewhere, is_secure=is_secure) for address in addresses
+            ]
         if is_secure and any(address.partition(":")[0] in elsewhere for address in addresses):
             job["tls_config"] = _TLS
     return _dumped(config)
 
 
-def _target(address: str, elsewhere: Mapping[str, str], *, scheme: str) -> dict[str, Any]:
+def kafka_targets(
+    addresses: Sequence[str], elsewhere: Mapping[str, str], *, is_secure: bool
+) -> dict[str, str]:
+    """Returns the file with the Kafka nodes to scrape, by its path; nothing if there are none."""
+    targets = [_target(address, elsewhere, is_secure=is_secure) for address in addresses]
+    return {KAFKA_TARGETS: json.dumps(targets)} if targets else {}
+
+
+def _target(address: str, elsewhere: Mapping[str, str], *, is_secure: bool) -> dict[str, Any]:
     name = address.partition(":")[0]
     if name not in elsewhere:
         return {"targets": [address], "labels": {"instance": name}}
-    route = {"__scheme__": scheme, "__metrics_path__": f"/metrics/{name}"}
+    route = {"__scheme__": "https" if is_secure else "http", "__metrics_path__": f"/metrics/{name}"}
     return {"targets": [elsewhere[name]], "labels": {"instance": name, **route}}
 
 

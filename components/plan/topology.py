@@ -17,6 +17,8 @@ from messaging.naming import numbered
 
 FIRST_CONTROLLER_ID = 101
 """The ``node.id`` of the first dedicated controller. The gap leaves room for more brokers."""
+_FEWEST_DURABLE, _FEWEST = 3, 2
+"""Production needs three replicas. Elsewhere, a single broker has another name, so two must stay."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -53,6 +55,17 @@ class Topology:
     security: Security = OPEN
     spread: str = PLAIN
     """The step of the transition to listeners between hosts. It has the same steps as security."""
+    fewest_brokers: int = _FEWEST_DURABLE
+    """A cluster with several brokers never shrinks below this number."""
+
+    @property
+    def lasting_brokers(self) -> tuple[Node, ...]:
+        """The brokers that stay whatever their number becomes. Services bootstrap from these."""
+        return self.brokers[: self.fewest_brokers]
+
+    def may_leave(self, node: Node) -> bool:
+        """Returns whether a lower number of brokers can remove a node."""
+        return not node.is_controller and node not in self.lasting_brokers
 
     @property
     def brokers(self) -> tuple[Node, ...]:
@@ -82,12 +95,12 @@ class Topology:
     def service_bootstrap(self) -> tuple[str, ...]:
         """The bootstrap servers for the platform's own services."""
         if self.is_spread:  # there is no Docker network over all hosts
-            return self.published(listeners.OPERATOR if self._tls_offset else 0)
+            return self.published(listeners.OPERATOR if self._tls_offset else 0)[: self.fewest_brokers]
         if not self._tls_offset:
-            return tuple(f"{node.name}:{listeners.CLIENT_PORT}" for node in self.brokers)
+            return tuple(f"{node.name}:{listeners.CLIENT_PORT}" for node in self.lasting_brokers)
         return tuple(
             f"{node.name}:{(node.peer_port or listeners.INTERNAL_PORT) + self._tls_offset}"
-            for node in self.brokers
+            for node in self.lasting_brokers
         )
 
     @property
@@ -119,6 +132,7 @@ def plan(settings: Settings) -> Topology:
         nodes=(*_controllers(settings), *_brokers(settings)),
         security=settings.security,
         spread=settings.spread,
+        fewest_brokers=_FEWEST_DURABLE if settings.level.durable else _FEWEST,
     )
 
 

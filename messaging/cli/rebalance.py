@@ -6,7 +6,7 @@ import typer
 
 from messaging.cli import context, output
 from messaging.cli.output import Execute, note
-from messaging.operations.rebalance.moves import carry_out, plan
+from messaging.operations.rebalance.moves import Goal, broker_ids, carry_out, plan
 from messaging.text import counted
 
 app = typer.Typer(add_completion=False)
@@ -24,7 +24,7 @@ def rebalance(
     throttle: Annotated[int, typer.Option(min=1, help="MB a second that each broker copies at most.")] = 50,
     execute: Execute = False,
 ) -> None:
-    """Move replicas so that brokers are evenly filled. Run it again to continue where it was interrupted.
+    """Spread replicas and leaders evenly over the brokers. Run it again to continue where it was interrupted.
 
     Without --copies, only Kafka's own topics get more replicas.
     """
@@ -32,10 +32,13 @@ def rebalance(
         if execute:
             containers.confirm()
         nodes = containers.nodes()
-    if execute:
-        moves = carry_out(nodes, without or [], copies, rate=throttle * 1_000_000)
-    else:
-        moves = plan(nodes, without or [], copies)
+        goal = Goal(
+            without=broker_ids(nodes, without or [], containers.owner.name("")),
+            copies=copies,
+            hosts={id_: containers.engine(name).host for name, id_ in nodes.brokers.items()},
+            stack=containers.stack,
+        )
+    moves = carry_out(nodes, goal, rate=throttle * 1_000_000) if execute else plan(nodes, goal)
     if copies and moves:
         note(f"set `cluster.replicationFactor`, or a stream's `replicas`, to {copies}, too")
     lines = [f"{move.name}: {[*move.before]} -> {[*move.after]}" for move in moves]

@@ -85,6 +85,10 @@ class ClusterArgs(TypedDict, total=False):
 
     brokers: int | None
     """Number of brokers."""
+    move_replicas: bool | None
+    """Whether a change of that number moves replicas."""
+    move_rate: str | None
+    """How much each broker copies in a second for these moves."""
     controllers: Literal["combined", "dedicated"] | None
     """Whether brokers are also the controllers, or these are separate nodes; only for new stacks."""
     quorum: int | None

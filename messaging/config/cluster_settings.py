@@ -51,6 +51,9 @@ class Cluster:
     addresses: tuple[BrokerAddress, ...]
     ready_timeout_seconds: int
     kafka_settings: Mapping[str, str]
+    moves_replicas: bool = True
+    move_rate_mib: int = 50
+    """MiB a second."""
 
 
 def read(
@@ -95,6 +98,8 @@ def read(
         addresses=addresses,
         ready_timeout_seconds=section["readyTimeout"],
         kafka_settings=_kafka_settings(section["settings"], durable=level.durable),
+        moves_replicas=section["moveReplicas"],
+        move_rate_mib=section["moveRate"],
     )
 
 

@@ -5,85 +5,149 @@ Takes Docker, 12 GB of memory and a quarter of an hour.
 
 from __future__ import annotations
 
+import re
+from collections import Counter
 from typing import TYPE_CHECKING
 
-from confluent_kafka.admin import AdminClient, NewTopic
+import requests
 
 from messaging.kafka import cluster as kafka
 from tests.support import harness
 from tests.support.cluster import (
+    CONTAINERS,
     INSIDE,
     UP_SECONDS,
     assert_unnoticed,
-    bootstrap,
     broker,
     change,
-    ids,
     is_healthy,
     killed,
 )
-from tests.support.traffic import QUIET
 
 if TYPE_CHECKING:
     from tests.support.harness import Workspace
-    from tests.support.traffic import Traffic
+
+NEW_TOPIC = """
+topics:
+  door-events:
+    owner: facilities
+    purpose: Doors that open and close.
+    environments:
+      dev: { partitions: 1, retention: 7d }
+      prod: { partitions: 12, retention: 7d }
+"""
 
 
-def replicas_on(workspace: Workspace, number: int) -> int:
-    return sum(number in one.replicas for one in kafka.look(broker(workspace, 1)).partitions)
+def partitions(workspace):
+    return kafka.look(broker(workspace, 1)).partitions
 
 
-def braked(workspace: Workspace) -> list[str]:
-    """Topics whose replication is still slowed down."""
-    topics = {one.topic for one in kafka.look(broker(workspace, 1)).partitions}
-    found = kafka.configuration(broker(workspace, 1), kafka.TOPIC, topics, dynamic=True)
-    return [name for name, values in found.items() if any("throttled" in key for key in values)]
+def replicas_on(workspace, number):
+    return sum(number in partition.replicas for partition in partitions(workspace))
 
 
-def test_a_new_broker_gets_its_share_also_if_that_is_interrupted(
-    production: Workspace, traffic: Traffic
-) -> None:
-    before = ids(production)
-    rebalance = ("messaging", "rebalance", "--stack", "prod")
-    change(production, "cluster", {"brokers": 4})
+def throttles(workspace):
+    """Topics and brokers whose replication is throttled."""
+    topics = {partition.topic for partition in partitions(workspace)}
+    settings = kafka.configuration(broker(workspace, 1), kafka.TOPIC, topics, dynamic=True)
+    for number in (1, 2, 3):
+        settings |= kafka.configuration(broker(workspace, number), kafka.BROKER, [str(number)], dynamic=True)
+    return [name for name, values in settings.items() if any("throttled" in key for key in values)]
+
+
+def started(workspace):
+    """When each container started that no number of brokers may touch."""
+    return [workspace.container(name).attrs["State"]["StartedAt"] for name in (*CONTAINERS, "prometheus")]
+
+
+def scraped(workspace):
+    address = f"http://localhost:{workspace.port(9090)}/api/v1/targets"
+    targets = requests.get(address, timeout=10).json()["data"]["activeTargets"]
+    return sum(target["labels"]["job"] == "kafka" for target in targets)
+
+
+def assert_even(workspace, brokers):
+    now = partitions(workspace)
+    assert {len(partition.replicas) for partition in now} == {3}
+    replicas = Counter(replica for partition in now for replica in partition.replicas)
+    for counts in (replicas, Counter(partition.leader for partition in now)):
+        print(dict(counts))  # noqa: T201 - to be reported
+        share = counts.total() / brokers
+        assert sorted(counts) == list(range(1, brokers + 1))
+        assert all(abs(count - share) <= share / 10 for count in counts.values()), counts
+    assert throttles(workspace) == []
+    harness.wait_for(lambda: scraped(workspace) == brokers, "Prometheus to know the brokers", 60)
+
+
+def test_new_brokers_get_their_share_although_the_run_is_killed(production, traffic):
+    before = started(production)
+    change(production, "cluster", {"brokers": 5})
+    preview = production.pulumi("preview")
+    assert re.search(r"moving [1-9]\d+ partitions \([1-9]", preview.text), preview.text
 
     with traffic.stretch() as stretch:
-        production.up(timeout=UP_SECONDS)
-        production.command(*rebalance)
-        assert replicas_on(production, 4) == 0, "a plan moves nothing"
-        run = production.start(*rebalance, "--execute")
+        run = production.start("pulumi", "up", "--yes", "--skip-preview", "--stack", "prod")
         with killed(run, lambda: replicas_on(production, 4), "a first partition on its way"):
-            production.command(*rebalance, "--execute", timeout=UP_SECONDS)
+            pass
+        assert throttles(production)
+        production.pulumi("cancel", "--yes")
+        print(production.up("--skip-preview", timeout=UP_SECONDS).text)  # noqa: T201 - to be reported
 
     assert_unnoticed(stretch, nodes=0)
-    assert ids(production) == before, "quorum and old brokers were not touched"
-    assert replicas_on(production, 4) > 20
-    assert {len(one.replicas) for one in kafka.look(broker(production, 1)).partitions} == {3}
-    assert braked(production) == []
+    assert_even(production, 5)
+    assert started(production) == before
 
 
-def test_a_broker_goes_once_it_holds_nothing(production: Workspace, traffic: Traffic) -> None:
-    before, fourth = ids(production), production.name("kafka-4")
-    change(production, "cluster", {"brokers": 3})
+def test_without_moves_a_broker_with_replicas_stays(production):
+    change(production, "cluster", {"brokers": 4, "moveReplicas": False})
     refused = production.pulumi("preview", check=False)
-
-    with traffic.stretch() as stretch:
-        production.command(
-            "messaging", "rebalance", "--stack", "prod", "--without", fourth, "--execute", timeout=UP_SECONDS
-        )
-        resources = production.pulumi("stack", "export").json()["deployment"]["resources"]
-        volume = next(one["urn"] for one in resources if one["urn"].endswith("::kafka-4-data"))
-        production.pulumi("state", "unprotect", volume, "--yes")
-        production.up(timeout=UP_SECONDS)
+    change(production, "cluster", {"brokers": 5, "moveReplicas": True})
 
     assert refused.code != 0
-    assert fourth in refused.text
+    command = re.search(r"`(messaging rebalance [^`]*)`", refused.text)[1].replace(" --execute", "")
+    planned = production.command(*command.replace(production.name(""), "").split(), "--json").json()
+    assert planned["moves"]
+    assert not any(5 in move["after"] for move in planned["moves"])
+
+
+def test_leaving_brokers_are_emptied_and_get_no_new_topic(production, traffic):
+    before, volumes = started(production), [production.name(f"kafka-{number}-data") for number in (4, 5)]
+    change(production, "cluster", {"brokers": 3})
+    with (production.root / "schemas" / "streams.yaml").open("a") as catalogue:
+        catalogue.write(NEW_TOPIC)
+
+    with traffic.stretch() as stretch:
+        run = production.up(timeout=UP_SECONDS)
+
+    print(run.text)  # noqa: T201 - to be reported
+    assert re.search(r"moving [1-9]\d+ partitions \([1-9]", run.text)
     assert_unnoticed(stretch, nodes=0)
-    assert [name for name in production.remains() if name.startswith(fourth)] == []
-    assert ids(production) == before
-    admin = AdminClient({"bootstrap.servers": bootstrap(production)} | QUIET)
-    admin.create_topics([NewTopic("afterwards", 12, 3)])["afterwards"].result(30)
-    assert replicas_on(production, 4) == 0, "Kafka has forgotten it: nothing new is placed on it"
+    assert traffic.gone() == 0
+    assert "door-events" in {partition.topic for partition in partitions(production)}
+    assert_even(production, 3)
+    assert started(production) == before
+    assert sorted(name for name in production.remains() if re.search("-kafka-[45]", name)) == volumes
+    kept = production.command("messaging", "reclaim", "--stack", "prod", "--json").json()["kept"]
+    assert [volume["name"] for volume in kept] == volumes
+    production.pulumi("preview", "--expect-no-changes")
+
+
+def test_a_broker_returns_to_its_volume_and_waits_for_a_rebalance_by_hand(production):
+    change(production, "cluster", {"brokers": 4, "moveReplicas": False})
+    production.up("--skip-preview", timeout=UP_SECONDS)
+    assert replicas_on(production, 4) == 0
+
+    production.command("messaging", "rebalance", "--stack", "prod", "--execute", timeout=UP_SECONDS)
+
+    assert_even(production, 4)
+
+
+def test_a_throttle_that_was_left_behind_is_removed(production):
+    kafka.configure(broker(production, 2), kafka.BROKER, {"2": {"leader.replication.throttled.rate": "1000"}})
+    harness.wait_for(lambda: throttles(production), "the throttle")
+
+    assert production.change() == [("update", "kafka-rebalance")]
+    assert throttles(production) == []
 
 
 def test_an_upgrade_is_finished_by_one_command(production: Workspace) -> None:
@@ -102,3 +166,13 @@ def test_an_upgrade_is_finished_by_one_command(production: Workspace) -> None:
 
     assert (sick.code, tried, level()) == (3, newest - 1, newest)
     harness.wait_for(lambda: is_healthy(production), "a healthy cluster", 30)
+
+
+def test_the_volumes_of_present_and_former_brokers_go_only_when_the_data_is_given_up(production):
+    before = production.remains()
+    assert production.pulumi("destroy", "--yes", "--skip-preview", check=False).code != 0
+    assert sorted(production.remains()) == sorted(before)
+
+    production.pulumi("state", "unprotect", "--all", "--yes")
+    production.pulumi("destroy", "--yes", "--skip-preview", timeout=UP_SECONDS)
+    assert production.remains() == []

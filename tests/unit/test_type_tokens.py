@@ -43,6 +43,10 @@ COMPONENTS = {
 }
 DYNAMIC_RESOURCES = {
     "Authority": "dynamic/messaging:Authority",
+    "BrokerDrain": "dynamic/messaging:BrokerDrain",
+    "ContainerFiles": "dynamic/messaging:ContainerFiles",
+    "KeptVolumes": "dynamic/messaging:KeptVolumes",
+    "Rebalance": "dynamic/messaging:Rebalance",
     "BrokerGuard": "dynamic/messaging:BrokerGuard",
     "BrokerGate": "dynamic/messaging:BrokerGate",
     "Certificate": "dynamic/messaging:Certificate",

@@ -1,4 +1,4 @@
-"""Plans and carries out the reassignment of replicas.
+"""Plans and carries out the reassignment of replicas, for `messaging rebalance` and for `pulumi up`.
 
 Kafka's internal topics keep the number of replicas from their creation, so they get as many as a new topic
 has now. Other topics get more only on request, as they may be large.
@@ -8,126 +8,211 @@ itself: if a run is killed, the next one continues and removes old throttles.
 """
 
 import logging
-from collections.abc import Mapping, Sequence
+import math
+import time
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 
+from messaging.admin.formats import size
 from messaging.errors import CommandError
 from messaging.kafka import cluster
+from messaging.kafka.cluster import Broker
+from messaging.kafka.leadership import AT_ONCE, misplaced_leaders
 from messaging.kafka.protocol import Address, NodeError
-from messaging.operations.rebalance import placement
+from messaging.operations.rebalance import placement, throttle
 from messaging.operations.rebalance.placement import Key, Move
 from messaging.stack.containers import KafkaNodes
+from messaging.text import counted
 from messaging.waiting import until
 
 log = logging.getLogger(__name__)
 
 AT_A_TIME = 20
-_RATES = ("leader.replication.throttled.rate", "follower.replication.throttled.rate")
-_LISTS = ("leader.replication.throttled.replicas", "follower.replication.throttled.replicas")
+PROGRESS_SECONDS = 10.0
+ELECTION_SECONDS = 60.0
 
 
-def plan(nodes: KafkaNodes, without: Sequence[str], copies: int | None = None) -> list[Move]:
-    """Returns the moves that remain after the current ones.
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Goal:
+    """Where replicas should be."""
 
-    Without a number of `copies`, only internal topics get more replicas: as many as a new topic.
-    """
-    if unknown := sorted(set(without) - set(nodes.brokers)):
+    without: Collection[int] = ()
+    """The brokers to empty. They need not run."""
+    copies: int | None = None
+    """Each topic gets at least this many replicas. None: only internal topics, as many as a new topic."""
+    hosts: Mapping[int, str] = field(default_factory=dict)
+    """The host of each broker."""
+    expected: Sequence[Broker] = ()
+    """Brokers that a preview counts on, although they do not run yet."""
+    stack: str = ""
+    """The stack's name, for commands in messages."""
+
+    def command(self, name: str) -> str:
+        """Returns a command of `messaging` for the stack."""
+        return f"`messaging {name}{self.stack and f' --stack {self.stack}'}`"
+
+
+def broker_ids(nodes: KafkaNodes, names: Sequence[str], prefix: str = "") -> set[int]:
+    """Returns the ids of brokers, whose names may lack the instance's `prefix`."""
+    ids = {name.removeprefix(prefix): id_ for name, id_ in nodes.brokers.items()} | nodes.brokers
+    if unknown := sorted(set(names) - ids.keys()):
         raise CommandError(f"no broker is called {', '.join(unknown)}. There are {', '.join(nodes.brokers)}")
+    return {ids[name] for name in names}
+
+
+def plan(nodes: KafkaNodes, goal: Goal) -> list[Move]:
+    """Returns the moves that remain after the current ones."""
     address = nodes.anyone()
     # Read first: a move that ends in the meantime still counts for its target brokers.
     targets = cluster.moving(address)
     view = cluster.look(address)
-    if absent := [name for name, broker in nodes.brokers.items() if broker not in view.broker_ids]:
-        raise CommandError(f"not running: {', '.join(absent)}. Run `messaging repair` first, then rebalance")
-    emptied = {nodes.brokers[name] for name in without}
-    left = len(view.broker_ids - emptied)
-    if copies is not None and copies > left:
-        raise CommandError(f"{copies} replicas need {copies} brokers, but only {left} can have them")
+    brokers = {broker.id: broker for broker in (*goal.expected, *view.brokers)}
+    if absent := [name for name, id_ in nodes.brokers.items() if id_ not in {*brokers, *goal.without}]:
+        raise CommandError(f"not running: {', '.join(absent)}. Run {goal.command('repair')} first")
+    left = len(brokers.keys() - set(goal.without))
+    if goal.copies is not None and goal.copies > left:
+        raise CommandError(
+            f"{goal.copies} replicas need {goal.copies} brokers, but only {left} can have them"
+        )
     partitions = [
         replace(partition, replicas=targets.get((partition.topic, partition.number), partition.replicas))
         for partition in view.partitions
     ]
-    if copies is not None:
-        return placement.plan(partitions, view.brokers, without=emptied, copies=copies, grows=lambda _: True)
-    # Each broker is asked, as they may differ during a rolling restart.
-    usual = (
-        cluster.configuration(address, cluster.BROKER, [str(nodes.brokers[name])], keys=[cluster.COPIES])
-        for name, address in nodes.addresses.items()
+    return placement.plan(
+        partitions,
+        [brokers[id_] for id_ in sorted(brokers)],
+        without=goal.without,
+        copies=goal.copies or _default_copies(_serving(nodes)),
+        grows=placement.is_internal if goal.copies is None else lambda _: True,
+        hosts=goal.hosts,
     )
-    least = min(int(defaults[cluster.COPIES]) for counts in usual for defaults in counts.values())
-    grows = placement.is_internal
-    return placement.plan(partitions, view.brokers, without=emptied, copies=least, grows=grows)
 
 
-def carry_out(nodes: KafkaNodes, without: Sequence[str], copies: int | None, *, rate: int) -> list[Move]:
-    """Carries out the plan, after the moves of an earlier run; returns its moves."""
-    begun = cluster.moving(nodes.anyone())
+def _default_copies(brokers: Mapping[int, Address]) -> int:
+    """Returns the replicas of a new topic. Each broker is asked: they differ during a rolling restart."""
+    answers = (
+        cluster.configuration(address, cluster.BROKER, [str(id_)], keys=[cluster.COPIES])
+        for id_, address in brokers.items()
+    )
+    return min(int(defaults[cluster.COPIES]) for answer in answers for defaults in answer.values())
+
+
+def bytes_to_copy(nodes: KafkaNodes, moves: Sequence[Move]) -> int:
+    """Returns how many bytes the brokers copy for these moves, at the partitions' present sizes."""
+    sizes: dict[Key, int] = {}
+    for address in _serving(nodes).values():
+        for key, count in cluster.log_sizes(address).items():
+            sizes[key] = max(count, sizes.get(key, 0))
+    return sum(sizes.get(move.key, 0) * len(move.joining) for move in moves)
+
+
+def carry_out(
+    nodes: KafkaNodes,
+    goal: Goal,
+    *,
+    rate: int,
+    report: Callable[[str], object] = log.info,
+    patience: float = math.inf,
+) -> list[Move]:
+    """Carries out the plan after the moves of an earlier run, and elects the preferred leaders.
+
+    Each broker copies at most `rate` bytes a second. Raises if nothing is copied for `patience` seconds.
+    """
+    progress = _Progress(nodes, goal, report, patience)
     try:
-        if begun:
-            log.info("waiting for moves that have begun earlier: %d", len(begun))
-            # moves that the last run throttled continue at this run's rate
-            _set_rates(nodes, str(rate))
-            _wait(nodes, begun)
-        moves = plan(nodes, without, copies)
-        _throttle(nodes, moves, rate)
+        if begun := cluster.moving(nodes.anyone()):
+            report(f"waiting for {counted(len(begun), 'partition')} that an earlier run began to move")
+            # Moves that the last run throttled continue at this run's rate.
+            throttle.set_rate(_serving(nodes), rate)
+            progress.wait(begun, done=0, total=len(begun))
+        moves = plan(nodes, goal)
+        throttle.apply(_serving(nodes), moves, rate)
         for first in range(0, len(moves), AT_A_TIME):
-            group = moves[first : first + AT_A_TIME]
-            log.info("moving %d to %d of %d", first + 1, first + len(group), len(moves))
-            replicas = {(move.topic, move.number): move.after for move in group}
-            cluster.move(nodes.anyone(), replicas)
-            _wait(nodes, replicas)
+            group = _start(nodes, moves[first : first + AT_A_TIME])
+            progress.wait(group, done=first, total=len(moves))
+        throttle.remove(_serving(nodes))
+        _elect_preferred_leaders(nodes, report)
     except KeyboardInterrupt:
         raise CommandError(
             "interrupted: Kafka completes the moves that have begun. Run the same command again for the rest"
         ) from None
-    _unthrottle(nodes)
     return moves
 
 
-def _throttle(nodes: KafkaNodes, moves: Sequence[Move], rate: int) -> None:
-    """Throttles the replication of moved partitions only."""
-    copied = [move for move in moves if move.joining]
-    if copied:
-        _set_rates(nodes, str(rate))
-    changes: dict[str, dict[str, str | None]] = {}
-    for topic in {move.topic for move in copied}:
-        own = [move for move in copied if move.topic == topic]
-        leaders = [f"{move.number}:{broker}" for move in own for broker in move.before]
-        followers = [f"{move.number}:{broker}" for move in own for broker in move.joining]
-        changes[topic] = dict(zip(_LISTS, (",".join(leaders), ",".join(followers)), strict=True))
-    cluster.configure(nodes.anyone(), cluster.TOPIC, changes)
+def _start(nodes: KafkaNodes, moves: Sequence[Move]) -> dict[Key, tuple[int, ...]]:
+    """Starts the moves of topics that still exist, and returns their target brokers."""
+    address, view = nodes.look()
+    topics = {partition.topic for partition in view.partitions}
+    replicas = {move.key: move.after for move in moves if move.topic in topics}
+    cluster.move(address, replicas)
+    return replicas
 
 
-def _unthrottle(nodes: KafkaNodes) -> None:
-    """Removes all throttles, including those of an earlier run."""
-    address = nodes.anyone()
-    topics = {partition.topic for partition in cluster.look(address).partitions}
-    overrides = cluster.configuration(address, cluster.TOPIC, topics, keys=list(_LISTS), dynamic=True)
-    removals = {name: dict.fromkeys(values) for name, values in overrides.items()}
-    cluster.configure(address, cluster.TOPIC, removals)
-    _set_rates(nodes, None)
+def _serving(nodes: KafkaNodes) -> dict[int, Address]:
+    """Returns the addresses of the brokers that are not fenced, by id."""
+    serving = nodes.look()[1].broker_ids
+    return {id_: nodes.addresses[name] for name, id_ in nodes.brokers.items() if id_ in serving}
 
 
-def _set_rates(nodes: KafkaNodes, rate: str | None) -> None:
-    """Sets the limits of all brokers, at each broker itself."""
-    for name, address in nodes.addresses.items():
-        cluster.configure(address, cluster.BROKER, {str(nodes.brokers[name]): dict.fromkeys(_RATES, rate)})
+def _elect_preferred_leaders(nodes: KafkaNodes, report: Callable[[str], object]) -> None:
+    """Gives each partition to its first replica, a few at a time. Kafka would do that only minutes later."""
+
+    def elect_some() -> int:
+        address, view = nodes.look()
+        if misplaced := misplaced_leaders(view.partitions, view.broker_ids):
+            with suppress(NodeError):
+                cluster.elect(address, misplaced[:AT_ONCE])
+        return len(misplaced)
+
+    # Twice in a row: the broker that is asked may not have heard of the last move yet.
+    if left := until(elect_some, done=lambda count: not count, times=2, seconds=ELECTION_SECONDS):
+        report(f"{counted(left, 'partition')} kept another leader. Kafka elects the preferred one later")
 
 
-def _wait(nodes: KafkaNodes, replicas: Mapping[Key, Sequence[int]]) -> None:
-    """Waits until all partitions have moved; the user may interrupt it."""
+class _Progress:
+    """Waits for groups of moves, and reports now and then how far they are."""
 
-    def remaining() -> int:
-        # A broker may be restarting; the controllers keep the moves.
-        with suppress(NodeError):
-            return len(_under_way(nodes.anyone(), replicas))
-        return len(replicas)
+    def __init__(
+        self, nodes: KafkaNodes, goal: Goal, report: Callable[[str], object], patience: float
+    ) -> None:
+        self._nodes, self._goal, self._report, self._patience = nodes, goal, report, patience
+        self._reported = time.monotonic()
 
-    def report(count: int, _: float) -> None:
-        log.info("still copying %d of these", count)
+    def wait(self, replicas: Mapping[Key, Sequence[int]], *, done: int, total: int) -> None:
+        """Waits until these partitions have moved; `done` of `total` have moved before them."""
+        last, changed = (len(replicas), -1), time.monotonic()
 
-    until(remaining, done=lambda count: not count, progress=report, every=5)
+        def remaining() -> int:
+            nonlocal last, changed
+            count, now = len(replicas), time.monotonic()
+            # A broker may be restarting; the controllers keep the moves.
+            with suppress(NodeError):
+                keys = _under_way(self._nodes.anyone(), replicas)
+                count = len(keys)
+                if keys and now - self._reported >= PROGRESS_SECONDS:
+                    self._reported = now
+                    if (state := (count, self._missing_bytes({key: replicas[key] for key in keys}))) != last:
+                        last, changed = state, now
+                        moved = f"moved {done + len(replicas) - count} of {total} partitions"
+                        self._report(f"{moved}; {size(state[1])} to copy for the next {count}")
+            if count and now - changed > max(self._patience, 2 * PROGRESS_SECONDS):
+                raise CommandError(
+                    f"nothing was copied for {now - changed:.0f} s, and {counted(count, 'partition')} still "
+                    f"wait for a move. {self._goal.command('doctor')} says why. Then run this again"
+                )
+            return count
+
+        until(remaining, done=lambda count: not count)
+
+    def _missing_bytes(self, replicas: Mapping[Key, Sequence[int]]) -> int:
+        """Returns the bytes that the target brokers lack of these partitions."""
+        sizes = {id_: cluster.log_sizes(address) for id_, address in _serving(self._nodes).items()}
+        return sum(
+            max(logs.get(key, 0) for logs in sizes.values()) - sizes.get(broker, {}).get(key, 0)
+            for key, brokers in replicas.items()
+            for broker in brokers
+        )
 
 
 def _under_way(address: Address, target: Mapping[Key, Sequence[int]]) -> set[Key]:

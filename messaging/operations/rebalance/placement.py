@@ -1,4 +1,4 @@
-"""Places replicas evenly on brokers and racks, with as few moves as possible. Pure."""
+"""Places replicas evenly on brokers, racks and hosts, with as few moves as possible. Pure."""
 
 import math
 from collections import Counter
@@ -6,8 +6,9 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 from messaging.errors import CommandError
-from messaging.kafka.availability import Partition
+from messaging.kafka.availability import NO_BROKER, Partition
 from messaging.kafka.cluster import Broker
+from messaging.text import some
 
 Key = tuple[str, int]
 
@@ -36,6 +37,11 @@ class Move:
     after: tuple[int, ...]
 
     @property
+    def key(self) -> Key:
+        """The partition's topic and number."""
+        return self.topic, self.number
+
+    @property
     def name(self) -> str:
         """The partition's name in Kafka's logs."""
         return f"{self.topic}-{self.number}"
@@ -53,26 +59,42 @@ def plan(
     without: Collection[int] = (),
     copies: int = 0,
     grows: Callable[[str], bool] = lambda _: True,
+    hosts: Mapping[int, str] | None = None,
 ) -> list[Move]:
     """Returns the moves that empty the brokers in `without`, and balance the others.
 
-    Each topic that `grows` gets at least `copies` replicas, if there are enough brokers.
+    Each topic that `grows` gets at least `copies` replicas, if there are enough brokers. A partition's
+    replicas go to different racks and, where racks leave a choice, to different `hosts`.
     """
     holders = {broker for partition in partitions for broker in partition.replicas}
-    if offline := holders - {broker.id for broker in brokers}:
+    if offline := holders - {broker.id for broker in brokers} - set(without):
         listed = ", ".join(map(str, sorted(offline)))
         raise CommandError(f"the brokers {listed} hold replicas and do not serve: `messaging repair` first")
     left = [broker for broker in brokers if broker.id not in without]
-    if short := [partition.name for partition in sorted(partitions) if len(partition.replicas) > len(left)]:
+    if short := [partition for partition in sorted(partitions) if len(partition.replicas) > len(left)]:
+        most = max(len(partition.replicas) for partition in short)
         raise CommandError(
             f"{len(short)} partitions have more replicas than the {len(left)} brokers that would be left, "
-            f"{short[0]} among them"
+            f"{short[0].name} among them. Keep {most} brokers, or first delete or give fewer replicas to "
+            f"{some(sorted({partition.topic for partition in short}))}"
         )
-    before = {(partition.topic, partition.number): partition.replicas for partition in sorted(partitions)}
-    after = _Placing(left, before.values()).place(before, lambda topic: copies if grows(topic) else 0)
+    if stuck := [
+        partition.name
+        for partition in sorted(partitions)
+        if partition.leader == NO_BROKER and set(without) & set(partition.replicas)
+    ]:
+        raise CommandError(
+            f"partitions without a leader cannot move: {some(stuck)}. `messaging repair` first"
+        )
+    # Topics take turns, so that a new broker gets a part of each topic, and not a few whole topics.
+    counts = Counter(partition.topic for partition in partitions)
+    in_turns = sorted(partitions, key=lambda part: ((part.number + 0.5) / counts[part.topic], part.topic))
+    before = {(partition.topic, partition.number): partition.replicas for partition in in_turns}
+    placing = _Placing(left, before.values(), hosts or {})
+    after = placing.place(before, lambda topic: copies if grows(topic) else 0)
     return [
         Move(topic=topic, number=number, before=before[topic, number], after=tuple(replicas))
-        for (topic, number), replicas in after.items()
+        for (topic, number), replicas in sorted(after.items())
         if tuple(replicas) != before[topic, number]
     ]
 
@@ -85,7 +107,10 @@ def loads(replicas: Iterable[Sequence[int]]) -> Counter[int]:
 class _Placing:
     """Moves replicas between brokers, one at a time."""
 
-    def __init__(self, brokers: Sequence[Broker], replicas: Iterable[Sequence[int]]) -> None:
+    def __init__(
+        self, brokers: Sequence[Broker], replicas: Iterable[Sequence[int]], hosts: Mapping[int, str]
+    ) -> None:
+        self._hosts = {broker.id: hosts.get(broker.id, "") for broker in brokers}
         self._racks = {broker.id: broker.rack or f"broker {broker.id}" for broker in brokers}
         self._load = loads(replicas)
 
@@ -115,21 +140,28 @@ class _Placing:
         self._load[source] -= 1
         self._load[target] += 1
 
+    def _shared(self, broker: int, others: Sequence[int]) -> tuple[bool, bool]:
+        """Returns whether a broker has the rack, and whether it has the host, of one of the others."""
+        return (
+            any(self._racks.get(other) == self._racks[broker] for other in others),
+            any(self._hosts.get(other) == self._hosts[broker] for other in others),
+        )
+
     def _best(self, replicas: Sequence[int]) -> int:
-        """Chooses a broker for a new replica: first by an unused rack, then by the fewest replicas."""
-        taken = {self._racks.get(broker) for broker in replicas}
+        """Chooses a broker for a new replica: by an unused rack, an unused host, and the fewest replicas."""
         free = [broker for broker in self._racks if broker not in replicas]
-        return min(free, key=lambda broker: (self._racks[broker] in taken, self._load[broker], broker))
+        return min(free, key=lambda broker: (self._shared(broker, replicas), self._load[broker], broker))
 
     def _improve(self, replicas: list[int], apart: float) -> bool:
-        """Moves a replica to an unused rack, or to a broker with `apart` fewer; returns whether it did."""
+        """Moves a replica to an unused rack or host, or to a broker with `apart` fewer, if there is one."""
         free = sorted(self._racks.keys() - set(replicas), key=lambda broker: (self._load[broker], broker))
         # The preferred leader is moved last.
         for source in sorted(replicas, key=lambda broker: (-self._load[broker], -replicas.index(broker))):
-            others = {self._racks[broker] for broker in replicas if broker != source}
+            others = [broker for broker in replicas if broker != source]
+            now = self._shared(source, others)
             for target in free:
-                racks = (self._racks[target] not in others) - (self._racks[source] not in others)
-                if racks > 0 or (racks == 0 and self._load[source] - self._load[target] >= apart):
+                then = self._shared(target, others)
+                if then < now or (then == now and self._load[source] - self._load[target] >= apart):
                     self._move(replicas, source, target)
                     return True
         return False

@@ -240,7 +240,7 @@ node-exporter-c:
   image: i/monitoring:1
   ports: ''
 prometheus:
-  built-from: 1c44a2a2ae7c86c4
+  built-from: 01ba95e59ab6f8d2
   command: --config.file=/etc/prometheus/prometheus.yml --storage.tsdb.path=/prometheus --storage.tsdb.retention.time=1296000s --storage.tsdb.retention.size=2048MB --web.external-url=https://10.0.0.1:9190
   image: i/monitoring:1
   ports: ''

@@ -149,7 +149,7 @@ node-exporter:
   image: i/monitoring:1
   ports: ''
 prometheus:
-  built-from: 8879a27adbe9d5f1
+  built-from: 26fbb56f42317e5e
   command: --config.file=/etc/prometheus/prometheus.yml --storage.tsdb.path=/prometheus --storage.tsdb.retention.time=1296000s --storage.tsdb.retention.size=2048MB --web.external-url=http://localhost:9090
   image: i/monitoring:1
   ports: 9090:9090

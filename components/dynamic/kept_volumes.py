@@ -1,0 +1,39 @@
+"""KeptVolumes: removes the volumes that outlive their brokers, when the whole cluster is destroyed.
+
+Pulumi deletes a resource by the options in the old state, where it cannot tell a broker that leaves from a
+cluster that is destroyed. So the volumes of brokers that may leave are always retained, and this resource,
+which is protected in their place, deletes them.
+"""
+
+from typing import Any
+
+from components.dynamic.provider import DynamicResource, EmptyProvider, notify, without_traceback
+from messaging.docker_engine import NoAnswerError, connected
+
+
+class KeptVolumesProvider(EmptyProvider):
+    """Remembers volumes, and removes them on delete."""
+
+    id_format = "volumes"
+    ignored_inputs = ("engines",)
+
+    def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> None:
+        """Keep the volumes of former brokers on the list."""
+        news["volumes"] = sorted({*olds.get("volumes", ()), *news["volumes"]})
+
+    @without_traceback
+    def delete(self, _id: str, _props: dict[str, Any]) -> None:
+        """Remove the listed volumes that carry the stack's labels."""
+        labels = [f"{name}={value}" for name, value in _props["labels"].items()]
+        for engine in _props["engines"] if _props["volumes"] and _props["removes"] else ():
+            try:
+                with connected(engine) as client:
+                    for volume in client.volumes(filters={"label": labels})["Volumes"] or ():
+                        if volume["Name"] in _props["volumes"]:
+                            client.remove_volume(volume["Name"])
+            except NoAnswerError as error:
+                notify(f"{error}. Brokers' volumes stay there until `messaging reclaim --volumes`")
+
+
+class KeptVolumes(DynamicResource, provider=KeptVolumesProvider):
+    """The ``volumes`` of present and former brokers that may leave. ``removes`` is false if all stay."""

@@ -1,0 +1,259 @@
+"""BrokerDrain and Rebalance: move replicas when the number of brokers changes.
+
+The drain runs before anything else changes, while the load balancer still serves the brokers that leave.
+Kafka places new topics on every registered broker, so the drain also stops and unregisters them; Pulumi
+deletes their containers at the end of the update. The rebalance runs once new brokers are ready.
+
+Both find the brokers by their containers, because the state of an earlier release has neither resource. A
+killed update leaves their old inputs in the state, so the next one continues the moves.
+"""
+
+from collections.abc import Collection, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from typing import Any
+
+from components.dynamic.provider import DynamicResource, EmptyProvider, Refusal, addresses, notify
+from components.dynamic.topics import LOOK_SECONDS
+from messaging.admin.formats import size
+from messaging.docker_engine import EngineError, connected
+from messaging.errors import MessagingError
+from messaging.kafka import cluster, observe
+from messaging.kafka.protocol import ANSWER_SECONDS, NodeError
+from messaging.operations.rebalance import moves, throttle
+from messaging.stack.containers import GRACE_SECONDS, KafkaNodes
+from messaging.text import counted, some
+from messaging.waiting import until
+
+FIRST_COUNT = "firstCount"
+"""The number of brokers that ran before the drain was created. A new rebalance starts from it."""
+_ATTEMPTS = 5
+"""How often a broker is emptied if applications keep creating topics on it."""
+_NODE_ID = "KAFKA_NODE_ID="
+_OPTIONS = ("nodes", "clusterId", "engines", "labels", "stack", "moves", "rate", "timeoutSeconds")
+
+
+@dataclass(frozen=True, slots=True)
+class _Deployed:
+    """The brokers that have a container."""
+
+    nodes: KafkaNodes
+    engines: Mapping[str, str]
+    """The Docker engine of each, by name."""
+
+
+class BrokerDrainProvider(EmptyProvider):
+    """Empties, stops and unregisters the brokers beyond ``count``."""
+
+    id_format = "drain"
+    ignored_inputs = _OPTIONS
+
+    def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
+        """Say what will move, and refuse a removal that cannot work."""
+        deployed = _deployed(olds, news)
+        highest = max(deployed.nodes.ids.values(), default=news["count"])
+        news[FIRST_COUNT] = olds.get(FIRST_COUNT, highest)
+        if not (leaving := _leaving(olds, news, deployed)):
+            return []
+        if not deployed.engines:
+            notify(f"cannot count what moves away from {_listed(leaving)}: Docker shows no broker")
+            return []
+        try:
+            _check_removal(deployed.nodes, leaving, news)
+            if news["moves"]:
+                _announce(deployed.nodes, _goal(news, leaving), f"to empty {_listed(leaving)}", news)
+        except NodeError as error:
+            advice = f"Run {_goal(news).command('repair')} first"
+            return [f"{_listed(leaving)} cannot be removed while Kafka does not answer: {error}. {advice}"]
+        except MessagingError as error:
+            return [f"{_listed(leaving)} cannot be removed: {error}"]
+        return []
+
+    def changed(self, olds: dict[str, Any], news: dict[str, Any]) -> bool:
+        """Whether the number has changed, or a broker beyond it runs."""
+        return super().changed(olds, news) or bool(_leaving(olds, news, _deployed(olds, news)))
+
+    def apply(self, olds: dict[str, Any], news: dict[str, Any]) -> None:
+        """Take the brokers that leave out of the cluster."""
+        deployed = _deployed(olds, news)
+        nodes, leaving = deployed.nodes, _leaving(olds, news, deployed)
+        if not (leaving and deployed.engines):
+            return
+        for _ in range(_ATTEMPTS):
+            _check_removal(nodes, leaving, news)
+            if news["moves"]:
+                _move(nodes, _goal(news, leaving), news)
+            if all(_retire(deployed, broker, name, news) for broker, name in leaving.items()):
+                return
+        raise Refusal(
+            f"{_listed(leaving)} cannot be removed: applications keep creating topics there. "
+            "Run `pulumi up` again when they have finished"
+        )
+
+
+class BrokerDrain(DynamicResource, provider=BrokerDrainProvider):
+    """A cluster without more brokers than ``count``.
+
+    Each of ``nodes`` has ``id``, ``name``, ``host``, ``port``, ``rack`` and ``dockerHost``. ``labels`` and
+    ``engines`` find the containers. ``moves`` says whether replicas may move, ``rate`` how fast.
+    """
+
+
+class RebalanceProvider(EmptyProvider):
+    """Gives new brokers their share, and removes a throttle that an interrupted run has left."""
+
+    id_format = "rebalance"
+    ignored_inputs = (*_OPTIONS, FIRST_COUNT)
+
+    def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
+        """Say what will move."""
+        if not (joining := _joining(olds, news)):
+            return []
+        goal = _goal(news)
+        if not news["moves"]:
+            notify(
+                f"no replicas move to {_listed(joining)} until you run {goal.command('rebalance --execute')}"
+            )
+            return []
+        expected = [
+            cluster.Broker(id=int(node["id"]), rack=node["rack"] or None)
+            for node in news["nodes"]
+            if node["id"] in joining
+        ]
+        try:
+            _announce(
+                _deployed(olds, news).nodes,
+                replace(goal, expected=expected),
+                f"to fill {_listed(joining)}",
+                news,
+            )
+        except MessagingError as error:
+            # This update may repair the cluster before the moves begin.
+            notify(f"cannot count what moves to {_listed(joining)} yet: {error}")
+        return []
+
+    def changed(self, olds: dict[str, Any], news: dict[str, Any]) -> bool:
+        """Whether the number has changed, or a throttle was left behind."""
+        if super().changed(olds, news):
+            return True
+        if throttled := throttle.left_behind(addresses(news), news["clusterId"], timeout=LOOK_SECONDS):
+            notify("removing the replication throttle that an interrupted move has left")
+        return bool(throttled)
+
+    def apply(self, olds: dict[str, Any], news: dict[str, Any]) -> None:
+        """Move replicas to the new brokers."""
+        if news["moves"] and _joining(olds, news):
+            _move(_deployed(olds, news).nodes, _goal(news), news)
+        elif throttled := throttle.left_behind(addresses(news), news["clusterId"], timeout=ANSWER_SECONDS):
+            throttle.remove(throttled)
+
+
+class Rebalance(DynamicResource, provider=RebalanceProvider):
+    """A cluster whose new brokers have their share of replicas and leaders. It has the drain's inputs."""
+
+
+def _deployed(olds: Mapping[str, Any], news: Mapping[str, Any]) -> _Deployed:
+    """Find the brokers' containers on the engines that answer. Of a node on two, the running one counts."""
+    labels = [f"{name}={value}" for name, value in news["labels"].items()]
+    ids, containers, engines = {}, {}, {}
+    # The only engine of a stack cannot change, but its address may differ between operators.
+    former = olds.get("engines", ()) if len(olds.get("engines", ())) > 1 else ()
+    for engine in dict.fromkeys((*news["engines"], *former)):
+        with suppress(EngineError), connected(engine) as client:
+            for listed in client.containers(all=True, filters={"label": labels}):
+                details = client.inspect_container(listed["Id"])
+                name, container = details["Name"].removeprefix("/"), observe.container(details, engine)
+                if name not in containers or container.runs:
+                    (variable,) = (entry for entry in details["Config"]["Env"] if entry.startswith(_NODE_ID))
+                    ids[name] = int(variable.removeprefix(_NODE_ID))
+                    containers[name], engines[name] = container, engine
+    in_order = {name: containers[name] for name in sorted(ids, key=ids.__getitem__)}
+    return _Deployed(KafkaNodes(ids=ids, containers=observe.prefer_operator_listener(in_order)), engines)
+
+
+def _leaving(olds: Mapping[str, Any], news: Mapping[str, Any], deployed: _Deployed) -> dict[int, str]:
+    """Return the names of the brokers beyond the number, by id. Once drained, only running ones count."""
+    nodes = deployed.nodes
+    names = {int(node["id"]): str(node["name"]) for node in olds.get("nodes", ())}
+    names |= {id_: name for name, id_ in nodes.ids.items() if not olds or nodes.containers[name].runs}
+    return {id_: names[id_] for id_ in sorted(names) if id_ > news["count"]}
+
+
+def _joining(olds: Mapping[str, Any], news: Mapping[str, Any]) -> dict[int, str]:
+    """Return the names of the new brokers, by id."""
+    before = olds.get("count", news.get(FIRST_COUNT))
+    if not isinstance(before, int | float):  # unknown in this preview
+        return {}
+    return {int(node["id"]): str(node["name"]) for node in news["nodes"] if node["id"] > before}
+
+
+def _listed(brokers: Mapping[int, str]) -> str:
+    return ", ".join(brokers.values())
+
+
+def _goal(props: Mapping[str, Any], leaving: Collection[int] = ()) -> moves.Goal:
+    hosts = {int(node["id"]): str(node["dockerHost"]) for node in props["nodes"]}
+    return moves.Goal(without=set(leaving), hosts=hosts, stack=props["stack"])
+
+
+def _check_removal(nodes: KafkaNodes, leaving: Mapping[int, str], props: Mapping[str, Any]) -> None:
+    """Raise a Refusal if one of the brokers is a controller, or has replicas that may not move."""
+    address, view = nodes.look()
+    cluster.confirm(address, props["clusterId"])
+    if voters := sorted(leaving.keys() & cluster.quorum(address).voters):
+        raise Refusal(
+            f"{leaving[voters[-1]]} is a controller, and Kafka cannot take one out of a static quorum. "
+            f"Keep messaging:cluster.brokers at {voters[-1]} or more"
+        )
+    held = [partition.name for partition in view.partitions if leaving.keys() & partition.replicas]
+    if held and not props["moves"]:
+        options = "".join(f" --without {name}" for name in leaving.values())
+        raise Refusal(
+            f"{counted(len(held), 'partition')} ({some(held)}) would lose replicas, because "
+            f"messaging:cluster.moveReplicas is false. Move them first: "
+            f"{_goal(props).command(f'rebalance{options} --execute')}"
+        )
+
+
+def _announce(nodes: KafkaNodes, goal: moves.Goal, purpose: str, props: Mapping[str, Any]) -> None:
+    planned = moves.plan(nodes, goal)
+    copied = sum(bool(move.joining) for move in planned)
+    notify(
+        f"moving {counted(copied, 'partition')} ({size(moves.bytes_to_copy(nodes, planned))}) {purpose}, "
+        f"at up to {size(int(props['rate']))}/s for each broker"
+    )
+
+
+def _move(nodes: KafkaNodes, goal: moves.Goal, props: Mapping[str, Any]) -> None:
+    rate, patience = int(props["rate"]), float(props["timeoutSeconds"])
+    if done := moves.carry_out(nodes, goal, rate=rate, report=notify, patience=patience):
+        notify(f"moved {counted(len(done), 'partition')}")
+
+
+def _retire(deployed: _Deployed, broker: int, name: str, props: Mapping[str, Any]) -> bool:
+    """Stop and unregister an empty broker. Return False, and leave it running, if it has replicas."""
+    nodes = deployed.nodes
+
+    def is_empty() -> bool:
+        return not any(broker in partition.replicas for partition in nodes.look()[1].partitions)
+
+    def is_fenced() -> bool:
+        return broker not in nodes.look()[1].broker_ids
+
+    if not is_empty():
+        return False
+    if name in deployed.engines:
+        with connected(deployed.engines[name]) as client:
+            client.stop(name, timeout=GRACE_SECONDS)
+    if not until(is_fenced, seconds=float(props["timeoutSeconds"])):
+        raise Refusal(f"{name} is empty, but still runs on a host whose Docker engine does not answer")
+    cluster.unregister(nodes.anyone(), broker)
+    if is_empty():
+        notify(f"{name} is empty, stopped and unregistered")
+        return True
+    # An application has created a topic at the last moment.
+    if name in deployed.engines:
+        with connected(deployed.engines[name]) as client:
+            client.start(name)
+        until(lambda: not is_fenced(), seconds=float(props["timeoutSeconds"]))
+    return False

@@ -1,0 +1,111 @@
+"""Declares what lets the number of brokers change: the moves of replicas, and the volumes that stay."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+import pulumi
+
+from components.container import retained_volume
+from components.dynamic.identity import TO_RETAIN
+from components.dynamic.kept_volumes import KeptVolumes
+from components.dynamic.scaling import FIRST_COUNT, BrokerDrain, Rebalance
+from components.plan.listeners import OPERATOR
+from messaging import tokens
+from messaging.config.security import SWITCHED
+from messaging.naming import BROKER, DATA, data_volume
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    import pulumi_docker as docker
+
+    from components.dynamic.identity import ClusterIdentity
+    from components.plan.topology import Topology
+    from messaging.config.settings import Settings
+
+_MIB = 1024 * 1024
+
+
+def drain(
+    name: str,
+    settings: Settings,
+    topology: Topology,
+    *,
+    parent: pulumi.Resource | None,
+    after: Sequence[pulumi.Resource],
+) -> BrokerDrain | None:
+    """Declares the removal of brokers beyond the number. A single broker's cluster cannot change it."""
+    if len(topology.brokers) == 1:
+        return None
+    options = pulumi.ResourceOptions(parent=parent, depends_on=after)
+    return BrokerDrain(f"{name}-drain", _inputs(settings, topology) | {FIRST_COUNT: None}, options)
+
+
+def rebalance(
+    name: str, settings: Settings, topology: Topology, drained: BrokerDrain, opts: pulumi.ResourceOptions
+) -> Rebalance:
+    """Declares the moves to new brokers."""
+    inputs = _inputs(settings, topology) | {FIRST_COUNT: getattr(drained, FIRST_COUNT)}
+    return Rebalance(f"{name}-rebalance", inputs, opts)
+
+
+def _inputs(settings: Settings, topology: Topology) -> dict[str, Any]:
+    is_secure = settings.security.step in SWITCHED
+    return {
+        "count": len(topology.brokers),
+        "clusterId": topology.cluster_id,
+        "nodes": [
+            {
+                "id": node.id,
+                "name": node.name,
+                "host": node.advertised_host,
+                "port": node.external_port + (OPERATOR if is_secure else 0),
+                "rack": node.rack,
+                "dockerHost": node.host.engine,
+                **({"login": {"dockerHost": node.host.engine, "container": node.name}} if is_secure else {}),
+            }
+            for node in topology.brokers
+        ],
+        "engines": [host.engine for host in settings.hosts],
+        "labels": settings.owner.labels(BROKER),
+        "stack": settings.owner.stack,
+        "moves": settings.cluster.moves_replicas,
+        "rate": settings.cluster.move_rate_mib * _MIB,
+        "timeoutSeconds": settings.cluster.ready_timeout_seconds,
+    }
+
+
+def kept_volumes(name: str, settings: Settings, topology: Topology, parent: pulumi.Resource) -> KeptVolumes:
+    """Declares the resource with which the volumes of brokers that may leave are destroyed."""
+    protect = settings.level.protect_data
+    inputs = {
+        "volumes": [data_volume(node.name) for node in topology.nodes if topology.may_leave(node)],
+        "engines": [host.engine for host in settings.hosts],
+        "labels": settings.owner.labels(DATA),
+        # In production on several hosts, every node's volume stays.
+        "removes": not (protect and settings.host.name),
+    }
+    return KeptVolumes(f"{name}-kept-volumes", inputs, pulumi.ResourceOptions(parent=parent, protect=protect))
+
+
+def retain_former_volumes(
+    name: str,
+    settings: Settings,
+    identity: ClusterIdentity,
+    *,
+    cluster: pulumi.Resource,
+    provider: docker.Provider | None,
+) -> None:
+    """Declares, for one more update, the volumes of leaving brokers that an earlier release created.
+
+    That changes their options in the state, from protected to retained. The next update drops them.
+    """
+
+    def declare(volumes: Mapping[str, str] | None) -> None:
+        for broker, volume in (volumes or {}).items():
+            options = pulumi.ResourceOptions(parent=cluster)
+            node = pulumi.ComponentResource(tokens.KAFKA_NODE, f"{name}-{broker}", None, options)
+            retained_volume(f"{name}-{broker}-data", volume, settings.owner, parent=node, provider=provider)
+
+    getattr(identity, TO_RETAIN).apply(declare)
