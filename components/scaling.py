@@ -9,7 +9,7 @@ import pulumi
 from components.container import retained_volume
 from components.dynamic.identity import TO_RETAIN
 from components.dynamic.kept_volumes import KeptVolumes
-from components.dynamic.scaling import FIRST_COUNT, BrokerDrain, Rebalance
+from components.dynamic.scaling import LAST_CHANGE, BrokerDrain, Rebalance
 from components.plan.listeners import OPERATOR
 from messaging import tokens
 from messaging.config.security import SWITCHED
@@ -39,14 +39,14 @@ def drain(
     if len(topology.brokers) == 1:
         return None
     options = pulumi.ResourceOptions(parent=parent, depends_on=after)
-    return BrokerDrain(f"{name}-drain", _inputs(settings, topology) | {FIRST_COUNT: None}, options)
+    return BrokerDrain(f"{name}-drain", _inputs(settings, topology) | {LAST_CHANGE: None}, options)
 
 
 def rebalance(
     name: str, settings: Settings, topology: Topology, drained: BrokerDrain, opts: pulumi.ResourceOptions
 ) -> Rebalance:
     """Declares the moves to new brokers."""
-    inputs = _inputs(settings, topology) | {FIRST_COUNT: getattr(drained, FIRST_COUNT)}
+    inputs = _inputs(settings, topology) | {LAST_CHANGE: getattr(drained, LAST_CHANGE)}
     return Rebalance(f"{name}-rebalance", inputs, opts)
 
 

@@ -25,8 +25,9 @@ from messaging.stack.containers import GRACE_SECONDS, KafkaNodes
 from messaging.text import counted, some
 from messaging.waiting import until
 
-FIRST_COUNT = "firstCount"
-"""The number of brokers that ran before the drain was created. A new rebalance starts from it."""
+LAST_CHANGE = "lastChange"
+"""An input that the drain's check fills in, and that the rebalance gets from it: the ``serial`` number of the
+last change of the brokers' number, and the number that it went ``from``."""
 _ATTEMPTS = 5
 """How often a broker is emptied if applications keep creating topics on it."""
 _NODE_ID = "KAFKA_NODE_ID="
@@ -41,6 +42,11 @@ class _Deployed:
     engines: Mapping[str, str]
     """The Docker engine of each, by name."""
 
+    def start(self, name: str) -> None:
+        """Start a broker, unless it runs."""
+        with connected(self.engines[name]) as client:
+            client.start(name)
+
 
 class BrokerDrainProvider(EmptyProvider):
     """Empties, stops and unregisters the brokers beyond ``count``."""
@@ -51,8 +57,10 @@ class BrokerDrainProvider(EmptyProvider):
     def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
         """Say what will move, and refuse a removal that cannot work."""
         deployed = _deployed(olds, news)
-        highest = max(deployed.nodes.ids.values(), default=news["count"])
-        news[FIRST_COUNT] = olds.get(FIRST_COUNT, highest)
+        last = olds.get(LAST_CHANGE, {"serial": 0})
+        before = olds.get("count") or max(deployed.nodes.ids.values(), default=news["count"])
+        is_same = olds.get("count") == news["count"]
+        news[LAST_CHANGE] = last if is_same else {"serial": last["serial"] + 1, "from": before}
         if not (leaving := _leaving(olds, news, deployed)):
             return []
         if not deployed.engines:
@@ -77,6 +85,10 @@ class BrokerDrainProvider(EmptyProvider):
         """Take the brokers that leave out of the cluster."""
         deployed = _deployed(olds, news)
         nodes, leaving = deployed.nodes, _leaving(olds, news, deployed)
+        for name, broker in nodes.ids.items():
+            # An update has stopped it and failed, and now the number is back.
+            if olds and olds["count"] < broker <= news["count"]:
+                deployed.start(name)
         if not (leaving and deployed.engines):
             return
         for _ in range(_ATTEMPTS):
@@ -103,7 +115,7 @@ class RebalanceProvider(EmptyProvider):
     """Gives new brokers their share, and removes a throttle that an interrupted run has left."""
 
     id_format = "rebalance"
-    ignored_inputs = (*_OPTIONS, FIRST_COUNT)
+    ignored_inputs = _OPTIONS
 
     def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
         """Say what will move."""
@@ -181,9 +193,10 @@ def _leaving(olds: Mapping[str, Any], news: Mapping[str, Any], deployed: _Deploy
 
 def _joining(olds: Mapping[str, Any], news: Mapping[str, Any]) -> dict[int, str]:
     """Return the names of the new brokers, by id."""
-    before = olds.get("count", news.get(FIRST_COUNT))
-    if not isinstance(before, int | float):  # unknown in this preview
+    change = news.get(LAST_CHANGE)  # a preview may not know it
+    if not isinstance(change, Mapping) or change == olds.get(LAST_CHANGE):
         return {}
+    before = min(change["from"], olds.get("count", change["from"]))
     return {int(node["id"]): str(node["name"]) for node in news["nodes"] if node["id"] > before}
 
 
@@ -253,7 +266,6 @@ def _retire(deployed: _Deployed, broker: int, name: str, props: Mapping[str, Any
         return True
     # An application has created a topic at the last moment.
     if name in deployed.engines:
-        with connected(deployed.engines[name]) as client:
-            client.start(name)
+        deployed.start(name)
         until(lambda: not is_fenced(), seconds=float(props["timeoutSeconds"]))
     return False

@@ -35,7 +35,7 @@ def test_nodes_come_one_after_another_in_a_fixed_order(three):
     containers = [three.named(f"kafka-{number}-container") for number in (1, 2, 3)]
 
     assert [container.inputs["name"] for container in containers] == ["kafka-1", "kafka-2", "kafka-3"]
-    assert containers[0].depends_on() == {"kafka-identity", "kafka-1-gate", "kafka-1-data"}
+    assert containers[0].depends_on() == {"kafka-identity", "kafka-drain", "kafka-1-gate", "kafka-1-data"}
     assert containers[1].depends_on() >= {"kafka-1-container", "kafka-2-gate", "kafka-2-data"}
     assert containers[2].depends_on() >= {"kafka-2-container", "kafka-3-gate", "kafka-3-data"}
 
@@ -43,7 +43,7 @@ def test_nodes_come_one_after_another_in_a_fixed_order(three):
 def test_a_gate_stands_before_each_node_and_behind_the_one_replaced_before(three):
     gates = [three.named(f"kafka-{number}-gate") for number in (1, 2, 3)]
 
-    assert gates[0].depends_on() == {"kafka-identity"}
+    assert gates[0].depends_on() == {"kafka-identity", "kafka-drain"}
     assert gates[1].depends_on() == {"kafka-identity", "kafka-1-container"}
     assert gates[2].inputs["previous"] == ["kafka-2-container-id"]
     assert [node["name"] for node in gates[2].inputs["nodes"]] == ["kafka-1", "kafka-2", "kafka-3"]
@@ -56,7 +56,7 @@ def test_a_gate_stands_before_each_node_and_behind_the_one_replaced_before(three
 def test_the_order_can_begin_with_a_certain_node(engine, prod):
     declared = cluster(engine, prod, roll_first="kafka-3")
 
-    assert declared.named("kafka-3-gate").depends_on() == {"kafka-identity"}
+    assert declared.named("kafka-3-gate").depends_on() == {"kafka-identity", "kafka-drain"}
     assert "kafka-3-container" in declared.named("kafka-1-gate").depends_on()
     assert "kafka-1-container" in declared.named("kafka-2-gate").depends_on()
     containers = declared.named("kafka-ready").inputs["containers"]
@@ -76,7 +76,7 @@ def test_the_gate_waits_for_all_nodes_and_is_asked_again_when_one_is_another(thr
 def test_volumes_refuse_to_be_deleted_and_containers_do_not(three):
     protected = {resource.name for resource in three.registered if resource.options.get("protect")}
 
-    assert protected == {"kafka-1-data", "kafka-2-data", "kafka-3-data"}
+    assert protected == {"kafka-1-data", "kafka-2-data", "kafka-3-data", "kafka-kept-volumes"}
 
 
 def test_a_volume_is_never_replaced_for_its_labels(three):

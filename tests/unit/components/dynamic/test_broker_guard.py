@@ -2,7 +2,6 @@
 
 import pytest
 
-from components.dynamic import gate
 from components.dynamic.broker_guard import BrokerGuardProvider
 from components.dynamic.provider import Refusal
 from messaging.kafka import cluster
@@ -56,27 +55,9 @@ def test_a_broker_that_holds_replicas_stays_and_they_are_named(seen):
     told = str(refused.value)
     assert "7 partitions (orders-1, orders-2" in told
     assert "orders-5 and 2 more)" in told
-    assert "messaging rebalance --without kafka-4 --execute" in told
+    assert "pulumi up" in told
 
 
 def test_a_broker_of_which_nobody_knows_stays(seen):
     with pytest.raises(Refusal, match="kafka-4 was not removed"):
         BrokerGuardProvider().delete("kafka-4", PROPS)
-
-
-def check(news):
-    olds = {"clusterId": "c", "nodes": NODES, "voters": [1], "containers": [], "timeoutSeconds": 1}
-    failures = gate.ClusterReadyProvider().check(olds, olds | {"nodes": news}).failures or []
-    return [failure.reason for failure in failures]
-
-
-def test_a_preview_refuses_to_remove_a_broker_that_holds_replicas(seen):
-    seen[9091] = view((1, 2), (2, 4))
-
-    assert check(NODES) == []
-    (reason,) = check(NODES[:2])
-    assert "1 partitions (orders-1)" in reason
-
-
-def test_a_preview_without_a_cluster_leaves_it_to_the_guard(seen):
-    assert check(NODES[:2]) == []

@@ -38,7 +38,10 @@ def test_every_node_and_service_is_looked_at(prod):
 
     files = containers["prometheus"].files
     jobs = yaml.safe_load(files["/etc/prometheus/prometheus.yml"])["scrape_configs"]
-    targets = {job["job_name"]: [at["targets"][0] for at in job["static_configs"]] for job in jobs}
+    groups = {job["job_name"]: job.get("static_configs") for job in jobs}
+    (file,) = jobs[0]["file_sd_configs"][0]["files"]
+    groups["kafka"] = yaml.safe_load(containers["prometheus"].live_files[file])
+    targets = {job: [group["targets"][0] for group in listed] for job, listed in groups.items()}
     assert targets == {
         "kafka": ["kafka-1:9404", "kafka-2:9404", "kafka-3:9404"],
         "offsets": ["kafka-ui:8080"],

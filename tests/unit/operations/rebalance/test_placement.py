@@ -107,6 +107,30 @@ def test_a_broker_that_is_away_is_not_emptied():
         plan(partitions((1, 2, 4)), brokers(1, 2, 3))
 
 
+def test_a_dead_broker_can_be_emptied_from_the_other_replicas():
+    (move,) = plan(partitions((1, 2, 4)), brokers(1, 2, 3), without=[4])
+
+    assert move.after == (1, 2, 3)
+
+
+def test_replicas_stay_on_different_hosts_although_each_broker_has_its_own_rack():
+    hosts = {1: "a", 2: "b", 3: "c", 4: "a", 5: "b"}
+
+    moves = plan(partitions(*[(1, 2, 3)] * 20), brokers(*hosts), hosts=hosts)
+
+    assert {4, 5} <= {broker for move in moves for broker in move.after}
+    assert all(len({hosts[broker] for broker in move.after}) == 3 for move in moves)
+
+
+def test_a_new_broker_gets_a_part_of_each_topic():
+    rotated = [(1, 2, 3), (2, 3, 1), (3, 1, 2)] * 4
+    topics = [partition for topic in "abcd" for partition in named(topic, *rotated)]
+
+    moves = plan(topics, brokers(1, 2, 3, 4))
+
+    assert [sum(move.topic == topic and 4 in move.after for move in moves) for topic in "abcd"] == [9] * 4
+
+
 @st.composite
 def clusters(draw):
     """Partitions, the racks of brokers, those that are to go, and the copies of some topics."""

@@ -1,0 +1,153 @@
+"""What a change of the number of brokers touches, keeps and refuses."""
+
+import json
+
+import pytest
+
+from components.dynamic import scaling
+from components.dynamic.identity import RETAINED, TO_RETAIN, ClusterIdentityProvider
+from components.dynamic.scaling import LAST_CHANGE, BrokerDrainProvider, RebalanceProvider
+from components.plan import platform
+from components.plan.blueprint import arguments
+from messaging.kafka import cluster
+from messaging.kafka.availability import Partition, Quorum
+from messaging.kafka.cluster import Broker, View
+from messaging.kafka.protocol import Address
+from messaging.kafka.roll import Container
+from messaging.stack.containers import KafkaNodes
+from messaging.streams.model import Catalogue
+from tests.unit.configured import HOSTS, PRODUCTION
+
+
+@pytest.mark.parametrize("more", [{}, {"hosts": HOSTS, "security": {"profile": "tls+scram"}}])
+def test_more_brokers_change_no_other_container(load, more):
+    def containers(brokers):
+        settings = load(**PRODUCTION | more, cluster={"brokers": brokers})
+        planned = platform.plan(settings, Catalogue(streams=()))
+        return {blueprint.name: arguments(blueprint, settings.owner) for blueprint in planned.containers}
+
+    three, five = containers(3), containers(5)
+
+    assert five.keys() - three.keys() == {"kafka-4", "kafka-5"}
+    assert {name: five[name] for name in three} == three
+
+
+def test_only_the_volumes_of_brokers_that_may_leave_are_retained(configure, recording_engine):
+    values = PRODUCTION | {"cluster": {"brokers": 4}}
+    configure({key: value if isinstance(value, str) else json.dumps(value) for key, value in values.items()})
+    engine = recording_engine("prod")
+
+    engine.run_project()
+
+    lasting, leaving = engine.named("kafka-3-data"), engine.of_type("volume:Volume")
+    (leaving,) = (volume for volume in leaving if volume.name == "kafka-4-data")
+    assert lasting.options["protect"]
+    assert leaving.options["retainOnDelete"]
+    assert not leaving.options.get("protect")
+    assert engine.named("kafka-kept-volumes").inputs["volumes"] == ["kafka-4-data"]
+    assert "kafka-drain" in engine.named("load-balancer-container").depends_on()
+    assert "kafka-rebalance" in engine.named("kafka-provider").depends_on()
+
+
+def identity(brokers, **more):
+    names = {str(number): f"kafka-{number}" for number in range(1, brokers + 1)}
+    data = {name: {"/data": f"{name}-data"} for name in names.values()}
+    same = {"clusterId": "c", "voters": [], "imageSource": "local", "kafkaRelease": "4.1"}
+    return same | {"topics": {}, "overrides": {}, "brokers": names, "data": data} | more
+
+
+def test_the_volume_of_an_earlier_release_is_declared_for_one_more_update():
+    check = ClusterIdentityProvider().check
+
+    first = check(identity(4), identity(3)).inputs
+
+    assert first[TO_RETAIN] == {"4": "kafka-4-data"}
+    assert check(first, identity(3)).inputs[TO_RETAIN] == {}
+    assert TO_RETAIN not in check(identity(4, **{RETAINED: ["4"]}), identity(3)).inputs
+
+
+def inputs(count, **more):
+    nodes = [
+        {"id": number, "name": f"kafka-{number}", "host": "h", "port": number, "rack": "", "dockerHost": ""}
+        for number in range(1, count + 1)
+    ]
+    return {
+        "count": count,
+        "nodes": nodes,
+        "clusterId": "c",
+        "stack": "prod",
+        "moves": True,
+        "rate": 1,
+    } | more
+
+
+@pytest.fixture
+def four(monkeypatch):
+    """Four running brokers with three voters; a test adds partitions to the list."""
+    ids = {f"kafka-{number}": number for number in (1, 2, 3, 4)}
+    containers = {
+        name: Container(state="running", built_from="", advertised=Address(host="h", port=number))
+        for name, number in ids.items()
+    }
+    deployed = scaling._Deployed(KafkaNodes(ids=ids, containers=containers), dict.fromkeys(ids, ""))
+    brokers, replicas = tuple(Broker(id=number, rack=None) for number in ids.values()), []
+
+    def look(_):
+        partitions = (
+            Partition(
+                topic="orders", number=number, leader=held[0], replicas=held, in_sync=held, min_in_sync=1
+            )
+            for number, held in enumerate(replicas)
+        )
+        return View(cluster_id="c", brokers=brokers, partitions=tuple(partitions))
+
+    monkeypatch.setattr(scaling, "_deployed", lambda *_: deployed)
+    monkeypatch.setattr(cluster, "look", look)
+    monkeypatch.setattr(cluster, "confirm", lambda *_: None)
+    monkeypatch.setattr(cluster, "moving", lambda _: {})
+    monkeypatch.setattr(cluster, "quorum", lambda _: Quorum(leader_id=1, voters={1: 0, 2: 0, 3: 0}))
+    monkeypatch.setattr(cluster, "configuration", lambda *_, **__: {"1": {cluster.COPIES: "3"}})
+    monkeypatch.setattr(cluster, "log_sizes", lambda _: {("orders", 0): 2048})
+    return replicas
+
+
+@pytest.mark.parametrize("olds", [{}, inputs(4)], ids=["earlier release", "this release"])
+def test_a_preview_counts_partitions_and_bytes(four, capsys, olds):
+    four += [(1, 2, 4), (2, 3, 1)]
+
+    assert not BrokerDrainProvider().check(olds, inputs(3)).failures
+    assert "1 partition (2.0 KiB)" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(
+    ("replicas", "news", "words"),
+    [
+        ((1, 2, 3, 4), inputs(3), "Keep 4 brokers"),
+        ((1, 2), inputs(2), "kafka-3 is a controller"),
+        ((1, 4), inputs(3, moves=False), "`messaging rebalance --without kafka-4 --execute --stack prod`"),
+    ],
+)
+def test_a_preview_refuses_what_cannot_work(four, replicas, news, words):
+    four.append(replicas)
+
+    (failure,) = BrokerDrainProvider().check(inputs(4), news).failures
+
+    assert words in failure.reason
+
+
+@pytest.mark.parametrize(
+    ("rebalanced", "counts", "moves"),
+    [(False, [4], False), (False, [5], True), (True, [4], False), (True, [5], True), (True, [3, 4], True)],
+)
+def test_replicas_move_to_new_brokers_only_after_the_number_has_changed(
+    four, capsys, rebalanced, counts, moves
+):
+    """Without `rebalanced`, the state is an earlier release's. Of several updates, only the last one ends."""
+    four.append((1, 2, 3))
+    drained = olds = BrokerDrainProvider().check({}, inputs(4)).inputs if rebalanced else {}
+    for count in counts:
+        drained = BrokerDrainProvider().check(drained, inputs(count)).inputs
+
+    RebalanceProvider().check(olds, inputs(counts[-1], **{LAST_CHANGE: drained[LAST_CHANGE]}))
+
+    assert ("to fill" in capsys.readouterr().out) == moves
