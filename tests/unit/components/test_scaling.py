@@ -16,7 +16,7 @@ from messaging.kafka.protocol import Address
 from messaging.kafka.roll import Container
 from messaging.stack.containers import KafkaNodes
 from messaging.streams.model import Catalogue
-from tests.unit.configured import HOSTS, PRODUCTION
+from tests.unit.test_golden_containers import HOSTS, PRODUCTION
 
 
 @pytest.mark.parametrize("more", [{}, {"hosts": HOSTS, "security": {"profile": "tls+scram"}}])
