@@ -69,7 +69,6 @@ def _inputs(settings: Settings, topology: Topology) -> dict[str, Any]:
         ],
         "engines": [host.engine for host in settings.hosts],
         "labels": settings.owner.labels(BROKER),
-        "stack": settings.owner.stack,
         "moves": settings.cluster.moves_replicas,
         "rate": settings.cluster.move_rate_mib * _MIB,
         "timeoutSeconds": settings.cluster.ready_timeout_seconds,

@@ -13,7 +13,14 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Any
 
-from components.dynamic.provider import DynamicResource, EmptyProvider, Refusal, addresses, notify
+from components.dynamic.provider import (
+    DynamicResource,
+    EmptyProvider,
+    Refusal,
+    addresses,
+    notify,
+    show_status,
+)
 from components.dynamic.topics import LOOK_SECONDS
 from messaging.admin.formats import size
 from messaging.docker_engine import EngineError, connected
@@ -31,7 +38,7 @@ last change of the brokers' number, and the number that it went ``from``."""
 _ATTEMPTS = 5
 """How often a broker is emptied if applications keep creating topics on it."""
 _NODE_ID = "KAFKA_NODE_ID="
-_OPTIONS = ("nodes", "clusterId", "engines", "labels", "stack", "moves", "rate", "timeoutSeconds")
+_OPTIONS = ("nodes", "clusterId", "engines", "labels", "moves", "rate", "timeoutSeconds")
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,7 +78,7 @@ class BrokerDrainProvider(EmptyProvider):
             if news["moves"]:
                 _announce(deployed.nodes, _goal(news, leaving), f"to empty {_listed(leaving)}", news)
         except NodeError as error:
-            advice = f"Run {_goal(news).command('repair')} first"
+            advice = "Run `messaging repair` first"
             return [f"{_listed(leaving)} cannot be removed while Kafka does not answer: {error}. {advice}"]
         except MessagingError as error:
             return [f"{_listed(leaving)} cannot be removed: {error}"]
@@ -121,11 +128,8 @@ class RebalanceProvider(EmptyProvider):
         """Say what will move."""
         if not (joining := _joining(olds, news)):
             return []
-        goal = _goal(news)
         if not news["moves"]:
-            notify(
-                f"no replicas move to {_listed(joining)} until you run {goal.command('rebalance --execute')}"
-            )
+            notify(f"no replicas move to {_listed(joining)} until you run `messaging rebalance --execute`")
             return []
         expected = [
             cluster.Broker(id=int(node["id"]), rack=node["rack"] or None)
@@ -135,7 +139,7 @@ class RebalanceProvider(EmptyProvider):
         try:
             _announce(
                 _deployed(olds, news).nodes,
-                replace(goal, expected=expected),
+                replace(_goal(news), expected=expected),
                 f"to fill {_listed(joining)}",
                 news,
             )
@@ -206,7 +210,7 @@ def _listed(brokers: Mapping[int, str]) -> str:
 
 def _goal(props: Mapping[str, Any], leaving: Collection[int] = ()) -> moves.Goal:
     hosts = {int(node["id"]): str(node["dockerHost"]) for node in props["nodes"]}
-    return moves.Goal(without=set(leaving), hosts=hosts, stack=props["stack"])
+    return moves.Goal(without=set(leaving), hosts=hosts)
 
 
 def _check_removal(nodes: KafkaNodes, leaving: Mapping[int, str], props: Mapping[str, Any]) -> None:
@@ -224,7 +228,7 @@ def _check_removal(nodes: KafkaNodes, leaving: Mapping[int, str], props: Mapping
         raise Refusal(
             f"{counted(len(held), 'partition')} ({some(held)}) would lose replicas, because "
             f"messaging:cluster.moveReplicas is false. Move them first: "
-            f"{_goal(props).command(f'rebalance{options} --execute')}"
+            f"`messaging rebalance{options} --execute`"
         )
 
 
@@ -239,7 +243,7 @@ def _announce(nodes: KafkaNodes, goal: moves.Goal, purpose: str, props: Mapping[
 
 def _move(nodes: KafkaNodes, goal: moves.Goal, props: Mapping[str, Any]) -> None:
     rate, patience = int(props["rate"]), float(props["timeoutSeconds"])
-    if done := moves.carry_out(nodes, goal, rate=rate, report=notify, patience=patience):
+    if done := moves.carry_out(nodes, goal, rate=rate, report=show_status, patience=patience):
         notify(f"moved {counted(len(done), 'partition')}")
 
 

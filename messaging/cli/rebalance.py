@@ -7,6 +7,7 @@ import typer
 from messaging.cli import context, output
 from messaging.cli.output import Execute, note
 from messaging.operations.rebalance.moves import Goal, broker_ids, carry_out, plan
+from messaging.stack import platforms
 from messaging.text import counted
 
 app = typer.Typer(add_completion=False)
@@ -28,7 +29,8 @@ def rebalance(
 
     Without --copies, only Kafka's own topics get more replicas.
     """
-    with context.stack(ctx).containers() as containers:
+    stack = context.stack(ctx)
+    with stack.containers() as containers:
         if execute:
             containers.confirm()
         nodes = containers.nodes()
@@ -37,6 +39,9 @@ def rebalance(
             copies=copies,
             hosts={id_: containers.engine(name).host for name, id_ in nodes.brokers.items()},
             stack=containers.stack,
+            platform=stack.component
+            if stack.component and len(platforms.names(stack.all_resources)) > 1
+            else "",
         )
     moves = carry_out(nodes, goal, rate=throttle * 1_000_000) if execute else plan(nodes, goal)
     if copies and moves:

@@ -45,6 +45,7 @@ class Kind(StrEnum):
     ROLLING = "rolling restart", "Kafka nodes, one after another"
     REPLACE = "replace", "is unavailable for a moment"
     DYNAMIC = "dynamic", "takes effect while everything runs"
+    KEEP = "keep", "leaves the stack, and stays on its host until `messaging reclaim --volumes`"
     NEW = "new", "is added"
     CHECK = "check", "checks and gates only"
 
@@ -89,6 +90,8 @@ def classify(step: Step) -> Kind:
     is_auxiliary = step.type.startswith(_AUXILIARY) and not has_effect
     if step.operation in {UPDATE, REPLACE} and _moves(step):
         return Kind.ELSEWHERE
+    if (step.operation, step.type) == (DELETE, tokens.VOLUME) and f"{tokens.RETAINED_VOLUME}$" in step.urn:
+        return Kind.KEEP
     if step.operation in {CREATE, DELETE}:
         acts = Kind.NEW if step.operation == CREATE else Kind.DESTROY
         return Kind.CHECK if is_auxiliary else acts
@@ -99,7 +102,7 @@ def classify(step: Step) -> Kind:
         return Kind.ROLLING if is_node else Kind.REPLACE
     if _keeps_less(step):
         return Kind.SHORTEN
-    is_live = step.type in {tokens.LOAD_BALANCER_CONFIG, tokens.KAFKA_PROVIDER}
+    is_live = step.type in {tokens.LOAD_BALANCER_CONFIG, tokens.KAFKA_PROVIDER, tokens.REBALANCE}
     return Kind.CHECK if is_auxiliary and not is_live else Kind.DYNAMIC
 
 

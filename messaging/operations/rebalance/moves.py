@@ -17,13 +17,15 @@ from dataclasses import dataclass, field, replace
 from messaging.admin.formats import size
 from messaging.errors import CommandError
 from messaging.kafka import cluster
+from messaging.kafka.availability import NO_BROKER
 from messaging.kafka.cluster import Broker
+from messaging.kafka.findings import command
 from messaging.kafka.leadership import AT_ONCE, misplaced_leaders
 from messaging.kafka.protocol import Address, NodeError
 from messaging.operations.rebalance import placement, throttle
 from messaging.operations.rebalance.placement import Key, Move
 from messaging.stack.containers import KafkaNodes
-from messaging.text import counted
+from messaging.text import counted, some
 from messaging.waiting import until
 
 log = logging.getLogger(__name__)
@@ -46,11 +48,12 @@ class Goal:
     expected: Sequence[Broker] = ()
     """Brokers that a preview counts on, although they do not run yet."""
     stack: str = ""
-    """The stack's name, for commands in messages."""
+    """The stack's name, for commands in messages. Providers leave it out: their messages get it later."""
+    platform: str = ""
 
     def command(self, name: str) -> str:
         """Returns a command of `messaging` for the stack."""
-        return f"`messaging {name}{self.stack and f' --stack {self.stack}'}`"
+        return f"`{command(name, self.stack, self.platform)}`" if self.stack else f"`messaging {name}`"
 
 
 def broker_ids(nodes: KafkaNodes, names: Sequence[str], prefix: str = "") -> set[int]:
@@ -70,7 +73,12 @@ def plan(nodes: KafkaNodes, goal: Goal) -> list[Move]:
     brokers = {broker.id: broker for broker in (*goal.expected, *view.brokers)}
     if absent := [name for name, id_ in nodes.brokers.items() if id_ not in {*brokers, *goal.without}]:
         raise CommandError(f"not running: {', '.join(absent)}. Run {goal.command('repair')} first")
-    left = len(brokers.keys() - set(goal.without))
+    emptied = set(goal.without)
+    if stuck := [
+        part.name for part in view.partitions if part.leader == NO_BROKER and emptied & {*part.replicas}
+    ]:
+        raise CommandError(f"{some(stuck)} cannot move without a leader. Run {goal.command('repair')} first")
+    left = len(brokers.keys() - emptied)
     if goal.copies is not None and goal.copies > left:
         raise CommandError(
             f"{goal.copies} replicas need {goal.copies} brokers, but only {left} can have them"

@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 from messaging.errors import CommandError
-from messaging.kafka.availability import NO_BROKER, Partition
+from messaging.kafka.availability import Partition
 from messaging.kafka.cluster import Broker
 from messaging.text import some
 
@@ -77,14 +77,6 @@ def plan(
             f"{len(short)} partitions have more replicas than the {len(left)} brokers that would be left, "
             f"{short[0].name} among them. Keep {most} brokers, or first delete or give fewer replicas to "
             f"{some(sorted({partition.topic for partition in short}))}"
-        )
-    if stuck := [
-        partition.name
-        for partition in sorted(partitions)
-        if partition.leader == NO_BROKER and set(without) & set(partition.replicas)
-    ]:
-        raise CommandError(
-            f"partitions without a leader cannot move: {some(stuck)}. `messaging repair` first"
         )
     # Topics take turns, so that a new broker gets a part of each topic, and not a few whole topics.
     counts = Counter(partition.topic for partition in partitions)

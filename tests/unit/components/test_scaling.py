@@ -75,7 +75,7 @@ def inputs(count, **more):
         "count": count,
         "nodes": nodes,
         "clusterId": "c",
-        "stack": "prod",
+        "stackName": "prod",
         "moves": True,
         "rate": 1,
     } | more

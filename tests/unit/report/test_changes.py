@@ -31,6 +31,8 @@ def step(operation, type_, urn="", **fields):
         (step("update", tokens.CONTAINER, NODE), Kind.DYNAMIC),
         (step("replace", tokens.CONTAINER), Kind.REPLACE),
         (step("delete", tokens.CONTAINER), Kind.DESTROY),
+        (step("delete", tokens.VOLUME, f"{PREFIX}{tokens.RETAINED_VOLUME}${tokens.VOLUME}::it"), Kind.KEEP),
+        (step("update", tokens.REBALANCE), Kind.DYNAMIC),
         (step("update", GATE), Kind.CHECK),
         (step("create", tokens.KAFKA_PROVIDER), Kind.CHECK),
         (step("update", tokens.KAFKA_PROVIDER), Kind.DYNAMIC),
