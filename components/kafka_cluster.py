@@ -203,7 +203,7 @@ class KafkaNode(pulumi.ComponentResource):
 
 def _identity_inputs(args: KafkaClusterArgs) -> dict[str, Any]:
     topology, settings = args.topology, args.settings
-    inputs = {
+    inputs: dict[str, Any] = {
         "clusterId": topology.cluster_id,
         "voters": topology.voters,
         "processRoles": COMBINED if all(node.is_broker for node in topology.nodes) else DEDICATED,
