@@ -141,12 +141,13 @@ def _kind(node: DeclaredNode, fact: Fact, view: View | None, quorum: Quorum | No
     is_closed = (probe is Probe.FAILS and not node.broker) or (
         isinstance(fact.view, str) and any(words in fact.view for words in _NOT_LISTENING)
     )
+    is_late = isinstance(fact.view, str) and fact.view.startswith(TOO_LATE)
     first_match = (
         (container is None, "unknown"),
         (container is not None and container.health == "starting" and probe is not Probe.ANSWERS, "starting"),
         (is_silent and probe is Probe.HANGS, "hangs"),
-        (is_silent and not is_out and probe is Probe.ANSWERS, "unreachable"),
-        (is_silent and not is_out and (view is not None or str(fact.view).startswith(TOO_LATE)), "unknown"),
+        (is_silent and not is_out and probe is Probe.ANSWERS and not is_late, "unreachable"),
+        (is_silent and not is_out and (view is not None or is_late), "unknown"),
         (is_closed and probe is not Probe.ANSWERS, "starting"),
         (is_silent and probe is not Probe.ANSWERS, "hangs"),
         (is_behind or not isinstance(fact.quorum, Quorum), "cut-off"),

@@ -13,7 +13,7 @@ import time
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass, field
-from functools import cached_property, partial
+from functools import partial
 from typing import Any, TypeVar
 
 from messaging.errors import MessagingError
@@ -135,6 +135,7 @@ class Connection:
         """Connects, or raises a :class:`NodeError`."""
         self._address = address
         self._throttled_until = 0.0
+        self._offered: versions.Offered | None = None
         with ExitStack() as opened:
             with self._errors_explained():
                 login = address.login.credentials() if address.login else None
@@ -182,13 +183,16 @@ class Connection:
         self._throttled_until = time.monotonic() + getattr(answer, "throttle_time_ms", 0) / 1000
         return answer
 
-    @cached_property
+    @property
     def offered(self) -> versions.Offered:
         """The versions of each request that the node takes, by the request's number."""
         from kafka.protocol.metadata import ApiVersionsRequest, ApiVersionsResponse
 
-        answer = self._send(ApiVersionsRequest(version=0), ApiVersionsResponse)
-        return {key.api_key: range(key.min_version, key.max_version + 1) for key in answer.api_keys}
+        # No cached_property: in Python 3.11 all connections share its lock, so one silent node blocks all.
+        if self._offered is None:
+            keys = self._send(ApiVersionsRequest(version=0), ApiVersionsResponse).api_keys
+            self._offered = {key.api_key: range(key.min_version, key.max_version + 1) for key in keys}
+        return self._offered
 
     def _log_in(self, account: Account) -> None:
         from kafka.net.sasl import get_sasl_mechanism
