@@ -5,6 +5,7 @@ import subprocess
 import uuid
 
 import pytest
+import requests
 import yaml
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer
 from confluent_kafka.admin import AdminClient, NewTopic
@@ -183,6 +184,18 @@ def test_the_commands_and_the_services_of_the_platform_get_in(secured):
     assert STREAM in secured.command("messaging", "topic", "list").out
     assert secured.container("kafka-ui-dev").attrs["State"]["Running"]
     secured.pulumi("preview", "--expect-no-changes")
+
+
+def test_the_consoles_user_may_see_disk_sizes_and_the_active_controller(secured):
+    if "console" not in secured.container("kafka-ui-dev").attrs["Config"]["Image"]:
+        pytest.skip("the page is Kafka UI's here")
+    address = f"http://localhost:{secured.port(8080)}/api/clusters/{secured.name('iot-platform-dev')}"
+
+    def shows_both():
+        page = requests.get(address, timeout=30).json()
+        return page["sizes"]["total"] and page["active_controller"] == 1
+
+    harness.wait_for(shows_both, "disk sizes and the active controller")
 
 
 def test_an_authority_is_replaced_while_the_broker_runs(secured):
