@@ -15,7 +15,15 @@ from operator import not_
 from typing import Any
 
 from components.dynamic import topics
-from components.dynamic.provider import PREVIEWING, DynamicResource, EmptyProvider, Refusal, addresses, notify
+from components.dynamic.provider import (
+    PREVIEWING,
+    DynamicResource,
+    EmptyProvider,
+    Refusal,
+    addresses,
+    notify,
+    notify_once,
+)
 from components.dynamic.restart_reasons import changes
 from components.dynamic.topics import LOOK_SECONDS
 from messaging.config.broker_settings import DYNAMIC, same
@@ -151,7 +159,7 @@ def _report_by_hand(owner: str, actual: Mapping[str, str], declared: Mapping[str
         now, wanted = (values.get(name, by_hand.DEFAULT) for values in (actual, declared))
         if now != wanted:
             setting = by_hand.Setting(owner=owner, name=name, declared=wanted, actual=now)
-            notify(f"{retention.LESS if name in shorter else 'dynamic: '}{setting}")
+            notify_once(f"{retention.LESS if name in shorter else 'dynamic: '}{setting}")
 
 
 def _report_changes(before: Mapping[str, str], after: Mapping[str, str]) -> None:

@@ -47,6 +47,7 @@ _run: dict[str, str] = {}
 _platform_of: dict[str, str] = {}
 """There, too: the platforms' names by their clusters' ids."""
 _last_reasons: dict[str, str] = {}
+_shown: set[str] = set()
 _LONGEST_REASON = 140
 _PICKLE_PROTOCOL = 4
 """The default up to Python 3.13, which the states have."""
@@ -219,6 +220,13 @@ def show_status(message: str) -> None:
             engine_pb2_grpc.EngineStub(channel).Log(request, timeout=5)
             return
     notify(message)
+
+
+def notify_once(message: str) -> None:
+    """Show a line unless this run has shown it: with ``--refresh``, Pulumi compares each resource twice."""
+    if message not in _shown:
+        _shown.add(message)
+        notify(message)
 
 
 def notify(message: str) -> None:

@@ -11,6 +11,7 @@ from messaging.report.preview import Preview
 
 _NO_DRIFT = {
     "partitions",
+    "few-replicas",
     "quorum",
     "behind",
     "moving",
@@ -19,7 +20,6 @@ _NO_DRIFT = {
     "certificate",
     "monitoring",
     "backend",
-    "few-replicas",
     "starting",
 }
 """Kinds of findings that a platform can have while it is exactly as declared."""
