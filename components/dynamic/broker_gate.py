@@ -48,6 +48,8 @@ SHOWN_EFFECTS = 2
 _NOT_SERVING = ("starting", "hangs", "out-of-disk")
 """Kinds of findings about a node that is out of the cluster and answers no client."""
 
+_REASON = "restartedFor"
+"""An output: why the node was last restarted, for the run after a killed one."""
 CHOSEN = "chosen"
 """A check-only input: whether the stack has Kafka settings of its own."""
 _checked: dict[str, Mapping[str, Any]] = {}
@@ -86,10 +88,10 @@ class BrokerGateProvider(EmptyProvider):
             return super().changed(olds, news)
         # The check has already reported the program's own changes. A refresh checks and restarts nothing.
         if stack_name() and not own.is_built(running) and olds.get("settings") == news["settings"]:
-            notify(f"restarting {own.name}: {_difference(running, own, news['settings'])}")
+            notify(_difference(running, own, news["settings"], olds.get(_REASON, "")))
         return not own.is_built(running)
 
-    def apply(self, olds: dict[str, Any], news: dict[str, Any]) -> None:
+    def apply(self, olds: dict[str, Any], news: dict[str, Any]) -> dict[str, Any]:
         """Wait until the node may stop; on create too, as its container may be older than its gate."""
         nodes, wanted, engines = _nodes(news), _by_name(news), _engines(olds, news)
         target = _own(news)
@@ -116,6 +118,8 @@ class BrokerGateProvider(EmptyProvider):
             diagnose=lambda: judge_nodes(nodes, facts, stack=stack_name()),
             engine=engines[target.name][-1],
         )
+        changed = reasons(olds["settings"], news["settings"]) if "settings" in olds else []
+        return {_REASON: some(changed) or olds.get(_REASON, "")}
 
     @without_traceback
     def delete(self, _id: str, _props: dict[str, Any]) -> None:
@@ -151,13 +155,21 @@ class BrokerGate(DynamicResource, provider=BrokerGateProvider):
     """
 
 
-def _difference(running: roll.Container, node: roll.Node, wanted: Mapping[str, str]) -> str:
-    """Say how a container differs from the declared one, when the state does not show it."""
+def _difference(running: roll.Container, node: roll.Node, wanted: Mapping[str, str], last_reason: str) -> str:
+    """Say how a container differs from the declared one, when the gate's inputs do not show it.
+
+    Pulumi itself notices a change by hand only with a refresh.
+    """
     if running.state == roll.MISSING:
-        return "its container was removed, by hand or by an interrupted update"
+        reason = last_reason and f" ({last_reason})"
+        return (
+            f"{node.name} has no container. If a run was killed while restarting it{reason}, this update "
+            "creates it again; otherwise run `messaging repair`"
+        )
+    if running.built_from == node.wanted:
+        return f"`pulumi up --refresh` restarts {node.name}: CPU limit {running.cpus:g} -> {node.cpus:g}"
     actual = {name: running.settings.get(name, value) for name, value in wanted.items()}
-    limit = [f"CPU limit {running.cpus:g} -> {node.cpus:g}"] if running.cpus != node.cpus else []
-    return some([*limit, *reasons(actual, wanted)]) or "new options of its container"
+    return f"restarting {node.name}: {some(reasons(actual, wanted)) or 'new options of its container'}"
 
 
 def _site_host_refusal(olds: Mapping[str, Any], news: Mapping[str, Any], from_site: Mapping[str, str]) -> str:

@@ -71,7 +71,7 @@ def test_a_platform_lives_on_a_machine_that_is_reached_by_ssh(machine, engine, w
         engine.images.remove(page, force=True)
 
     first = workspace.up().text
-    assert f"not on ssh://ops@{machine.address} yet: {page}. `pulumi up` copies them" in first
+    assert f"not on ssh://ops@{machine.address} yet: {page}. `pulumi up --stack" in first
     assert f"copying 1 image to ssh://ops@{machine.address}: {page}" in first
     assert running(engine) == containers
     assert not workspace.remains(), "nothing is on this machine"

@@ -170,7 +170,7 @@ def test_the_parts_of_the_start_command_have_names_of_their_own(capsys):
 
 
 @pytest.mark.parametrize(
-    ("state", "reason"), [("missing", "container was removed"), ("running", "heap 300m -> 310m")]
+    ("state", "reason"), [("missing", "restarting it (new image)"), ("running", "heap 300m -> 310m")]
 )
 def test_a_restart_that_a_killed_run_has_left_undone_has_its_reason(monkeypatch, capsys, state, reason):
     old, new = (f"run KAFKA_HEAP_OPTS=-Xms{heap}m -Xmx{heap}m" for heap in (300, 310))
@@ -181,7 +181,8 @@ def test_a_restart_that_a_killed_run_has_left_undone_has_its_reason(monkeypatch,
 
     provider.diff("kafka-1", inputs, inputs)
     assert capsys.readouterr().out == "", "a refresh restarts nothing"
-    provider.diff("kafka-1", inputs, provider.check(inputs, inputs | {"stackName": "dev"}).inputs)
+    state = inputs | {"restartedFor": "new image"}
+    provider.diff("kafka-1", state, provider.check(inputs, inputs | {"stackName": "dev"}).inputs)
 
     assert reason in capsys.readouterr().out
 
