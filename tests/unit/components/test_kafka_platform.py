@@ -48,6 +48,8 @@ def comparable(engine, prefix):
         options = json.loads(re.sub(rf'"{prefix}([^"]*)"', r'"\1"', text))
         for key in ("sourcePosition", "stackTrace", "parentStackTraceHandle", "transforms"):
             options.pop(key, None)
+        for inputs in ("object", "propertyDependencies"):  # only for the commands in a provider's advice
+            options.get(inputs, {}).pop("platformName", None)
         # The component says False, so that a parent's value does not reach its containers.
         options["retainOnDelete"] = options.get("retainOnDelete", False)
         if resource.parent_type.endswith((":Stack", ":KafkaPlatform")):
