@@ -73,16 +73,20 @@ def examine(seen: Seen, address: str) -> Seen:
     container, disk = seen.container, None
     with engines.client_of(address) as client, suppress(docker.errors.APIError):  # it has just ended
         if container.state == "running":
+            # Docker calls a container unhealthy only after a minute of failed checks.
+            command = ["timeout", str(PROBE_SECONDS), *(seen.check or ["true"])]
             if seen.role in KAFKA_ROLES:
-                usage = _run(client, seen.name, ["df", "-Pk", DATA_FOLDER])[1]
-                if sizes := re.search(r"(\d+) +\d+ +(\d+) +\d+%", usage):
-                    disk = int(sizes[2]) * 1024, int(sizes[1]) * 1024
-                    container = replace(container, is_out_of_disk=disk[0] < _FULL_BYTES)
-            if seen.check:
-                # Docker calls a container unhealthy only after a minute of failed checks.
-                code = _run(client, seen.name, ["timeout", str(PROBE_SECONDS), *seen.check])[0]
-                probe = {0: Probe.ANSWERS, _TIMED_OUT: Probe.HANGS}.get(code, Probe.FAILS)
-                container = replace(container, probe=probe)
+                command = ["sh", "-c", f'df -Pk {DATA_FOLDER}; exec "$@"', "-", *command]
+            code, text = _run(client, seen.name, command)
+            if sizes := re.search(r"(\d+) +\d+ +(\d+) +\d+%", text):
+                disk = int(sizes[2]) * 1024, int(sizes[1]) * 1024
+            container = replace(
+                container,
+                probe={0: Probe.ANSWERS, _TIMED_OUT: Probe.HANGS}.get(code, Probe.FAILS)
+                if seen.check
+                else None,
+                is_out_of_disk=disk is not None and disk[0] < _FULL_BYTES,
+            )
         elif seen.role in KAFKA_ROLES and container.state != "paused":
             container = replace(container, is_out_of_disk=_NO_SPACE in client.logs(seen.name, tail=200))
     return replace(seen, container=container, disk=disk)

@@ -66,9 +66,15 @@ class Survey:
             is_own=not stack.uses_existing_cluster,
             declared=state.declared,
         )
+        lag = self._ask(checks.lag, self._connect)
         services = self._ask_services(state, is_own=answers.is_own)
         answers = (self._own_cluster if answers.is_own else self._existing_cluster)(answers, state)
-        return replace(answers, **services(), unknown=self._unknown, is_late=self._is_late)
+        answers = replace(answers, **services())
+        # With a silent broker, the lag would only come late.
+        is_whole = all(answers.facts[node.name].answers for node in answers.nodes if node.broker)
+        return replace(
+            answers, lag=lag.answer(1.0 if is_whole else 0.0), unknown=self._unknown, is_late=self._is_late
+        )
 
     def _known(self, what: str, question: Question[Answer], default: Answer) -> Answer:
         """Returns the answer; without one, notes that it is unknown."""
@@ -82,7 +88,7 @@ class Survey:
         """Starts the questions to all but Kafka's nodes; the result collects their answers."""
         stack, declared, outputs = self._stack, state.declared, state.outputs
         login = Login.of(outputs.get("operators")) if is_own else None
-        questions: dict[str, Question[Any]] = {"lag": self._ask(checks.lag, self._connect)}
+        questions: dict[str, Question[Any]] = {}
         for name, check, output in (
             ("backends_down", checks.backends_down, "loadBalancerUrl"),
             ("unscraped", checks.unscraped, "prometheusUrl"),

@@ -239,3 +239,20 @@ def test_all_nodes_are_asked_before_none_has_an_answer(broker):
     assert first([away, broker.address()], enter) is None
     with pytest.raises(NodeError, match="localhost:1"):
         first([away, away], enter)
+
+
+def test_a_silent_node_does_not_hold_up_the_questions_to_another():
+    def wait_for(port):
+        with suppress(NodeError):
+            enter(Address(host="127.0.0.1", port=port), timeout=30)
+
+    broker = Broker()
+    with broker.server, socket.create_server(("127.0.0.1", 0)) as silent:
+        waiting = threading.Thread(target=wait_for, args=[silent.getsockname()[1]], daemon=True)
+        waiting.start()
+        with silent.accept()[0] as connection:
+            connection.recv(1)
+
+            wait_for(broker.port)
+
+            assert waiting.is_alive()
