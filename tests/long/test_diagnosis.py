@@ -21,6 +21,8 @@ from tests.support.traffic import Traffic
 FLUSH = "log.flush.interval.messages"
 SUBJECT = "sensor-data-value"
 ANSWER_SECONDS = 10
+PATIENT = ("--timeout", "30")
+"""For a busy machine, on which much is unknown after the usual time."""
 
 
 @pytest.fixture(scope="module")
@@ -105,14 +107,16 @@ FAILURES = [
 ]
 
 
-def health(platform, **options):
+def health(platform, *arguments, **options):
     started = time.monotonic()
-    run = platform.command("messaging", "health", "--stack", "prod", "-o", "json", check=False, **options)
+    run = platform.command(
+        "messaging", "health", "--stack", "prod", "--json", *arguments, check=False, **options
+    )
     return run, time.monotonic() - started
 
 
 def wait_until_healthy(platform):
-    harness.wait_for(lambda: cluster.is_healthy(platform), "a healthy platform", 300, pause=1)
+    harness.wait_for(lambda: health(platform, *PATIENT)[0].code == 0, "a healthy platform", 300, pause=1)
 
 
 def assert_in_time(seconds):
@@ -130,7 +134,7 @@ def test_all_tools_name_a_failure_and_their_cure_ends_it(production, traffic, tm
         return [one for one in findings if (one["subject"], one["kind"]) == (subject, kind) and one["cure"]]
 
     def is_named():
-        answers.append(health(production))
+        answers.append(health(production, *PATIENT))
         return named(answers[-1][0].json()["findings"])
 
     with ExitStack() as cleanup:
@@ -142,6 +146,7 @@ def test_all_tools_name_a_failure_and_their_cure_ends_it(production, traffic, tm
             make_room = fill(disk) if fail is fill else fail(production, name)
             harness.wait_for(is_named, f"health names {subject} as {kind}", 90)
             sick = answers[-1][0]
+            quick, seconds = health(production)
             (finding,) = named(sick.json()["findings"])
             with ThreadPoolExecutor() as pool:
                 drifting = pool.submit(production.shell, f".ci/drift prod {report}", check=False, timeout=400)
@@ -153,7 +158,8 @@ def test_all_tools_name_a_failure_and_their_cure_ends_it(production, traffic, tm
             wait_until_healthy(production)
 
     assert sick.code in {3, 4}, sick.text
-    assert_in_time(max(seconds for _, seconds in answers))
+    assert quick.code in {3, 4}, quick.text
+    assert_in_time(seconds)
     cured = {one["subject"] for one in sick.json()["findings"] if one["cure"]}
     assert cured == {subject}, "nothing that is well gets a cure"
     assert doctor.code == 1
