@@ -39,7 +39,7 @@ ENTRIES = (
         "images",
     ),
     *("messaging.client", "messaging.config.reference", "messaging.console"),
-    *("messaging.report.presumed", "messaging.report.redact"),
+    *("messaging.operations.drift", "messaging.report.presumed", "messaging.report.redact"),
     *("plugins.cli", "plugins.cli.command", "plugins.cli.stack", "plugins.docker", "plugins.kafka"),
 )
 """Modules that are started or loaded by their names."""
