@@ -13,7 +13,7 @@ from components.dynamic.scaling import LAST_CHANGE, BrokerDrain, Rebalance
 from components.plan.listeners import OPERATOR
 from messaging import tokens
 from messaging.config.security import SWITCHED
-from messaging.naming import BROKER, DATA, data_volume
+from messaging.naming import BROKER, DATA
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -79,7 +79,8 @@ def kept_volumes(name: str, settings: Settings, topology: Topology, parent: pulu
     """Declares the resource with which the volumes of brokers that may leave are destroyed."""
     protect = settings.level.protect_data
     inputs = {
-        "volumes": [data_volume(node.name) for node in topology.nodes if topology.may_leave(node)],
+        "prefix": topology.brokers[0].name.removesuffix("1"),
+        "firstBroker": 1 + sum(not topology.may_leave(node) for node in topology.brokers),
         "engines": [host.engine for host in settings.hosts],
         "labels": settings.owner.labels(DATA),
         # In production on several hosts, every node's volume stays.

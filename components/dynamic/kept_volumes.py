@@ -9,31 +9,31 @@ from typing import Any
 
 from components.dynamic.provider import DynamicResource, EmptyProvider, notify, without_traceback
 from messaging.docker_engine import NoAnswerError, connected
+from messaging.naming import data_volume
+from messaging.ports import MOST_BROKERS
 
 
 class KeptVolumesProvider(EmptyProvider):
-    """Remembers volumes, and removes them on delete."""
+    """Does its work on delete."""
 
     id_format = "volumes"
     ignored_inputs = ("engines",)
 
-    def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> None:
-        """Keep the volumes of former brokers on the list."""
-        news["volumes"] = sorted({*olds.get("volumes", ()), *news["volumes"]})
-
     @without_traceback
     def delete(self, _id: str, _props: dict[str, Any]) -> None:
-        """Remove the listed volumes that carry the stack's labels."""
+        """Remove the volumes of present and former brokers that carry the stack's labels."""
         labels = [f"{name}={value}" for name, value in _props["labels"].items()]
-        for engine in _props["engines"] if _props["volumes"] and _props["removes"] else ():
+        brokers = range(int(_props["firstBroker"]), MOST_BROKERS + 1)
+        names = {data_volume(f"{_props['prefix']}{broker}") for broker in brokers}
+        for engine in _props["engines"] if _props["removes"] else ():
             try:
                 with connected(engine) as client:
                     for volume in client.volumes(filters={"label": labels})["Volumes"] or ():
-                        if volume["Name"] in _props["volumes"]:
+                        if volume["Name"] in names:
                             client.remove_volume(volume["Name"])
             except NoAnswerError as error:
                 notify(f"{error}. Brokers' volumes stay there until `messaging reclaim --volumes`")
 
 
 class KeptVolumes(DynamicResource, provider=KeptVolumesProvider):
-    """The ``volumes`` of present and former brokers that may leave. ``removes`` is false if all stay."""
+    """The volumes of brokers from ``firstBroker`` on, whose names are ``prefix`` and their number."""

@@ -5,6 +5,7 @@ Takes Docker, 12 GB of memory and a quarter of an hour.
 
 from __future__ import annotations
 
+import json
 import re
 from collections import Counter
 from typing import TYPE_CHECKING
@@ -148,6 +149,34 @@ def test_a_throttle_that_was_left_behind_is_removed(production):
 
     assert production.change() == [("update", "kafka-rebalance")]
     assert throttles(production) == []
+
+
+def as_an_earlier_release_left_it(deployment):
+    """A state without the resources that move replicas, in which each broker's volume is protected."""
+    newer = (":BrokerDrain", ":Rebalance", ":KeptVolumes", ":RetainedVolume")
+    resources = deployment["deployment"]["resources"]
+    dropped = {resource["urn"]: resource for resource in resources if resource["type"].endswith(newer)}
+    resources[:] = [resource for resource in resources if resource["urn"] not in dropped]
+    for resource in resources:
+        resource["dependencies"] = [urn for urn in resource.get("dependencies", ()) if urn not in dropped]
+        if holder := dropped.get(resource.get("parent")):
+            resource |= {"parent": holder["parent"], "protect": True, "retainOnDelete": False, "aliases": []}
+        for values in (resource.get("inputs", {}), resource.get("outputs", {})):
+            values.pop("retained", None)
+    return json.dumps(deployment).replace("messaging:index:RetainedVolume$", "")
+
+
+def test_a_broker_of_an_earlier_release_leaves_although_its_volume_is_protected(production, tmp_path):
+    state = tmp_path / "state.json"
+    state.write_text(as_an_earlier_release_left_it(production.pulumi("stack", "export").json()))
+    production.pulumi("stack", "import", "--file", str(state))
+    change(production, "cluster", {"brokers": 3, "moveReplicas": True})
+
+    production.up(timeout=UP_SECONDS)
+
+    assert_even(production, 3)
+    assert ("delete", "kafka-4-data") in production.change()
+    assert production.name("kafka-4-data") in production.remains()
 
 
 def test_an_upgrade_is_finished_by_one_command(production: Workspace) -> None:

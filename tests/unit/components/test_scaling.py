@@ -44,7 +44,7 @@ def test_only_the_volumes_of_brokers_that_may_leave_are_retained(configure, reco
     assert lasting.options["protect"]
     assert leaving.options["retainOnDelete"]
     assert not leaving.options.get("protect")
-    assert engine.named("kafka-kept-volumes").inputs["volumes"] == ["kafka-4-data"]
+    assert engine.named("kafka-kept-volumes").inputs["firstBroker"] == 4
     assert "kafka-drain" in engine.named("load-balancer-container").depends_on()
     assert "kafka-rebalance" in engine.named("kafka-provider").depends_on()
 
