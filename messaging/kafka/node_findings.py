@@ -79,7 +79,10 @@ def judge_container(name: str, container: Container, repair: str) -> Finding | N
         elif container.exit_code == _KILLED:
             cause += ": it was killed, by a person, or because the host ran out of memory"
         kind = "killed" if container.exceeded_memory or container.exit_code == _KILLED else "stopped"
-        return found(kind=kind, cause=cause, advice=advice)
+        # Docker itself keeps starting a container that crashes.
+        return found(
+            kind=kind, cause=cause, advice=advice, cure="" if container.state == "restarting" else repair
+        )
     if container.is_off_network:
         return found(kind="off-network", cause=f"{name} is disconnected from its Docker network")
     return None
