@@ -134,7 +134,10 @@ def cures(diagnosis: Diagnosis) -> list[Step]:
         for name, seen in answers.containers.items()
         if seen.container.is_off_network and (networks := answers.declared.networks.get(name))
     ]
-    for finding in diagnosis.findings:
+    # Kafka's nodes restart last: that takes minutes, and the other cures need not wait for it.
+    for finding in sorted(
+        diagnosis.findings, key=lambda one: one.subject in answers.facts and not one.change
+    ):
         if finding.cure != answers.command("repair"):
             continue
         if finding.kind in RESTARTED:
