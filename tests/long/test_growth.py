@@ -199,7 +199,7 @@ def test_an_upgrade_is_finished_by_one_command(production: Workspace) -> None:
 
 def test_the_volumes_of_present_and_former_brokers_go_only_when_the_data_is_given_up(production):
     before = production.remains()
-    assert production.pulumi("destroy", "--yes", "--skip-preview", check=False).code != 0
+    assert production.pulumi("destroy", "--yes", check=False).code != 0
     assert sorted(production.remains()) == sorted(before)
 
     production.pulumi("state", "unprotect", "--all", "--yes")
