@@ -130,8 +130,8 @@ def _topics_and_subjects(peer: Peer) -> None:
         versions: dict[str, int] = {}
         for subject in catalogue.load(SCHEMAS).subjects:
             references = [
-                SchemaReference(name=one.name, subject=one.subject, version=versions[one.subject])
-                for one in subject.references
+                SchemaReference(name=name, subject=name, version=versions[name])
+                for name in subject.references
             ]
             registry.set_compatibility(subject.name, subject.compatibility)
             made = registry.register(subject.name, subject.schema.text, references)
