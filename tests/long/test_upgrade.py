@@ -1,6 +1,6 @@
-"""A development platform that an earlier release has made keeps its messages with this one.
+"""A platform that an earlier release has made keeps its messages with this one.
 
-Takes Docker, a clone with its history, the packages of each release, and five minutes.
+Takes Docker, a clone with its history, the packages of each release, and a quarter of an hour.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 import pytest
 import yaml
 
-from tests.support import harness, package
+from tests.support import cluster, harness, package
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -40,11 +40,12 @@ def install(release: str, folder: Path, today: Workspace) -> Workspace:
     environment = package.environment(folder / ".venv", lent=())
     package.pip(environment, "install", "--no-deps", "--require-hashes", "-r", folder / "requirements.lock")
     harness.make_home(folder)
-    shutil.copy(today.root / "Pulumi.dev.yaml", folder)
+    shutil.copy(today.root / f"Pulumi.{today.stack}.yaml", folder)
     site = yaml.safe_load((today.root / ".site.yaml").read_text())
-    site.get("images", {}).pop("monitoring", None)  # development has none, and the first release refuses it
+    if release == OWN_ENGINE:
+        site.get("images", {}).pop("monitoring", None)  # which that release refuses
     (folder / ".site.yaml").write_text(yaml.safe_dump(site))
-    variables = {"PULUMI_BACKEND_URL": today.root.as_uri()}
+    variables = today.environment | {"PULUMI_BACKEND_URL": today.root.as_uri()}
     return replace(today, root=folder, environment=variables)
 
 
@@ -80,6 +81,38 @@ def test_a_stack_of_an_earlier_release_opens_whole(release: str, tmp_path: Path)
         assert "written before" in today.command("messaging", "topic", "consume", TOPIC).out
         today.command("messaging", "health")
         today.pulumi("destroy", "--yes")
+        assert today.remains() == []
+    finally:
+        today.remove()
+
+
+def test_released_production_is_upgraded_without_a_restart_and_can_shrink(tmp_path: Path) -> None:
+    today = cluster.make(tmp_path)
+    cluster.change(today, "cluster", {"brokers": 4})
+    messaging = ("messaging", "--stack", "prod")
+    try:
+        install(LAST_RELEASE, tmp_path / "released", today).up("--skip-preview", timeout=cluster.UP_SECONDS)
+        today.command(*messaging, "topic", "produce", TOPIC, "--raw", text="written before\n")
+        brokers, fourth = cluster.ids(today), today.container("kafka-4").id
+
+        today.up(timeout=cluster.UP_SECONDS)
+
+        assert (cluster.ids(today), today.container("kafka-4").id) == (brokers, fourth)
+        quiet = today.pulumi("preview", "--expect-no-changes")
+        assert "Diagnostics" not in quiet.text, quiet.text
+
+        cluster.change(today, "cluster", {"brokers": 3})
+        today.up(timeout=cluster.UP_SECONDS)
+
+        assert cluster.ids(today) == brokers
+        assert [name for name in today.remains() if "kafka-4" in name] == [today.name("kafka-4-data")]
+        assert "written before" in today.command(*messaging, "topic", "consume", TOPIC).out
+
+        before = sorted(today.remains())
+        assert today.pulumi("destroy", "--yes", check=False).code != 0
+        assert sorted(today.remains()) == before
+        today.pulumi("state", "unprotect", "--all", "--yes")
+        today.pulumi("destroy", "--yes", "--skip-preview", timeout=cluster.UP_SECONDS)
         assert today.remains() == []
     finally:
         today.remove()
