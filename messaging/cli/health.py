@@ -14,7 +14,12 @@ EXIT_CODES = {Status.HEALTHY: 0, Status.UNKNOWN: 3, Status.DEGRADED: 3, Status.C
 ANSWER_SECONDS = 8.0
 """Leaves 2 of 10 s for Python to start and to end."""
 
-Timeout = Annotated[float, typer.Option(min=1, help="Seconds after which what has not answered is unknown.")]
+Timeout = Annotated[
+    float,
+    typer.Option(
+        min=1, help="Seconds after which what has not answered is unknown.", envvar="MESSAGING_HEALTH_TIMEOUT"
+    ),
+]
 
 app = typer.Typer(add_completion=False)
 
@@ -24,11 +29,13 @@ def health(ctx: typer.Context, watch: output.Watch = None, timeout: Timeout = AN
     """Show the platform's health. Exit code 0: healthy, 3: degraded or unknown, 4: unavailable."""
     stack, status = context.stack(ctx), Status.HEALTHY
     seconds = max(timeout - (time.monotonic() - STARTED), timeout / 2)
+    connect = (lambda: context.connect(ctx)) if context.target(ctx).settings() else None
 
     def show() -> None:
-        nonlocal status
+        nonlocal stack, status
+        stack = stack.reloaded()
         with output.working("asking the platform"):
-            result = diagnose(stack.reloaded(), lambda: context.connect(ctx), seconds=seconds)
+            result = diagnose(stack, connect, seconds=seconds)
         status = result.status
         findings = [f"{finding.status.name.lower()}: {finding.text}" for finding in result.findings]
         text = "\n".join((*result.summary(), *(findings or ["healthy"])))

@@ -107,8 +107,9 @@ FAILURES = [
 ]
 
 
-def health(platform, *arguments, **options):
+def health(platform, *arguments, environment=None):
     started = time.monotonic()
+    options = {"environment": {"MESSAGING_HEALTH_TIMEOUT": "", **(environment or {})}}
     run = platform.command(
         "messaging", "health", "--stack", "prod", "--json", *arguments, check=False, **options
     )

@@ -211,7 +211,9 @@ class Workspace:
             for name, value in os.environ.items()
             if not name.startswith(("PULUMI_", "MESSAGING_"))
         }
-        return kept | {"PULUMI_HOME": str(self.root / ".home"), "COLUMNS": "200"} | self.environment
+        # Several tests share the processors, so the usual time of `health` may not be enough.
+        own = {"PULUMI_HOME": str(self.root / ".home"), "COLUMNS": "200", "MESSAGING_HEALTH_TIMEOUT": "30"}
+        return kept | own | self.environment
 
     def container(self, name: str) -> Any:
         """The container of this copy as Docker's client knows it."""
