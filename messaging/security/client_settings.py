@@ -69,7 +69,7 @@ def parse(text: str) -> dict[str, str]:
         name, _, value = line.strip().partition("=")
         if name and name[0] not in "#!":
             settings[name.strip()] = _ESCAPE.sub(_unescaped, value.strip()) if is_java else value.strip()
-    return _named(settings)
+    return canonical(settings)
 
 
 def options(texts: Sequence[str]) -> dict[str, str]:
@@ -82,7 +82,7 @@ def options(texts: Sequence[str]) -> dict[str, str]:
         for name in given
         if _SECRET.search(name)
     ]
-    named = _named(given)
+    named = canonical(given)
     known = ", ".join(name for name in CONNECTION if not _SECRET.search(name))
     faults += [
         f"{name} is no setting of a connection. There are: {known}"
@@ -157,7 +157,7 @@ def access(settings: Mapping[str, str]) -> Access:
 def login(settings: Mapping[str, str]) -> Credentials | None:
     """Return the login for the brokers; raise a :class:`ClientSettingsError` with all faults."""
     faults: list[str] = []
-    credentials = _login(_named(settings), faults)
+    credentials = _login(canonical(settings), faults)
     if faults:
         raise ClientSettingsError("\n".join(faults))
     return credentials
@@ -289,7 +289,7 @@ def _decrypted(pair: str, password: str, faults: list[str]) -> str:
     return private_key.private_bytes(serialization.Encoding.PEM, *form).decode() + begin + certificate
 
 
-def _named(settings: Mapping[str, str]) -> dict[str, str]:
+def canonical(settings: Mapping[str, str]) -> dict[str, str]:
     """Return the settings under their librdkafka names."""
     renamed = {_ALIASES.get(name, name): value for name, value in settings.items()}
     for name in [name for name in renamed if name.startswith(f"{REGISTRY}ssl.")]:

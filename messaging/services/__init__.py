@@ -1,0 +1,1 @@
+"""Programs that run in containers of the stack, each as ``python3 -m messaging.services.NAME``."""

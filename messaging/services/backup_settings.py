@@ -1,0 +1,62 @@
+"""The settings of the backup service.
+
+.. code-block:: yaml
+
+    kafka: {bootstrap.servers: "kafka-1:9092", schema.registry.url: "http://schema-registry:8081"}
+    store: {to: s3://acme-kafka/prod, endpoint: "", region: "", authority: "", accessKey: "", secret: ""}
+    everySeconds: 60
+    keepSeconds: 1209600
+    behindSeconds: 600
+    declared: [_audit]    # topics of the catalogue that are saved although their names begin with _
+"""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+
+from messaging.security.client_settings import Access
+from messaging.services.settings_file import SettingsFile
+
+_STORE = {
+    "to": "to",
+    "endpoint": "endpoint",
+    "region": "region",
+    "authority": "authority",
+    "accessKey": "access_key",
+    "secret": "secret",
+}
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class BackupSettings:
+    """What to back up, where to, and how often. Durations are in seconds."""
+
+    access: Access
+    store: Mapping[str, str] = field(repr=False)
+    """The arguments of the store's location."""
+    every: float
+    keep: float
+    behind: float
+    declared: tuple[str, ...]
+    port: int
+
+
+def read(environment: Mapping[str, str]) -> BackupSettings:
+    """Read the file that the environment names; the error lists all faults."""
+    file = SettingsFile(environment)
+    store = file.texts("store")
+    if "to" not in store:
+        file.faults.append("store.to is missing: an address such as s3://acme-kafka/prod, or a folder")
+    file.faults += [
+        f"store.{name} is unknown. There are: {', '.join(_STORE)}" for name in store if name not in _STORE
+    ]
+    settings = BackupSettings(
+        access=file.access(),
+        store={argument: store[name] for name, argument in _STORE.items() if name in store},
+        every=file.seconds("everySeconds", 60),
+        keep=file.seconds("keepSeconds", 14 * 86400),
+        behind=file.seconds("behindSeconds", 600),
+        declared=file.names("declared"),
+        port=file.port(),
+    )
+    file.check()
+    return settings

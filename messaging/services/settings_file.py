@@ -1,0 +1,84 @@
+"""Reads the one file that has a service's settings and secrets, as JSON or YAML.
+
+Its member ``kafka`` has client settings by librdkafka's or Java's names, as in a file for
+``--client-config``: ``bootstrap.servers``, the login, and ``schema.registry.url`` with its login.
+"""
+
+import math
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from messaging.documents import DocumentError, read_yaml_file
+from messaging.errors import MessagingError
+from messaging.security import client_settings
+from messaging.security.client_settings import Access, ClientSettingsError
+
+VARIABLE = "MESSAGING_SETTINGS_FILE"
+PORT = 8080
+_MAX_PORT = 65535
+
+
+class SettingsFile:
+    """The members of the file. Its methods collect faults, and `check` raises them all at once."""
+
+    def __init__(self, environment: Mapping[str, str]) -> None:
+        """Read the file that the environment names."""
+        if not environment.get(VARIABLE):
+            raise MessagingError(f"{VARIABLE} is not set: it names the file with the service's settings")
+        self._path = Path(environment[VARIABLE])
+        try:
+            members = read_yaml_file(self._path)
+        except DocumentError as error:
+            raise MessagingError(f"{VARIABLE} is {self._path}, which cannot be read: {error}") from None
+        if not isinstance(members, dict):
+            raise MessagingError(f"{self._path} must have settings by name, such as `kafka`")
+        self.members: dict[str, Any] = members
+        self.faults: list[str] = []
+
+    def texts(self, name: str) -> dict[str, str]:
+        """Return a member that has texts by name, without the empty ones."""
+        member = self.members.get(name)
+        if not isinstance(member, dict):
+            self.faults.append(f"{name} must have settings by name")
+            return {}
+        return {str(key): str(value) for key, value in member.items() if value not in (None, "")}
+
+    def names(self, name: str) -> tuple[str, ...]:
+        """Return a member that is a list of names; it may be missing."""
+        member = self.members.get(name) or []
+        if not isinstance(member, list):
+            self.faults.append(f"{name} must be a list of names")
+            return ()
+        return tuple(map(str, member))
+
+    def seconds(self, name: str, default: float) -> float:
+        """Return a member that is a duration."""
+        member = self.members.get(name, default)
+        if type(member) not in (int, float) or not 0 < member < math.inf:
+            self.faults.append(f"{name} is {member!r}: it must be a number of seconds above 0")
+            return default
+        return float(member)
+
+    def port(self) -> int:
+        """Return the port to listen on; 0 is any free one."""
+        port = self.members.get("port", PORT)
+        if type(port) is not int or not 0 <= port <= _MAX_PORT:
+            self.faults.append(f"port is {port!r}: it must be 0 (any free port) to {_MAX_PORT}")
+            return PORT
+        return port
+
+    def access(self) -> Access:
+        """Return the cluster and its registry, with their logins."""
+        try:
+            return client_settings.access(client_settings.canonical(self.texts("kafka")))
+        except ClientSettingsError as error:
+            self.faults += [f"kafka: {fault}" for fault in str(error).splitlines()]
+        except ImportError:
+            self.faults.append("kafka: only PEM files can be read here, with a key that is not encrypted")
+        return Access(brokers="")
+
+    def check(self) -> None:
+        """Raise an error with all faults, one a line."""
+        if self.faults:
+            raise MessagingError("\n".join(f"{self._path}: {fault}" for fault in self.faults))
