@@ -20,14 +20,17 @@ VOLUMES ?=
 
 # How many tests run at the same time. Most wait for a process, so three keep two processors busy.
 WORKERS ?= 3
-# Which tests of the production cluster run, as pytest's -k has it; empty for all.
+# The same for tests on platforms: each has platforms of its own, and two of these fill two processors.
+PLATFORMS ?= 2
+ON_PLATFORMS = $(PYTEST) tests/platform -n $(PLATFORMS) --dist loadfile --no-loadscope-reorder
+# Which tests of test-slow, test-production or test-long run, as pytest's -k has it; empty for all.
 ONLY ?=
 
 # Selects or creates the stack, and runs the Pulumi command that follows on it.
 ON_STACK = $(BIN)/python -m plugins.cli.stack $(STACK)
 
 .DEFAULT_GOAL := help
-.PHONY: help up destroy preview test test-production test-hosts test-long parity public check format docs images ready tools host lock reclaim clean
+.PHONY: help up destroy preview test test-slow test-production test-hosts test-long parity public check format docs images ready tools host lock reclaim clean
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -48,7 +51,10 @@ reclaim: $(VENV)/.installed ## remove this stack's Docker objects that no state 
 test: tools test-host ## what every change must pass: units, one development platform told as a story
 	@$(PYTEST) tests/unit -n $(WORKERS)
 	@$(MAKE) test-node
-	@$(PYTEST) tests/platform -n $(WORKERS) --dist loadfile --no-loadscope-reorder
+	@$(ON_PLATFORMS) -m 'not slow'
+
+test-slow: tools test-host ## the tests on development platforms that take minutes each
+	@$(ON_PLATFORMS) -m slow -k '$(ONLY)'
 
 test-production: tools test-host ## one production cluster, rolled under load, broken and mended
 	@$(PYTEST) tests/production -k '$(ONLY)'

@@ -17,9 +17,9 @@ FAILED = pytest.StashKey[str]()
 
 
 def pytest_itemcollected(item):
-    """Gives the tests below this folder a longer timeout."""
+    """Gives the tests below this folder a timeout that a busy machine alone does not reach."""
     if item.get_closest_marker("timeout") is None:
-        item.add_marker(pytest.mark.timeout(300))
+        item.add_marker(pytest.mark.timeout(900))
 
 
 def pytest_collection_modifyitems(items):

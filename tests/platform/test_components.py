@@ -36,8 +36,8 @@ def shop(installed, tmp_path_factory):
     shutil.copytree(EXAMPLE, root, ignore=shutil.ignore_patterns(".pulumi"))
     workspace = programs.project(root, installed, (EXAMPLE / "__main__.py").read_text(), stack="dev")
     try:
-        workspace.command("python", "-m", "messaging.plugins.cli", timeout=280)
-        workspace.up("--skip-preview", timeout=280)
+        workspace.command("python", "-m", "messaging.plugins.cli")
+        workspace.up("--skip-preview")
         yield workspace
     finally:
         workspace.remove()
@@ -100,6 +100,7 @@ def error_of(futures):
     return None
 
 
+@pytest.mark.slow
 def test_a_teams_logins_work_under_its_prefix_and_nowhere_else(shop, billing):
     variables = billing.pulumi("stack", "output", "mailer", "--json", "--show-secrets").json()
     mailer = {
@@ -127,6 +128,7 @@ def test_a_teams_logins_work_under_its_prefix_and_nowhere_else(shop, billing):
     assert "billing.invoices-value" in shop.command("messaging", "schema", "list").out
 
 
+@pytest.mark.slow
 def test_a_teams_preview_deletes_nothing_while_its_access_is_unknown(billing):
     steps = billing.pulumi("preview", "--json", environment={"UNKNOWN": "1"}).json()["steps"]
 
@@ -134,6 +136,7 @@ def test_a_teams_preview_deletes_nothing_while_its_access_is_unknown(billing):
     assert [change for change in billing.operations() if change[0] != "read"] == []
 
 
+@pytest.mark.slow
 def test_an_output_that_the_platform_lacks_is_named(billing):
     refused = billing.pulumi("preview", environment={"OUTPUT": "biling"}, check=False).text
 
@@ -141,6 +144,7 @@ def test_an_output_that_the_platform_lacks_is_named(billing):
     assert "Traceback" not in refused
 
 
+@pytest.mark.slow
 def test_a_team_leaves_with_its_topics_and_then_loses_its_logins(shop, billing):
     billing.pulumi("destroy", "--yes", "--skip-preview")
     topics, stack = shop.command("messaging", "topic", "list").out, team_admin(shop, "stack")

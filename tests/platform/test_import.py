@@ -121,5 +121,6 @@ def test_300_topics_become_entries_that_change_nothing(platform, brokers, regist
     assert file.read_text() == text
 
 
+@pytest.mark.slow
 def test_a_generated_cluster_is_taken_over_edited_and_given_back(platform, tmp_path):
     importing.prove(platform, tmp_path, seed=1, count=10)

@@ -3,8 +3,6 @@
 import json
 import subprocess
 
-import pytest
-
 from tests.schema_cases.binary import alike, decimal_text, is_decimal, plain, shown
 from tests.schema_cases.cases import NEEDS_JAVA, cases
 from tests.schema_cases.schemas import PRIMITIVES
@@ -119,6 +117,5 @@ def check(drawn):
     assert wrong == []
 
 
-@pytest.mark.timeout(600)  # a new machine builds librdkafka, and fetches Java's Avro
 def test_values_are_those_of_java():
     check(cases(seed=1, count=150))

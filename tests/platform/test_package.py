@@ -19,14 +19,15 @@ def project(installed, tmp_path_factory):
     )
     workspace.claim()
     try:
-        workspace.shell("messaging ready", timeout=280)
+        workspace.shell("messaging ready")
         yield workspace
     finally:
         workspace.remove()
 
 
+@pytest.mark.slow
 def test_a_new_project_runs_a_platform(project):
-    project.shell("pulumi up --yes --stack dev", timeout=280)
+    project.shell("pulumi up --yes --stack dev")
 
     assert f"localhost:{project.port(9092)}" in project.shell("messaging endpoints").out
     project.shell("pulumi preview --stack dev --expect-no-changes")

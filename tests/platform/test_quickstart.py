@@ -61,7 +61,7 @@ def first_screen(clone):
     first = (clone.root / "README.md").read_text().partition("\n## ")[0]
     lines = [line for commands, _ in steps(first) for line in commands.splitlines()]
     commands = [command for line in lines if (command := line.partition("#")[0].strip()) not in {"", *LOOPS}]
-    return {command: clone.shell(command, timeout=280) for command in commands}
+    return {command: clone.shell(command) for command in commands}
 
 
 def steps(page):

@@ -234,6 +234,7 @@ def test_no_secret_shows_anywhere(secured):
 
 
 @harness.needs("kcat", "node", "npm")
+@pytest.mark.slow
 def test_users_may_show_certificates_instead(secured, tmp_path):
     secured.configure("security.profile", "mtls")
     secured.up("--skip-preview")
@@ -257,6 +258,7 @@ def test_users_may_show_certificates_instead(secured, tmp_path):
         assert f"from {client}" in found, said
 
 
+@pytest.mark.slow
 def test_a_platform_can_be_open_again(secured):
     secured.configure("security.profile", "none")
     secured.up("--skip-preview")

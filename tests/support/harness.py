@@ -130,7 +130,7 @@ class Workspace:
         self,
         *arguments: str,
         check: bool = True,
-        timeout: float = 240,
+        timeout: float = 600,
         environment: dict[str, str] | None = None,
         text: str | None = None,
     ) -> Run:

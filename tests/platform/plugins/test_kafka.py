@@ -26,7 +26,6 @@ if TYPE_CHECKING:
 
     from plugins.provider.values import Values
 
-pytestmark = pytest.mark.timeout(300)
 
 IMAGES = ("iot-platform/kafka", "confluentinc/cp-kafka")
 PASSWORD = "correct horse battery"
