@@ -300,6 +300,8 @@ class KafkaPlatform(pulumi.ComponentResource):
                 KafkaUI(f"{prefix}kafka-ui", hosts.service(UI, cluster.identity), hosts.options)
             if MONITORING in plan.services:
                 Monitoring(prefix + MONITORING, hosts.service(MONITORING, cluster.identity), hosts.options)
+            for role in sorted(plan.services.keys() - {UI, MONITORING}):
+                OtherService(prefix + role, hosts.service(role, cluster.identity), hosts.options)
         if existing.has_rights:
             rules = rights.rules(catalogue.entries, rights.users(catalogue.entries, {}))
             Rights(f"{prefix}rights", cluster, existing, rules, prefix)

@@ -204,6 +204,31 @@ class MonitoringArgs(TypedDict, total=False):
     receivers: Mapping[str, MonitoringReceiversArgs] | None
 
 
+class BackupArgs(TypedDict, total=False):
+    """The argument ``backup``."""
+
+    to: Input[str] | None
+    """The store of the continuous backup: a bucket, or a folder of the host."""
+    endpoint: Input[str] | None
+    """The S3 server, as the containers reach it."""
+    region: str | None
+    """The bucket's region."""
+    authority: str | Path | None
+    """The certificate authority of that server."""
+    access_key: Input[str] | None
+    """The access key for the bucket."""
+    every: str | None
+    """Time between two points of the backup, at least `5s`."""
+    keep: str | None
+    """How far back a restore can go."""
+    behind: str | None
+    """Age of the backup that raises an alert."""
+    host: str | None
+    """The host on which the backup service runs."""
+    memory: str | None
+    """Memory limit of its container."""
+
+
 SecurityUsersArgs = TypedDict("SecurityUsersArgs", {
     "as": str | None,
     "password": Input[str] | None,
@@ -271,6 +296,9 @@ class KafkaPlatformArgs(TypedDict, total=False):
     ui: UiArgs | None
     monitoring: MonitoringArgs | None
     receiver_secrets: Mapping[str, Input[str]] | None
+    backup: BackupArgs | None
+    backup_secret: Input[str] | None
+    """The secret of `backup.access_key`."""
     security: SecurityArgs | None
     docker: DockerArgs | None
     overrides: Mapping[str, OverridesArgs] | None

@@ -18,6 +18,7 @@ LOGINS = (NO_LOGIN, "plain", "scram-sha-256", "scram-sha-512", CERTIFICATE, AWS_
 RECEIVERS = WEBHOOK, SLACK, PAGERDUTY, EMAIL = "webhook", "slack", "pagerduty", "email"
 ALERTS = ALL, CRITICAL, WATCHDOG = "all", "critical", "watchdog"
 HIGHEST_PORT = 65_535
+S3 = "s3://"
 
 
 _SIZE, _JAVA_HEAP = size(), size(128)
@@ -44,6 +45,11 @@ _ENGINE = text(
     "ssh://USER@HOST, tcp://HOST:PORT or a socket, such as unix:///var/run/docker.sock",
     rf"unix:///\S+|npipe://\S+|(tcp|https?)://{_MACHINE}:{_PORT}(/\S*)?"
     rf"|ssh://([^\s:@/-][^\s:@/]*@)?{_MACHINE}(:{_PORT})?(/[\w./-]*)?",
+)
+_STORE = text(
+    "s3://BUCKET/PREFIX or an absolute folder, such as s3://acme-kafka/prod",
+    # Docker separates the parts of a mount with colons.
+    r"(?!.*/\.\.?(/|$))(s3://[A-Za-z0-9][\w.-]{1,254}(/[\w.=+@-]+)*|(/[^/:\x00-\x1f]+)+)/?",
 )
 _ADDRESS = text("an address, such as on-call@example.org", r"[^\s@<>,]+@[\w.-]+")
 
@@ -170,6 +176,25 @@ KEYS = (  # a table reads better than a call a key over five lines
         "the mail server, which must support TLS"),
     Key("monitoring.receivers.N.user", text("a name"), "the user who logs in there"),
     Key("receiverSecrets.N", SECRET, "receiver N's address, key or password"),
+    Key("backup.to", _STORE,
+        "the store of the [continuous backup](backup.md): a bucket, or a folder of the host",
+        follows="no backup"),
+    Key("backup.endpoint",
+        text("an address, such as https://s3.example.org", rf"https?://{_MACHINE}(:{_PORT})?/?"),
+        "the S3 server, as the containers reach it", follows="Amazon's"),
+    Key("backup.region", text("a region, such as eu-central-1", r"[\w-]+"), "the bucket's region",
+        follows="`us-east-1`"),
+    Key("backup.authority", text("a file, such as certificates/s3-ca.pem"),
+        "the certificate authority of that server", follows="the system's"),
+    Key("backup.accessKey", text("the id of an access key", r"[!-~]+"), "the access key for the bucket"),
+    Key("backup.every", DURATION, "time between two points of the backup, at least `5s`", "1m"),
+    Key("backup.keep", DURATION, "how far back a restore can go", "14d"),
+    Key("backup.behind", DURATION, "age of the backup that raises an alert", 0,
+        follows="`10m`, or three times `every`"),
+    Key("backup.host", text("a host of messaging:hosts, such as a", _WORD),
+        "the host on which the backup service runs", follows="the web page's"),
+    Key("backup.memory", size(128), "memory limit of its container", "384m"),
+    Key("backupSecret", SECRET, "the secret of `backup.accessKey`"),
     Key("security.profile", choice("none", "tls", "tls+scram", "mtls"),
         "encryption and logins: [security](security.md)", "none"),
     Key("security.transition", choice("prepare", "switch", "done"),

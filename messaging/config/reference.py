@@ -34,6 +34,9 @@ _ADDRESSES = (
     "listeners.bindAddress",
     "kafka.brokers",
     "schemaRegistry.url",
+    "backup.to",
+    "backup.endpoint",
+    "backup.accessKey",
 )
 """The keys that may be Outputs, besides secrets."""
 _TYPES = {

@@ -15,10 +15,11 @@ import pulumi
 from pulumi.runtime.config import CONFIG, get_config_env, is_config_secret
 
 import messaging
-from messaging.config import cluster_settings, existing_cluster, hosts, keys, rules
+from messaging.config import backup_settings, cluster_settings, existing_cluster, hosts, keys, rules
+from messaging.config.backup_settings import Backup, read_backup
 from messaging.config.cluster_settings import Cluster, Java, java
 from messaging.config.environments import Level
-from messaging.config.existing_cluster import MONITORING, UI_PRODUCT, ExistingCluster
+from messaging.config.existing_cluster import BACKUP, MONITORING, UI_PRODUCT, ExistingCluster
 from messaging.config.fields import Fields, Section
 from messaging.config.hosts import Host, is_loopback, read_hosts
 from messaging.config.keys import AWS_IAM, CONSOLE, KAFKA_UI, LOCAL, REGISTRY
@@ -117,6 +118,8 @@ class Settings:
     security: Security = OPEN
     existing: ExistingCluster | None = None
     """The cluster that somebody else runs; None for a stack with brokers of its own."""
+    backup: Backup | None = None
+    """None for a stack without a continuous backup."""
     other_hosts: tuple[Host, ...] = ()
     spread: str = PLAIN
     """The step of the move from one host to several, named like the steps of a security transition."""
@@ -140,7 +143,7 @@ def load(root: Path) -> Settings:
     """Return the settings of the stack that is being deployed."""
     config = pulumi.Config()
     sources = Sources(_configuration(config), root, pulumi.get_stack())
-    for key in (_PASSWORD, existing_cluster.PASSWORD, existing_cluster.KEY, SECRETS):
+    for key in (_PASSWORD, existing_cluster.PASSWORD, existing_cluster.KEY, SECRETS, backup_settings.SECRET):
         if config.get(key) and not is_config_secret(f"{config.name}:{key}"):
             path = f"--path 'messaging:{key}.N'" if key == SECRETS else f"messaging:{key}"
             problem = f"is not encrypted. Choose another one and run: pulumi config set --secret {path}"
@@ -204,6 +207,9 @@ def read(sources: Sources) -> Settings:
     elif transition != DONE:
         config.fault("listeners.transition", "needs several hosts in messaging:hosts")
     product, ui_memory, ui_host = read_ui(values["ui"], config, all_hosts, source, existing)
+    backup = read_backup(values["backup"], values[backup_settings.SECRET], config, root)
+    if backup and backup.host and backup.host not in {host.name for host in all_hosts}:
+        config.fault("backup.host", f"is {backup.host}, which is not in messaging:hosts")
     roles = [
         *(() if existing else ("kafka", "schemaRegistry")),
         *([_UI_ROLES[product]] if product else ()),
@@ -250,6 +256,7 @@ def read(sources: Sources) -> Settings:
         overrides=overrides,
         free_disk_mib=values["docker"]["freeDisk"],
         existing=existing,
+        backup=backup,
     )
     if settings.level.durable:
         settings = replace(settings, from_site=_from_site(values, settings.host, source, images))
@@ -301,11 +308,15 @@ def read_registry(section: Section, password: str, config: Fields, root: Path) -
 
 
 def check_containers(settings: Settings, existing: ExistingCluster, config: Fields) -> None:
-    """Report why the web page or Prometheus cannot run beside an existing cluster."""
+    """Report why the web page, Prometheus or the backup cannot run beside an existing cluster."""
     product, access = settings.ui_product, settings.registry_access
     if existing.credentials and isinstance(existing.credentials.account, TokenAccount):
         problem = f"cannot run with kafka.login {AWS_IAM}: no container gets this machine's AWS credentials"
-        for key, is_enabled in ((UI_PRODUCT, product), (MONITORING, settings.monitoring)):
+        for key, is_enabled in (
+            (UI_PRODUCT, product),
+            (MONITORING, settings.monitoring),
+            (BACKUP, settings.backup),
+        ):
             if is_enabled:
                 config.fault(key, problem)
     if settings.monitoring and product != CONSOLE and "kafkaExporter" not in settings.images.monitoring:

@@ -5,7 +5,9 @@ NODE, BALANCER, REGISTRY, UI = "kafka-node", "kafka-lb", "schema-registry", "kaf
 OPERATOR = "operator"
 """The user of the platform's web pages."""
 NOBODY = "anonymous"
-RESERVED = (NODE, BALANCER, REGISTRY, UI, OPERATOR, NOBODY)
+BACKUP, CANARY = "messaging.backup", "messaging.canary"
+"""No service has a dot in its name, so a stack may have services that are called `backup` and `canary`."""
+RESERVED = (NODE, BALANCER, REGISTRY, UI, OPERATOR, NOBODY, BACKUP, CANARY)
 
 
 def reserved(user: str) -> str:

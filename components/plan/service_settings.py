@@ -1,0 +1,45 @@
+"""Builds the settings file of the project's own services, which :mod:`messaging.services` reads.
+
+It is a secret file, because it may contain the logins for Kafka, the Schema Registry and the backup's store.
+"""
+
+import json
+from collections.abc import Mapping
+from typing import Any
+
+from components.plan import schema_registry
+from components.plan.service import JAVA_TLS
+from components.plan.topology import Topology
+from messaging.config.hosts import Host
+from messaging.config.security import SWITCHED
+from messaging.config.settings import Settings
+
+FILE = "/etc/messaging/settings.json"
+ENVIRONMENT = {"MESSAGING_SETTINGS_FILE": FILE}
+
+
+def files(values: Mapping[str, Any]) -> dict[str, str]:
+    """Returns a container's secret files."""
+    return {FILE: json.dumps(values, indent=2, sort_keys=True)}
+
+
+def kafka(settings: Settings, cluster: Topology) -> dict[str, Any]:
+    """Returns a service's client settings. On a secured platform, its blueprint needs a ``user``."""
+    if existing := settings.existing:
+        login = existing.credentials.librdkafka() if existing.credentials else {}
+        return {"bootstrap.servers": existing.brokers, **login}
+    tls = JAVA_TLS if settings.security.step in SWITCHED else {}
+    login = {name.lower().replace("_", "."): value for name, value in tls.items()}
+    return {"bootstrap.servers": ",".join(cluster.service_bootstrap), **login}
+
+
+def registry(settings: Settings, host: Host) -> dict[str, str]:
+    """Returns the client settings for the registry that has the stack's schemas; empty if there is none."""
+    if not (access := settings.registry_access):
+        return {} if settings.existing else {"schema.registry.url": schema_registry.address(settings, host)}
+    values = {
+        "url": access.url,
+        "basic.auth.user.info": "" if access.user is None else f"{access.user}:{access.password}",
+        "ssl.ca.pem": access.trust,
+    }
+    return {f"schema.registry.{name}": value for name, value in values.items() if value}
