@@ -17,7 +17,7 @@ from messaging.admin.cluster import KafkaReader
 from messaging.admin.model import Topic
 from messaging.admin.timed_reads import Deadline
 from messaging.kafka.protocol import Connection, NodeError
-from messaging.operations.backup import batches, records, snapshot
+from messaging.operations.backup import batches, contents, records
 from messaging.operations.backup.archive import Reader, Writer
 from messaging.operations.backup.log import Log
 from messaging.operations.backup.restoring import Restore
@@ -140,8 +140,8 @@ def test_a_topic_that_is_deleted_while_its_backup_is_made_is_named(cluster, tmp_
 
         assert records.lost(writer.names) == [{"topic": "deleted", "partition": 0, "from": 5, "to": 8}]
     deleted = Topic(name="deleted", partitions=())
-    read = partial(snapshot._topic, cluster)
-    assert not [*snapshot._of_each(cluster, [deleted], read)]
+    read = partial(contents.topic_entry, cluster)
+    assert not [*contents.of_each(cluster, [deleted], read)]
     assert "deleted is not in the backup" in caplog.messages[-1]
 
 

@@ -104,7 +104,7 @@ class QueueLedger:
         """Return the record for one partition."""
         first, note = self.partitions[partition].summary()
         content = {"queueId": self._queue_id, "first": first, "note": note}
-        return {"key": _key(partition), "value": json.dumps(content).encode()}
+        return {"key": key_of(partition), "value": json.dumps(content).encode()}
 
 
 def group_of(queue: str) -> str:
@@ -121,7 +121,7 @@ def read(cluster: KafkaReader, queue: str, starts: Mapping[PartitionId, int]) ->
         records = _records(cluster, admin)
         ledgers = {}
         for partition in starts:
-            content = records.get(_key(partition), {})
+            content = records.get(key_of(partition), {})
             if content.get("queueId") == queue_id:
                 ledgers[partition] = Ledger(content["first"], content["note"])
         missing = [partition for partition in starts if partition not in ledgers]
@@ -170,7 +170,8 @@ def ends(
     return {(at.topic, at.partition): int(answer.result().offset) for at, answer in answers.items()}
 
 
-def _key(partition: PartitionId) -> bytes:
+def key_of(partition: PartitionId) -> bytes:
+    """Return the key of the record for a partition of a queue."""
     return f"{partition[0]}/{partition[1]}".encode()
 
 

@@ -1,0 +1,121 @@
+"""Reads what a backup has besides records: topics, committed offsets and schemas."""
+
+import logging
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import partial
+from typing import Any, TypeVar
+
+from messaging.admin import groups, topics
+from messaging.admin.alter import topic_setting
+from messaging.admin.cluster import KafkaReader
+from messaging.admin.model import Topic
+from messaging.admin.timed_reads import Deadline
+from messaging.errors import MessagingError
+from messaging.kafka.protocol import call, first
+from messaging.registry.client import RegisteredSchema, RegistryClient
+
+log = logging.getLogger(__name__)
+
+Answer = TypeVar("Answer")
+
+RESTORE_GROUP = "messaging-restore"
+"""This group has the offset where the restore of each partition began, and the id of its producer."""
+OF_SERVICES = ("__", "_schemas", "_messaging-", "_confluent", "_redpanda")
+"""Prefixes of the internal topics of Kafka, registries and this project."""
+_SECONDS = 60.0
+_MOST_GROUPS = 100_000
+_GAP = 50
+"""After this many ids in a row without a schema, the search for more ends."""
+
+
+def of_each(
+    cluster: KafkaReader, wanted: Sequence[Topic], ask: Callable[[Topic], Answer]
+) -> Iterator[Answer]:
+    """Yield the answer for each topic; topics that are deleted in the meantime are left out."""
+    for topic in wanted:
+        try:
+            yield ask(topic)
+        except MessagingError:
+            if topic.name in cluster.metadata(Deadline(_SECONDS), fresh=True).topics:
+                raise
+            log.info("%s is not in the backup: it was deleted before it was read", topic.name)
+
+
+def topic_ids(cluster: KafkaReader) -> dict[str, str]:
+    """Return the id of each topic, if the cluster gives them ids."""
+    ask = partial(
+        call, name="Metadata", topics=None, allow_auto_topic_creation=False, version=10, timeout=_SECONDS / 6
+    )
+    answer = first(cluster.addresses(Deadline(_SECONDS)), ask)
+    return {topic.name: str(topic.topic_id) for topic in answer.topics if topic.topic_id}
+
+
+def topic_entry(cluster: KafkaReader, topic: Topic, known_groups: Sequence[str] = ()) -> dict[str, Any]:
+    """Read a topic's own settings, and return it as a backup has it."""
+    settings = topics.configuration(cluster, topic.name, Deadline(_SECONDS))
+    # Settings that come from the brokers' defaults are left to the new cluster.
+    own = {entry.name: entry.value for entry in settings if entry.source == "dynamic topic config"}
+    return described(topic, own | topic_setting.previous(cluster, topic.name, known_groups))
+
+
+def described(topic: Topic, own: Mapping[str, str | None]) -> dict[str, Any]:
+    """Return a topic as a backup has it, given its own settings."""
+    return {
+        "name": topic.name,
+        "partitions": len(topic.partitions),
+        "replicas": topic.replication,
+        "config": {name: value for name, value in own.items() if value is not None},
+    } | ({"isData": True} if topic.internal else {})
+
+
+def is_saved(group: str) -> bool:
+    """Return whether a backup has this group: those that commands use for their notes are left out."""
+    return group != RESTORE_GROUP and not group.startswith(topic_setting.GROUPS)
+
+
+def committed_offsets(cluster: KafkaReader, kept: set[str]) -> dict[str, list[list[Any]]]:
+    """Return the offsets of each group in the `kept` topics."""
+    listing = groups.list_groups(cluster, Deadline(_SECONDS), most=_MOST_GROUPS)
+    if listing.problems:
+        raise MessagingError(f"cannot read the offsets of all groups: {'; '.join(listing.problems)}")
+    committed = {
+        row.group.id: [
+            [partition.topic, partition.partition, partition.committed]
+            for partition in row.partitions
+            if partition.committed is not None and partition.topic in kept
+        ]
+        for row in listing.rows
+        if is_saved(row.group.id)
+    }
+    return {name: partitions for name, partitions in committed.items() if partitions}
+
+
+def subjects_in(registry: RegistryClient) -> list[dict[str, Any]]:
+    """Return all subjects with their versions."""
+    schemas = []
+    for subject in sorted(registry.subjects()):
+        history = (registry.version(subject, number) for number in registry.versions(subject))
+        versions = [{"version": each.version, "id": each.id, **_content(each)} for each in history if each]
+        level = registry.compatibility(subject)
+        schemas.append({"subject": subject, "compatibility": level, "versions": versions})
+    return schemas
+
+
+def deleted_schemas(registry: RegistryClient, subjects: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
+    """Schemas without a subject, found by their ids, which a registry counts up."""
+    live = {version["id"] for subject in subjects for version in subject["versions"]}
+    schemas: list[dict[str, Any]] = []
+    number = last = max(0, min(live, default=1) - _GAP)
+    while number < max(live, default=0) or number - last < _GAP:
+        number += 1
+        if number in live:
+            last = number
+        elif schema := registry.by_id(number):
+            last = number
+            schemas.append({"id": number, **_content(schema)})
+    return schemas
+
+
+def _content(schema: RegisteredSchema) -> dict[str, Any]:
+    references = [[used.name, used.subject, used.version] for used in schema.references]
+    return {"type": schema.kind, "schema": schema.text, "references": references}
