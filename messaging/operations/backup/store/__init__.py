@@ -1,0 +1,27 @@
+"""The store of the continuous backup, in S3 or a folder. docs/backup.md describes its layout."""
+
+from messaging.operations.backup.store.errors import ConflictError, DamagedError, MissingError, StoreError
+from messaging.operations.backup.store.layout import Gap, Piece, Point, Span
+from messaging.operations.backup.store.location import Location
+from messaging.operations.backup.store.reports import Status, Verdict, status, verify
+from messaging.operations.backup.store.store import Store
+from messaging.operations.backup.store.upkeep import expire, join
+
+__all__ = [
+    "ConflictError",
+    "DamagedError",
+    "Gap",
+    "Location",
+    "MissingError",
+    "Piece",
+    "Point",
+    "Span",
+    "Status",
+    "Store",
+    "StoreError",
+    "Verdict",
+    "expire",
+    "join",
+    "status",
+    "verify",
+]

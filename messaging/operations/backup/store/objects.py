@@ -1,0 +1,199 @@
+"""Reads and writes the objects of a bucket or folder through obstore, and explains its failures."""
+
+import os
+import re
+import secrets
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager, suppress
+from datetime import timedelta
+from pathlib import Path
+from typing import Any
+
+from obstore import exceptions
+from obstore.store import LocalStore, S3Store
+
+from messaging.operations.backup.store.errors import ConflictError, MissingError, StoreError
+from messaging.operations.backup.store.location import Location
+
+UNFINISHED = "unfinished"
+"""The folder of probes, and of files that are not yet on disk."""
+_REQUEST_SECONDS = 300
+_CAUSES = (
+    (r"NoSuchBucket", "has no bucket {bucket}: create it, or correct the name"),
+    (
+        r"RequestTimeTooSkewed",
+        "refuses requests because its clock and this machine's differ: set the clocks",
+    ),
+    (
+        r"InvalidAccessKeyId|SignatureDoesNotMatch|InvalidToken|ExpiredToken|401 Unauthorized",
+        "refuses the login: check the access key {key} and its secret",
+    ),
+    (
+        r"AuthorizationHeaderMalformed|PermanentRedirect|redirect without LOCATION",
+        "is not in the region {region}: give the bucket's region",
+    ),
+    (
+        r"os error (28|122|69)\b|StorageFull|Quota ?Exceeded|507 Insufficient|[Nn]o writable volumes",
+        "is full: make room, or shorten `keep`",
+    ),
+    (
+        r"AccessDenied|403 Forbidden",
+        "denies the access key {key} the right to {verb}: allow it to list, read, write and delete",
+    ),
+    (r"os error (1|13)\b", "denies user {user} the right to {verb}: change the folder's owner or mode"),
+    (r"os error 30\b", "is on a read-only file system: mount it for writing"),
+    (
+        r"(?i)certificate|UnknownIssuer",
+        "has a certificate that is not trusted: check the endpoint's name, and give its `authority`",
+    ),
+    (r"InvalidContentType|corrupt message", "does not speak TLS: check the endpoint's scheme and port"),
+    (r"(?i)dns error|failed to lookup", "cannot be reached, as its name is unknown: check the endpoint"),
+    (r"(?i)timed out|TimedOut", "does not answer in time: check that it runs, and the network"),
+    (
+        r"(?i)error sending request|connection (refused|reset|closed)|50[234] ",
+        "is down or cannot be reached: check that it runs, and the endpoint",
+    ),
+)
+
+
+class Objects:
+    """The objects under a location. Threads may share it."""
+
+    def __init__(self, location: Location, seconds: float) -> None:
+        """Contacts no server. `seconds` is how long a request is repeated while the store is away."""
+        if faults := location.faults():
+            raise StoreError(f"the backup store {location.to} cannot be used: {'; '.join(faults)}")
+        self.location = location
+        self._root = None if location.is_s3 else Path(location.to).expanduser().absolute()
+        with self._explained("open"):
+            self._bucket = _bucket(location, seconds) if location.is_s3 else None
+
+    @property
+    def _store(self) -> S3Store | LocalStore:
+        if self._bucket is not None:
+            return self._bucket
+        # A folder is never created here: a disk that is not mounted must not look like an empty store.
+        if not (self._root and self._root.is_dir()):
+            raise self.error("is not a folder on this machine: create or mount it, or correct the path")
+        return LocalStore(self._root)
+
+    def error(self, text: str, kind: type[StoreError] = StoreError) -> StoreError:
+        """Return an error whose sentence begins with the store's name."""
+        return kind(f"the backup store {self.location} {text}")
+
+    def list(self, folder: str, after: str | None = None) -> Iterator[tuple[str, int]]:
+        """Yield name and size of the objects below a folder, in any order."""
+        with self._explained("list"):
+            for page in self._store.list(folder, offset=after, chunk_size=1000):
+                yield from ((entry["path"], entry["size"]) for entry in page)
+
+    def get(self, name: str) -> bytes:
+        """Return the content of an object."""
+        with self._explained("read", name):
+            return bytes(self._store.get(name).bytes())
+
+    def has(self, name: str) -> bool:
+        """Return whether an object exists."""
+        with suppress(MissingError), self._explained("read", name):
+            self._store.head(name)
+            return True
+        return False
+
+    def put(self, name: str, data: bytes, *, create: bool = False) -> None:
+        """Write an object, whole and durably. With `create`, raise a ConflictError if it exists."""
+        with self._explained("write", name):
+            if self._root is None:
+                self._store.put(name, data, mode="create" if create else "overwrite", use_multipart=False)
+                return
+            # obstore does not sync files, so after a power cut a name could be there without its content.
+            draft = f"{UNFINISHED}/{secrets.token_hex(16)}"
+            try:
+                self._store.put(draft, data, use_multipart=False)
+                _sync(self._root / draft)
+                self._store.rename(draft, name, overwrite=not create)
+            finally:
+                with suppress(OSError):
+                    (self._root / draft).unlink()
+            for folder in Path(name).parents:
+                _sync(self._root / folder)
+
+    def delete(self, names: Sequence[str]) -> None:
+        """Delete objects, in any order; those that are already gone do not matter."""
+        with self._explained("delete"):
+            if self._root is None:
+                if names:
+                    self._store.delete(names[0] if len(names) == 1 else names)
+                return
+            for name in names:
+                with suppress(FileNotFoundError, exceptions.NotFoundError):
+                    self._store.delete(name)
+
+    @contextmanager
+    def _explained(self, verb: str, name: str = "") -> Iterator[None]:
+        try:
+            yield
+        except (exceptions.AlreadyExistsError, exceptions.PreconditionError):
+            raise self.error(f"already has {name}", ConflictError) from None
+        except (exceptions.BaseError, OSError, ValueError) as error:
+            text = f"os error {error.errno}: {error}" if getattr(error, "errno", None) else str(error)
+            is_missing = isinstance(error, FileNotFoundError | exceptions.NotFoundError)
+            if is_missing and verb == "read" and "NoSuchBucket" not in text:
+                raise self.error(f"lacks {name}", MissingError) from None
+            raise self.error(_cause(self.location, verb, text)) from None
+
+
+def _cause(location: Location, verb: str, text: str) -> str:
+    """Return what is wrong with the store and what to do, from obstore's long message."""
+    # Names of topics, buckets and folders may contain any of the words that are looked for.
+    words = re.sub(
+        r"https?://\S+|<(Key|Resource|BucketName)>.*?</\1>|[^\s<>]*/[^\s<>]*(?<![<])",
+        "",
+        text.replace("</", "<"),
+    )
+    for pattern, cause in _CAUSES:
+        if re.search(pattern, words):
+            region = location.region or "us-east-1"
+            return cause.format(
+                bucket=location.bucket, key=location.access_key, region=region, verb=verb, user=os.getuid()
+            )
+    status = re.search(r"status code: (\d{3}[\w ]*)", text)
+    return f"failed to {verb}: {status[1] if status else text.partition(chr(10))[0][:200]}"
+
+
+def _bucket(location: Location, seconds: float) -> S3Store:
+    region = location.region or "us-east-1"
+    client: Any = {
+        "allow_http": location.endpoint.startswith("http://"),
+        "connect_timeout": timedelta(seconds=min(seconds, 5)),
+        "read_timeout": timedelta(seconds=max(seconds, 1)),
+        "timeout": timedelta(seconds=_REQUEST_SECONDS),
+    }
+    if location.authority:
+        client["root_certificate"] = location.authority.encode()
+    return S3Store(
+        location.bucket,
+        prefix=location.prefix or None,
+        endpoint=location.endpoint.rstrip("/") or f"https://s3.{region}.amazonaws.com",
+        region=region,
+        # Without keys, obstore would ask the cloud's metadata service for some.
+        access_key_id=location.access_key,
+        secret_access_key=location.secret,
+        client_options=client,
+        retry_config={
+            "max_retries": 5,
+            "retry_timeout": timedelta(seconds=seconds),
+            "backoff": {
+                "init_backoff": timedelta(seconds=0.1),
+                "max_backoff": timedelta(seconds=2),
+                "base": 2,
+            },
+        },
+    )
+
+
+def _sync(path: Path) -> None:
+    descriptor = os.open(path, os.O_RDONLY)
+    try:
+        os.fsync(descriptor)
+    finally:
+        os.close(descriptor)

@@ -1,0 +1,106 @@
+"""Says what a store has, and whether all of it can be restored. Only reads."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from itertools import pairwise
+
+from messaging.operations.backup.store import layout
+from messaging.operations.backup.store.errors import DamagedError, MissingError
+from messaging.operations.backup.store.layout import Gap, Piece, Point, Span
+from messaging.operations.backup.store.store import Store
+
+
+@dataclass(frozen=True, slots=True)
+class Status:
+    """What a store has."""
+
+    newest: Point | None
+    oldest: Point | None
+    points: int
+    bytes: int
+    gaps: Sequence[Gap]
+
+
+@dataclass(frozen=True, slots=True)
+class Verdict:
+    """What `verify` looked at, and what it found."""
+
+    points: int
+    pieces: int
+    bytes: int
+    damage: Sequence[str]
+    """One sentence for each fault."""
+
+
+def status(store: Store) -> Status:
+    """Return the range of points, the size and the gaps. Lists every object; `Store.newest` is quicker."""
+    newest = store.newest()
+    numbers = store.numbers()
+    oldest = next(store.readable(numbers), newest)
+    folders = (layout.POINTS, layout.RECORDS, layout.DOCUMENTS)
+    size = sum(size for folder in folders for _, size in store.objects.list(folder))
+    gaps = [gap for gap in newest.gaps if gap.point >= oldest.number] if newest and oldest else []
+    return Status(newest, oldest, len(numbers), size, gaps)
+
+
+def verify(store: Store, *, deep: bool = False) -> Verdict:
+    """Check that no point, document or piece is missing; with `deep`, also read every byte."""
+    numbers = store.numbers()
+    damage = []
+    for number in numbers if deep else sorted({*numbers[:1], *numbers[-1:]}):
+        try:
+            store.point(number)
+        except MissingError:
+            continue  # it has expired meanwhile
+        except DamagedError:
+            damage.append(f"{layout.point_name(number)} is damaged")
+    oldest, newest = next(store.readable(numbers), None), next(store.readable(numbers[::-1]), None)
+    if oldest is None or newest is None:
+        return Verdict(len(numbers), 0, 0, damage)
+    for before, after in pairwise(numbers):
+        if after > before + 1 and store.objects.has(layout.point_name(before)):
+            damage.append(f"points {before + 1} to {after - 1} are missing")
+    spans, documents = layout.needs(oldest, newest)
+    for name in sorted(documents):
+        try:
+            store.document(name)
+        except DamagedError as error:
+            if name in _still_needed(store, newest)[1]:
+                damage.append(f"{name} is {'missing' if isinstance(error, MissingError) else 'damaged'}")
+    count = size = 0
+    for span in spans.values():
+        chain, holes = layout.cover(
+            store.stored(span.folder) if span.start < span.end else (), span.start, span.end
+        )
+        count, size = count + len(chain), size + sum(piece.size for piece in chain)
+        damage += _faults(
+            store, newest, span, chain if deep else [p for p in chain if p.records and not p.size], holes
+        )
+    return Verdict(len(numbers), count, size, damage)
+
+
+def _still_needed(store: Store, newest: Point) -> tuple[dict[str, Span], set[str]]:
+    """Return what the points up to `newest` need now: some may have expired since the check began."""
+    oldest = next(store.readable(store.numbers()), None)
+    return layout.needs(oldest, newest) if oldest and oldest.number <= newest.number else ({}, set())
+
+
+def _faults(
+    store: Store, newest: Point, span: Span, pieces: Sequence[Piece], holes: Sequence[tuple[int, int]]
+) -> Iterator[str]:
+    """Yield the damage in a folder: pieces that differ from their checksums, and holes that stay."""
+    where, is_suspect = f"{span.topic}-{span.partition}", bool(holes)
+    for piece in pieces:
+        try:
+            store.read(piece)
+        except MissingError:
+            is_suspect = True
+        except DamagedError:
+            yield f"{where}: offsets {piece.first} to {piece.next - 1} are damaged in {piece.name}"
+    if not is_suspect:
+        return
+    # Pieces may have been joined or have expired meanwhile. Two listings do not miss the same join.
+    stored = {*store.stored(span.folder), *store.stored(span.folder)}
+    if needed := _still_needed(store, newest)[0].get(span.folder):
+        for first, following in layout.cover(stored, needed.start, needed.end)[1]:
+            yield f"{where}: offsets {first} to {following - 1} are missing in {span.folder}"
