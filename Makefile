@@ -159,8 +159,8 @@ bytecode: $(VENV)/.installed
 lock: $(VENV)/.installed ## renew the lock files from pyproject.toml
 	@$(PIP_COMPILE) --output-file requirements.lock pyproject.toml
 	@$(PIP_COMPILE) --extra dev --constraint requirements.lock --output-file requirements-dev.lock pyproject.toml
-	@$(PIP_COMPILE) --no-annotate --constraint requirements.lock --output-file images/console/requirements.lock \
-		images/console/requirements.in
+	@$(PIP_COMPILE) --no-annotate --constraint requirements.lock --output-file images/python/requirements.lock \
+		images/python/requirements.in
 
 clean: ## remove the virtual environment and caches, not the platform
 	rm -rf $(VENV) .cache build .mypy_cache .ruff_cache .pytest_cache *.egg-info

@@ -19,7 +19,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
 
-from messaging import imports
+from messaging import own_image
 
 ROOT = Path(__file__).resolve().parent.parent
 """The parent of this folder: a checkout, or the installed package."""
@@ -64,8 +64,8 @@ class Image:
     """The image that it is built from; None for the first one."""
     tools: tuple[Image, ...] = ()
     """Images from which its build takes files; the Dockerfile's ``KAFKA`` is the image ``kafka``."""
-    program: str = ""
-    """A package of the project that it runs: it gets its folder, and all modules that the package imports."""
+    has_sources: bool = False
+    """Whether it gets the project's own programs."""
     site_key: str | None = None
     """Its key under ``images`` in the site file; None if no container uses it."""
 
@@ -99,13 +99,8 @@ class Image:
     def files(self) -> Iterator[tuple[Path, Path]]:
         """All its files by their paths in a checkout."""
         files = {path: path.relative_to(ROOT) for path in sorted(self.folder.rglob("*"))}
-        if self.program:
-            # No image has Docker's SDK.
-            modules = imports.needed(
-                [self.program], {"messaging": CODE / "messaging"}, ["messaging.docker_engine"]
-            )
-            sources = modules.union(CODE.joinpath(*self.program.split(".")).rglob("*"))
-            files |= {path: path.relative_to(CODE) for path in sorted(sources)}
+        if self.has_sources:
+            files |= {path: name for name, path in own_image.sources(CODE).items()}
         for path, name in files.items():
             if path.is_file() and not _NOT_INPUTS & set(path.parts):
                 yield name, path
@@ -137,13 +132,22 @@ _REGISTRY = Image(
 _HAPROXY = Image(
     role="haproxy", version="3.0", title="HAProxy load balancer", parent=_BASE, site_key="loadBalancer"
 )
+PACKAGES = Image(role="python", version=own_image.PYTHON, title="Python and its packages", parent=_BASE)
 _CONSOLE = Image(
     role="console",
-    version="0.1.0",
-    title="Read-only web console of the platform",
-    parent=_BASE,
-    program="messaging.console",
+    version=own_image.VERSION,
+    title="Web console, backup and canary",
+    parent=PACKAGES,
+    has_sources=True,
     site_key="console",
+)
+# A second name, because a stack may have pinned a console from before the backup and the canary.
+_SERVICES = Image(
+    role="services",
+    version=own_image.VERSION,
+    title="The console's image, for backup and canary",
+    parent=_CONSOLE,
+    site_key="services",
 )
 _MONITORING = Image(
     role="monitoring",
@@ -152,5 +156,8 @@ _MONITORING = Image(
     parent=_BASE,
     site_key="monitoring",
 )
-IMAGES = {image.role: image for image in (_BASE, _JAVA, _KAFKA, _REGISTRY, _HAPROXY, _CONSOLE, _MONITORING)}
+IMAGES = {
+    image.role: image
+    for image in (_BASE, _JAVA, _KAFKA, _REGISTRY, _HAPROXY, PACKAGES, _CONSOLE, _SERVICES, _MONITORING)
+}
 """All images by role, each after its parent and its tools."""

@@ -1,5 +1,5 @@
 # The public images that the drop-ins stand for, pinned. The only place where they are named.
-# The console is the project's own and has no public image.
+# Console, backup and canary are the project's own: `pulumi up` builds their image on `python`.
 kafka: confluentinc/cp-kafka:8.1.2
 schemaRegistry: confluentinc/cp-schema-registry:8.1.2
 kafkaUi: ghcr.io/kafbat/kafka-ui:v1.4.2
@@ -9,3 +9,4 @@ alertmanager: prom/alertmanager:v0.28.1
 nodeExporter: prom/node-exporter:v1.9.1
 kafkaExporter: danielqsj/kafka-exporter:v1.9.0
 grafana: grafana/grafana:12.1.1
+python: python:3.13.7-slim-trixie

@@ -167,6 +167,7 @@ IMAGES = {"source": "local", "kafka": "i/kafka:1", "schemaRegistry": "i/registry
 """Whatever this machine's site file says."""
 PRODUCTION_IMAGES = {
     "loadBalancer": "i/haproxy:1",
+    "services": "i/services:1",
     **dict.fromkeys(("prometheus", "alertmanager", "nodeExporter"), "i/monitoring:1"),
 }
 
@@ -249,6 +250,7 @@ def prod(dev: Settings) -> Settings:
             dev.images,
             load_balancer="i/haproxy:1",
             monitoring=dict.fromkeys(("prometheus", "alertmanager", "nodeExporter"), "i/monitoring:1"),
+            services="i/services:1",
         ),
         cluster=replace(
             dev.cluster,

@@ -1,20 +1,7 @@
-# The project's console, with the port, environment and health path of the public Kafka UI.
+# The project's own programs. The console has the port, environment and health path of the public Kafka UI;
+# containers of the backup and the canary name their own command.
 ARG PARENT
-FROM ${PARENT} AS assembled
-COPY site-packages/ /opt/console/
-COPY sources/ /opt/console/
-RUN python3 -m compileall -q -j 0 /opt/console
-
 FROM ${PARENT}
-RUN groupadd --gid 1000 appuser \
- && useradd --uid 1000 --gid 1000 --no-create-home --home-dir /nonexistent --shell /usr/sbin/nologin appuser
-COPY --from=assembled /opt/console/ /opt/console/
-ENV PYTHONPATH=/opt/console \
-    PYTHONUNBUFFERED=1 \
-    PYTHONDONTWRITEBYTECODE=1 \
-    MALLOC_ARENA_MAX=2 \
-    LANG=C.UTF-8
+COPY sources/ /opt/console/
+RUN python3 -m compileall -q /opt/console/messaging
 USER appuser
-WORKDIR /opt/console
-EXPOSE 8080
-CMD ["python3", "-m", "messaging.console"]

@@ -22,6 +22,8 @@ class ImagesArgs(TypedDict, total=False):
     """Another image for this role."""
     console: str | None
     """Another image for this role."""
+    services: str | None
+    """Another image for this role."""
     load_balancer: str | None
     """Another image for this role."""
     prometheus: str | None
@@ -34,6 +36,8 @@ class ImagesArgs(TypedDict, total=False):
     """Another image for this role."""
     grafana: str | None
     """Another image for this role."""
+    python: str | None
+    """The public Python 3.13 on which `console` and `services` are built."""
 
 
 class ListenersArgs(TypedDict, total=False):

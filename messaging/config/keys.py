@@ -56,7 +56,8 @@ _ADDRESS = text("an address, such as on-call@example.org", r"[^\s@<>,]+@[\w.-]+"
 
 BUILT_TOGETHER = ("prometheus", "alertmanager", "nodeExporter")
 MONITORING_ROLES = (*BUILT_TOGETHER, "kafkaExporter", "grafana")
-ROLES = ("kafka", "schemaRegistry", "kafkaUi", "console", "loadBalancer", *MONITORING_ROLES)
+SERVICES, PYTHON = "services", "python"
+ROLES = ("kafka", "schemaRegistry", "kafkaUi", "console", SERVICES, "loadBalancer", *MONITORING_ROLES)
 
 # fmt: off
 KEYS = (  # a table reads better than a call a key over five lines
@@ -67,6 +68,8 @@ KEYS = (  # a table reads better than a call a key over five lines
     Key("images.source", choice(LOCAL, REGISTRY),
         "`local`: built here; `registry`: pulled", follows="the site's"),
     *(Key(f"images.{role}", IMAGE, "another image for this role", follows="the source's") for role in ROLES),
+    Key(f"images.{PYTHON}", IMAGE, "the public Python 3.13 on which `console` and `services` are built",
+        follows="the pinned one"),
     Key("listeners.advertisedHost", HOST, "the address at which clients outside the Docker network reach it",
         follows="`localhost`"),
     Key("listeners.bindAddress", text("an address of the host, such as 0.0.0.0", _IPV4),

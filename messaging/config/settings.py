@@ -15,6 +15,7 @@ import pulumi
 from pulumi.runtime.config import CONFIG, get_config_env, is_config_secret
 
 import messaging
+from messaging import own_image
 from messaging.config import backup_settings, cluster_settings, existing_cluster, hosts, keys, rules
 from messaging.config.backup_settings import Backup, read_backup
 from messaging.config.cluster_settings import Cluster, Java, java
@@ -27,7 +28,7 @@ from messaging.config.monitoring_settings import SECRETS, Monitoring, read_monit
 from messaging.config.security import DONE, OPEN, PLAIN, Security, read_security
 from messaging.config.site import ADVERTISED_HOST, IMAGE_SOURCE, warning
 from messaging.config.sources import PINS_FILE, SITE_FILE, SITE_KEYS, Sources
-from messaging.documents import DocumentError, read_json
+from messaging.documents import DocumentError, read_json, read_yaml_file
 from messaging.naming import Owner
 from messaging.security.credentials import Login, TokenAccount
 
@@ -82,6 +83,10 @@ class Images:
     """Empty for a platform without one."""
     monitoring: Mapping[str, str]
     """By role; empty without monitoring. Optional roles that the source lacks are left out."""
+    services: str = ""
+    """Runs the backup and the canary; empty if neither runs."""
+    python: str = ""
+    """The public image on which ``pulumi up`` builds the project's own; empty if it builds none."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -215,6 +220,7 @@ def read(sources: Sources) -> Settings:
         *([_UI_ROLES[product]] if product else ()),
         *(["loadBalancer"] if balancer else ()),
         *(keys.MONITORING_ROLES if monitoring else ()),
+        *([keys.SERVICES] if monitoring or backup else ()),
     ]
     images = read_images(values["images"], sources, source, site["images"], roles)
     cluster, named_kafka = values["cluster"], values["images"]["kafka"]
@@ -232,6 +238,8 @@ def read(sources: Sources) -> Settings:
             ui=images.get(_UI_ROLES[product], ""),
             load_balancer=images.get("loadBalancer", ""),
             monitoring={role: images[role] for role in keys.MONITORING_ROLES if role in images},
+            services=images.get(keys.SERVICES, ""),
+            python=images.get(keys.PYTHON, ""),
         ),
         host=all_hosts[0],
         other_hosts=all_hosts[1:],
@@ -289,11 +297,26 @@ def read_images(
         file, advice = PINS_FILE, "Name one"
         pins = sources.open(PINS_FILE, messaging.DATA / PINS_FILE)
         offered = {role: keys.IMAGE.read(pins, role, "") for role in pins.names() if role in keys.ROLES}
+        if own := [
+            role
+            for role in (CONSOLE, keys.SERVICES)
+            if role in roles and not (section[role] or role in offered)
+        ]:
+            python = section[keys.PYTHON] or _public_python(pins)
+            offered |= dict.fromkeys(own, own_image.on_public(python).sources) | {keys.PYTHON: python}
+            roles = [*roles, keys.PYTHON]
     images = {role: section[role] or offered.get(role, "") for role in roles}
     for role, image in images.items():
         if not image and (role in keys.BUILT_TOGETHER or role not in keys.MONITORING_ROLES):
             sources.config.fault(f"images.{role}", f"is missing, and there is none in {file}. {advice}")
     return {role: image for role, image in images.items() if image}
+
+
+def _public_python(pins: Fields) -> str:
+    """Return the pinned Python: the package's, if the project's own list of images has none."""
+    return keys.IMAGE.read(pins, keys.PYTHON, "") or str(
+        read_yaml_file(messaging.DATA / PINS_FILE)[keys.PYTHON]
+    )
 
 
 def read_registry(section: Section, password: str, config: Fields, root: Path) -> RegistryAccess | None:

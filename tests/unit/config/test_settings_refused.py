@@ -40,7 +40,6 @@ def wrong_keys(told: str) -> list[str]:
         ({"images": {"kafka": "example/kafka:latest"}}, "images.kafka"),
         ({"images": {"kafka": "example/kafka"}}, "images.kafka"),
         ({"images": {"source": "local", "schemaRegistry": "a/b:1", "console": "a/b:1"}}, "images.kafka"),
-        ({"ui": {"product": "console"}}, "images.console"),
         ({"ui": {"product": "akhq"}}, "ui.product"),
         ({"site": SITE, "ui": {"memory": "63m"}}, "ui.memory"),
         ({"docker": {"host": "localhost"}}, "docker.host"),

@@ -18,7 +18,8 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 REGISTRY = {"kafka", "schema-registry"}
-ALL = {"base", "java", "haproxy", "console", "monitoring"} | REGISTRY
+OWN = {"console", "services"}
+ALL = {"base", "java", "haproxy", "python", "monitoring"} | REGISTRY | OWN
 
 
 @pytest.fixture(scope="module")
@@ -58,7 +59,10 @@ def names() -> dict[str, str]:
         ("images/java/packages", {"java"} | REGISTRY),
         ("images/kafka/docker/launch", REGISTRY),
         ("images/schema-registry/docker/run", {"schema-registry"}),
-        ("messaging/console/static/console.css", {"console"}),
+        ("messaging/console/static/console.css", OWN),
+        ("messaging/services/new.py", OWN),
+        ("messaging/console/.DS_Store", set()),
+        ("images/python/requirements.lock", {"python"} | OWN),
         ("messaging/cli/main.py", set()),
         ("images/kafka/README.md", set()),
         ("images/kafka/__pycache__/x.pyc", set()),
@@ -95,9 +99,9 @@ def test_the_sites_certificates_are_an_input_of_every_image(original: Path) -> N
 
 
 def test_package_lists_may_hold_comments(original: Path) -> None:
-    (original / "images" / "console" / "packages").write_text("# what it needs\npython3  # runs it\n\nwget\n")
+    (original / "images" / "python" / "packages").write_text("# what it needs\npython3  # runs it\n\nwget\n")
 
-    assert IMAGES["console"].packages() == ["python3", "wget"]
+    assert IMAGES["python"].packages() == ["python3", "wget"]
 
 
 @pytest.mark.parametrize(

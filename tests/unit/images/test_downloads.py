@@ -77,7 +77,7 @@ def test_a_list_is_what_sha256sum_reads(maven: Downloads) -> None:
 def test_the_console_runs_the_versions_that_the_tests_run() -> None:
     whole, part = (
         {line.split()[0] for line in (PROJECT / file).read_text().splitlines() if "==" in line}
-        for file in ("requirements.lock", "images/console/requirements.lock")
+        for file in ("requirements.lock", "images/python/requirements.lock")
     )
 
     assert part
