@@ -82,15 +82,18 @@ def container(
     protect: bool | None = None,
     retain: bool = False,
     provider: docker.Provider | None = None,
+    secret_files: Mapping[str, pulumi.Input[str]] | None = None,
+    run_as: pulumi.Input[str | None] = None,
 ) -> docker.Container:
     """Declares the container of a blueprint, and its data volume. Only ``depends_on`` orders it.
 
     ``data`` overrides the volume's logical name. ``protect`` keeps Pulumi from deleting the volume. With
-    ``retain``, the volume stays on its host when the stack drops it.
+    ``retain``, the volume stays on its host when the stack drops it. ``secret_files`` replaces the
+    blueprint's. Like them, ``run_as`` (``UID:GID``) is not in the fingerprint, so Kafka nodes must have none.
     """
     host = blueprint.host
     inputs = arguments(blueprint, owner)
-    for path, text in blueprint.secret_files.items():
+    for path, text in (secret_files or blueprint.secret_files).items():
         inputs.setdefault("uploads", []).append({"file": path, "content": pulumi.Output.secret(text)})
     if blueprint.data_volume:
         data = f"{data or f'{logical_name}-data'}{host.suffix}"
@@ -105,6 +108,7 @@ def container(
     declared = docker.Container(
         logical_name,
         **inputs,
+        user=run_as,
         # Not in the fingerprint, because it replaces nothing. Without it, the official plugin forgets the
         # ports of a container that is stopped during a refresh, and replaces it later.
         must_run=False,

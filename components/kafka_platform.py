@@ -10,6 +10,7 @@ import pulumi
 
 from components import platform_arguments, scaling
 from components.access import Rights, Users
+from components.backup import Backup
 from components.container import OtherService
 from components.declarations import Applications, Declarations
 from components.docker_hosts import DockerHosts
@@ -22,6 +23,7 @@ from components.kafka_cluster import KafkaCluster, KafkaClusterArgs
 from components.kafka_ui import KafkaUI
 from components.load_balancer import LoadBalancer
 from components.monitoring import Monitoring
+from components.plan import backup as backup_plan
 from components.plan import client, existing_cluster, platform, topology
 from components.plan.haproxy_config import Config
 from components.runtime import policy_check, program_end, unknown
@@ -30,7 +32,7 @@ from components.schema_registry import SchemaRegistry
 from messaging import tokens
 from messaging.config.argument_types import KafkaPlatformArgs
 from messaging.config.settings import RegistryAccess, Settings
-from messaging.naming import LOAD_BALANCER, MONITORING, SCHEMA_REGISTRY, UI
+from messaging.naming import BACKUP, LOAD_BALANCER, MONITORING, SCHEMA_REGISTRY, UI
 from messaging.streams import overruled, rights
 from messaging.streams.model import Catalogue
 
@@ -251,7 +253,8 @@ class KafkaPlatform(pulumi.ComponentResource):
         # Monitoring starts last, or it would alert about containers that do not exist yet.
         if MONITORING in plan.services:
             Monitoring(prefix + MONITORING, hosts.service(MONITORING, *logins, *registries), hosts.options)
-        for role in sorted(plan.services.keys() - {LOAD_BALANCER, SCHEMA_REGISTRY, UI, MONITORING}):
+        self._backup(hosts, *logins, *registries)
+        for role in sorted(plan.services.keys() - {BACKUP, LOAD_BALANCER, SCHEMA_REGISTRY, UI, MONITORING}):
             OtherService(prefix + role, hosts.service(role, *logins, *registries), hosts.options)
         self.target = Target(
             provider=cluster.provider,
@@ -263,6 +266,21 @@ class KafkaPlatform(pulumi.ComponentResource):
         )
         make_streams(catalogue, plan.streams, self.target, parent)
         return plan.outputs | (certificates.exports if certificates else {})
+
+    def _backup(self, hosts: DockerHosts, *depends_on: pulumi.Resource) -> None:
+        """Declares the continuous backup, if the platform has one."""
+        if backup := self.settings.backup:
+            args = hosts.service(BACKUP, *depends_on)
+            file = program_end.value_at_end(self._backup_settings) if self.prefix else None
+            Backup(self.prefix + BACKUP, backup.store, args, hosts.ready, hosts.options, settings_file=file)
+
+    def _backup_settings(self) -> str:
+        """Returns the backup's settings file, with the topics that the program has declared."""
+        # A program that fails in the constructor ends without declarations.
+        later = self.declarations.streams.values() if hasattr(self, "declarations") else ()
+        streams = (*self.catalogue.entries, *later)
+        topics = [topic for stream in streams for topic in stream.topic_names]
+        return backup_plan.settings_file(self.settings, self.plan.topology, topics)
 
     def _haproxy_configs(self) -> pulumi.Input[Mapping[str, Config]]:
         """Returns HAProxy's configurations. They name the teams, which the program adds later."""
@@ -300,7 +318,8 @@ class KafkaPlatform(pulumi.ComponentResource):
                 KafkaUI(f"{prefix}kafka-ui", hosts.service(UI, cluster.identity), hosts.options)
             if MONITORING in plan.services:
                 Monitoring(prefix + MONITORING, hosts.service(MONITORING, cluster.identity), hosts.options)
-            for role in sorted(plan.services.keys() - {UI, MONITORING}):
+            self._backup(hosts, cluster.identity)
+            for role in sorted(plan.services.keys() - {BACKUP, UI, MONITORING}):
                 OtherService(prefix + role, hosts.service(role, cluster.identity), hosts.options)
         if existing.has_rights:
             rules = rights.rules(catalogue.entries, rights.users(catalogue.entries, {}))

@@ -155,7 +155,7 @@ def configure() -> Iterator[Callable[[dict[str, str]], None]]:
     def set_config(values: dict[str, str]) -> None:
         full = {key if ":" in key else f"messaging:{key}": value for key, value in values.items()}
         CONFIG.set({key.removesuffix("!"): value for key, value in full.items()})
-        _SECRET_KEYS.set({key for key in full if key.endswith(("Password", "Secrets"))})
+        _SECRET_KEYS.set({key for key in full if key.endswith(("Password", "Secret", "Secrets"))})
 
     set_config({})
     yield set_config

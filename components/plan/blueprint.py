@@ -68,6 +68,8 @@ class Blueprint:
     data_folder: str | None = None
     names_volume: str = ""
     """The volume with the hosts files. Empty on a single host."""
+    host_folder: str = ""
+    """A folder of the host that the container can write, under the same path."""
     user: str = ""
     """The common name of the container's certificate. Empty if it has none."""
     is_confined: bool = False
@@ -150,6 +152,8 @@ def _volumes(blueprint: Blueprint) -> list[dict[str, Any]]:
         mounts.append(
             {"volume_name": blueprint.names_volume, "container_path": NAMES_FOLDER, "read_only": True}
         )
+    if blueprint.host_folder:
+        mounts.append({"host_path": blueprint.host_folder, "container_path": blueprint.host_folder})
     if blueprint.user:
         mounts.append({"volume_name": blueprint.secrets_volume, "container_path": FOLDER, "read_only": True})
     return mounts

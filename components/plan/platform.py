@@ -5,6 +5,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from components.plan import (
+    backup,
     haproxy_config,
     kafka_cluster,
     kafka_ui,
@@ -22,7 +23,7 @@ from components.plan.service import Service
 from components.plan.topology import Topology
 from messaging import ports
 from messaging.config.settings import RegistryAccess, Settings
-from messaging.naming import LOAD_BALANCER, MONITORING, SCHEMA_REGISTRY, UI
+from messaging.naming import BACKUP, LOAD_BALANCER, MONITORING, SCHEMA_REGISTRY, UI
 from messaging.security.credentials import Login
 from messaging.streams import model, topics
 from messaging.streams.model import Catalogue, Topic
@@ -33,7 +34,7 @@ SERVICES = {
     LOAD_BALANCER: load_balancer.service,
     UI: kafka_ui.service,
 }
-"""Plans each service except monitoring, by the role of its containers."""
+"""Plans each service except the backup and monitoring, by the role of its containers."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -156,21 +157,24 @@ class Platform:
 def plan(settings: Settings, catalogue: Catalogue) -> Platform:
     """Returns the platform that the settings and the stream catalogue describe."""
     cluster = topology.plan(settings)
+    streams = topics.plan(catalogue.entries, settings.environment, promises(settings))
     return Platform(
         settings=settings,
         topology=cluster,
         nodes=tuple(kafka_cluster.blueprint(node, cluster, settings) for node in cluster.nodes),
-        services=_services(cluster, settings),
-        streams=topics.plan(catalogue.entries, settings.environment, promises(settings)),
+        services=_services(cluster, settings, [topic.name for group in streams.values() for topic in group]),
+        streams=streams,
     )
 
 
-def _services(cluster: Topology, settings: Settings) -> dict[str, Service]:
+def _services(cluster: Topology, settings: Settings, declared: Sequence[str]) -> dict[str, Service]:
     services = {
         role: planned
         for role, plan_service in SERVICES.items()
         if (planned := plan_service(settings, cluster))
     }
+    if saving := backup.service(settings, cluster, declared):
+        services[BACKUP] = saving
     if watcher := monitoring.service(settings, cluster, services.values()):
         services[MONITORING] = watcher
     if LOAD_BALANCER in services:

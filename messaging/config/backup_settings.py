@@ -49,7 +49,7 @@ class Backup:
     behind_seconds: int
     memory_mib: int
     host: str = ""
-    """The name of the host on which the service runs; empty for the host of the web page."""
+    """The name of the host on which the service runs; empty for the first host."""
 
 
 def read_backup(section: Section, secret: str, config: Fields, root: Path) -> Backup | None:

@@ -195,7 +195,7 @@ KEYS = (  # a table reads better than a call a key over five lines
     Key("backup.behind", DURATION, "age of the backup that raises an alert", 0,
         follows="`10m`, or three times `every`"),
     Key("backup.host", text("a host of messaging:hosts, such as a", _WORD),
-        "the host on which the backup service runs", follows="the web page's"),
+        "the host on which the backup service runs", follows="the first host"),
     Key("backup.memory", size(128), "memory limit of its container", "384m"),
     Key("backupSecret", SECRET, "the secret of `backup.accessKey`"),
     Key("security.profile", choice("none", "tls", "tls+scram", "mtls"),

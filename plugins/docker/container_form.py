@@ -62,6 +62,7 @@ def create_body(inputs: Values) -> dict[str, Any]:
         "Entrypoint": inputs.get("entrypoints") or None,
         "Env": inputs.get("envs"),
         "Hostname": inputs.get("hostname"),
+        "User": inputs.get("user"),
         "Labels": to_docker(inputs),
         "StopTimeout": inputs.get("stopTimeout"),
         "Healthcheck": _health(inputs["healthcheck"]) if "healthcheck" in inputs else None,
@@ -85,10 +86,7 @@ def create_body(inputs: Values) -> dict[str, Any]:
                 {"Name": limit["name"], "Soft": limit["soft"], "Hard": limit["hard"]}
                 for limit in inputs.get("ulimits", ())
             ],
-            "Binds": [
-                f"{volume['volumeName']}:{volume['containerPath']}:{'ro' if volume.get('readOnly') else 'rw'}"
-                for volume in inputs.get("volumes", ())
-            ],
+            "Binds": [_bind(volume) for volume in inputs.get("volumes", ())],
             "PortBindings": {
                 name: [{"HostIp": port["ip"], "HostPort": str(port["external"])}]
                 for name, port in ports.items()
@@ -140,6 +138,11 @@ def for_podman(inputs: Values) -> Values:
     """The inputs with ``U`` (the container's user) as the owner of each tmpfs: Podman refuses ``uid=``."""
     mounts = {path: re.sub(r"\buid=\d+", "U", options) for path, options in inputs["tmpfs"].items()}
     return inputs | {"tmpfs": mounts}
+
+
+def _bind(volume: Values) -> str:
+    source = volume.get("volumeName") or volume["hostPath"]
+    return f"{source}:{volume['containerPath']}:{'ro' if volume.get('readOnly') else 'rw'}"
 
 
 def _health(check: Values) -> dict[str, Any]:

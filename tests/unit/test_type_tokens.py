@@ -18,6 +18,7 @@ from messaging import tokens
 Base = TypeVar("Base")
 
 COMPONENTS = {
+    "Backup": "messaging:index:Backup",
     "Certificates": "messaging:index:Certificates",
     "Client": "messaging:index:Client",
     "DockerHost": "messaging:index:DockerHost",
@@ -43,6 +44,7 @@ COMPONENTS = {
 }
 DYNAMIC_RESOURCES = {
     "Authority": "dynamic/messaging:Authority",
+    "BackupStore": "dynamic/messaging:BackupStore",
     "BrokerDrain": "dynamic/messaging:BrokerDrain",
     "ContainerFiles": "dynamic/messaging:ContainerFiles",
     "KeptVolumes": "dynamic/messaging:KeptVolumes",
@@ -68,6 +70,7 @@ DYNAMIC_RESOURCES = {
     "TopicCheck": "dynamic/messaging:TopicCheck",
 }
 PROVIDERS = {
+    "components.dynamic.backup_store.BackupStoreProvider",
     "components.dynamic.broker_guard.BrokerGuardProvider",
     "components.dynamic.broker_gate.BrokerGateProvider",
     "components.dynamic.cluster_settings.ClusterSettingsProvider",

@@ -1,0 +1,136 @@
+"""BackupStore: checks that the backup service can use its store, and finds the owner of a folder.
+
+Only a new or changed store that answers and cannot be used is refused. A store that is away, or that has
+broken since the last update, is reported and holds up nothing: Kafka must stay changeable without it.
+"""
+
+from __future__ import annotations
+
+import shlex
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+from urllib.parse import urlsplit
+
+import pulumi
+
+from components.dynamic import store_probe
+from components.dynamic.provider import PREVIEWING, DynamicResource, EmptyProvider, notify_once
+from messaging.config.hosts import is_loopback
+from messaging.docker_engine import EngineError, address_of, connected, has_image
+from messaging.stack_engine import is_elsewhere
+
+if TYPE_CHECKING:
+    import docker
+
+_STORE = ("to", "endpoint", "region", "authority", "accessKey", "secret")
+_LOOPBACK = (
+    "which in a container is the container itself. Use an address of the server that containers reach; with "
+    "Docker Desktop, this machine is host.docker.internal"
+)
+_SHARE = "Share it with Docker's virtual machine (Docker Desktop: Settings > Resources > File sharing)"
+
+
+class BackupStoreProvider(EmptyProvider):
+    """Does all its work in its check, so that a preview shows the result."""
+
+    id_format = "backup-store"
+    ignored_inputs = ("container",)
+    check_only = (PREVIEWING, "image", "network")
+
+    def changed(self, olds: dict[str, Any], news: dict[str, Any]) -> bool:
+        """Whether the service's container changes, too: an update makes ``owner`` unknown in a preview."""
+        return any(olds.get(key) != news[key] for key in (*_STORE, "host", "owner"))
+
+    def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
+        """Return why a new store cannot be used, and fill in ``owner``."""
+        is_new = any(olds.get(key) != news[key] for key in (*_STORE, "host"))
+        news["owner"] = "" if is_new else olds.get("owner", "")
+        if news["endpoint"] and is_loopback(urlsplit(news["endpoint"]).hostname or ""):
+            return [f"messaging:backup.endpoint is {news['endpoint']}, {_LOOPBACK}"]
+        try:
+            with connected(news["dockerHost"]) as client:
+                fault = _new_store_fault(client, news) if is_new else _report_old_store(client, news)
+        except EngineError as error:
+            if is_new and not news[PREVIEWING]:
+                return [f"the backup store {news['to']} cannot be checked: {error}"]
+            notify_once(f"the backup store {news['to']} is not checked: {error}")
+            return []
+        return [fault] if fault else []
+
+
+class BackupStore(DynamicResource, provider=BackupStoreProvider):
+    """The store of the service in ``container``, with the members of its settings file as inputs.
+
+    ``host`` is the name of the service's host. The command line reads a ``KafkaPlatform``'s store from here.
+    """
+
+    owner: pulumi.Output[str]
+    """``UID:GID`` of a folder that does not belong to the image's user; otherwise empty."""
+
+
+def _new_store_fault(client: docker.APIClient, news: dict[str, Any]) -> str:
+    """Return why the store is refused; empty if it is accepted."""
+    to = news["to"]
+    if _may_create(news):
+        if news[PREVIEWING]:
+            notify_once(f"the backup store {to} does not exist yet. `pulumi up` creates this folder")
+            return ""
+        try:
+            Path(to).mkdir(mode=0o700)  # it will hold all messages
+        except OSError as error:
+            return f"the backup store {to} cannot be created: {error.strerror}. {_create(to)}"
+    if news[PREVIEWING] and not has_image(client, news["image"]):
+        reason = "the service's image is not on the Docker host yet. `pulumi up` checks the store"
+        notify_once(f"the backup store {to} is not checked: {reason}")
+        return ""
+    problem, is_away = _probe(client, news)
+    if is_away:
+        notify_once(f"{problem}. Nothing is backed up until the backup service reaches it")
+    return "" if is_away else problem
+
+
+def _report_old_store(client: docker.APIClient, news: dict[str, Any]) -> str:
+    """Show what is wrong with the store. The running service knows, and answers faster than a probe."""
+    status = store_probe.service_status(client, news["container"])
+    error = str((status or {}).get("error") or "")
+    # A folder may have got another owner.
+    if (status is None or (error and news["to"].startswith("/"))) and has_image(client, news["image"]):
+        owner = news["owner"]
+        error = _probe(client, news)[0] or (error if news["owner"] == owner else "")
+    if error:
+        notify_once(f"the backup is failing: {error}")
+    return ""
+
+
+def _probe(client: docker.APIClient, news: dict[str, Any]) -> tuple[str, bool]:
+    """Return the store's error and whether it is away. Sets ``owner`` to the user that the check ran as."""
+    store, to = {key: news[key] for key in _STORE}, news["to"]
+    arguments = {"image": news["image"], "network": news["network"], "store": store}
+    try:
+        result = store_probe.run(client, **arguments, user="")
+        news["owner"] = result.get("owner", "")
+        if news["owner"]:
+            result = store_probe.run(client, **arguments, user=news["owner"])
+    except store_probe.NoFolderError as error:
+        if _is_local(news) and Path(to).is_dir():
+            return f"the backup store {to} is a folder that Docker cannot mount ({error}). {_SHARE}", False
+        host = f"host {news['host']}" if news["host"] else "the Docker host"
+        return f"the backup store {to} is not a folder on {host}. {_create(to)}", False
+    return result.get("error", ""), bool(result.get("isAway"))
+
+
+def _is_local(news: dict[str, Any]) -> bool:
+    return not is_elsewhere(address_of(news["dockerHost"]))
+
+
+def _may_create(news: dict[str, Any]) -> bool:
+    """Whether the store is a missing folder of this machine. Without its parent, a disk may be unmounted."""
+    folder = Path(news["to"])
+    try:
+        return folder.is_absolute() and _is_local(news) and not folder.exists() and folder.parent.is_dir()
+    except OSError:  # this user may not look there, but Docker may
+        return False
+
+
+def _create(folder: str) -> str:
+    return f"Mount its disk, or create it there: mkdir -p {shlex.quote(folder)}"

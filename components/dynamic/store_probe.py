@@ -1,0 +1,82 @@
+"""Asks a Docker host about the backup's store: from a temporary container, or through the running service.
+
+The machine on which Pulumi runs never connects to the store, because it may have no route to it.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any
+
+from components.dynamic.haproxy import packed
+from components.plan import service_settings
+from components.plan.backup import PORT
+from messaging.docker_engine import EngineError
+
+if TYPE_CHECKING:
+    import docker
+
+ANSWER_SECONDS = 60
+_MEMORY = "256m"
+_STATUS = (
+    f"exec 3<>/dev/tcp/127.0.0.1/{PORT} && printf 'GET /status HTTP/1.0\\r\\n\\r\\n' >&3 && timeout 5 cat <&3"
+)
+
+
+class NoFolderError(EngineError):
+    """The Docker engine does not see the folder."""
+
+
+def service_status(client: docker.APIClient, container: str) -> Mapping[str, Any] | None:
+    """Return the answer of the running service to ``/status``; None if it gives none."""
+    import docker
+
+    with suppress(docker.errors.APIError, ValueError):
+        response = client.exec_start(client.exec_create(container, ["bash", "-c", _STATUS])["Id"])
+        return dict(json.loads(response.partition(b"\r\n\r\n")[2]))
+    return None
+
+
+def run(
+    client: docker.APIClient, *, image: str, network: str, store: Mapping[str, str], user: str
+) -> Mapping[str, Any]:
+    """Return the result of :mod:`messaging.services.store_check`. An empty ``user`` is the image's."""
+    import docker
+
+    folder = store["to"] if store["to"].startswith("/") else ""
+    # An S3 server may be a container on the stack's network, which a new stack does not have yet.
+    has_network = any(known["Name"] == network for known in client.networks(names=[network]))
+    config = client.create_host_config(
+        network_mode="none" if folder else network if has_network else "bridge",
+        mem_limit=_MEMORY,
+        cap_drop=["ALL"],
+        # Unlike a bind, a mount does not create a missing folder.
+        mounts=[docker.types.Mount(folder, folder, type="bind")] if folder else None,
+    )
+    try:
+        container = client.create_container(
+            image,
+            ["python3", "-m", "messaging.services.store_check"],
+            user=user or None,
+            environment=service_settings.ENVIRONMENT,
+            host_config=config,
+        )
+        try:
+            files = service_settings.files({"kafka": {"bootstrap.servers": "unused:9092"}, "store": store})
+            client.put_archive(container, "/", packed({path[1:]: text for path, text in files.items()}))
+            client.start(container)
+            client.wait(container, timeout=ANSWER_SECONDS)
+            output = client.logs(container).decode(errors="replace").strip()
+        finally:
+            client.remove_container(container, force=True, v=True)
+    except docker.errors.APIError as error:
+        if folder and "mount" in str(error.explanation).lower():
+            raise NoFolderError(" ".join(str(error.explanation).split())) from None
+        raise
+    last_line = output.rpartition("\n")[2]
+    try:
+        return dict(json.loads(last_line))
+    except (ValueError, TypeError):
+        raise EngineError(f"the check in {image} gave no result: {last_line[-200:] or 'no output'}") from None

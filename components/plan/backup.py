@@ -1,0 +1,97 @@
+"""Plans the container of the continuous backup."""
+
+from collections.abc import Iterable
+
+from components.plan import health_checks, pages, service_settings
+from components.plan.blueprint import Blueprint
+from components.plan.service import Service
+from components.plan.topology import Topology
+from messaging.config.backup_settings import Backup, StoreAccess
+from messaging.config.hosts import Host
+from messaging.config.settings import Settings
+from messaging.naming import BACKUP
+from messaging.security import own_users
+from messaging.streams import rights
+from messaging.streams.rights import Rule
+
+PORT = 8080
+"""On the Docker network only."""
+_RULES = (
+    Rule(own_users.BACKUP, rights.TOPIC, "*", "Read"),
+    Rule(own_users.BACKUP, rights.TOPIC, "*", "DescribeConfigs"),
+    Rule(own_users.BACKUP, rights.GROUP, "*", "Describe"),
+    Rule(own_users.BACKUP, rights.CLUSTER, "kafka-cluster", "Describe"),
+    Rule(own_users.BACKUP, rights.CLUSTER, "kafka-cluster", "DescribeConfigs"),  # quotas
+)
+
+
+def service(settings: Settings, cluster: Topology, topics: Iterable[str]) -> Service | None:
+    """Returns the backup service, or None if the stack has no backup. ``topics`` are the declared ones."""
+    backup = settings.backup
+    if backup is None:
+        return None
+    host = _host(backup, settings)
+    container = Blueprint(
+        name=_name(settings),
+        role=BACKUP,
+        image=settings.images.services,
+        network=cluster.network,
+        host=host,
+        memory_mib=backup.memory_mib,
+        health=health_checks.http(PORT, "/health"),
+        command=("python3", "-m", "messaging.services.backup"),
+        environment=service_settings.ENVIRONMENT,
+        secret_files=_files(backup, host, settings, cluster, topics),
+        host_folder=backup.store.to if backup.store.is_folder else "",
+        user=own_users.BACKUP if settings.security.is_on else "",
+        is_confined=True,
+    )
+    return Service(containers=(container,), metrics={BACKUP: (f"{container.name}:{PORT}",)}, rules=_RULES)
+
+
+def address(settings: Settings) -> str:
+    """Returns the service's URL for the web page; empty without a backup, or if it runs on another host."""
+    is_near = settings.backup and _host(settings.backup, settings).name == pages.host(settings).name
+    return f"http://{_name(settings)}:{PORT}" if is_near else ""
+
+
+def settings_file(settings: Settings, cluster: Topology, topics: Iterable[str]) -> str:
+    """Returns the text of the service's settings file; empty if the stack has no backup."""
+    planned = service(settings, cluster, topics)
+    return planned.containers[0].secret_files[service_settings.FILE] if planned else ""
+
+
+def store_settings(store: StoreAccess) -> dict[str, str]:
+    """Returns the member ``store`` of the service's settings file."""
+    return {
+        "to": store.to,
+        "endpoint": store.endpoint,
+        "region": store.region,
+        "authority": store.authority,
+        "accessKey": store.access_key,
+        "secret": store.secret,
+    }
+
+
+def _name(settings: Settings) -> str:
+    return settings.owner.name(f"kafka-backup{settings.level.suffix}")
+
+
+def _host(backup: Backup, settings: Settings) -> Host:
+    """Returns the service's host. It does not follow the web page, which would leave a folder behind."""
+    return next((host for host in settings.hosts if host.name == backup.host), settings.host)
+
+
+def _files(
+    backup: Backup, host: Host, settings: Settings, cluster: Topology, topics: Iterable[str]
+) -> dict[str, str]:
+    values = {
+        "kafka": service_settings.kafka(settings, cluster) | service_settings.registry(settings, host),
+        "store": store_settings(backup.store),
+        "everySeconds": backup.every_seconds,
+        "keepSeconds": backup.keep_seconds,
+        "behindSeconds": backup.behind_seconds,
+        # The service finds all other topics by itself, so a new one does not replace it.
+        "declared": sorted(topic for topic in topics if topic.startswith("_")),
+    }
+    return service_settings.files(values)

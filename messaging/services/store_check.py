@@ -1,0 +1,40 @@
+"""Checks the backup's store from where the service will run, and prints the result as one line of JSON.
+
+``pulumi preview`` and ``pulumi up`` run it in a temporary container. The members of the result:
+
+* ``owner``: ``UID:GID`` of a folder that belongs to another user. Nothing else was checked.
+* ``error``: why the store cannot be used, as one sentence.
+* ``isAway``: whether the store did not answer, so that its login could not be checked.
+"""
+
+import json
+import os
+import re
+import sys
+from collections.abc import Mapping
+from pathlib import Path
+
+from messaging.errors import MessagingError
+from messaging.operations.backup.store import Location, Store
+from messaging.services import backup_settings
+
+_SECONDS = 4
+_AWAY = re.compile(r"cannot be reached|does not answer")
+
+
+def check(environment: Mapping[str, str]) -> dict[str, object]:
+    """Return the result for the store in the service's settings file."""
+    try:
+        location = Location(**backup_settings.read(environment).store)
+        if not location.is_s3 and (folder := Path(location.to)).is_dir():
+            details = folder.stat()
+            if details.st_uid != os.getuid():
+                return {"owner": f"{details.st_uid}:{details.st_gid}"}
+        Store.open(location, seconds=_SECONDS).check()
+    except MessagingError as error:
+        return {"error": str(error), "isAway": bool(_AWAY.search(str(error)))}
+    return {}
+
+
+if __name__ == "__main__":
+    sys.stdout.write(json.dumps(check(os.environ)) + "\n")
