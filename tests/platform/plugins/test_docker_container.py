@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import socket
 import time
 from dataclasses import replace
@@ -14,6 +15,7 @@ from tests.platform.plugins.driver import Refused, ours_only
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+    from pathlib import Path
 
     import docker
 
@@ -105,6 +107,23 @@ def test_a_container_is_what_was_asked_for_and_reads_so(
     assert host["NetworkMode"] == "bridge"
     container = engine.containers.get(made.id)
     assert container.exec_run(["/bin/cat", "/etc/app/one"]).output == b"one"
+
+
+def test_a_container_writes_a_folder_of_the_host_as_the_given_user(
+    plugin: Driver, engine: docker.DockerClient, everything: Values, tmp_path: Path
+) -> None:
+    user = f"{os.getuid()}:4321"
+    inputs = everything | {"user": user, "volumes": [{"hostPath": str(tmp_path), "containerPath": "/data"}]}
+    made = plugin.create("Container", inputs)
+
+    engine.containers.get(made.id).exec_run(["/bin/sh", "-c", "echo saved > /data/file"])
+
+    assert (tmp_path / "file").read_text() == "saved\n"
+    assert engine.api.inspect_container(made.id)["Config"]["User"] == user
+    seen = plugin.read(made)
+    assert seen
+    assert plugin.changes(seen, inputs) == []
+    assert list(plugin.diff(seen, inputs | {"user": "1234:4321"}).replaces) == ["user"]
 
 
 def test_what_another_plugin_read_of_the_network_mode_replaces_nothing(

@@ -110,7 +110,7 @@ def test_a_platform_takes_keys_as_outputs_and_saves_streams_that_look_internal(e
         args = {"environment": "dev", "images": images | {"services": "i/s:1"}, "backup": backup}
         kafka = KafkaPlatform("shop", args | {"backup_secret": pulumi.Output.secret(SECRET)})
         for name in ("_audit", "orders"):
-            Stream(name, kafka, {"partitions": 1, "retention": "1d"})
+            Stream(f"stream-{name}", {"platform": kafka, "name": name, "owner": "shop", "purpose": "Events."})
 
     engine.run(program)
 
@@ -180,7 +180,7 @@ def test_its_user_only_reads_and_is_not_a_service_called_backup(prod):
 @pytest.mark.parametrize(("chosen", "expected"), [("", "a"), ("c", "c")])
 def test_on_several_hosts_it_stays_with_its_folder_when_the_web_page_moves(prod, chosen, expected):
     a, b, c = (
-        Host(name=name, engine=f"ssh://{name}", address=f"10.0.0.{number}")
+        Host(name=name, engine=f"ssh://{name}", address=f"10.0.0.{number}", suffix=f"-{name}" * (number > 1))
         for number, name in enumerate("abc", start=1)
     )
     spread = replace(prod, host=a, other_hosts=(b, c), spread=DONE, page_host=b)
