@@ -37,6 +37,8 @@ class BackupSettings:
     keep: float
     behind: float
     declared: tuple[str, ...]
+    host: str
+    """The address to listen on."""
     port: int
 
 
@@ -56,6 +58,7 @@ def read(environment: Mapping[str, str]) -> BackupSettings:
         keep=file.seconds("keepSeconds", 14 * 86400),
         behind=file.seconds("behindSeconds", 600),
         declared=file.names("declared"),
+        host=str(file.members.get("host", "0.0.0.0")),  # noqa: S104 - in the container's own network
         port=file.port(),
     )
     file.check()

@@ -1,0 +1,166 @@
+"""Copies partitions to the store. It holds two responses at most, whatever the backlog."""
+
+import logging
+import math
+import time
+from collections.abc import Iterator, Sequence
+from concurrent.futures import Future, ThreadPoolExecutor
+from dataclasses import replace
+
+from messaging.admin.model import PartitionId
+from messaging.admin.timed_reads import Deadline, ReadError
+from messaging.kafka.protocol import Address, NodeError
+from messaging.operations.backup import batches
+from messaging.operations.backup.rounds import partition
+from messaging.operations.backup.rounds.brokers import NO_EPOCH, Brokers, Fetched, Layout
+from messaging.operations.backup.rounds.partition import Copy, NewPiece
+from messaging.operations.backup.store import DamagedError, Piece, Store
+from messaging.operations.backup.store.layout import cover
+
+log = logging.getLogger(__name__)
+
+TRANSACTION_SECONDS = 1.0
+"""How long a round waits for open transactions, once nothing else is left to copy."""
+LEADER_SECONDS = 5.0
+"""The same for partitions that do not answer."""
+THROTTLED_SECONDS = 60.0
+"""The same for responses that a quota holds back."""
+_THROTTLED = "a quota lets nothing through: raise consumer_byte_rate for the backup's user"
+_PAUSE_SECONDS = 0.1
+_WRITERS = 8
+_IN_REQUEST = 500
+"""Partitions in one request."""
+
+
+class Copier:
+    """Copies for the point with one number."""
+
+    def __init__(self, brokers: Brokers, store: Store, layout: Layout, number: int, clean: set[str]) -> None:
+        """`clean` has the folders that are known to have no pieces after their span; this adds to it."""
+        self._brokers, self._store, self._layout = brokers, store, layout
+        self._number, self._clean = number, clean
+        self.records = self.bytes = 0
+        """How much was written."""
+
+    def run(self, copies: Sequence[Copy], seconds: float = math.inf) -> None:
+        """Copy until each partition is done or cannot continue, or the time is over."""
+        limit, progress_at = Deadline(seconds), time.monotonic()
+        waiting = {copy.id: copy for copy in copies}
+        writing: list[Future[Piece]] = []
+        with ThreadPoolExecutor(_WRITERS, thread_name_prefix="pieces") as writers:
+            list(writers.map(self._take_over, [copy for copy in copies if copy.span.end != copy.target]))
+            while waiting and limit.left():
+                has_moved = False
+                for leader, asked in self._requests(waiting):
+                    answers = self._fetch(leader, asked)
+                    # A partition's pieces are written in order, so that a kill leaves no hole.
+                    self._finish(writing)
+                    for copy in asked:
+                        before = copy.span
+                        if copy.id in answers and (piece := self._take(copy, answers.pop(copy.id))):
+                            writing.append(writers.submit(self._store.add_piece, *piece))
+                        if copy.span != before:
+                            has_moved = True
+                            waiting[copy.id] = waiting.pop(copy.id)  # the others come first next time
+                waiting = {key: copy for key, copy in waiting.items() if not copy.is_done}
+                if has_moved:
+                    progress_at = time.monotonic()
+                elif waiting and not self._wait(waiting, time.monotonic() - progress_at):
+                    break
+            self._finish(writing)
+
+    def _requests(self, waiting: dict[PartitionId, Copy]) -> Iterator[tuple[Address, list[Copy]]]:
+        for leader, led in self._layout.by_leader(waiting).items():
+            for at in range(0, len(led), _IN_REQUEST):
+                yield leader, [waiting[key] for key in led[at : at + _IN_REQUEST]]
+
+    def _fetch(self, leader: Address, copies: Sequence[Copy]) -> dict[PartitionId, Fetched]:
+        try:
+            answers = self._brokers.fetch(self._layout, leader, {copy.id: copy.position for copy in copies})
+        except (NodeError, ReadError) as error:
+            return {copy.id: Fetched(error=str(error)) for copy in copies}
+        return answers or {copy.id: Fetched(error=_THROTTLED) for copy in copies}
+
+    def _finish(self, writing: list[Future[Piece]]) -> None:
+        while writing:
+            piece = writing.pop().result()
+            self.records, self.bytes = self.records + piece.records, self.bytes + piece.size
+
+    def _wait(self, waiting: dict[PartitionId, Copy], waited: float) -> bool:
+        """Pause and look for new leaders. Return whether another attempt is worth it."""
+        errors = {copy.error for copy in waiting.values() if copy.error or not copy.is_blocked}
+        patience = LEADER_SECONDS if errors else TRANSACTION_SECONDS
+        if waited >= (THROTTLED_SECONDS if _THROTTLED in errors else patience):
+            return False
+        time.sleep(_PAUSE_SECONDS)
+        if errors:
+            layout = self._brokers.layout()
+            for key in [key for key in waiting if layout.ids.get(key[0]) != self._layout.ids[key[0]]]:
+                waiting.pop(key).error = "its topic was deleted during the round"
+            self._layout = replace(self._layout, brokers=layout.brokers, topics=layout.topics)
+        return True
+
+    def _take(self, copy: Copy, fetched: Fetched) -> NewPiece | None:
+        if fetched.error:
+            copy.error = fetched.error
+        elif fetched.is_out_of_range or fetched.has_diverged:
+            ends = self._brokers.ends(self._layout, [copy.id]).get(copy.id)
+            if ends is None:
+                copy.error = "its leader does not answer"
+            elif ends.low > copy.span.end:
+                return copy.skip(ends.low)
+            elif copy.position == (ends.low, NO_EPOCH):
+                copy.error = f"its leader refuses its first offset, {ends.low}"
+            else:
+                log.warning(
+                    "%s-%s has lost records that were backed up, so it is read again from its start. "
+                    "Points up to number %s keep them until they expire",
+                    *(*copy.id, self._number - 1),
+                )
+                copy.ends, copy.target = ends, ends.high
+                self._begin_again(copy)
+        elif copy.may_lack_tombstones(fetched):
+            log.info("%s-%s is read again: compaction may have removed tombstones that it lacks", *copy.id)
+            self._begin_again(copy)
+        else:
+            return copy.take(fetched)
+        return None
+
+    def _begin_again(self, copy: Copy) -> None:
+        """Continue in this point's own folder, from the first offset of the log."""
+        was_new = copy.span.since == self._number
+        copy.span = partition.begin(copy.span, self._number, copy.ends.low, int(time.time() * 1000))
+        copy.is_confirmed = copy.is_blocked = False
+        if was_new or copy.tombstones_expired:  # what a killed round left there is no better
+            self._store.objects.delete([piece.name for piece in self._store.stored(copy.span.folder)])
+        else:
+            self._take_over(copy)
+        copy.tombstones_expired = False
+
+    def _take_over(self, copy: Copy) -> None:
+        """Continue behind the pieces that a round wrote without reaching its point."""
+        span = copy.span
+        if span.folder in self._clean:
+            return
+        listed = self._store.stored(span.folder, 0 if span.since == self._number else span.end)
+        pieces = [piece for piece in listed if piece.next > span.end]
+        chain, holes = cover(pieces, span.end, max((piece.next for piece in pieces), default=0))
+        chain = [piece for piece in chain if not holes or piece.first < holes[0][0]]
+        try:
+            epoch = self._last_epoch(chain, copy.position.epoch)
+        except DamagedError:
+            chain = []
+        self._store.objects.delete([piece.name for piece in {*pieces} - {*chain}])
+        for piece in chain:
+            if not piece.size and piece.next <= copy.ends.low:  # it may stand for a gap
+                copy.note_gap(max(piece.first, span.end), piece.next)
+                epoch = NO_EPOCH if piece is chain[-1] else epoch
+        if chain:
+            copy.advance(chain[-1].next, epoch)
+        self._clean.add(span.folder)
+
+    def _last_epoch(self, chain: Sequence[Piece], default: int) -> int:
+        for piece in reversed(chain):
+            if piece.size:
+                return max(int(batch.head.leader_epoch) for batch in batches.split(self._store.read(piece)))
+        return default

@@ -1,0 +1,27 @@
+"""Tells the cluster that wrote a store from another one. Pure.
+
+A cluster's id follows from its stack's name, so a platform that was made anew has the old one. Topic ids are
+random: one that is still there proves that it is the same cluster.
+"""
+
+from typing import Any
+
+from messaging.operations.backup.rounds.brokers import Layout
+from messaging.operations.backup.rounds.progress import topic_id
+from messaging.operations.backup.store import Point
+
+INTERNAL_IDS = "internalTopicIds"
+
+
+def notes(layout: Layout) -> dict[str, Any]:
+    """Return what a point notes of its cluster. Internal topics outlive the deletion of all others."""
+    internal = [topic_id(layout.ids[name]) for name, topic in layout.topics.items() if topic.internal]
+    return {INTERNAL_IDS: sorted(internal)}
+
+
+def is_foreign(point: Point, layout: Layout) -> bool:
+    """Return whether the point is of another cluster."""
+    known = {span.topic_id for span in point.spans} | {*point.notes.get(INTERNAL_IDS, ())}
+    if point.cluster_id != layout.cluster_id:
+        return True
+    return bool(known) and known.isdisjoint(map(topic_id, layout.ids.values()))

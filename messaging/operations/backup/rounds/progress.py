@@ -1,0 +1,111 @@
+"""Reads how far groups have consumed and dead letters were replayed.
+
+Both are read before the partitions' ends, so a point has every record that they count as done. What cannot be
+read stays as the last point has it: an older state repeats messages after a restore, and loses none.
+"""
+
+import base64
+import json
+from collections.abc import Collection, Mapping, Sequence
+from contextlib import suppress
+from typing import Any
+from uuid import UUID
+
+from messaging.admin.timed_reads import Deadline, ReadError
+from messaging.kafka.protocol import NodeError
+from messaging.operations.backup import batches, contents
+from messaging.operations.backup.rounds.brokers import SECONDS, Brokers, Layout, Position
+from messaging.operations.replay import ledger
+from messaging.streams.dead_letters import stream_of
+
+Rows = list[list[Any]]
+"""Each row begins with a topic and a partition."""
+_LEDGER = (ledger.TOPIC, 0)
+
+
+def topic_id(uuid: UUID | None) -> str:
+    """Return a topic's id as a store has it."""
+    return str(uuid or UUID(int=0))
+
+
+def offsets(
+    brokers: Brokers, listed: Collection[str], topics: Collection[str], before: Mapping[str, Rows]
+) -> tuple[dict[str, Rows], list[str]]:
+    """Return the offsets of each group in these topics, and the groups that could not be read."""
+    # No broker lists a group while its coordinator moves, so the known ones are always asked for.
+    names = sorted(filter(contents.is_saved, {*listed, *before}))
+    groups = dict(before)
+    answers = {}
+    with suppress(ReadError):
+        answers = brokers.cluster.committed(names, Deadline(SECONDS))
+    for name, committed in answers.items():
+        groups[name] = [
+            [*partition, at] for partition, at in sorted(committed.items()) if partition[0] in topics
+        ]
+    unread = [name for name in names if name not in answers]
+    return {name: rows for name, rows in groups.items() if rows}, unread
+
+
+class Replays:
+    """Follows the topic of ledgers, up to its first open transaction."""
+
+    def __init__(self, brokers: Brokers) -> None:
+        """Does not read yet."""
+        self._brokers = brokers
+        self._id: UUID | None = None
+        self._position = Position(0)
+        self._records: dict[bytes | None, dict[str, Any]] = {}
+
+    def read(self, layout: Layout, topics: Sequence[str], groups: Collection[str]) -> Rows | None:
+        """Return the ledgers of the queues among these topics; None if they cannot be read now."""
+        try:
+            self._follow(layout)
+            return [row for queue in topics if stream_of(queue) for row in self._rows(layout, queue, groups)]
+        except (NodeError, ReadError):
+            return None
+
+    def _rows(self, layout: Layout, queue: str, groups: Collection[str]) -> Rows:
+        ledgers = {}
+        if (group := ledger.group_of(queue)) in groups:  # as earlier releases recorded replays
+            cluster, deadline = self._brokers.cluster, Deadline(SECONDS)
+            firsts = cluster.committed([group], deadline).get(group, {})
+            notes = cluster.notes(group, deadline)
+            ledgers = {at[1]: (first, notes.get(at, "")) for at, first in firsts.items() if at[0] == queue}
+        queue_id = base64.b64encode(UUID(topic_id(layout.ids[queue])).bytes).decode().rstrip("=")
+        for partition in layout.topics[queue].partitions:
+            record = self._records.get(ledger.key_of((queue, partition.id)), {})
+            if record.get("queueId") == queue_id:
+                ledgers[partition.id] = (record["first"], record["note"])
+        return [[queue, number, *summary] for number, summary in sorted(ledgers.items())]
+
+    def _follow(self, layout: Layout) -> None:
+        if layout.ids.get(ledger.TOPIC) != self._id:
+            self._id, self._position, self._records = layout.ids.get(ledger.TOPIC), Position(0), {}
+        if ledger.TOPIC not in layout.topics:
+            return
+        ends = self._brokers.ends(layout, [_LEDGER]).get(_LEDGER)
+        if ends is None:
+            raise NodeError(f"{ledger.TOPIC} has no leader")
+        (leader,) = layout.by_leader([_LEDGER])
+        self._position = max(self._position, Position(ends.low))
+        while True:
+            fetched = self._brokers.fetch(layout, leader, {_LEDGER: self._position}).get(_LEDGER)
+            if fetched and (fetched.is_out_of_range or fetched.has_diverged):
+                self._position, self._records = Position(0), {}
+            if not fetched or fetched.stable < 0:
+                raise NodeError(f"{ledger.TOPIC} cannot be read")
+            for batch in batches.committed(fetched.stored, fetched.aborted):
+                self._records |= {record.key: _content(record.value) for record in batch.records()}
+            if fetched.stored:
+                last = fetched.stored[-1].head
+                self._position = Position(last.next_offset, last.leader_epoch)
+            if not fetched.stored or self._position.offset >= ends.stable:
+                return
+
+
+def _content(value: bytes | None) -> dict[str, Any]:
+    """Return a ledger's record; a foreign record in its topic must not stop the backup."""
+    with suppress(ValueError):
+        if isinstance(content := json.loads(value or b"{}"), dict) and {"first", "note"} <= content.keys():
+            return content
+    return {}

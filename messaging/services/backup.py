@@ -1,0 +1,155 @@
+"""The backup service: takes a round at each interval, keeps the store in order, and says how it goes."""
+
+import logging
+import os
+import signal
+import sys
+import threading
+import time
+from collections.abc import Callable
+from functools import partial
+
+from waitress import create_server
+
+from messaging.admin.cluster import KafkaReader
+from messaging.errors import MessagingError
+from messaging.kafka import protocol
+from messaging.operations.backup import quotas
+from messaging.operations.backup import store as stores
+from messaging.operations.backup.rounds import brokers
+from messaging.operations.backup.rounds.rounds import Rounds
+from messaging.registry.client import RegistryClient
+from messaging.services import backup_settings
+from messaging.services.backup_settings import BackupSettings
+from messaging.services.backup_status import State, application
+
+RETRY_SECONDS = 10.0
+"""How soon a round that failed is repeated."""
+UPKEEP_SECONDS = 3600.0
+VERIFY_SECONDS = 24 * 3600.0
+
+log = logging.getLogger("backup")
+
+
+class Service:
+    """The rounds, and the upkeep beside them."""
+
+    def __init__(self, settings: BackupSettings) -> None:
+        """Does not connect yet."""
+        access, self._settings = settings.access, settings
+        self._store = stores.Store.open(stores.Location(**settings.store))
+        registry = None
+        if access.registry:
+            registry = RegistryClient(access.registry, user=access.registry_user, login=access.registry_login)
+        cluster = KafkaReader(access.brokers, access.login, call_seconds=brokers.SECONDS)
+        self._rounds = Rounds(
+            cluster,
+            registry,
+            self._store,
+            every=settings.every,
+            keep=settings.keep,
+            declared=settings.declared,
+        )
+        self._is_ours = threading.Event()
+        """Set while rounds succeed. Nothing is deleted from a store that may be another platform's."""
+        self._verify_due = 0.0
+        self.state = State(
+            store=str(self._store.location), limit=settings.behind, has_registry=bool(registry)
+        )
+
+    def round(self) -> float:
+        """Take a round. Return the seconds until the next one."""
+        state, began = self.state, time.monotonic()
+        try:
+            outcome = self._rounds.take(state.damage)
+        except Exception as error:  # noqa: BLE001 - the next round may succeed, and the status must say why not
+            self._is_ours.clear()
+            state.point = self._rounds.newest
+            state.problems = _reported([_sentence(error)], state.problems)
+            return min(self._settings.every, RETRY_SECONDS)
+        state.seconds = time.monotonic() - began
+        state.records, state.bytes = state.records + outcome.records, state.bytes + outcome.bytes
+        if not self._is_ours.is_set():
+            log.info("wrote point %s to %s", outcome.point.number, state.store)
+        state.point, state.problems = outcome.point, _reported([*outcome.problems], state.problems)
+        self._is_ours.set()
+        return self._settings.every - state.seconds
+
+    def upkeep(self) -> float:
+        """Expire old points, join small pieces and verify the store. Return the seconds to wait."""
+        problems = []
+        expire = partial(stores.expire, self._store, self._settings.keep)
+        for step in (self._verify, expire, partial(stores.join, self._store)):
+            self._is_ours.wait()
+            try:
+                step()
+            except Exception as error:  # noqa: BLE001 - as for a round
+                problems.append(_sentence(error))
+        self.state.upkeep_problems = _reported(problems, self.state.upkeep_problems)
+        seconds = min(UPKEEP_SECONDS, self._settings.keep / 4)
+        return min(seconds, 6 * RETRY_SECONDS) if problems else seconds
+
+    def _verify(self) -> None:
+        if self.state.damage or time.monotonic() >= self._verify_due:
+            self.state.damage = _reported([*stores.verify(self._store).damage], self.state.damage)
+            self._verify_due = time.monotonic() + VERIFY_SECONDS
+
+
+def _sentence(error: Exception) -> str:
+    if isinstance(error, MessagingError):
+        return str(error)
+    log.error("unexpected failure", exc_info=error)
+    return f"unexpected {type(error).__name__}: the log of the backup's container has the details"
+
+
+def _reported(problems: list[str], known: list[str]) -> list[str]:
+    """Log the problems that are new, and return all."""
+    for problem in problems:
+        if problem not in known:
+            log.error("%s", problem)
+    return problems
+
+
+def _repeat(step: Callable[[], float]) -> None:
+    while True:
+        time.sleep(max(0.0, step()))
+
+
+def main() -> int:
+    """Run until SIGTERM or SIGINT; 1 if the port is taken, 2 if the settings cannot be used."""
+    logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s %(message)s", stream=sys.stdout)
+    quotas.log.setLevel(logging.WARNING)  # it would say in each round that a cluster hides its quotas
+    protocol.load()
+    try:
+        settings = backup_settings.read(os.environ)
+        service = Service(settings)
+    except MessagingError as error:
+        _reported(str(error).splitlines(), [])
+        return 2
+    try:
+        server = create_server(
+            application(service.state),
+            host=settings.host,
+            port=settings.port,
+            threads=2,
+            max_request_body_size=1024,
+            ident=None,
+        )
+    except OSError as error:
+        log.error("cannot listen on port %s: %s", settings.port, error.strerror)  # noqa: TRY400
+        return 1
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
+    log.info(
+        "listening on port %s; backing up to %s every %g s",
+        *(server.effective_port, service.state.store, settings.every),
+    )
+    for step in (service.round, service.upkeep):
+        threading.Thread(target=_repeat, args=(step,), name=step.__name__, daemon=True).start()
+    server.run()
+    # A round may end at any moment: the next start takes over its pieces.
+    logging.shutdown()
+    os._exit(0)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

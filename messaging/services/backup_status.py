@@ -1,0 +1,118 @@
+"""What the backup service says about itself, at ``/status``, ``/metrics`` and ``/health``."""
+
+import json
+import time
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass, field
+from typing import Any
+
+from prometheus_client import CONTENT_TYPE_LATEST, CollectorRegistry, ProcessCollector, generate_latest
+from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
+from prometheus_client.registry import Collector
+
+from messaging.operations.backup.store import Point
+
+GAP_SECONDS = 24 * 3600
+"""How long a gap is reported here: it cannot be repaired, so its alert must end by itself."""
+_LISTED = 20
+
+
+def _now() -> int:
+    return int(time.time() * 1000)
+
+
+def _complete_at(point: Point) -> int:
+    return min((span.complete_at for span in point.spans), default=point.time)
+
+
+@dataclass(kw_only=True, eq=False)
+class State(Collector):
+    """How the backup goes. Members are replaced, never changed, so other threads may read them."""
+
+    store: str
+    limit: float
+    """The age in seconds from which the backup is behind."""
+    has_registry: bool
+    started_at: int = field(default_factory=_now)
+    point: Point | None = None
+    problems: list[str] = field(default_factory=list)
+    upkeep_problems: list[str] = field(default_factory=list)
+    damage: list[str] = field(default_factory=list)
+    records: int = 0
+    bytes: int = 0
+    seconds: float = 0.0
+
+    def status(self) -> dict[str, Any]:
+        """Return the content of ``/status``. Times are in ms since 1970."""
+        point, now = self.point or Point(0, 0), _now()
+        complete_at = _complete_at(point) or None
+        is_behind = now - (complete_at or self.started_at) > self.limit * 1000
+        errors = [*self.problems, *self.upkeep_problems]
+        if is_behind and point.spans and now - point.time <= self.limit * 1000 and not self.problems:
+            oldest = min(point.spans, key=lambda span: span.complete_at)
+            errors.insert(
+                0,
+                f"the backup of {oldest.topic}-{oldest.partition} stops at offset {oldest.end}, where a "
+                "transaction is still open: end its producer, or abort it with kafka-transactions.sh",
+            )
+        return {
+            "store": self.store,
+            "point": point.number or None,
+            "pointAt": point.time or None,
+            "completeAt": complete_at,
+            "schemasAt": point.schemas_at or None,
+            "startedAt": self.started_at,
+            "behindSeconds": self.limit,
+            "behind": is_behind,
+            "gaps": self._gaps(point)[-_LISTED:],
+            "damage": self.damage[:_LISTED],
+            "error": errors[0] if errors else None,
+        }
+
+    def collect(self) -> Iterator[Metric]:
+        """Yield the metrics."""
+        point = self.point or Point(0, 0)
+        gauges = {
+            "last_point_timestamp_seconds": ("Time of the newest point.", point.time / 1000),
+            "complete_timestamp_seconds": (
+                "Time up to which all partitions are saved.",
+                _complete_at(point) / 1000,
+            ),
+            "behind_limit_seconds": ("Age from which the backup is behind.", self.limit),
+            "gaps": ("Gaps that were noticed in the last 24 hours.", len(self._gaps(point))),
+            "damaged": ("Faults that the last verification found.", len(self.damage)),
+            "round_seconds": ("Duration of the last round that wrote a point.", self.seconds),
+        }
+        if self.has_registry:
+            at = point.schemas_at / 1000
+            gauges["schemas_timestamp_seconds"] = ("Time of the schemas in the newest point.", at)
+        for name, (text, value) in gauges.items():
+            yield GaugeMetricFamily(f"messaging_backup_{name}", text, value=value)
+        yield CounterMetricFamily("messaging_backup_records", "Records saved.", value=self.records)
+        yield CounterMetricFamily("messaging_backup_bytes", "Bytes of records saved.", value=self.bytes)
+
+    @staticmethod
+    def _gaps(point: Point) -> list[str]:
+        return [str(gap) for gap in point.gaps if _now() - gap.time < GAP_SECONDS * 1000]
+
+
+def application(state: State) -> Callable[..., Iterable[bytes]]:
+    """Return the WSGI application. It asks neither Kafka nor the store, so it always answers at once."""
+    registry = CollectorRegistry()
+    registry.register(state)
+    ProcessCollector(registry=registry)
+    pages: dict[str, tuple[str, Callable[[], bytes]]] = {
+        "/health": ("text/plain", lambda: b"up\n"),
+        "/status": ("application/json", lambda: json.dumps(state.status()).encode()),
+        "/metrics": (CONTENT_TYPE_LATEST, lambda: generate_latest(registry)),
+    }
+
+    def answer(request: dict[str, Any], start: Callable[..., Any]) -> Iterable[bytes]:
+        if request["PATH_INFO"] not in pages:
+            start("404 Not Found", [("Content-Type", "text/plain")])
+            return [f"There are: {', '.join(pages)}\n".encode()]
+        kind, content = pages[request["PATH_INFO"]]
+        start("200 OK", [("Content-Type", kind)])
+        return [content()]
+
+    return answer
