@@ -14,13 +14,13 @@ from components.dynamic.engine_guard import EngineGuard
 from components.dynamic.host_images import HostImages
 from components.dynamic.host_names import HostNames
 from components.dynamic.preflight import CHECKED_WITH, Preflight
-from components.dynamic.provider import FROM_SITE, PREVIEWING
+from components.dynamic.provider import FROM_SITE, PREVIEWING, TO_BUILD
 from components.plan import hosts_file
 from components.plan.blueprint import label_list
 from components.plan.host_requirements import claim, images
 from components.runtime import absent_engine, program_end, sdk_tuning
 from components.runtime.options import own_providers
-from messaging import tokens
+from messaging import own_image, tokens
 from messaging.config.keys import LOCAL
 from messaging.config.security import PLAIN
 from messaging.docker_engine import ssh_options
@@ -140,6 +140,8 @@ def _preflight_inputs(plan: Platform, host: Host) -> dict[str, Any]:
         claim(plan, other) | {"images": images(plan, other), "probe": probe} for other in settings.hosts
     )
     this_run = {PREVIEWING: pulumi.runtime.is_dry_run(), FROM_SITE: dict(settings.from_site)}
+    if python := settings.images.python:
+        first[TO_BUILD] = {own_image.on_public(python).sources: python}
     return first | ({"others": others} if others else {}) | this_run
 
 

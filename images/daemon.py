@@ -17,6 +17,7 @@ from images.steps import Log
 
 WORKSHOP = "assembled"
 """The stage of a Dockerfile that only creates files for the last one."""
+WORKSHOP_LABEL = f"{LABEL}.workshop"
 
 
 def present(label: str = "") -> dict[str, str]:
@@ -36,19 +37,21 @@ def short(name: str) -> str:
 def build(folder: Path, reference: str, *, arguments: Mapping[str, str], label: str, log: Log) -> None:
     """Builds a folder's Dockerfile with the additional instruction ``label``."""
     recipe = folder / "Dockerfile"
-    workshop = f"{LABEL}.workshop"
-    # as an option, a label would be a step with its own container
-    recipe.write_text(
-        re.sub(rf"(?m)^(FROM .* AS {WORKSHOP})$", rf'\1\nLABEL {workshop}="{reference}"', recipe.read_text())
-        + f"{label}\n"
-    )
+    recipe.write_text(labelled(recipe.read_text(), reference, label))
     words = [f"--build-arg={name}={value}" for name, value in arguments.items()]
     log.run(
         ["docker", "build", "--network=none", "--force-rm", f"--tag={reference}", *words, folder],
         environment={**_without_proxies(), "DOCKER_BUILDKIT": "0"},
     )
     # The classic builder keeps images of all stages for later builds, which never use them.
-    ask("image", "prune", "--force", f"--filter=label={workshop}={reference}")
+    ask("image", "prune", "--force", f"--filter=label={WORKSHOP_LABEL}={reference}")
+
+
+def labelled(recipe: str, reference: str, label: str) -> str:
+    """Adds the instruction ``label`` to a Dockerfile, and marks its first stage for removal."""
+    # as an option, a label would be a step with its own container
+    marked = rf'\1\nLABEL {WORKSHOP_LABEL}="{reference}"'
+    return re.sub(rf"(?m)^(FROM .* AS {WORKSHOP})$", marked, recipe) + f"{label}\n"
 
 
 @contextmanager

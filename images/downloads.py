@@ -13,12 +13,10 @@ from pathlib import Path
 from host.errors import HostError
 from images.catalogue import Image
 from images.steps import Log
+from messaging.own_image import PYTHON
 
 LIST = "artifacts.sha256"
 """The file with an image's artifacts and their checksums, in the format of ``sha256sum -c``."""
-
-PYTHON = "3.13"
-"""The Python version of the images' Debian release."""
 
 
 def artifacts(image: Image, *, target: Path, repository: Path, log: Log) -> None:
@@ -61,25 +59,24 @@ def _download(image: Image, target: Path, repository: Path, log: Log, *options: 
 
 
 def python_packages(lock: Path, *, target: Path, log: Log) -> None:
-    """Installs a lock's Python packages into a folder, for the images' Python instead of the host's.
+    """Installs a lock's Python packages into a folder, for the images' Python instead of the host's."""
+    log.run(pip_command(lock, target, platform.machine()))
 
-    Only built packages with the hashes of the lock are accepted.
-    """
-    machine = platform.machine()
-    log.run(
-        [
-            *(sys.executable, "-m", "pip", "install", "--disable-pip-version-check", "--no-input"),
-            "--require-hashes",
-            "--only-binary=:all:",
-            "--no-deps",
-            "--no-compile",
-            f"--python-version={PYTHON}",
-            "--implementation=cp",
-            *(f"--platform=manylinux{libc}_{machine}" for libc in ("_2_28", "_2_17", "2014")),
-            f"--target={target}",
-            f"--requirement={lock}",
-        ]
-    )
+
+def pip_command(lock: Path, target: Path, machine: str) -> list[str]:
+    """The command for Linux on a processor. It accepts only built packages with the hashes of the lock."""
+    return [
+        *(sys.executable, "-m", "pip", "install", "--disable-pip-version-check", "--no-input"),
+        "--require-hashes",
+        "--only-binary=:all:",
+        "--no-deps",
+        "--no-compile",
+        f"--python-version={PYTHON}",
+        "--implementation=cp",
+        *(f"--platform=manylinux{libc}_{machine}" for libc in ("_2_28", "_2_17", "2014")),
+        f"--target={target}",
+        f"--requirement={lock}",
+    ]
 
 
 def _checksums(folder: Path) -> dict[str, str]:

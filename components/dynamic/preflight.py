@@ -3,7 +3,7 @@
 It is a resource because only a resource's check gets the old inputs. They distinguish the stack's own
 containers and ports from others', and a lost state from a new one. A preview without a Docker engine reports
 that it checked nothing. An update pulls missing images here, because Pulumi's own docker plugin ignores
-`docker login`.
+`docker login`. Beside public images, it builds the project's own one, on each host that needs it.
 
 Each host has one. The first host's checks all hosts, because Pulumi stops at the first refused resource.
 """
@@ -20,6 +20,7 @@ from components.dynamic import preflight_facts, preflight_probe
 from components.dynamic.provider import (
     FROM_SITE,
     PREVIEWING,
+    TO_BUILD,
     DynamicResource,
     EmptyProvider,
     Refusal,
@@ -84,11 +85,12 @@ class PreflightProvider(EmptyProvider):
     """Inspects the hosts in its check and in a refresh."""
 
     id_format = "{project}-{stack}"
-    check_only = (PREVIEWING, FROM_SITE)
+    check_only = (PREVIEWING, FROM_SITE, TO_BUILD)
 
     def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
         """Return what the hosts lack, and fill in their engines' ids."""
         previewing = bool(news.get(PREVIEWING, False))
+        to_build = news.get(TO_BUILD, {})
         built = {image for claim in (olds, *olds.get("others", ())) for image in claim.get("localImages", ())}
         if deployed := site.deployed_images(news.get(FROM_SITE, {}), built):
             return [site.refusal(news[FROM_SITE], deployed, olds["stack"])]
@@ -109,7 +111,7 @@ class PreflightProvider(EmptyProvider):
         for host, facts in zip(hosts, answers, strict=True):
             if isinstance(facts, HostFacts):
                 seen.append((host, facts))
-                faults += map(host.prefixed, _faults(host, facts, previewing=previewing))
+                faults += map(host.prefixed, _faults(host, facts, to_build, previewing=previewing))
             elif isinstance(facts, NoAnswerError) and previewing:
                 where = f"host {host.name}" if host.name else "the Docker host"
                 notify(f"{facts}. So this preview cannot check {where}")
@@ -120,7 +122,7 @@ class PreflightProvider(EmptyProvider):
                 faults.append(host.prefixed(str(facts)))
         if len(hosts) > 1:
             faults += _faults_between(seen)
-        return faults if faults or previewing else _pull(seen)
+        return faults if faults or previewing else _pull(seen, to_build)
 
     @without_traceback
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
@@ -136,13 +138,17 @@ class Preflight(DynamicResource, provider=PreflightProvider):
     """The claim of one stack on one Docker host, with all ``images`` that containers are made from."""
 
 
-def _pull(seen: list[tuple[_Host, HostFacts]]) -> list[str]:
-    """Pulls what the hosts lack, and returns what could not be pulled."""
+def _pull(seen: list[tuple[_Host, HostFacts]], to_build: Mapping[str, str]) -> list[str]:
+    """Pulls or builds what the hosts lack, and returns the failures."""
 
     def pull(host: _Host, image: str) -> str:
-        notify(host.prefixed(f"pulling {image}"))
         try:
-            preflight_facts.pull(host.claim["dockerHost"], image)
+            if image in to_build:
+                notify(host.prefixed(f"building {image} on {to_build[image]}"))
+                preflight_facts.build(host.claim["dockerHost"], to_build[image])
+            else:
+                notify(host.prefixed(f"pulling {image}"))
+                preflight_facts.pull(host.claim["dockerHost"], image)
         except EngineError as error:
             return host.prefixed(str(error))
         return ""
@@ -178,7 +184,7 @@ def _claim_survivors(hosts: list[_Host], answers: list[HostFacts | EngineError])
     ]
 
 
-def _faults(host: _Host, facts: HostFacts, *, previewing: bool) -> list[str]:
+def _faults(host: _Host, facts: HostFacts, to_build: Mapping[str, str], *, previewing: bool) -> list[str]:
     """Return what one host lacks, and record its engine's id in the claim."""
     claim = host.claim
     faults = host_requirements.faults(claim, host.held, facts, joining=host.joining)
@@ -189,12 +195,12 @@ def _faults(host: _Host, facts: HostFacts, *, previewing: bool) -> list[str]:
     if host_requirements.was_replaced(claim, host.held, facts):
         problem = "its Docker engine is not the one that it had, and has nothing of this stack"
         notify(host.prefixed(f"{problem}. If the machine was replaced: `messaging repair`"))
-    missing = sorted(facts.missing_images.difference(claim["localImages"]))
+    missing = sorted(facts.missing_images.difference(claim["localImages"], to_build))
+    absent = f"not on {f'host {host.name}' if host.name else 'the Docker host'} yet"
     if previewing and missing:
-        notify(
-            f"not on {f'host {host.name}' if host.name else 'the Docker host'} yet: {', '.join(missing)}. "
-            f"`pulumi up` pulls each. Where it cannot, {WITHOUT_REGISTRY}"
-        )
+        notify(f"{absent}: {', '.join(missing)}. `pulumi up` pulls each. Where it cannot, {WITHOUT_REGISTRY}")
+    for image in facts.missing_images.intersection(to_build) if previewing else ():
+        notify(f"{absent}: {image}. `pulumi up` builds it there, on {to_build[image]}")
     return faults
 
 

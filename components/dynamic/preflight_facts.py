@@ -116,6 +116,14 @@ def pull(docker_host: str, image: str) -> None:
         pull_if_missing(client, image)
 
 
+def build(docker_host: str, python: str) -> None:
+    """Builds the project's own image on a public Python; an EngineError says why that failed."""
+    from images import on_public  # few runs need it
+
+    with connected(docker_host) as client:
+        on_public.build(client, python)
+
+
 def available_locally(images: Iterable[str]) -> frozenset[str]:
     """Return the images that the operator's own engine has, and can copy to other hosts."""
     if wanted := list(images):

@@ -32,6 +32,8 @@ PREVIEWING = "previewing"
 """A check-only input: whether the check is part of a preview."""
 FROM_SITE = "fromSite"
 """A check-only input: the values that a production stack takes from the site file."""
+TO_BUILD = "toBuild"
+"""A check-only input: the project's own image, if ``pulumi up`` builds it, with the public image below it."""
 STAND_IN_TEXT, STAND_IN_NETWORK = "value-not-known-in-this-preview", "240.254.254."
 """A preview plans with these in place of unknown names, passwords and addresses. The network is reserved."""
 stand_ins: set[str] = set()
