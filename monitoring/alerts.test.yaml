@@ -135,3 +135,78 @@ tests:
               summary: The certificate kafka-1-clients expires in 21 days
               action: "`pulumi up` renews it. Replace a certificate of your own in its file first"
               runbook: docs/security.md#certificates
+  - name: the backup makes its first point, stands still from minute 20 to 40, and catches up
+    interval: 1m
+    input_series:
+      - {series: 'up{job="backup", instance="b"}', values: "1x60"}
+      - {series: 'messaging_backup_behind_limit_seconds{job="backup", instance="b"}', values: "600x60"}
+      - {series: 'messaging_backup_complete_timestamp_seconds{job="backup", instance="b"}', values: "0x4 300+60x15 1200x19 2460+60x19"}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertname=~"Backup.+", alertstate="firing"})
+        eval_time: 4m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertname=~"Backup.+", alertstate="firing"})
+        eval_time: 29m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertname=~"Backup.+", alertstate="firing"})
+        eval_time: 33m
+        exp_samples: [{labels: '{alertname="BackupBehind"}', value: 1}]
+      - expr: count by (alertname) (ALERTS{alertname=~"Backup.+", alertstate="firing"})
+        eval_time: 43m
+        exp_samples: []
+  - name: the backup service is down from minute 10, and comes back without its store
+    interval: 1m
+    input_series:
+      - {series: 'up{job="backup", instance="b"}', values: "1x10 0x14 1x30"}
+      - {series: 'messaging_backup_behind_limit_seconds{job="backup", instance="b"}', values: "600x10 stale _x14 600x30"}
+      - {series: 'messaging_backup_complete_timestamp_seconds{job="backup", instance="b"}', values: "1+60x10 stale _x14 0x30"}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertname=~"Backup.+", alertstate="firing"})
+        eval_time: 18m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertname=~"Backup.+", alertstate="firing"})
+        eval_time: 24m
+        exp_samples: [{labels: '{alertname="BackupBehind"}', value: 1}]
+      - expr: count by (alertname) (ALERTS{alertname=~"Backup.+", alertstate="firing"})
+        eval_time: 27m
+        exp_samples: [{labels: '{alertname="BackupBehind"}', value: 1}]
+  - name: the backup service never answers, and is switched off after 20 minutes
+    interval: 1m
+    input_series:
+      - {series: 'up{job="backup", instance="b"}', values: "0x20 stale"}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertname=~"Backup.+", alertstate="firing"})
+        eval_time: 8m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertname=~"Backup.+", alertstate="firing"})
+        eval_time: 13m
+        exp_samples: [{labels: '{alertname="BackupBehind"}', value: 1}]
+      - expr: count by (alertname) (ALERTS{alertname=~"Backup.+", alertstate="firing"})
+        eval_time: 23m
+        exp_samples: []
+  - name: the backup cannot read schemas, then finds a gap, then damage
+    interval: 1m
+    input_series:
+      - {series: 'up{job="backup", instance="b"}', values: "1x60"}
+      - {series: 'messaging_backup_behind_limit_seconds{job="backup", instance="b"}', values: "600x60"}
+      - {series: 'messaging_backup_complete_timestamp_seconds{job="backup", instance="b"}', values: "1+60x60"}
+      - {series: 'messaging_backup_last_point_timestamp_seconds{job="backup", instance="b"}', values: "1+60x60"}
+      - {series: 'messaging_backup_schemas_timestamp_seconds{job="backup", instance="b"}', values: "1x20 1261+60x39"}
+      - {series: 'messaging_backup_gaps{job="backup", instance="b"}', values: "0x30 1x9 0x20"}
+      - {series: 'messaging_backup_damaged{job="backup", instance="b"}', values: "0x50 2x9"}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertname=~"Backup.+", alertstate="firing"})
+        eval_time: 9m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertname=~"Backup.+", alertstate="firing"})
+        eval_time: 19m
+        exp_samples: [{labels: '{alertname="BackupSchemasBehind"}', value: 1}]
+      - expr: count by (alertname) (ALERTS{alertname=~"Backup.+", alertstate="firing"})
+        eval_time: 25m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertname=~"Backup.+", alertstate="firing"})
+        eval_time: 35m
+        exp_samples: [{labels: '{alertname="BackupGap"}', value: 1}]
+      - expr: count by (alertname) (ALERTS{alertname=~"Backup.+", alertstate="firing"})
+        eval_time: 55m
+        exp_samples: [{labels: '{alertname="BackupDamaged"}', value: 1}]

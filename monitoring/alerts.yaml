@@ -141,6 +141,48 @@ groups:
           action: "`messaging dlq show` says why consumers could not process them"
           runbook: docs/monitoring.md#dead-letters
 
+  - name: backup
+    rules:
+      - alert: BackupBehind
+        # The newest time of a day: it still counts while the service is down, or reports 0 after a start.
+        # The second part is for a service that has reported no point at all in 10 minutes.
+        expr: >-
+          (time() - (max_over_time(messaging_backup_complete_timestamp_seconds[1d]) > 0)
+          > last_over_time(messaging_backup_behind_limit_seconds[1d]) and up{job="backup"})
+          or (up{job="backup"} and up{job="backup"} offset 10m
+          unless max_over_time(messaging_backup_complete_timestamp_seconds[1d]) > 0)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The backup is behind: a restore would lack the newest messages"
+          action: "`messaging health` says how far it has got, and why"
+          runbook: docs/monitoring.md#the-backup-is-behind
+      - alert: BackupSchemasBehind
+        # Compared with the last point, so that it is silent when the whole backup is behind.
+        expr: >-
+          messaging_backup_last_point_timestamp_seconds - messaging_backup_schemas_timestamp_seconds
+          > messaging_backup_behind_limit_seconds
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The backup saves messages, but cannot read the schemas
+          action: "`messaging health` says why the Schema Registry does not answer it"
+          runbook: docs/monitoring.md#the-backup-is-behind
+      - alert: BackupGap
+        expr: messaging_backup_gaps > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The backup has a gap: Kafka lost or deleted messages before they were saved"
+          action: "`messaging backup status` names the partitions and offsets"
+          runbook: docs/monitoring.md#the-backup-has-a-gap
+      - alert: BackupDamaged
+        expr: messaging_backup_damaged > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The backup is damaged: a restore may fail"
+          action: "`messaging backup verify --deep` names the missing and changed objects"
+          runbook: docs/monitoring.md#the-backup-is-damaged
+
   - name: around
     rules:
       - alert: SchemaRegistryDown

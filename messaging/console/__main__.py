@@ -19,7 +19,7 @@ from messaging.admin.cluster import KafkaReader
 from messaging.admin.messages import REGISTRY_SECONDS
 from messaging.admin.prometheus import Prometheus
 from messaging.console.app import create_app
-from messaging.console.views import Cluster
+from messaging.console.views import BY_PROMETHEUS, Cluster
 from messaging.documents import DocumentError, read_yaml_file
 from messaging.errors import MessagingError
 from messaging.registry.client import RegistryClient
@@ -41,6 +41,7 @@ _RULES = {
     "BOOTSTRAPSERVERS": (r"[^\s,/]+:\d{1,5}(, *[^\s,/]+:\d{1,5})*", "give host:port, or several with commas"),
     "SCHEMAREGISTRY": (_ADDRESS, "give one address such as http://schema-registry-dev:8081"),
     "PROMETHEUS": (_ADDRESS, "give one address such as http://prometheus:9090"),
+    "BACKUP": (f"{BY_PROMETHEUS}|{_ADDRESS}", "give one address such as http://kafka-backup:8080"),
 }
 """The pattern and the hint for each variable of a cluster."""
 _AUTHORITY = "SSL_TRUSTSTORELOCATION"
@@ -138,6 +139,7 @@ def _cluster(prefix: str, environment: Mapping[str, str], faults: list[str]) -> 
         kafka=KafkaReader(values["BOOTSTRAPSERVERS"].replace(" ", ""), login),
         registry=_registry(registry, prefix, environment, faults) if registry else None,
         prometheus=Prometheus(prometheus) if prometheus else None,
+        backup=values["BACKUP"],
     )
 
 

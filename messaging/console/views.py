@@ -8,7 +8,7 @@ from typing import Any
 
 from flask import abort, request
 
-from messaging.admin import brokers, dead_letters, groups, messages, subjects, topics
+from messaging.admin import backup_status, brokers, dead_letters, groups, messages, subjects, topics
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.messages import Query
 from messaging.admin.positions import PositionError, moment
@@ -17,6 +17,8 @@ from messaging.admin.search import Texts
 from messaging.admin.timed_reads import Deadline, attempt
 from messaging.console import boards
 from messaging.registry.client import RegistryClient
+
+BY_PROMETHEUS = "prometheus"
 
 Readers = Mapping[str, Callable[[Deadline], Any]]
 
@@ -29,6 +31,8 @@ class Cluster:
     kafka: KafkaReader
     registry: RegistryClient | None
     prometheus: Prometheus | None = None
+    backup: str = ""
+    """The address of its backup service, or ``prometheus`` to read the service's metrics there."""
 
 
 View = tuple[str, Readers, dict[str, Any]]
@@ -54,6 +58,10 @@ def cluster(cluster: Cluster) -> View:
         readers["subjects"] = lambda _: sorted(registry.subjects())
     if cluster.prometheus:
         readers["alerts"] = cluster.prometheus.alerts
+    if cluster.backup == BY_PROMETHEUS and cluster.prometheus:
+        readers["backup"] = partial(backup_status.from_prometheus, cluster.prometheus)
+    elif cluster.backup:
+        readers["backup"] = partial(backup_status.from_service, cluster.backup)
     return "Overview", readers, {}
 
 

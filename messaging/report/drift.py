@@ -20,6 +20,10 @@ _NO_DRIFT = {
     "certificate",
     "monitoring",
     "backend",
+    "backup-behind",
+    "backup-failing",
+    "backup-gap",
+    "backup-damaged",
     "starting",
 }
 """Kinds of findings that a platform can have while it is exactly as declared."""

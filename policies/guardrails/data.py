@@ -8,6 +8,7 @@ from guardrails.inheritance import value_of
 from guardrails.reading import (
     CONTAINER,
     NETWORK,
+    ROLE,
     STREAM,
     SUBJECT,
     TOPIC,
@@ -99,6 +100,14 @@ def _protected(resource: Resource, rebuilt: list[str]) -> Iterable[str]:
     """Topics, volumes, networks and schemas are protected against deletion."""
     if not resource.source.opts.protect and not any(f"{component}$" in resource.urn for component in rebuilt):
         yield f"{resource} is not protected, so a change may delete or replace it."
+
+
+@about("backup-configured", fix="Set messaging:backup.to, or the argument `backup`.", is_opt_in=True)
+def _backup(resources: list[Resource]) -> Findings:
+    """A cluster with brokers of its own has a continuous backup."""
+    has_backup = any(item.labels.get(ROLE) == "backup" for item in of_type(resources, CONTAINER).values())
+    for node in () if has_backup else nodes(resources)[:1]:
+        yield node, "The cluster has no backup: replicas do not bring back a deleted topic or lost hosts."
 
 
 @about("data-on-volume", fix="Mount a docker.Volume of its own there.")

@@ -38,11 +38,17 @@ class Rule:
     judge: Callable[..., Iterable[Any]]
     thresholds: Mapping[str, int | list[str]]
     """By name, each with its default."""
+    is_opt_in: bool = False
+    """Whether it needs `enabled` in the file of levels, so that `"all": "mandatory"` leaves it out."""
 
     def against(self, resource: Resource, config: Mapping[str, Any]) -> Iterable[str]:
         """Violations of a resource. Thresholds from the configuration arrive as floats."""
         at = {name: type(default)(config[name]) for name, default in self.thresholds.items()}
         return self.judge(resource, **at)
+
+    def _options(self) -> dict[str, dict[str, Any]]:
+        switch = {"enabled": {"type": "boolean", "default": False}} if self.is_opt_in else {}
+        return switch | {name: _schema(default) for name, default in self.thresholds.items()}
 
     def policy(self, exceptions: Exceptions, declared: dict[str, Resource]) -> Policy:
         """The rule as a policy of the SDK; all rules of a pack share ``declared``, its resources by URN."""
@@ -67,13 +73,17 @@ class Rule:
                     item.props = declared[item.urn].props
             if not all(item.props for item in items if item.type in KINDS):
                 return  # with --target, the whole stack cannot be checked
-            for cluster in by_platform(items):
+            is_on = not self.is_opt_in or args.get_config().get("enabled")
+            for cluster in by_platform(items) if is_on else ():
                 for item, violation in self.judge(cluster):
                     if not exceptions.grants(self.name, item.urn):
                         report(f"{violation} {self.fix}", item.urn)
 
-        schema = PolicyConfigSchema({name: _schema(default) for name, default in self.thresholds.items()})
-        texts = {"config_schema": schema if self.thresholds else None, "remediation_steps": self.fix}
+        options = self._options()
+        texts = {
+            "config_schema": PolicyConfigSchema(options) if options else None,
+            "remediation_steps": self.fix,
+        }
         if self.types:
             return ResourceValidationPolicy(self.name, self.summary, resource, **texts)
         return StackValidationPolicy(self.name, self.summary, stack, **texts)
@@ -83,7 +93,9 @@ RULES: dict[str, Rule] = {}
 """All policies by name."""
 
 
-def about(name: str, *types: str, fix: str, **thresholds: int | list[str]) -> Callable[[_Judge], _Judge]:
+def about(
+    name: str, *types: str, fix: str, is_opt_in: bool = False, **thresholds: int | list[str]
+) -> Callable[[_Judge], _Judge]:
     """Turns a function into a policy; the first line of its docstring is the rule.
 
     With types, the function gets a resource and the thresholds by name, and yields violations. Without, it
@@ -92,7 +104,15 @@ def about(name: str, *types: str, fix: str, **thresholds: int | list[str]) -> Ca
 
     def keep(judge: _Judge) -> _Judge:
         text = (judge.__doc__ or "").partition("\n")[0]
-        RULES[name] = Rule(name=name, summary=text, fix=fix, types=types, judge=judge, thresholds=thresholds)
+        RULES[name] = Rule(
+            name=name,
+            summary=text,
+            fix=fix,
+            types=types,
+            judge=judge,
+            thresholds=thresholds,
+            is_opt_in=is_opt_in,
+        )
         return judge
 
     return keep

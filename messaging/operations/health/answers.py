@@ -4,6 +4,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from messaging.admin.backup_status import BackupStatus
 from messaging.kafka.cluster import Features
 from messaging.kafka.findings import command
 from messaging.kafka.roll import Fact
@@ -52,6 +53,8 @@ class Answers:
     lag: Mapping[str, int] | NoAnswer | None = None
     backends_down: Sequence[str] | NoAnswer | None = None
     unscraped: Sequence[str] | NoAnswer | None = None
+    backup: BackupStatus | NoAnswer | None = None
+    backup_container: str = ""
     expiry: tuple[int, str] | None = None
     """Days left and holder of the certificate that expires first."""
     unknown: Mapping[str, str] = field(default_factory=dict)

@@ -9,7 +9,7 @@ from messaging.kafka.availability import Quorum
 from messaging.kafka.cluster import METADATA_VERSION, View
 from messaging.kafka.findings import Finding, Status, worst
 from messaging.kafka.node_findings import judge_nodes, newest
-from messaging.operations.health import by_hand, cluster, services
+from messaging.operations.health import backup, by_hand, cluster, services
 from messaging.operations.health.answers import Answers
 from messaging.operations.health.questions import NoAnswer
 from messaging.operations.health.survey import Survey
@@ -48,6 +48,8 @@ class Diagnosis:
         if answers.expiry:
             days, holder = answers.expiry
             yield f"certificates: the next to expire is that of {holder}, in {days} days"
+        if answers.backup:
+            yield backup.summary(answers.backup)
         for node in self._nodes():
             state = node["container"] or ("answers" if node["answers"] else "does not answer")
             active = ", active controller" if self.quorum and node["broker"] == self.quorum.leader_id else ""
@@ -116,6 +118,8 @@ class Diagnosis:
             yield "certificates", {"holder": answers.expiry[1], "days": answers.expiry[0]}
         if answers.unscraped is not None:
             yield "monitoring", {"blind": services.blindness(answers)}
+        if answers.backup:
+            yield "backup", backup.plain(answers.backup)
 
 
 def diagnose(
@@ -156,5 +160,6 @@ def _findings(answers: Answers, view: View | None, quorum: Quorum | None) -> lis
         *cluster.judge_cluster(answers, view, quorum),
         *services.judge_registry(answers, view),
         *services.judge_surroundings(answers, at_fault),
+        *backup.judge(answers, at_fault),
         *(services.unknown(what, reason) for what, reason in answers.unknown.items()),
     ]

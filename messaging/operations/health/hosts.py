@@ -77,7 +77,7 @@ def examine(seen: Seen, address: str) -> Seen:
             command = ["timeout", str(PROBE_SECONDS), *(seen.check or ["true"])]
             if seen.role in KAFKA_ROLES:
                 command = ["sh", "-c", f'df -Pk {DATA_FOLDER}; exec "$@"', "-", *command]
-            code, text = _run(client, seen.name, command)
+            code, text = run(client, seen.name, command)
             if sizes := re.search(r"(\d+) +\d+ +(\d+) +\d+%", text):
                 disk = int(sizes[2]) * 1024, int(sizes[1]) * 1024
             container = replace(
@@ -92,7 +92,8 @@ def examine(seen: Seen, address: str) -> Seen:
     return replace(seen, container=container, disk=disk)
 
 
-def _run(client: docker.APIClient, container: str, command: Sequence[str]) -> tuple[int, str]:
+def run(client: docker.APIClient, container: str, command: Sequence[str]) -> tuple[int, str]:
+    """Runs a command in a container; returns its exit code and its output."""
     started = client.exec_create(container, command)["Id"]
     text = client.exec_start(started).decode(errors="replace")
     return client.exec_inspect(started)["ExitCode"], text

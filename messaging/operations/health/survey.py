@@ -10,8 +10,8 @@ from messaging.errors import CommandError
 from messaging.kafka import cluster, observe, protocol
 from messaging.kafka.protocol import Address
 from messaging.kafka.roll import MISSING, Container, Fact
-from messaging.naming import BROKER
-from messaging.operations.health import checks, hosts
+from messaging.naming import BACKUP, BROKER
+from messaging.operations.health import backup, checks, hosts
 from messaging.operations.health.answers import Answers, Node
 from messaging.operations.health.hosts import Seen
 from messaging.operations.health.questions import Deadline, NoAnswer, Question
@@ -99,6 +99,11 @@ class Survey:
             log.info("missing subjects cannot be detected: %s asks for a password", declared.registry)
         elif declared.registry or "schemaRegistryUrl" in outputs or not is_own:
             questions["subjects"] = self._ask(checks.subjects, stack, declared)
+        service = next(
+            (item for item in state.objects if (item.kind, item.role) == ("container", BACKUP)), None
+        )
+        if service:
+            questions["backup"] = self._ask(backup.ask, stack, service)
         names = sorted(declared.subjects) if "subjects" in questions else []
         shares = filter(None, (names[start::_LEVEL_READERS] for start in range(_LEVEL_READERS)))
         readers = [self._ask(checks.levels, stack, declared, share) for share in shares]
@@ -109,7 +114,11 @@ class Survey:
             levels: dict[str, str | None] = {}
             for reader in readers if isinstance(answers.get("subjects"), frozenset) else ():
                 levels |= self._known("the subjects' compatibility levels", reader, {})
-            return answers | {"levels": levels, "expiry": expiry}
+            return answers | {
+                "levels": levels,
+                "expiry": expiry,
+                "backup_container": service.name if service else "",
+            }
 
         return collect
 

@@ -95,6 +95,22 @@ def test_the_console_can_stand_in_for_kafka_ui_anywhere(load: Load) -> None:
     assert load(ui={"product": "console"}, images=images).images.ui == "example/console:0.1.0"
 
 
+def test_beside_public_images_the_projects_own_is_built_if_a_container_needs_it(load: Load) -> None:
+    pinned = load(environment="prod").images
+    mirrored = load(environment="prod", ui={"product": "console"}, images={"python": "mirror/python:3.13"})
+    named = load(environment="prod", images={"services": "example/services:1"}).images
+
+    assert pinned.python.startswith("python:3.13.")
+    assert mirrored.images.ui == mirrored.images.services != pinned.services
+    assert (named.services, named.python, load().images.python) == ("example/services:1", "", "")
+
+
+def test_a_console_that_was_pinned_earlier_does_not_run_the_backup_or_the_canary(load: Load) -> None:
+    images = {"console": "site/console:0.1.0-old", "loadBalancer": "i/haproxy:1"}
+
+    assert load(site=SITE, environment="prod", images=images).images.services == "site/services:0.1.0-abc"
+
+
 def test_production_is_three_brokers_that_keep_three_copies(load: Load) -> None:
     settings = load(environment="prod")
 

@@ -98,6 +98,8 @@ def stack(**changed: Any) -> list[Any]:
         f"{one.name}-data": resource(VOLUME, f"{one.name}-data", {"name": f"{one.name}-data"})
         for one in nodes
     }
+    role = [{"label": "com.iotplatform.messaging.role", "value": "backup"}]
+    whole["backup"] = broker("backup", labels=role, envs=None, command=None, volumes=None, ports=None)
     whole["stream"] = resource(STREAM, "sensor-data", {"owner": "telemetry", "purpose": "Measurements."})
     return [one for one in (whole | changed).values() if one]
 

@@ -61,6 +61,17 @@ def test_a_policy_of_the_whole_stack_gets_inputs_although_the_engine_passes_outp
     assert found == ["replication-fits-brokers"]
 
 
+def test_levels_that_do_not_know_the_backups_policy_never_stop_a_stack_without_a_backup() -> None:
+    (policy,) = (one for one in pack.policies(load_none()) if one.name == "backup-configured")
+    shipped = json.loads((FOLDER / "prod.json").read_text())["backup-configured"]
+    found: list[str] = []
+
+    policy.validate(StackValidationArgs(stack(backup=None), {}), lambda said, _: found.append(said))
+    assert found == []
+    policy.validate(StackValidationArgs(stack(backup=None), shipped), lambda said, _: found.append(said))
+    assert len(found) == 1
+
+
 def load_none() -> Exceptions:
     return Exceptions(granted=(), today=TODAY)
 
@@ -71,6 +82,7 @@ def test_the_readme_tells_of_every_policy_and_its_levels() -> None:
     told = {row[0].strip("| `"): [level.replace("off", "disabled") for level in row[1:3]] for row in rows}
     names = [one.name for one in pack.policies(load_none())]
 
+    prod["backup-configured"] = prod["backup-configured"]["enforcementLevel"]
     assert told == {name: [given.get(name, given["all"]) for given in (prod, dev)] for name in names}
     assert {*prod, *dev} <= {"all", *names}
 

@@ -169,6 +169,7 @@ BAD_STACKS: dict[str, list[tuple[list[Any], str]]] = {
             "cleanup.policy",
         ),
     ],
+    "backup-configured": [(stack(backup=None), "no backup")],
     "topic-names-differ": [(stack(copy=topic("sensor-data_dlq")), "sensor-data_dlq")],
     "data-on-volume": [
         (stack(**{"kafka-1": node}), named)

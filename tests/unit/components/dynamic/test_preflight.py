@@ -102,6 +102,20 @@ def test_an_update_says_all_images_that_cannot_be_pulled_and_pulls_none_for_a_re
     assert "colima start --memory" in failure.reason
 
 
+def test_the_projects_own_image_is_built_by_an_update_and_never_pulled(monkeypatch, inputs, capsys):
+    found(monkeypatch, replace(ROOMY, missing_images=frozenset({"own:1"})))
+    built = []
+    monkeypatch.setattr(preflight_facts, "build", lambda _, python: built.append(python))
+    inputs |= {"images": ["own:1"], "toBuild": {"own:1": "python:3"}}
+
+    PreflightProvider().check({}, inputs | {"previewing": True})
+    assert (built, "pulls" in capsys.readouterr().out) == ([], False)
+    updated = PreflightProvider().check({}, dict(inputs))
+
+    assert (built, updated.failures) == (["python:3"], [])
+    assert "toBuild" not in updated.inputs
+
+
 @pytest.mark.parametrize("previewing", [True, False])
 def test_a_preview_says_which_images_are_missing_that_a_registry_may_have(
     monkeypatch, inputs, capsys, previewing

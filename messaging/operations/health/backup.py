@@ -1,0 +1,92 @@
+"""Asks the backup service how far it has got, and judges its answer.
+
+The question goes through the Docker engine: the service publishes no port, and this machine needs neither the
+store's keys nor a way to it.
+"""
+
+import time
+from collections.abc import Collection, Iterator
+from functools import partial
+from typing import Any
+
+from messaging.admin import formats
+from messaging.admin.backup_status import PATH, PORT, BackupStatus
+from messaging.kafka.findings import Finding
+from messaging.operations.health import hosts
+from messaging.operations.health.answers import Answers
+from messaging.operations.health.questions import NoAnswer
+from messaging.operations.health.services import unknown
+from messaging.stack import Stack, engines
+from messaging.stack.state import Item
+
+_GET = rf"exec 3<>/dev/tcp/127.0.0.1/{PORT} && printf 'GET {PATH} HTTP/1.0\r\n\r\n' >&3 && cat <&3"
+_MOST_SECONDS = 20
+
+
+def ask(stack: Stack, container: Item) -> BackupStatus:
+    """Returns the status of the service in a container."""
+    address = engines.addresses(stack, stack.resources)[container.host]
+    with engines.client_of(address) as client:
+        _, text = hosts.run(client, container.name, ["timeout", str(_MOST_SECONDS), "bash", "-c", _GET])
+    return BackupStatus.of_json(text.partition("\r\n\r\n")[2])
+
+
+def summary(status: BackupStatus | NoAnswer) -> str:
+    """Returns the age of the last point as a line for people."""
+    if isinstance(status, NoAnswer):
+        return "backup: unknown"
+    if status.point_at is None:
+        return f"backup: no point yet in {status.store}"
+    return f"backup: last point {_ago(status.point_at)}, in {status.store}"
+
+
+def plain(status: BackupStatus | NoAnswer) -> dict[str, Any]:
+    """Returns the status for JSON."""
+    if isinstance(status, NoAnswer):
+        return {"answers": False}
+    return {
+        "answers": True,
+        "store": status.store,
+        "point": status.point,
+        "pointAt": status.point_at,
+        "ageSeconds": status.point_at and max(0, round(time.time() - status.point_at / 1000)),
+        "completeAt": status.complete_at,
+        "behind": status.is_behind,
+    }
+
+
+def judge(answers: Answers, at_fault: Collection[str]) -> Iterator[Finding]:
+    """Yields the faults of the backup, unless its container is known to be `at_fault`."""
+    status, name = answers.backup, answers.backup_container
+    finding, logs = partial(Finding, subject="backup"), f"`docker logs {name} --tail 50`"
+    if status is None:
+        return
+    if isinstance(status, NoAnswer):
+        if name in at_fault:
+            return
+        if status.is_late:
+            yield unknown("the backup", status.reason)
+        else:
+            cause = f"cannot ask {name}, so nothing may be backed up: {status.reason}"
+            yield finding(kind="backup-failing", cause=cause, advice=f"{logs} shows why")
+        return
+    if status.is_behind:
+        saved = "it has no complete point yet"
+        if status.complete_at:
+            saved = f"all partitions were last saved {_ago(status.complete_at)}"
+        cause = ": ".join(filter(None, (f"the backup is behind, {saved}", status.error)))
+        yield finding(kind="backup-behind", cause=cause, advice=f"{logs} shows its rounds")
+    elif status.error:
+        yield finding(kind="backup-failing", cause=f"the backup reports a fault: {status.error}")
+    if status.gaps:
+        advice = f"A restore lacks these messages; `{answers.command('backup status')}` lists all gaps"
+        yield finding(kind="backup-gap", cause=f"the backup has a gap: {status.gaps[-1]}", advice=advice)
+    if status.damage:
+        advice = f"`{answers.command('backup verify --deep')}` lists all faults"
+        cause = f"the backup is damaged: {status.damage[0]}"
+        yield finding(kind="backup-damaged", cause=cause, advice=advice)
+
+
+def _ago(milliseconds: int) -> str:
+    # The clock of the service's host may be a little ahead.
+    return formats.ago(milliseconds, time.time()) or "just now"

@@ -1,0 +1,62 @@
+"""The project's own image beside public ones, built as `pulumi up` builds it.
+
+It needs a Docker engine and a package index. With built images, Debian with Python stands in for the public
+Python, and that takes apt, too.
+"""
+
+import secrets
+from contextlib import ExitStack
+
+import pytest
+
+from components.dynamic import preflight_facts
+from images import daemon, debian
+from images.build import CACHE
+from images.catalogue import IMAGES
+from images.steps import Log
+from messaging import own_image
+from messaging.docker_engine import EngineError, connected, pull_if_missing
+from tests.support import harness
+from tests.support.machines import images_in_use
+
+
+@pytest.fixture
+def python(tmp_path):
+    """An image with Python, under a name of its own."""
+    name = f"messaging-test-{secrets.token_hex(4)}:1"
+    if public := images_in_use().get("python"):
+        with connected() as client:
+            pull_if_missing(client, public)
+    parent = public or debian.add_packages(
+        IMAGES["base"].reference,
+        ["python3"],
+        cache=CACHE / "apt",
+        label="LABEL a=b",
+        log=Log(tmp_path / "log"),
+    )
+    daemon.ask("image", "tag", parent, name)
+    with ExitStack() as removals:
+        for image in (name, *own_image.on_public(name)):
+            removals.callback(daemon.ask, "image", "rm", "--force", image)
+        yield name
+
+
+def test_the_programs_start_in_it_and_its_packages_are_built_once(python):
+    layers = own_image.on_public(python)
+    preflight_facts.build("", python)
+    packages = daemon.ask("image", "inspect", "--format={{.Id}}", layers.packages)
+    daemon.ask("image", "rm", layers.sources)
+
+    preflight_facts.build("", python)
+
+    script = "import os, messaging.console.__main__, messaging.services.backup; print(os.getuid())"
+    assert harness.run_once(layers.sources, ["python3", "-c", script]).strip() == "1000"
+    assert daemon.ask("image", "inspect", "--format={{.Id}}", layers.packages) == packages
+
+
+def test_an_index_without_the_packages_is_one_message(python, tmp_path, monkeypatch):
+    monkeypatch.setenv("PIP_NO_INDEX", "1")
+    monkeypatch.setenv("PIP_FIND_LINKS", str(tmp_path))
+
+    with pytest.raises(EngineError, match=r"pip cannot download .* messaging:images\.services"):
+        preflight_facts.build("", python)

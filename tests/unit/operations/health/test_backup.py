@@ -1,0 +1,57 @@
+"""What the diagnosis makes of the backup service's status."""
+
+import time
+from dataclasses import replace
+
+import pytest
+
+from messaging.admin.backup_status import BackupStatus
+from messaging.kafka.findings import Status
+from messaging.operations.health import backup
+from messaging.operations.health.answers import Answers
+from messaging.operations.health.diagnosis import Diagnosis
+from messaging.operations.health.questions import NoAnswer
+from messaging.report.drift import Fault
+
+WELL = BackupStatus(store="s3://acme/prod", point=7, point_at=1, complete_at=1)
+REFUSED = "the store s3://acme/prod refuses the login"
+
+
+def answers(status):
+    return Answers(stack="prod", backup=status, backup_container="kafka-backup")
+
+
+def test_health_shows_the_age_of_the_last_point():
+    status = replace(WELL, point_at=int(time.time() - 130) * 1000)
+    diagnosis = Diagnosis(findings=(), answers=answers(status), view=None, quorum=None)
+
+    assert [*backup.judge(answers(status), ())] == []
+    assert "backup: last point 2 min ago, in s3://acme/prod" in diagnosis.summary()
+    assert 130 <= diagnosis.plain()["backup"]["ageSeconds"] < 180
+    assert "backup" not in replace(diagnosis, answers=answers(None)).plain()
+
+
+@pytest.mark.parametrize(
+    ("status", "kind", "named"),
+    [
+        (replace(WELL, is_behind=True, error=REFUSED), "backup-behind", REFUSED),
+        (BackupStatus(is_behind=True), "backup-behind", "no complete point"),
+        (replace(WELL, error=REFUSED), "backup-failing", REFUSED),
+        (replace(WELL, gaps=("orders-3 lacks 5 to 9",)), "backup-gap", "orders-3"),
+        (replace(WELL, damage=("points/7 is missing",)), "backup-damaged", "verify --deep --stack prod"),
+        (NoAnswer("it is not running", OSError()), "backup-failing", "docker logs kafka-backup"),
+    ],
+)
+def test_a_fault_of_the_backup_degrades_the_platform_and_is_no_drift(status, kind, named):
+    (finding,) = backup.judge(answers(status), ())
+
+    assert (finding.kind, finding.status) == (kind, Status.DEGRADED)
+    assert named in finding.text
+    assert not Fault.of_json(finding.plain()).is_drift
+
+
+def test_a_late_answer_is_unknown_and_a_stopped_container_is_reported_once():
+    (late,) = backup.judge(answers(NoAnswer("no answer within 8 s")), ())
+
+    assert late.status == Status.UNKNOWN
+    assert [*backup.judge(answers(NoAnswer("it is not running", OSError())), {"kafka-backup"})] == []
