@@ -50,7 +50,7 @@ def _page(cluster: Topology, settings: Settings) -> Blueprint:
         memory_mib=settings.ui_memory_mib,
         health=check,
         environment=dict(sorted(_variables(cluster, settings).items())),
-        files=monitoring_files.dashboards(are_own=settings.existing is None) if has_dashboards else {},
+        files=monitoring_files.dashboards(settings) if has_dashboards else {},
         secret_files=_files(cluster, settings),
         user=own_users.UI if settings.security.is_on else "",
         is_confined=settings.images.source == LOCAL,

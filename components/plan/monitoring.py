@@ -200,7 +200,7 @@ def _grafana(cluster: Topology, settings: Settings) -> tuple[Blueprint, ...]:
         environment=_GRAFANA_SETTINGS,
         files={
             **monitoring_files.grafana(address(settings)),
-            **monitoring_files.dashboards(are_own=settings.existing is None),
+            **monitoring_files.dashboards(settings),
         },
         ports=pages.published(ports.GRAFANA, settings),
     )

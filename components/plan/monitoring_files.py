@@ -15,6 +15,7 @@ import yaml
 import messaging
 from messaging.config.keys import ALL, CRITICAL, EMAIL, PAGERDUTY, SLACK, WATCHDOG, WEBHOOK
 from messaging.config.monitoring_settings import Monitoring, Receiver
+from messaging.config.settings import Settings
 from messaging.security.credentials import FOLDER, OWN_FILE, OWN_TRUST_FILE
 
 DATA = messaging.DATA / "monitoring"
@@ -39,14 +40,15 @@ _OF_OWN_BROKERS = re.compile(
 _SLACK_TEXT = "{{ range .Alerts }}{{ .Annotations.summary }}. {{ .Annotations.action }}\n{{ end }}"
 
 
-def dashboards(*, are_own: bool = True) -> dict[str, str]:
+def dashboards(settings: Settings) -> dict[str, str]:
     """Returns the dashboards, by path in the container.
 
-    For an existing cluster, panels that would have no data are left out.
+    Dashboards of services that do not run are left out; for an existing cluster, also panels without data.
     """
-    files = sorted((DATA / "dashboards").glob("*.json"))
+    runs = {"backup": settings.backup}
+    files = [file for file in sorted((DATA / "dashboards").glob("*.json")) if runs.get(file.stem, True)]
     texts = {f"{DASHBOARDS}/{file.name}": file.read_text(encoding="utf-8") for file in files}
-    if are_own:
+    if settings.existing is None:
         return texts
     boards = {path: json.loads(text) for path, text in texts.items()}
     for board in boards.values():
