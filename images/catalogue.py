@@ -66,8 +66,10 @@ class Image:
     """Images from which its build takes files; the Dockerfile's ``KAFKA`` is the image ``kafka``."""
     has_sources: bool = False
     """Whether it gets the project's own programs."""
+    is_alias: bool = False
+    """Whether it is only another repository for its parent, with the same tag."""
     site_key: str | None = None
-    """Its key under ``images`` in the site file; None if no container uses it."""
+    """Its key under ``images`` in the site file; None if the file does not name it."""
 
     @property
     def folder(self) -> Path:
@@ -94,7 +96,8 @@ class Image:
     @property
     def reference(self) -> str:
         """Repository and tag."""
-        return f"{NAMESPACE}/{self.role}:{self.version}-{self.inputs[:12]}"
+        inputs = self.parent.inputs if self.parent and self.is_alias else self.inputs
+        return f"{NAMESPACE}/{self.role}:{self.version}-{inputs[:12]}"
 
     def files(self) -> Iterator[tuple[Path, Path]]:
         """All its files by their paths in a checkout."""
@@ -147,7 +150,7 @@ _SERVICES = Image(
     version=own_image.VERSION,
     title="The console's image, for backup and canary",
     parent=_CONSOLE,
-    site_key="services",
+    is_alias=True,
 )
 _MONITORING = Image(
     role="monitoring",

@@ -292,6 +292,8 @@ def read_images(
     """Read ``images``: for each role, the image that the stack names, or else the source's."""
     offered = dict.fromkeys(keys.BUILT_TOGETHER, built["monitoring"])
     offered |= {role: image for role, image in built.items() if image}
+    # The site file does not name it: earlier releases, which may share that file, refuse unknown keys.
+    offered[keys.SERVICES] = built[CONSOLE].replace("/console:", "/services:")
     file, advice = SITE_FILE, "`MESSAGING_IMAGE_SOURCE=local messaging ready` builds all"
     if source == REGISTRY:
         file, advice = PINS_FILE, "Name one"
@@ -314,9 +316,8 @@ def read_images(
 
 def _public_python(pins: Fields) -> str:
     """Return the pinned Python: the package's, if the project's own list of images has none."""
-    return keys.IMAGE.read(pins, keys.PYTHON, "") or str(
-        read_yaml_file(messaging.DATA / PINS_FILE)[keys.PYTHON]
-    )
+    packaged: Any = read_yaml_file(messaging.DATA / PINS_FILE)
+    return str(keys.IMAGE.read(pins, keys.PYTHON, "") or packaged[keys.PYTHON])
 
 
 def read_registry(section: Section, password: str, config: Fields, root: Path) -> RegistryAccess | None:

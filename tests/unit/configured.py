@@ -26,7 +26,6 @@ images:
   kafka: site/kafka:4.1.2-abc
   schemaRegistry: site/registry:3.3.3-abc
   console: site/console:0.1.0-abc
-  services: site/services:0.1.0-abc
   monitoring: site/monitoring:trixie-abc
 """
 

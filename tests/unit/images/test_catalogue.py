@@ -82,6 +82,11 @@ def test_a_changed_file_renames_what_is_made_of_it(original: Path, changed: str,
     assert names() == before
 
 
+def test_the_settings_can_derive_the_services_name_from_the_consoles() -> None:
+    assert names()["services"] == names()["console"].replace("/console:", "/services:")
+    assert IMAGES["services"].site_key is None, "earlier releases refuse a site file with another key"
+
+
 def test_a_bit_that_makes_a_file_executable_is_an_input(original: Path) -> None:
     before = names()["console"]
 
