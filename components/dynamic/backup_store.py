@@ -45,7 +45,8 @@ class BackupStoreProvider(EmptyProvider):
         """Return why a new store cannot be used, and fill in ``owner``."""
         is_new = any(olds.get(key) != news[key] for key in (*_STORE, "host"))
         news["owner"] = "" if is_new else olds.get("owner", "")
-        if news["endpoint"] and is_loopback(urlsplit(news["endpoint"]).hostname or ""):
+        server = urlsplit(news["endpoint"]).hostname or ""
+        if is_loopback(server) or server == "::1":
             return [f"messaging:backup.endpoint is {news['endpoint']}, {_LOOPBACK}"]
         try:
             with connected(news["dockerHost"]) as client:

@@ -1,0 +1,44 @@
+"""What the temporary container of a preview reports about a store."""
+
+import json
+import os
+import socket
+
+import pytest
+
+from messaging.services import store_check
+
+
+@pytest.fixture
+def check(tmp_path):
+    def check(**store):
+        file = tmp_path / "settings.json"
+        file.write_text(json.dumps({"kafka": {"bootstrap.servers": "unused:9092"}, "store": store}))
+        return store_check.check({"MESSAGING_SETTINGS_FILE": str(file)})
+
+    return check
+
+
+def test_a_folder_is_written_only_as_its_owner(check, tmp_path, monkeypatch):
+    folder = tmp_path / "backup"
+    folder.mkdir()
+    details = folder.stat()
+
+    with monkeypatch.context() as patch:
+        patch.setattr(os, "getuid", lambda: details.st_uid + 1)
+        assert check(to=str(folder)) == {"owner": f"{details.st_uid}:{details.st_gid}"}
+        assert list(folder.iterdir()) == []
+
+    assert check(to=str(folder)) == {}
+
+
+def test_a_missing_folder_is_a_fault_and_a_server_that_is_down_is_away(check, tmp_path, monkeypatch):
+    monkeypatch.setattr(store_check, "_SECONDS", 0.1)
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        endpoint = f"http://127.0.0.1:{closed.getsockname()[1]}"
+        down = check(to="s3://acme", endpoint=endpoint, accessKey="key", secret="word")
+
+    assert down["isAway"]
+    assert "s3://acme" in down["error"]
+    assert not check(to=str(tmp_path / "absent"))["isAway"]
