@@ -3,7 +3,7 @@
 The program and the command line read it alike, so that a restore finds the store before the first update.
 """
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path, PurePosixPath
 from typing import Any
@@ -78,6 +78,18 @@ def read_backup(section: Section, secret: str, config: Fields, root: Path) -> Ba
         memory_mib=section["memory"],
         host=section["host"],
     )
+
+
+def check_host(host: str, hosts: Sequence[str], config: Fields, *, is_reachable: bool) -> None:
+    """Check ``backup.host``. ``is_reachable`` says whether Kafka and the registry serve other hosts."""
+    if host not in hosts:
+        config.fault("backup.host", f"is {host}, which is not in messaging:hosts")
+    elif host != hosts[0] and not is_reachable:
+        config.fault(
+            "backup.host",
+            f"is {host}, but only {hosts[0]} reaches Kafka and the Schema Registry in a stack without a load "
+            "balancer, or while listeners.transition is prepare. Leave it out",
+        )
 
 
 def _store(section: Mapping[str, Any], secret: str, config: Fields, root: Path) -> StoreAccess:

@@ -25,7 +25,7 @@ from messaging.config.fields import Fields, Section
 from messaging.config.hosts import Host, is_loopback, read_hosts
 from messaging.config.keys import AWS_IAM, CONSOLE, KAFKA_UI, LOCAL, REGISTRY
 from messaging.config.monitoring_settings import SECRETS, Monitoring, read_monitoring
-from messaging.config.security import DONE, OPEN, PLAIN, Security, read_security
+from messaging.config.security import DONE, OPEN, PLAIN, SWITCHED, Security, read_security
 from messaging.config.site import ADVERTISED_HOST, IMAGE_SOURCE, warning
 from messaging.config.sources import PINS_FILE, SITE_FILE, SITE_KEYS, Sources
 from messaging.documents import DocumentError, read_json, read_yaml_file
@@ -213,8 +213,10 @@ def read(sources: Sources) -> Settings:
         config.fault("listeners.transition", "needs several hosts in messaging:hosts")
     product, ui_memory, ui_host = read_ui(values["ui"], config, all_hosts, source, existing)
     backup = read_backup(values["backup"], values[backup_settings.SECRET], config, root)
-    if backup and backup.host and backup.host not in {host.name for host in all_hosts}:
-        config.fault("backup.host", f"is {backup.host}, which is not in messaging:hosts")
+    if backup and backup.host:
+        names = [host.name for host in all_hosts] if len(all_hosts) > 1 else list(values["hosts"])
+        is_reachable = bool(existing or (balancer and transition in SWITCHED))
+        backup_settings.check_host(backup.host, names, config, is_reachable=is_reachable)
     roles = [
         *(() if existing else ("kafka", "schemaRegistry")),
         *([_UI_ROLES[product]] if product else ()),

@@ -23,6 +23,7 @@ from tests.conftest import IMAGES, PRODUCTION_IMAGES, PROJECT
 SECRET = "a-secret-that-nobody-sees"
 BUCKET = {"to": "s3://acme-kafka/prod/", "endpoint": "https://s3.example.org", "accessKey": "backup-key"}
 EXISTING = {"brokers": "b-1.example.org:9096", "login": "scram-sha-512", "user": "platform"}
+HOSTS = {"a": {"docker": "ssh://10.0.0.1"}, "b": {"docker": "ssh://10.0.0.2"}}
 FOLDER = Backup(
     store=StoreAccess(to="/srv/backup"),
     every_seconds=60,
@@ -133,6 +134,7 @@ def test_a_platform_takes_keys_as_outputs_and_saves_streams_that_look_internal(e
         (BUCKET | {"endpoint": "s3.example.org"}, {"backupSecret": SECRET}, ["backup.endpoint"]),
         (BUCKET | {"authority": "absent.pem"}, {"backupSecret": SECRET}, ["backup.authority"]),
         ({"to": "/b", "region": "eu", "every": "4s", "host": "b"}, {}, ["region", "every", "backup.host"]),
+        ({"to": "/b", "host": "b"}, {"hosts": HOSTS}, ["backup.host is b, but only a"]),
         ({"to": "/b", "every": "1h", "keep": "1h", "behind": "10m"}, {}, ["backup.keep", "backup.behind"]),
     ],
 )

@@ -1,5 +1,8 @@
 """The check of the backup's store without a Docker engine. tests/long/test_backup_service.py has one."""
 
+import gc
+import warnings
+
 import pytest
 
 from components.dynamic.backup_store import BackupStoreProvider
@@ -8,7 +11,7 @@ from components.dynamic.backup_store import BackupStoreProvider
 @pytest.fixture
 def inputs(tmp_path):
     store = dict.fromkeys(("endpoint", "region", "authority", "accessKey", "secret", "host", "owner"), "")
-    return store | {
+    yield store | {
         "to": str(tmp_path / "backup"),
         "dockerHost": f"unix://{tmp_path}/absent.sock",
         "container": "kafka-backup",
@@ -16,6 +19,8 @@ def inputs(tmp_path):
         "network": "iot-platform",
         "previewing": True,
     }
+    with warnings.catch_warnings(action="ignore", category=ResourceWarning):
+        gc.collect()  # Docker's library leaves the socket of a failed connection open
 
 
 def test_a_preview_without_an_engine_says_so_and_creates_nothing(inputs, tmp_path, capsys):
