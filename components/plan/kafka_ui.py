@@ -1,6 +1,14 @@
 """Plans the container of Kafka UI, or of the project's console, which reads the same environment."""
 
-from components.plan import health_checks, login_files, monitoring, monitoring_files, pages, schema_registry
+from components.plan import (
+    backup,
+    health_checks,
+    login_files,
+    monitoring,
+    monitoring_files,
+    pages,
+    schema_registry,
+)
 from components.plan.blueprint import Blueprint
 from components.plan.pages import Page
 from components.plan.service import JAVA_TLS, Service
@@ -49,7 +57,7 @@ def _page(cluster: Topology, settings: Settings) -> Blueprint:
         host=pages.host(settings),
         memory_mib=settings.ui_memory_mib,
         health=check,
-        environment=dict(sorted(_variables(cluster, settings).items())),
+        environment=dict(sorted((_variables(cluster, settings) | _backup(settings)).items())),
         files=monitoring_files.dashboards(settings) if has_dashboards else {},
         secret_files=_files(cluster, settings),
         user=own_users.UI if settings.security.is_on else "",
@@ -65,6 +73,14 @@ def _files(cluster: Topology, settings: Settings) -> dict[str, str]:
     has_prometheus = settings.ui_product == CONSOLE and settings.monitoring
     prometheus = monitoring.address(settings) if has_prometheus else ""
     return login_files.of_page(cluster.network, settings.existing, settings.registry_access, prometheus)
+
+
+def _backup(settings: Settings) -> dict[str, str]:
+    """Tells the console where the backup's status is: Prometheus has it from a service on another host."""
+    if settings.ui_product != CONSOLE or settings.backup is None:
+        return {}
+    source = backup.address(settings) or ("prometheus" if settings.monitoring else "")
+    return {"KAFKA_CLUSTERS_0_BACKUP": source} if source else {}
 
 
 def _variables(cluster: Topology, settings: Settings) -> dict[str, str]:
