@@ -21,6 +21,8 @@ from dataclasses import dataclass, field, fields, replace
 from typing import Any, NamedTuple
 
 FORMAT = 1
+MOST_GAPS = 10
+"""Limit of the gaps of one partition in a point: a partition can get a gap in every round."""
 POINTS, RECORDS, DOCUMENTS, HOLDS = "points", "records", "documents", "holds"
 POINT = re.compile(rf"{POINTS}/(\d{{12}})")
 DOCUMENT = re.compile(rf"{DOCUMENTS}/(\d+)-[0-9a-f]{{32}}")
@@ -183,10 +185,23 @@ def follow(previous: Point | None, point: Point, oldest: int) -> Point:
         point,
         spans=tuple(spans),
         pending=tuple(point.pending),
-        gaps=tuple(gap for gap in (*previous.gaps, *new_gaps) if gap.point >= oldest),
+        gaps=_merged(gap for gap in (*previous.gaps, *new_gaps) if gap.point >= oldest),
         former_spans=tuple((last, span) for last, span in former_spans if last >= oldest),
         former_documents={name: last for name, last in former_documents.items() if last >= oldest},
     )
+
+
+def _merged(gaps: Iterable[Gap]) -> tuple[Gap, ...]:
+    """Return the gaps, with the oldest ones of a partition as one if it has too many."""
+    by_partition: dict[tuple[str, int], list[Gap]] = {}
+    for gap in gaps:
+        noted = by_partition.setdefault((gap.topic, gap.partition), [])
+        noted.append(gap)
+        if len(noted) > MOST_GAPS:
+            first, following = min(noted[0].first, noted[1].first), max(noted[0].next, noted[1].next)
+            reason = "several gaps, with saved records between them"
+            noted[:2] = [replace(noted[1], first=first, next=following, reason=reason)]
+    return tuple(gap for noted in by_partition.values() for gap in noted)
 
 
 def needs(oldest: Point, newest: Point) -> tuple[dict[str, Span], set[str]]:

@@ -23,6 +23,8 @@ class Location:
     """The certificate, as PEM text, of the authority that signed the endpoint's certificate."""
     access_key: str = ""
     secret: str = field(default="", repr=False)
+    token: str = field(default="", repr=False)
+    """The session token of temporary keys."""
     name: str = ""
     """What messages call the store, if not `to`: the host's path of a folder that a container mounts."""
 

@@ -139,6 +139,7 @@ class Store:
         )
         if not previous and self.numbers():
             raise conflict
+        self._fill_skipped(previous, point)
         try:
             self.objects.put(name, data, create=True)
         except ConflictError:
@@ -176,8 +177,11 @@ class Store:
                 yield piece
 
     def pieces_after(self, span: Span) -> list[Piece]:
-        """Return the pieces that continue a span without a hole: a killed round wrote them."""
-        pieces = [*self.stored(span.folder, span.end)]
+        """Return the pieces that continue a span without a hole: a killed round wrote them.
+
+        They end before an empty piece, which may stand for a gap that no point has noted yet.
+        """
+        pieces = [piece for piece in self.stored(span.folder, span.end) if piece.size]
         chain, holes = layout.cover(pieces, span.end, max((piece.next for piece in pieces), default=0))
         return [piece for piece in chain if not holes or piece.first < holes[0][0]]
 
@@ -229,6 +233,14 @@ class Store:
         yield
         with suppress(StoreError):
             self.objects.delete([name])
+
+    def _fill_skipped(self, previous: Point | None, point: Point) -> None:
+        """Write empty pieces for offsets between two points that neither has, so that a hole is always damage."""
+        ends = {span.folder: span.end for span in previous.spans} if previous else {}
+        for span in point.spans:
+            if span.start > (end := ends.get(span.folder, span.start)):
+                for first, following in layout.cover(self.stored(span.folder, end), end, span.start)[1]:
+                    self.add_piece(span.folder, first, following, 0, b"")
 
     def _pieces(self, folder: str, start: int, end: int) -> list[Piece]:
         pieces = []

@@ -1,0 +1,88 @@
+"""Finds the store of a continuous backup, and its keys, for the commands that read one."""
+
+import os
+from dataclasses import asdict, replace
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from messaging.cli import context
+from messaging.errors import CommandError
+from messaging.operations.backup.store import Location, Store
+from messaging.stack import Stack, backup
+from messaging.stack.project import text_in
+from messaging.stack.state_file import find_project
+
+Where = Annotated[
+    str | None,
+    typer.Argument(metavar="[LOCATION]", help="s3://BUCKET/PREFIX or a folder. Default: the stack's backup.to."),
+]
+Endpoint = Annotated[str, typer.Option(metavar="URL", help="The S3 server, if it is not Amazon's.")]
+Region = Annotated[str, typer.Option(help="The region of the bucket.")]
+Authority = Annotated[str, typer.Option(metavar="FILE", help="The certificate authority of the S3 server.")]
+
+
+def open_store(
+    ctx: typer.Context, location: str | None, endpoint: str = "", region: str = "", authority: str = ""
+) -> Store:
+    """Return the store at a location, or the stack's own, without contacting it.
+
+    For the stack's own bucket, the stack has endpoint and keys. For any other, Amazon's variables come first.
+    """
+    found = Location(location) if location else _of_stack(context.stack(ctx))
+    if found is None:
+        raise CommandError(
+            f"the stack {context.target(ctx).stack} has no continuous backup: set messaging:backup.to, "
+            "or name a store: s3://BUCKET/PREFIX or a folder"
+        )
+    if not found.is_s3:
+        if (endpoint or region or authority) and not found.faults():
+            raise CommandError(f"--endpoint, --region and --authority are for S3, but {found.to} is a folder")
+        return Store.open(found)
+    if location:
+        found = _with_keys(ctx, found, endpoint)
+    pem = text_in(Path(authority).expanduser()) if authority else found.authority
+    return Store.open(
+        replace(found, endpoint=endpoint or found.endpoint, region=region or found.region, authority=pem)
+    )
+
+
+def _of_stack(stack: Stack) -> Location | None:
+    access = backup.store_of(stack)
+    return Location(**asdict(access)) if access else None
+
+
+def _with_keys(ctx: typer.Context, location: Location, endpoint: str) -> Location:
+    variables = os.environ
+    given = replace(
+        location,
+        endpoint=variables.get("AWS_ENDPOINT_URL_S3") or variables.get("AWS_ENDPOINT_URL", ""),
+        region=variables.get("AWS_REGION") or variables.get("AWS_DEFAULT_REGION", ""),
+        access_key=variables.get("AWS_ACCESS_KEY_ID", "").strip(),
+        secret=variables.get("AWS_SECRET_ACCESS_KEY", "").strip(),
+        token=variables.get("AWS_SESSION_TOKEN", "").strip(),
+    )
+    has_keys = bool(given.access_key and given.secret)
+    try:
+        find_project()
+    except CommandError:
+        own = None
+    else:
+        try:
+            own = _of_stack(context.stack(ctx))
+        except CommandError:
+            if not has_keys:
+                raise
+            own = None
+    # The variables may be those of Pulumi's backend, which can be another account or server.
+    if own and own.is_s3:
+        is_same = own.bucket == location.bucket and endpoint.rstrip("/") in {"", own.endpoint}
+        if is_same or not has_keys:
+            return replace(own, to=location.to)
+    if not has_keys:
+        raise CommandError(
+            f"there are no keys for {location.to}: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use "
+            "a stack that has messaging:backup and messaging:backupSecret"
+        )
+    return given
