@@ -14,7 +14,10 @@ from messaging.operations.backup.archive import Reader
 from messaging.operations.backup.records import WAIT_SECONDS, explain
 
 app = output.verbs(
-    "backup", "Backups of topics, quotas, schemas, consumer group offsets and, if you want, messages."
+    "backup",
+    "Backups of topics, quotas, schemas, consumer group offsets and messages: in one file, or continuous.",
+    status="backup_store",
+    verify="backup_store",
 )
 
 INCOMPLETE = 3

@@ -3,6 +3,7 @@
 import os
 import re
 import secrets
+import threading
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from datetime import timedelta
@@ -18,6 +19,7 @@ from messaging.operations.backup.store.location import Location
 UNFINISHED = "unfinished"
 """The folder of probes, and of files that are not yet on disk."""
 _REQUEST_SECONDS = 300
+_ENVIRONMENT = threading.Lock()
 _CAUSES = (
     (r"NoSuchBucket", "has no bucket {bucket}: create it, or correct the name"),
     (
@@ -65,7 +67,7 @@ class Objects:
             raise StoreError(f"the backup store {location.to} cannot be used: {'; '.join(faults)}")
         self.location = location
         self._root = None if location.is_s3 else Path(location.to).expanduser().absolute()
-        with self._explained("open"):
+        with self._explained("open"), _without_amazon_variables():
             self._bucket = _bucket(location, seconds) if location.is_s3 else None
 
     @property
@@ -170,6 +172,7 @@ def _bucket(location: Location, seconds: float) -> S3Store:
     }
     if location.authority:
         client["root_certificate"] = location.authority.encode()
+    temporary: Any = {"session_token": location.token} if location.token else {}
     return S3Store(
         location.bucket,
         prefix=location.prefix or None,
@@ -178,6 +181,7 @@ def _bucket(location: Location, seconds: float) -> S3Store:
         # Without keys, obstore would ask the cloud's metadata service for some.
         access_key_id=location.access_key,
         secret_access_key=location.secret,
+        **temporary,
         client_options=client,
         retry_config={
             "max_retries": 5,
@@ -189,6 +193,17 @@ def _bucket(location: Location, seconds: float) -> S3Store:
             },
         },
     )
+
+
+@contextmanager
+def _without_amazon_variables() -> Iterator[None]:
+    """Hide the variables that obstore reads: an endpoint or token for Pulumi's backend would override ours."""
+    with _ENVIRONMENT:
+        hidden = {name: os.environ.pop(name) for name in [*os.environ] if name.startswith("AWS_")}
+        try:
+            yield
+        finally:
+            os.environ.update(hidden)
 
 
 def _sync(path: Path) -> None:

@@ -1,0 +1,110 @@
+"""``messaging backup status`` and ``verify``: what the store of a continuous backup has."""
+
+import time
+from typing import Annotated, Any
+
+import typer
+
+from messaging.admin import formats
+from messaging.cli import output
+from messaging.cli.output import Form, options
+from messaging.cli.store_options import Authority, Endpoint, Region, Where, open_store
+from messaging.operations.backup import store as stores
+from messaging.operations.backup.store import Point
+
+app = typer.Typer()
+
+HAS_GAPS, DAMAGED = 3, 4
+"""Exit codes, graded as those of ``health``."""
+
+
+@app.command()
+def status(
+    ctx: typer.Context,
+    location: Where = None,
+    endpoint: Endpoint = "",
+    region: Region = "",
+    authority: Authority = "",
+) -> None:
+    """Show the newest and oldest point of a continuous backup, its size and its gaps.
+
+    Exit code 3: the backup lacks the messages that it names.
+    """
+    store = open_store(ctx, location, endpoint, region, authority)
+    with output.working(f"listing {store.location}"):
+        report = stores.status(store)
+    newest = report.newest or store.point_at()  # which says that there is no point
+    oldest = report.oldest or newest
+    topics = sorted({span.topic for span in newest.spans})
+    complete = min((span.complete_at or newest.time for span in newest.spans), default=newest.time)
+    if options.output is Form.JSON:
+        gaps = [
+            {"topic": gap.topic, "partition": gap.partition, "from": gap.first, "to": gap.next - 1}
+            | {"reason": gap.reason, "noticedAt": formats.iso(gap.time)}
+            for gap in report.gaps
+        ]
+        output.show_json(
+            {
+                "store": store.location.to,
+                "newest": _facts(newest),
+                "oldest": _facts(oldest),
+                "completeAt": formats.iso(complete),
+                "points": report.points,
+                "bytes": report.bytes,
+                "topics": topics,
+                "gaps": gaps,
+            }
+        )
+    elif options.output is Form.NAME:
+        output.show([{"topic": topic} for topic in topics])
+    else:
+        lines = [
+            ("store", str(store.location)),
+            ("newest point", f"{_when(newest.time)} (number {newest.number})"),
+            *([("complete up to", _when(complete))] if complete < newest.time else []),
+            ("oldest point", f"{_when(oldest.time)} (number {oldest.number})"),
+            ("topics", str(len(topics))),
+            ("size", formats.size(report.bytes)),
+            *([("gap", str(gap)) for gap in report.gaps] or [("gaps", "none")]),
+        ]
+        typer.echo("\n".join(f"{name:<16}{text}" for name, text in lines))
+    if report.gaps:
+        raise typer.Exit(HAS_GAPS)
+
+
+@app.command()
+def verify(
+    ctx: typer.Context,
+    location: Where = None,
+    deep: Annotated[bool, typer.Option("--deep", help="Also read every byte, and compare checksums.")] = False,
+    endpoint: Endpoint = "",
+    region: Region = "",
+    authority: Authority = "",
+) -> None:
+    """Check that a continuous backup has all that its points need.
+
+    Exit code 4: the backup is damaged.
+    """
+    store = open_store(ctx, location, endpoint, region, authority)
+    with output.working(f"verifying {store.location}"):
+        verdict = stores.verify(store, deep=deep)
+    if not verdict.points:
+        store.point_at()  # which says that there is no point
+    counts = f"{verdict.points:,} points, {verdict.pieces:,} pieces, {formats.size(verdict.bytes)} of records"
+    if verdict.damage:
+        advice = "Make a new backup: set messaging:backup.to to a new location, and keep this one meanwhile"
+        text = "\n".join([*verdict.damage, f"{store.location} is damaged ({counts}). {advice}"])
+    else:
+        result = "every byte is as it was written" if deep else "nothing is missing; --deep reads every byte"
+        text = f"{store.location}: {counts}; {result}"
+    output.show_result(text, store=store.location.to, deep=deep, **formats.plain(verdict))
+    if verdict.damage:
+        raise typer.Exit(DAMAGED)
+
+
+def _facts(point: Point) -> dict[str, Any]:
+    return {"number": point.number, "time": formats.iso(point.time)}
+
+
+def _when(moment: int) -> str:
+    return ", ".join(filter(None, (formats.iso(moment), formats.ago(moment, time.time()))))
