@@ -39,6 +39,8 @@ def open_store(
     if not found.is_s3:
         if (endpoint or region or authority) and not found.faults():
             raise CommandError(f"--endpoint, --region and --authority are for S3, but {found.to} is a folder")
+        if Path(found.to).is_file():
+            raise CommandError(f"{found.to} is a file: check it with `messaging backup inspect {found.to}`")
         return Store.open(found)
     if location:
         found = _with_keys(ctx, found, endpoint)

@@ -4,6 +4,7 @@ import os
 import re
 import secrets
 import threading
+import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from datetime import timedelta
@@ -14,10 +15,13 @@ from obstore import exceptions
 from obstore.store import LocalStore, S3Store
 
 from messaging.operations.backup.store.errors import ConflictError, MissingError, StoreError
+from messaging.operations.backup.store.layout import RECORDS
 from messaging.operations.backup.store.location import Location
 
 UNFINISHED = "unfinished"
 """The folder of probes, and of files that are not yet on disk."""
+_DRAFT = re.compile(r"[0-9a-f]{32}(#\d+)?")
+_UNFINISHED_SECONDS = 3600
 _REQUEST_SECONDS = 300
 _ENVIRONMENT = threading.Lock()
 _CAUSES = (
@@ -39,9 +43,12 @@ _CAUSES = (
         "is full: make room, or shorten `keep`",
     ),
     (
-        r"AccessDenied|403 Forbidden",
+        r"AccessDenied",
         "denies the access key {key} the right to {verb}: allow it to list, read, write and delete",
     ),
+    (r"403 Forbidden", "refuses the login: check the access key {key}, its secret and its rights"),
+    (r"501 Not Implemented", "lacks a part of S3, such as create-only writes: upgrade the server"),
+    (r"500 Internal", "fails to {verb} with an internal error: check its log, and whether it is full"),
     (r"os error (1|13)\b", "denies user {user} the right to {verb}: change the folder's owner or mode"),
     (r"os error 30\b", "is on a read-only file system: mount it for writing"),
     (
@@ -130,6 +137,24 @@ class Objects:
                 with suppress(FileNotFoundError, exceptions.NotFoundError):
                     self._store.delete(name)
 
+    def tidy(self) -> None:
+        """Delete what killed writers left unfinished and, in a folder, the folders that have long been empty."""
+        limit = time.time() - _UNFINISHED_SECONDS
+        with self._explained("delete"):
+            if self._root is None:
+                entries = self._store.list(UNFINISHED).collect()
+                old = [entry["path"] for entry in entries if entry["last_modified"].timestamp() < limit]
+                self.delete([name for name in old if _DRAFT.fullmatch(name.removeprefix(f"{UNFINISHED}/"))])
+                return
+            for draft in (self._root / UNFINISHED).glob("*"):
+                with suppress(FileNotFoundError):
+                    if _DRAFT.fullmatch(draft.name) and draft.stat().st_mtime < limit:
+                        draft.unlink()
+            for folder, _, names in os.walk(self._root / RECORDS, topdown=False):
+                with suppress(OSError):  # it is not empty
+                    if not names and Path(folder).stat().st_mtime < limit:
+                        Path(folder).rmdir()
+
     @contextmanager
     def _explained(self, verb: str, name: str = "") -> Iterator[None]:
         try:
@@ -166,7 +191,7 @@ def _bucket(location: Location, seconds: float) -> S3Store:
     region = location.region or "us-east-1"
     client: Any = {
         "allow_http": location.endpoint.startswith("http://"),
-        "connect_timeout": timedelta(seconds=min(seconds, 5)),
+        "connect_timeout": timedelta(seconds=min(max(seconds, 1), 5)),
         "read_timeout": timedelta(seconds=max(seconds, 1)),
         "timeout": timedelta(seconds=_REQUEST_SECONDS),
     }

@@ -50,6 +50,7 @@ def expire(store: Store, keep: float, now: int | None = None) -> int:
             store.objects.delete(names)
             names = []
     store.objects.delete(names)
+    store.objects.tidy()
     return deleted
 
 
@@ -87,7 +88,8 @@ def join(store: Store, *, most_bytes: int = JOINED_BYTES, fewest: int = FEWEST_J
         pieces = [piece for piece in store.stored(span.folder) if piece.next <= span.end]
         chain, _ = layout.cover(pieces, min((piece.first for piece in pieces), default=span.end), span.end)
         saved += _delete_doubles(store, chain, pieces)
-        for run in _runs([piece for piece in chain if piece.next > span.start], most_bytes, fewest):
+        # A piece with records that Kafka has deleted does not grow any more, or they would never expire.
+        for run in _runs([piece for piece in chain if piece.first >= span.start], most_bytes, fewest):
             with suppress(DamagedError):  # `verify` reports it
                 saved += _join(store, run)
     return saved

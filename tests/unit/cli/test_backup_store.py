@@ -1,0 +1,84 @@
+"""`backup status` and `backup verify`, on a real folder, and how they find a store's keys."""
+
+import json
+
+import pytest
+from typer.testing import CliRunner
+
+from messaging.cli import store_options
+from messaging.cli.main import app
+from messaging.config.backup_settings import StoreAccess
+from messaging.errors import MessagingError
+from messaging.operations.backup.store import Gap, Location, Point, Store
+from tests.support.stores import MINUTE, steady
+
+
+def run(*words):
+    return CliRunner().invoke(app, ["backup", *map(str, words)], catch_exceptions=False)
+
+
+def test_status_shows_the_range_of_points_and_ends_with_3_for_a_gap(tmp_path):
+    store = Store.open(Location(str(tmp_path)))
+    last = steady(store, 3)
+    result = run("status", tmp_path, "-o", "json")
+    facts = json.loads(result.stdout)
+    assert result.exit_code == 0
+    assert facts["newest"] == {"number": 3, "time": "1970-01-01T00:03:00.000Z"}
+    assert (facts["oldest"]["number"], facts["topics"], facts["gaps"]) == (1, ["orders"], [])
+    assert facts["bytes"] == sum(path.stat().st_size for path in tmp_path.rglob("*") if path.is_file())
+
+    store.add_point(Point(4, 4 * MINUTE, last.spans, gaps=[Gap("orders", 0, 6, 9)]), last)
+    result = run("status", tmp_path)
+    assert result.exit_code == 3
+    assert "orders-0 lacks offsets 6 to 8" in result.stdout
+
+
+def test_verify_ends_with_4_for_damage_that_its_depth_finds(tmp_path):
+    steady(Store.open(Location(str(tmp_path))), 3)
+    assert run("verify", tmp_path, "--deep").exit_code == 0
+    piece = min(path for path in tmp_path.glob("records/**/*") if path.is_file())
+    piece.write_bytes(piece.read_bytes()[::-1])
+    assert run("verify", tmp_path).exit_code == 0
+    result = run("verify", tmp_path, "--deep", "-o", "json")
+    assert result.exit_code == 4
+    assert piece.name in json.loads(result.stdout)["damage"][0]
+    piece.unlink()
+    assert run("verify", tmp_path).exit_code == 4
+
+
+@pytest.mark.parametrize("command", ["status", "verify"])
+def test_a_place_without_points_is_not_called_sound(tmp_path, command):
+    with pytest.raises(MessagingError, match="has no point"):
+        run(command, tmp_path)
+    (tmp_path / "platform.backup").touch()
+    with pytest.raises(MessagingError, match="backup inspect"):
+        run(command, tmp_path / "platform.backup")
+
+
+@pytest.mark.parametrize(
+    ("words", "variables", "expected"),
+    [
+        ((), True, ("http://127.0.0.1:1", "stack")),
+        (("s3://acme/old",), True, ("http://127.0.0.1:1", "stack")),
+        (("s3://other/prod",), False, ("http://127.0.0.1:1", "stack")),
+        (("s3://other/prod",), True, ("http://127.0.0.1:2", "variable")),
+        (("s3://acme/prod", "--endpoint", "http://127.0.0.1:3"), True, ("http://127.0.0.1:3", "variable")),
+        (("--endpoint", "http://127.0.0.1:3"), True, ("http://127.0.0.1:3", "stack")),
+    ],
+)
+def test_keys_come_from_the_stack_for_its_bucket_and_else_from_the_variables(
+    monkeypatch, words, variables, expected
+):
+    own = StoreAccess(to="s3://acme/prod", endpoint="http://127.0.0.1:1", access_key="stack", secret="s")
+    monkeypatch.setattr(store_options.backup, "store_of", lambda _: own)
+    monkeypatch.setenv("AWS_ENDPOINT_URL_S3", "http://127.0.0.1:2")
+    for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"):
+        monkeypatch.setenv(name, "variable" if variables else "")
+
+    def refuse(location):
+        raise MessagingError(location.endpoint, location.access_key)
+
+    monkeypatch.setattr(Store, "open", refuse)
+    with pytest.raises(MessagingError) as raised:
+        run("status", *words)
+    assert raised.value.args == expected
