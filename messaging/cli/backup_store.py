@@ -76,7 +76,9 @@ def status(
 def verify(
     ctx: typer.Context,
     location: Where = None,
-    deep: Annotated[bool, typer.Option("--deep", help="Also read every byte, and compare checksums.")] = False,
+    deep: Annotated[
+        bool, typer.Option("--deep", help="Also read every byte, and compare checksums.")
+    ] = False,
     endpoint: Endpoint = "",
     region: Region = "",
     authority: Authority = "",
@@ -92,7 +94,7 @@ def verify(
         store.point_at()  # which says that there is no point
     counts = f"{verdict.points:,} points, {verdict.pieces:,} pieces, {formats.size(verdict.bytes)} of records"
     if verdict.damage:
-        advice = "Make a new backup: set messaging:backup.to to a new location, and keep this one meanwhile"
+        advice = "Points that need these objects cannot be restored in full: see docs/backup.md#damage"
         text = "\n".join([*verdict.damage, f"{store.location} is damaged ({counts}). {advice}"])
     else:
         result = "every byte is as it was written" if deep else "nothing is missing; --deep reads every byte"

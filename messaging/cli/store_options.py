@@ -16,7 +16,9 @@ from messaging.stack.state_file import find_project
 
 Where = Annotated[
     str | None,
-    typer.Argument(metavar="[LOCATION]", help="s3://BUCKET/PREFIX or a folder. Default: the stack's backup.to."),
+    typer.Argument(
+        metavar="[LOCATION]", help="s3://BUCKET/PREFIX or a folder. Default: the stack's backup.to."
+    ),
 ]
 Endpoint = Annotated[str, typer.Option(metavar="URL", help="The S3 server, if it is not Amazon's.")]
 Region = Annotated[str, typer.Option(help="The region of the bucket.")]

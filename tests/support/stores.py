@@ -5,7 +5,7 @@ from dataclasses import replace
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
 from messaging.operations.backup import batches
-from messaging.operations.backup.store import Gap, Point, Span
+from messaging.operations.backup.store import Gap, Point, Span, layout
 
 MINUTE = 60_000
 
@@ -106,8 +106,8 @@ class History:
         end, start = log[-1][1] if log else 0, self._starts.get(span.folder, 0)
         if random.random() < 0.15:  # retention, or somebody deletes records: also within a batch
             start = self._starts[span.folder] = random.randint(start, end)
-        taken_over = store.pieces_after(span) if random.random() < 0.7 else []
-        at = taken_over[-1].next if taken_over else span.end
+        left = [*store.stored(span.folder, span.end)] if random.random() < 0.7 else []  # by a killed round
+        at = layout.cover(left, span.end, end + 1)[1][0][0]
         if start > at:
             gaps.append(Gap(span.topic, 0, at, start))
             if random.random() < 0.5:

@@ -138,7 +138,7 @@ class Objects:
                     self._store.delete(name)
 
     def tidy(self) -> None:
-        """Delete what killed writers left unfinished and, in a folder, the folders that have long been empty."""
+        """Delete what killed writers left unfinished, and folders that have long been empty."""
         limit = time.time() - _UNFINISHED_SECONDS
         with self._explained("delete"):
             if self._root is None:
@@ -162,7 +162,8 @@ class Objects:
         except (exceptions.AlreadyExistsError, exceptions.PreconditionError):
             raise self.error(f"already has {name}", ConflictError) from None
         except (exceptions.BaseError, OSError, ValueError) as error:
-            text = f"os error {error.errno}: {error}" if getattr(error, "errno", None) else str(error)
+            number = error.errno if isinstance(error, OSError) else None
+            text = f"os error {number}: {error}" if number else str(error)
             is_missing = isinstance(error, FileNotFoundError | exceptions.NotFoundError)
             if is_missing and verb == "read" and "NoSuchBucket" not in text:
                 raise self.error(f"lacks {name}", MissingError) from None
@@ -222,7 +223,7 @@ def _bucket(location: Location, seconds: float) -> S3Store:
 
 @contextmanager
 def _without_amazon_variables() -> Iterator[None]:
-    """Hide the variables that obstore reads: an endpoint or token for Pulumi's backend would override ours."""
+    """Hide the variables that obstore reads: the endpoint or token of Pulumi's backend would win."""
     with _ENVIRONMENT:
         hidden = {name: os.environ.pop(name) for name in [*os.environ] if name.startswith("AWS_")}
         try:

@@ -176,15 +176,6 @@ class Store:
             if piece := Piece.parse(name, size):
                 yield piece
 
-    def pieces_after(self, span: Span) -> list[Piece]:
-        """Return the pieces that continue a span without a hole: a killed round wrote them.
-
-        They end before an empty piece, which may stand for a gap that no point has noted yet.
-        """
-        pieces = [piece for piece in self.stored(span.folder, span.end) if piece.size]
-        chain, holes = layout.cover(pieces, span.end, max((piece.next for piece in pieces), default=0))
-        return [piece for piece in chain if not holes or piece.first < holes[0][0]]
-
     def pieces(self, span: Span) -> list[Piece]:
         """Return pieces that lead exactly from a span's start to its end, each with its number of records.
 
@@ -235,7 +226,7 @@ class Store:
             self.objects.delete([name])
 
     def _fill_skipped(self, previous: Point | None, point: Point) -> None:
-        """Write empty pieces for offsets between two points that neither has, so that a hole is always damage."""
+        """Write empty pieces for the offsets between two points, so that a hole is always damage."""
         ends = {span.folder: span.end for span in previous.spans} if previous else {}
         for span in point.spans:
             if span.start > (end := ends.get(span.folder, span.start)):

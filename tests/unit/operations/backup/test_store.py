@@ -77,7 +77,7 @@ def test_a_point_that_expiry_could_not_protect_is_refused(store):
         Point(3, 0, documents={"topics": "documents/1-" + "0" * 32}),
         Point(4, 0),
     ):
-        with pytest.raises(ValueError, match="3|follow|back"):
+        with pytest.raises(ValueError, match=r"3|follow|back"):
             store.add_point(faulty, last)
 
 
@@ -128,7 +128,9 @@ def test_a_restore_that_begins_while_its_point_is_deleted_keeps_its_records(stor
 
 def test_joining_leaves_few_pieces_and_rewrites_each_byte_a_few_times(store, monkeypatch):
     add_piece, written = store.add_piece, []
-    monkeypatch.setattr(store, "add_piece", lambda *given: written.append(len(given[-1])) or add_piece(*given))
+    monkeypatch.setattr(
+        store, "add_piece", lambda *given: written.append(len(given[-1])) or add_piece(*given)
+    )
     for _ in range(12):
         last = steady(store, 8)
         join(store)
@@ -226,12 +228,22 @@ def test_a_later_format_is_refused_and_nothing_of_it_is_deleted(store):
 def test_format_1_stays_readable(store):
     span = {"topic": "Orders", "partition": 2, "topic_id": "a" * 32, "since": 1, "start": 3, "end": 5}
     span |= {"epoch": 0, "complete_at": 9, "begun_at": 9, "notes": {}, "origin": 3}
-    point = {"format": 1, "number": 1, "time": 9, "spans": [span], "groups": {}, "replays": [], "documents": {}}
+    point = {
+        "format": 1,
+        "number": 1,
+        "time": 9,
+        "spans": [span],
+        "groups": {},
+        "replays": [],
+        "documents": {},
+    }
     point |= {"gaps": [], "pending": [], "notes": {}, "cluster_id": "c", "schemas_at": 0}
     data = batch(3, [b"a", b"b"])
     piece = f"records/orders/{'a' * 32}/2-1/0000000000000000003-5-2-1000-{layout.checksum(data)}"
     store.objects.put(piece, data)
-    store.objects.put("points/000000000001", layout.pack(point | {"former_spans": [], "former_documents": {}}))
+    store.objects.put(
+        "points/000000000001", layout.pack(point | {"former_spans": [], "former_documents": {}})
+    )
     assert restored(store, store.newest().spans[0]) == [(3, b"a"), (4, b"b")]
 
 
@@ -275,5 +287,5 @@ def test_all_faults_of_a_location_are_named_at_once_without_its_secrets():
     with pytest.raises(StoreError) as raised:
         Store.open(location)
     assert len(location.faults()) == 6
-    assert "hidden" not in str(raised.value) + repr(Location("s3://b", secret="hidden"))  # noqa: S106
+    assert "hidden" not in str(raised.value) + repr(Location("s3://b", secret="hidden"))
     assert Location("gs://bucket").faults()

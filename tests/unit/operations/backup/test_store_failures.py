@@ -14,7 +14,7 @@ SECRET = "only-the-server-knows"
 
 @contextmanager
 def answering(status, code):
-    """A server that answers every request with one of S3's errors. Yields its URL and the requests' headers."""
+    """A server that answers each write with an error of S3. Yields its URL and the requests' headers."""
     requests = []
 
     class Handler(BaseHTTPRequestHandler):

@@ -50,7 +50,7 @@ class Interrupted(Objects):
 
 class World:
     def __init__(self, folder, seed):
-        self.random, self.location = Random(seed), Location(str(folder))
+        self.random, self.location = Random(seed), Location(str(folder))  # noqa: S311
         self.history, self.running, self.restores = History(self.random), [], 0
         self.service = Store(Interrupted(self.location, self.pause))
 
@@ -90,7 +90,9 @@ class World:
             assert not is_held
 
     def verify(self):
-        assert not verify(Store(Interrupted(self.location, self.pause)), deep=self.random.random() < 0.5).damage
+        assert not verify(
+            Store(Interrupted(self.location, self.pause)), deep=self.random.random() < 0.5
+        ).damage
 
 
 @pytest.mark.parametrize("seed", SEEDS)
