@@ -1,151 +1,206 @@
-"""The backup is switched on, moved and switched off on a running platform with logins, under the policies.
+"""The backup service through kills, an absent store, compaction, and a broker that loses records.
 
-Takes about five minutes. The tests of a bucket need SeaweedFS's `weed`, built for Linux.
+Takes Docker and five minutes; one test needs SeaweedFS.
 """
 
-import json
-import os
-import secrets
-import shutil
+import random
+import time
 import uuid
+from contextlib import closing
+from pathlib import Path
+from urllib.parse import urlsplit
 
 import pytest
-import yaml
 
-from tests.support import harness
-from tests.support.backends import NEEDS_S3
+from components.plan.broker_properties import DATA_FOLDER
+from messaging.operations.backup.log import Log, watermarks
+from messaging.operations.backup.store import Location, Store, expire
+from tests.support import backends, harness
+from tests.support.backup_service import BackupService, Line, in_bucket
+from tests.support.rounds import Site, numbered, span_of
 
-SERVICE = "kafka-backup-dev"
-KEY, SECRET = secrets.token_hex(8), secrets.token_hex(16)
+pytestmark = pytest.mark.filterwarnings("ignore:(read|open)_text is deprecated")  # kafka-python's
+COMPACTED = {
+    "cleanup.policy": "compact",
+    "segment.ms": "100",
+    "min.cleanable.dirty.ratio": "0",
+    "max.compaction.lag.ms": "100",
+}
 
 
 @pytest.fixture(scope="module")
 def platform(tmp_path_factory):
-    workspace = harness.new_workspace(tmp_path_factory.mktemp("saved"), f"tsaved{uuid.uuid4().hex[:6]}")
+    made = harness.new_workspace(tmp_path_factory.mktemp("service"), f"tb{uuid.uuid4().hex[:6]}")
     try:
-        workspace.configure("security.profile", "tls+scram")
-        workspace.up("--skip-preview")
-        broker = workspace.container("kafka-dev").attrs["State"]["StartedAt"]
-        yield workspace
-        assert workspace.container("kafka-dev").attrs["State"]["StartedAt"] == broker
+        made.up("--skip-preview")
+        yield made
     finally:
-        workspace.remove()
+        made.remove()
 
 
-@pytest.fixture(scope="module")
-def bucket(platform, tmp_path_factory):
-    """The settings for an S3 server that only containers on the stack's network reach."""
-    identity = {
-        "name": "backup",
-        "credentials": [{"accessKey": KEY, "secretKey": SECRET}],
-        "actions": ["Admin"],
-    }
-    config = tmp_path_factory.mktemp("s3") / "s3.json"
-    config.write_text(json.dumps({"identities": [identity]}))
-    page = platform.container("kafka-ui-dev")
-    server = harness.client().containers.run(
-        page.attrs["Config"]["Image"],
-        [
-            *("/weed", "server", "-dir=/tmp", "-ip=127.0.0.1", "-ip.bind=0.0.0.0", "-master.telemetry=false"),
-            *("-s3", "-s3.config=/s3.json", "-master.volumeSizeLimitMB=64", "-volume.max=32"),
-        ],
-        name=platform.name("s3"),
-        network=next(iter(page.attrs["NetworkSettings"]["Networks"])),
-        volumes=[f"{shutil.which('weed')}:/weed:ro", f"{config}:/s3.json:ro"],
-        detach=True,
+@pytest.fixture
+def bucket():
+    with backends.s3() as variables:
+        yield in_bucket(variables, "backup")
+
+
+@pytest.fixture
+def site(platform, tmp_path):
+    (tmp_path / "store").mkdir()
+    with closing(Site(f"localhost:{platform.port(9092)}", tmp_path / "store")) as made:
+        yield made
+
+
+def service_of(site, folder, store=None, **settings):
+    store = store or {"to": site.store.location.to}
+    return BackupService(folder, site.servers, store, **{"everySeconds": 0.2, **settings})
+
+
+def state_of(records):
+    return {key: value for key, value in {each.key: each.value for each in records}.items() if value}
+
+
+def compact(site, topic, key):
+    """Waits until the log has no record with this key."""
+
+    def is_gone():
+        site.write(topic, [(b"roll", b"the segment")])
+        at, end = 0, watermarks(site.cluster, [(topic, 0)])[topic, 0].high
+        with closing(Log(site.cluster)) as log:
+            while at < end:
+                some, at, *_ = log.read((topic, 0), at)
+                if any(record.key == key for batch in some for record in batch.records()):
+                    return False
+        return True
+
+    harness.wait_for(is_gone, "compaction", 240, pause=2)
+
+
+def test_a_service_that_is_killed_at_any_moment_saves_each_record_once(site, tmp_path):
+    topic, values, chance = site.topic(), [], random.Random(1)  # noqa: S311
+    service = service_of(site, tmp_path)
+
+    def pieces():
+        return {piece for piece in site.store.stored() if f"/{topic}/" in piece.folder}
+
+    for _ in range(5):
+        before = pieces()
+        values += site.write(topic, numbered(len(values), len(values) + 15_000, 1000))
+        with service:
+            harness.wait_for(lambda before=before: pieces() - before, "a piece", 240, pause=0.01)
+            time.sleep(chance.uniform(0, 0.05))  # the moment of the kill
+    with service:
+        service.catch_up()
+
+    assert site.values(site.store.newest(), topic) == values
+    assert not site.damage()
+
+
+@backends.NEEDS_S3
+def test_a_store_that_is_away_is_named_and_the_backup_catches_up(site, bucket, tmp_path):
+    topic = site.topic()
+    location = Location(
+        bucket["to"], bucket["endpoint"], access_key=bucket["accessKey"], secret=bucket["secret"]
     )
-    # A first file creates the bucket.
-    script = (
-        "from urllib.request import *; urlopen('http://127.0.0.1:8333/status', timeout=5);"
-        "urlopen(Request('http://127.0.0.1:8888/buckets/acme/ready', b'yes', method='PUT'), timeout=5)"
+    site.store = Store.open(location)
+    with closing(Line(urlsplit(bucket["endpoint"]).port)) as line:
+        store = bucket | {"endpoint": f"http://127.0.0.1:{line.port}"}
+        with service_of(site, tmp_path, store, behindSeconds=2) as service:
+            site.write(topic, numbered(0, 100))
+            service.catch_up()
+            line.is_cut = True
+            site.write(topic, numbered(100, 200))
+            harness.wait_for(lambda: bucket["to"] in (service.status()["error"] or ""), "the error", 120)
+            harness.wait_for(lambda: service.status()["behind"], "the backup is behind")
+            assert service.get("/health").ok
+            line.is_cut = False
+            service.catch_up()
+            assert bucket["secret"] not in service.log()
+            assert "Traceback" not in service.log()
+
+    assert site.values(site.store.newest(), topic) == numbered(0, 200)
+    assert not site.damage()
+
+
+def test_old_points_expire_and_damage_is_reported_and_repaired(site, tmp_path):
+    topic = site.topic()
+    service = service_of(site, tmp_path, keepSeconds=4)
+    site.write(topic, numbered(0, 100))
+    with service:
+        service.catch_up()
+        harness.wait_for(lambda: site.store.numbers()[0] > 1, "the expiry of the first point", 120)
+    for piece in site.store.pieces(span_of(site.store.newest(), topic)):
+        Path(site.store.location.to, piece.name).unlink()
+
+    with service:
+        harness.wait_for(lambda: service.metric("damaged"), "the damage is found", 120, pause=0.05)
+        assert topic in service.status()["damage"][0]
+        harness.wait_for(lambda: not service.metric("damaged"), "the damaged points have expired", 120)
+
+    assert site.values(site.store.newest(), topic) == numbered(0, 100)
+
+
+def test_a_key_whose_tombstone_was_removed_during_an_outage_stays_deleted(site):
+    topic = site.topic(settings=COMPACTED | {"delete.retention.ms": "100"})
+    site.write(topic, [(b"deleted", b"1"), (b"kept", b"1")])
+    before = site.start().take().point
+    site.write(topic, [(b"deleted", None), (b"kept", b"2")])
+    compact(site, topic, b"deleted")
+    after = site.start().take().point
+
+    assert state_of(site.records(before, topic)) == {b"deleted": b"1", b"kept": b"1"}
+    assert state_of(site.records(after, topic)) == {b"kept": b"2", b"roll": b"the segment"}
+    assert not after.gaps
+    assert not site.damage()
+
+
+def test_a_compacted_topic_is_read_anew_after_keep_and_its_old_values_expire(site):
+    topic, rounds = site.topic(settings=COMPACTED), site.start()
+    for number in range(3):
+        site.write(topic, [(b"key", b"%d" % number)])
+        rounds.take()
+    site.write(topic, [(b"key", b"last"), (b"marker", None)])
+    kept = rounds.take().point
+
+    def is_compacted():
+        site.write(topic, [(b"roll", b"the segment")])
+        records = site.records(site.start(keep=0.001).take().point, topic)
+        return [record.value for record in records if record.key == b"key"] == [b"last"]
+
+    assert len(site.records(kept, topic)) == 5
+    harness.wait_for(is_compacted, "compaction", 240, pause=2)
+    site.start().take()
+    expire(site.store, 0)
+
+    assert {piece.folder for piece in site.store.stored()} == {span_of(site.store.newest(), topic).folder}
+    assert not site.damage()
+
+
+def test_a_log_that_got_shorter_is_read_anew_even_if_it_has_grown_again(site, platform):
+    regrown, shorter, whole = site.topic("-regrown"), site.topic("-shorter"), site.topic("-whole")
+    rounds, broker = site.start(), platform.container("kafka-dev")
+    topics, sizes = (regrown, shorter, whole), {}
+    for topic in topics:
+        site.write(topic, numbered(0, 10))
+        file = f"{DATA_FOLDER}/{topic}-0/{0:020}.log"
+        sizes[topic] = file, platform.execute("kafka-dev", "stat", "-c", "%s", file).strip()
+        site.write(topic, numbered(10, 20))
+    before = rounds.take().point
+
+    broker.kill()
+    broker.wait()
+    cut = " && ".join(f"truncate -s {sizes[topic][1]} {sizes[topic][0]}" for topic in (regrown, shorter))
+    harness.run_once(
+        broker.attrs["Config"]["Image"], ["-c", cut], entrypoint="bash", volumes_from=[broker.id]
     )
-    harness.wait_for(
-        lambda: server.exec_run(["python3", "-c", script]).exit_code == 0, "S3's start", 180, pause=2
-    )
-    return {"to": "s3://acme/kafka", "endpoint": f"http://{server.name}:8333", "accessKey": KEY}
+    broker.start()
+    watermarks(site.cluster, [(topic, 0) for topic in topics])
+    site.write(regrown, numbered(100, 130), {"batch.num.messages": 5})
+    after = rounds.take()
 
-
-def choose(platform, backup, secret=""):
-    file = platform.root / "Pulumi.dev.yaml"
-    stack = yaml.safe_load(file.read_text())
-    stack["config"].pop("messaging:backup", None)
-    stack["config"] |= {"messaging:backup": backup | {"every": "5s"}} if backup else {}
-    file.write_text(yaml.safe_dump(stack))
-    if secret:
-        platform.pulumi("config", "set", "--secret", "messaging:backupSecret", text=secret)
-
-
-def wait_for_point(platform):
-    script = "from urllib.request import *; print(urlopen('http://127.0.0.1:8080/status').read().decode())"
-
-    def has_point():
-        status = json.loads(platform.execute(SERVICE, "python3", "-c", script))
-        assert status["point"], status
-        assert status["schemasAt"], status
-        return status["error"] is None
-
-    harness.wait_for(has_point, "the first point", 120, pause=2)
-
-
-def test_a_folder_that_is_not_mounted_is_refused(platform, tmp_path):
-    choose(platform, {"to": str(tmp_path / "disk" / "backup")})
-
-    preview = platform.pulumi("preview", check=False)
-
-    assert preview.code != 0
-    assert f"{tmp_path}/disk/backup is not a folder" in preview.text
-    assert list(tmp_path.iterdir()) == []
-
-
-def test_a_new_folder_is_created_and_its_files_belong_to_its_owner(platform, tmp_path):
-    folder = tmp_path / "my backup"
-    choose(platform, {"to": str(folder)})
-
-    platform.up()
-    wait_for_point(platform)
-
-    assert {path.stat().st_uid for path in (folder, *folder.rglob("*"))} == {os.getuid()}
-    assert platform.operations() == []
-
-
-@NEEDS_S3
-def test_a_wrong_secret_is_refused_in_the_preview(platform, bucket):
-    choose(platform, bucket, "a-wrong-secret")
-
-    preview = platform.pulumi("preview", check=False)
-
-    assert preview.code != 0
-    assert "s3://acme/kafka" in preview.text
-    assert "refuses the login" in preview.text
-    assert "a-wrong-secret" not in preview.text
-
-
-@NEEDS_S3
-def test_a_bucket_that_only_containers_reach_gets_points_and_its_secret_stays_hidden(platform, bucket):
-    choose(platform, bucket, SECRET)
-
-    update = platform.up("--skip-preview", "--diff")
-    wait_for_point(platform)
-
-    inspected = json.dumps(platform.container(SERVICE).attrs)
-    assert SECRET not in update.text + inspected + platform.pulumi("stack", "export").out
-    assert platform.operations() == []
-
-
-@NEEDS_S3
-def test_a_store_that_is_away_is_named_and_holds_up_nothing(platform, bucket):
-    platform.container("s3").remove(force=True, v=True)
-    choose(platform, bucket | {"to": "s3://acme/other"})
-
-    update = platform.up("--skip-preview")
-
-    assert "s3://acme/other" in update.text
-    assert "cannot be reached" in update.text
-
-
-def test_switching_it_off_leaves_nothing_of_it(platform):
-    choose(platform, None)
-
-    platform.up("--skip-preview")
-
-    assert [name for name in platform.remains() if "backup" in name] == []
+    assert not after.problems
+    assert site.values(after.point, regrown) == numbered(0, 10) + numbered(100, 130)
+    assert site.values(after.point, shorter) == numbered(0, 10)
+    assert span_of(after.point, whole).folder == span_of(before, whole).folder
+    assert [site.values(before, topic) for topic in topics] == [numbered(0, 20)] * 3
+    assert not site.damage()

@@ -1,0 +1,81 @@
+"""The backup service's settings, and what it says about itself."""
+
+import json
+import time
+
+import pytest
+from werkzeug.test import Client
+
+from messaging.errors import MessagingError
+from messaging.operations.backup.store import Gap, Point, Span
+from messaging.services import backup_settings
+from messaging.services.backup import Service
+from messaging.services.backup_status import State, application
+from messaging.services.settings_file import VARIABLE
+
+MINUTE = 60_000
+
+
+def read(folder, **members):
+    file = folder / "settings.json"
+    file.write_text(json.dumps(members))
+    return backup_settings.read({VARIABLE: str(file)})
+
+
+def pages(*, minutes=0, complete_minutes=0, gaps=()):
+    now = int(time.time() * 1000)
+    spans = [
+        Span("quiet", 0, "a", 1, 0, 0, complete_at=now - minutes * MINUTE),
+        Span("orders", 3, "b", 1, 0, 70, complete_at=now - complete_minutes * MINUTE),
+    ]
+    gaps = [Gap("orders", 3, 5, 9, point=1, time=now - age * MINUTE) for age in gaps]
+    point = Point(7, now - minutes * MINUTE, spans, gaps=gaps)
+    return Client(application(State(store="/backup", limit=600, has_registry=False, point=point)))
+
+
+def test_all_faults_of_the_settings_are_named_at_once(tmp_path):
+    with pytest.raises(MessagingError) as refusal:
+        read(tmp_path, kafka={}, store={"secrit": "hidden"}, everySeconds="1m", port=-1)
+
+    for name in ("store.to", "store.secrit", "bootstrap.servers", "everySeconds", "port"):
+        assert name in str(refusal.value)
+    assert "hidden" not in str(refusal.value)
+
+
+@pytest.mark.parametrize("environment", [{}, {VARIABLE: "/no/such/file"}])
+def test_a_missing_file_of_settings_is_named(environment):
+    with pytest.raises(MessagingError, match=VARIABLE):
+        backup_settings.read(environment)
+
+
+def test_a_folder_that_is_not_mounted_is_an_error_in_the_status_and_the_service_lives(tmp_path):
+    store = {"to": str(tmp_path / "absent")}
+    service = Service(read(tmp_path, kafka={"bootstrap.servers": "127.0.0.1:1"}, store=store))
+    client = Client(application(service.state))
+
+    assert 0 < service.round() < 60
+    assert store["to"] in client.get("/status").json["error"]
+    assert client.get("/health").status_code == 200
+    assert "messaging_backup_last_point_timestamp_seconds 0.0" in client.get("/metrics").text
+    assert not (tmp_path / "absent").exists()
+
+
+def test_a_backup_is_as_old_as_its_oldest_partition():
+    assert not pages(complete_minutes=9).get("/status").json["behind"]
+    status = pages(complete_minutes=11).get("/status").json
+
+    assert status["behind"]
+    assert "orders-3" in status["error"]
+
+
+def test_a_round_that_takes_long_is_not_blamed_on_a_transaction():
+    status = pages(minutes=11, complete_minutes=11).get("/status").json
+
+    assert (status["behind"], status["error"]) == (True, None)
+
+
+def test_a_gap_is_reported_for_a_day():
+    client = pages(gaps=(23 * 60, 25 * 60))
+
+    assert len(client.get("/status").json["gaps"]) == 1
+    assert "messaging_backup_gaps 1.0" in client.get("/metrics").text
