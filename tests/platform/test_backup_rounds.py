@@ -11,7 +11,7 @@ from messaging.admin.alter import groups
 from messaging.operations.backup import replays
 from messaging.operations.backup.rounds import brokers, copying
 from messaging.operations.backup.rounds.rounds import ForeignHistoryError
-from messaging.operations.backup.store import ConflictError, StoreError
+from messaging.operations.backup.store import StoreError
 from messaging.operations.replay.ledger import Ledger
 from messaging.registry.client import RegistryClient
 from messaging.streams.dead_letters import queue_names
@@ -212,16 +212,17 @@ def test_a_platform_that_shares_no_topic_id_with_the_store_writes_nothing(site):
     assert {*site.store.objects.list("")} == before
 
 
-def test_of_two_services_on_one_store_only_one_writes_each_point(site):
+def test_of_two_services_on_one_store_each_continues_behind_the_other(site):
     topic, one, other = site.topic(), site.start(), site.start()
     one.take()
     site.write(topic, numbered(0, 10))
     other.take()
     site.write(topic, numbered(10, 20))
 
-    with pytest.raises(ConflictError):
-        one.take()
-    assert site.values(one.take().point, topic) == numbered(0, 20)
+    outcome = one.take()
+
+    assert (outcome.point.number, outcome.records) == (3, 10)
+    assert site.values(outcome.point, topic) == numbered(0, 20)
     assert not site.damage()
 
 

@@ -84,9 +84,7 @@ class Records:
             key = span.topic, span.partition
             has_expired = now - span.complete_at >= _tombstone_ms(settings.get(span.topic))
             return Copy(
-                span=partition.continued(span, ends[key].low),
-                ends=ends[key],
-                tombstones_expired=has_expired and span.start < span.end,
+                span=partition.continued(span, ends[key].low), ends=ends[key], tombstones_expired=has_expired
             )
 
         copier = Copier(self._brokers, self._store, layout, number, self._clean)
@@ -95,20 +93,18 @@ class Records:
         copied = Copied(gaps=[gap for copy in copies.values() for gap in copy.gaps])
 
         # A new folder is filled beside the old one, a part in each round, and replaces it once complete.
-        renewals = []
+        older = {key: copy for key, copy in copies.items() if copy.span.since != number}
         begun = {(span.topic, span.partition, span.topic_id): span for span in previous.pending}
-        for key, copy in copies.items():
-            if copy.span.since != number and (span := begun.get((*key, copy.span.topic_id))):
-                renewals.append(copy_of(span))
-        busy = {copy.id for copy in renewals}
-        for key, copy in copies.items():
-            if len(renewals) < _RENEWED_AT_ONCE and key not in busy and copy.span.since != number:  # noqa: SIM102
-                if self._is_due(copy.span, settings.get(key[0]), now, damage):
-                    span = partition.begin(copy.span, number, copy.ends.low, now)
-                    renewals.append(copy_of(replace(span, complete_at=now)))
+        renewed = {
+            key: span for key, copy in older.items() if (span := begun.get((*key, copy.span.topic_id)))
+        }
+        for key, copy in older.items():
+            if len(renewed) < _RENEWED_AT_ONCE and self._is_due(copy.span, settings.get(key[0]), now, damage):
+                renewed.setdefault(key, partition.begin(copy.span, number, copy.ends.low, now))
+        renewals = [*map(copy_of, renewed.values())]
         copier.run(renewals, self._every / 2)
         for renewal in renewals:
-            if renewal.is_done:
+            if (renewal.is_done or renewal.is_blocked) and renewal.span.end >= copies[renewal.id].span.end:
                 copies[renewal.id] = renewal
             else:
                 copied.pending.append(renewal.span)
@@ -136,6 +132,7 @@ class Records:
         if not copy.is_done:
             copied.unfinished[key] = copy.error or ("" if copy.is_blocked else _NO_LEADER)
             if copy.span.since != before.since and not copy.is_blocked:
+                self._clean.discard(before.folder)
                 return before  # half of a new folder is less than the old one
         span = copy.span
         copied.has_moved |= span.end != before.end

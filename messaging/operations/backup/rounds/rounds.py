@@ -20,6 +20,7 @@ from messaging.operations.backup.rounds.brokers import Brokers, Layout, TopicSet
 from messaging.operations.backup.rounds.records import Records
 from messaging.operations.backup.rounds.schema_reader import SchemaReader
 from messaging.operations.backup.store import Point, Store, StoreError
+from messaging.operations.backup.store.layout import point_name
 from messaging.registry.client import RegistryClient
 from messaging.streams.dead_letters import stream_of
 
@@ -72,6 +73,8 @@ class Rounds:
     def take(self, damage: Sequence[str] = ()) -> Outcome:
         """Copy what is new, and write a point. What the sentences in `damage` name is written again."""
         was_current, self._is_current = self._is_current, False
+        if was_current and self.newest:  # another service may have written a point meanwhile
+            was_current = not self._store.objects.has(point_name(self.newest.number + 1))
         if not was_current:
             self._records.forget()
             self.newest = self._store.newest()
@@ -147,7 +150,7 @@ class Rounds:
             documents=usable
             | {kind: self._store.add_document(each, known) for kind, each in documents.items()},
             schemas_at=schemas_at,
-            notes=history.notes(layout),
+            notes=history.notes(layout) | {"lacksSchemas": bool(self._schemas) and not schemas_at},
         )
         point = self._store.add_point(point, self.newest)
         for gap in copied.gaps:
