@@ -39,6 +39,7 @@ ENTRIES = (
         "images",
     ),
     *("messaging.client", "messaging.config.reference", "messaging.console"),
+    *(f"messaging.services.{file.stem}" for file in sorted((PACKAGE / "services").glob("[a-z]*.py"))),
     *("messaging.operations.drift", "messaging.report.presumed", "messaging.report.redact"),
     *("plugins.cli", "plugins.cli.command", "plugins.cli.stack", "plugins.docker", "plugins.kafka"),
 )

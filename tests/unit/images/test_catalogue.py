@@ -126,9 +126,13 @@ def test_what_an_image_needs_is_built_before_it_unless_it_is_there(
     assert [one.role for one in todo] == built
 
 
-def test_the_consoles_image_has_every_module_that_the_console_loads() -> None:
+def test_the_own_image_has_every_module_that_its_programs_load() -> None:
+    services = ", ".join(
+        f"messaging.services.{file.stem}" for file in PROJECT.glob("messaging/services/[a-z]*.py")
+    )
     script = (
-        "import sys, messaging.console.__main__\n"
+        f"import sys, messaging.console.__main__, {services}\n"
+        "assert not {'cryptography', 'docker', 'host', 'pulumi', 'typer'} & sys.modules.keys()\n"
         "for name, module in list(sys.modules.items()):\n"
         "    if name.startswith('messaging'): print(module.__file__)"
     )
