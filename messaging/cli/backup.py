@@ -12,6 +12,7 @@ from messaging.errors import CommandError
 from messaging.operations.backup import restoring, snapshot
 from messaging.operations.backup.archive import Reader
 from messaging.operations.backup.records import WAIT_SECONDS, explain
+from messaging.operations.backup.source import of_archive
 
 app = output.verbs(
     "backup",
@@ -93,7 +94,7 @@ def restore(
     admin = connection.admin_client()
     with closing(Reader(file)) as archive, platform.registry_client() as registry:
         work = restoring.Restore(
-            archive, cluster, admin, registry, parts=parts, chosen=topic or (), keeps_old=keep_old
+            of_archive(archive), cluster, admin, registry, parts=parts, chosen=topic or (), keeps_old=keep_old
         )
         steps = work.plan()
         if execute:

@@ -22,6 +22,7 @@ from messaging.operations.backup.archive import Reader, Writer
 from messaging.operations.backup.log import Log
 from messaging.operations.backup.restoring import Restore
 from messaging.operations.backup.schemas import DELETED, Schemas
+from messaging.operations.backup.source import of_archive
 from messaging.registry.client import RegistryClient
 from tests.platform import letters
 
@@ -190,7 +191,7 @@ def test_a_restore_does_not_repeat_what_a_killed_one_left_on_its_way(
     def restore():
         admin = AdminClient(cluster.client)
         with closing(Reader(file)) as archive:
-            Restore(archive, cluster, admin, None, parts={"records"}, chosen=[topic]).execute()
+            Restore(of_archive(archive), cluster, admin, None, parts={"records"}, chosen=[topic]).execute()
 
     write = Log.write
 

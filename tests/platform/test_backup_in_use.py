@@ -21,6 +21,7 @@ from messaging.operations.backup import batches, quotas, records, replays, snaps
 from messaging.operations.backup.archive import Reader, Writer
 from messaging.operations.backup.log import Log, watermarks
 from messaging.operations.backup.restoring import Restore
+from messaging.operations.backup.source import of_archive
 from messaging.operations.replay import ledger
 from messaging.registry.client import RegistryClient
 from tests.support import harness
@@ -103,7 +104,9 @@ class Kafka:
     def restore(self, file, registry=None, parts=("topics", "records"), chosen=()):
         remarks = []
         with closing(Reader(file)) as archive, progress(remarks.append):
-            work = Restore(archive, self.cluster, self.admin, registry, parts=parts, chosen=chosen)
+            work = Restore(
+                of_archive(archive), self.cluster, self.admin, registry, parts=parts, chosen=chosen
+            )
             work.plan()
             work.execute()
         return remarks

@@ -1,31 +1,32 @@
 """Reads record batches as Kafka stores them, and prepares them for another log. Pure.
 
 Large batches are copied with a new header. Small ones are joined, because a broker takes one batch at a time.
-A batch is taken apart if it begins before the log does, has gaps after compaction, has timestamps set by its
-topic, is above the topic's limit, or needs other schema ids; the broker compresses it again. Kafka-python
-knows the batch format, cramjam the compression.
+A batch is also taken apart if it begins before the log does, has gaps after compaction, has timestamps set by
+its topic, or is above the topic's limit. Kafka-python reads the headers of batches, cramjam compresses.
 """
 
 import gzip
 import struct
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from itertools import groupby
 from typing import Any
 
 import cramjam
 from crc32c import crc32c
 from kafka.record import MemoryRecords
-from kafka.record.default_records import DefaultRecordBatch, DefaultRecordBatchBuilder
+from kafka.record.default_records import DefaultRecordBatch
+
+from messaging.operations.backup import raw_records
+from messaging.operations.backup.raw_records import ID_HEADERS, SCHEMA_HEADERS, Content
 
 Headers = Sequence[tuple[str, bytes | None]]
 
 _HEAD = DefaultRecordBatch.HEADER_STRUCT
 _CODEC_AT = DefaultRecordBatch.ATTRIBUTES_OFFSET + 1
-_LENGTH_AT, _PRODUCER_AT = 8, 43
+_LENGTH_AT, _PRODUCER_AT, _COUNT_AT = 8, 43, 57
 _LARGE = 64 * 1024
 """Bytes from which a batch is sent in a request of its own."""
-_MANY = 100
+_MANY = 1000
 """Records from which a batch is copied as a whole: taking it apart would take longer."""
 _MOST = 512 * 1024
 """Bytes of records in an uncompressed batch, below the default limit of topics."""
@@ -33,13 +34,7 @@ _ANY_SIZE = 1 << 31
 _FRAME = 64
 """Bytes that a codec puts around its blocks."""
 _XERIAL = b"\x82SNAPPY\x00"
-_WIRE_HEADER = 5
-_ID_HEADERS = ("__key_schema_id", "__value_schema_id")
-"""Confluent's headers, with a zero byte and an id, or with a 1 and a GUID that follows from the schema."""
-_SCHEMA_HEADERS = tuple(
-    {name, *(f"apicurio.{side}.{kind}" for kind in ("globalId", "contentId", "contentHash", "artifactId"))}
-    for name, side in zip(_ID_HEADERS, ("key", "value"), strict=True)
-)
+_SNAPPY, _ZSTD = DefaultRecordBatch.CODEC_SNAPPY, DefaultRecordBatch.CODEC_ZSTD
 
 
 @dataclass(frozen=True, slots=True)
@@ -114,6 +109,20 @@ def count_before(batch: Batch, start: int, offset: int) -> int:
     return int(max(0, min(offset, batch.head.next_offset) - max(start, batch.head.base_offset)))
 
 
+def cut(batch: Batch, start: int, end: int) -> Iterator[Batch]:
+    """Return the batch with only its records from `start` to before `end`, as compaction would leave it."""
+    head = batch.head
+    kept = [
+        raw_records.framed(offset, timestamp, body)
+        for offset, timestamp, body in raw_records.bodies(batch.content())
+        if start <= head.base_offset + offset < end
+    ]
+    content = bytearray(batch.data[: _HEAD.size]) + b"".join(kept)
+    content[_CODEC_AT] &= ~DefaultRecordBatch.CODEC_MASK
+    struct.pack_into(">i", content, _COUNT_AT, len(kept))
+    return split(_checked(content) if kept else b"")
+
+
 def pieces(
     batches: Iterable[Batch],
     start: int,
@@ -126,27 +135,88 @@ def pieces(
     `keys` and `values` have the new schema ids by the old ones. Only a single record may be above `limit`.
     """
     # The broker may compress a batch, which makes random data a little larger.
-    most = min(_MOST, limit - limit // 16 - _FRAME)
+    joined = _Joined(min(_MOST, limit - limit // 16 - _FRAME))
+    for batch in batches:
+        head = batch.head
+        if head.next_offset <= start:
+            continue
+        is_worth_it = len(batch.data) >= _LARGE or head.records_count >= _MANY
+        if is_worth_it and not (batch.has_gaps or head.timestamp_type or head.base_offset < start):
+            whole = _whole(batch, keys, values)
+            if len(whole) <= limit:
+                yield from joined.flush()
+                yield whole, head.records_count
+                continue
+        yield from joined.add(head, raw_records.with_new_ids(batch.content(), keys, values), start)
+    yield from joined.flush()
 
-    def goes_whole(batch: Batch) -> bool:
-        is_worth_it = len(batch.data) >= _LARGE or batch.head.records_count >= _MANY
-        is_same = not (batch.has_gaps or batch.head.timestamp_type or keys or values)
-        return is_worth_it and is_same and batch.head.base_offset >= start and len(batch.data) <= limit
 
-    for whole, members in groupby((batch for batch in batches if batch.head.next_offset > start), goes_whole):
-        if whole:
-            yield from ((_without_producer(batch), batch.head.records_count) for batch in members)
-        else:
-            yield from _joined(members, start, keys, values, most)
-
-
-def _without_producer(batch: Batch) -> bytes:
+def _whole(batch: Batch, keys: Mapping[int, int], values: Mapping[int, int]) -> bytes:
     """Return the batch without its producer, transaction and offset."""
-    head, content = batch.head, bytearray(batch.data)
-    times = (head.first_timestamp, head.max_timestamp)
-    kept = (head.compression_type, head.last_offset_delta, *times)
-    _HEAD.pack_into(content, 0, 0, 0, -1, head.magic, 0, *kept, -1, -1, -1, head.records_count)
-    return _checked(content)
+    head = batch.head
+    codec, packed = head.compression_type, batch.data[_HEAD.size :]
+    if keys or values:
+        content = batch.content()
+        if (changed := raw_records.with_new_ids(content, keys, values)) != content:
+            codec, packed = _packed(changed, codec, _MOST)
+    return _built(codec, packed, head.records_count, head.first_timestamp, head.max_timestamp)
+
+
+class _Joined:
+    """Collects records into batches of at most `most` bytes."""
+
+    def __init__(self, most: int) -> None:
+        self._most = most
+        self._records: list[bytes] = []
+        self._size = _HEAD.size
+        self._codec = self._first = self._newest = 0
+
+    def add(self, head: Any, content: Content, start: int) -> Iterator[tuple[bytes, int]]:
+        """Take the records of a batch from `start` on, and yield the batches that become full."""
+        skipped, records = start - head.base_offset, self._records
+        base, stamp, codec = (
+            head.first_timestamp,
+            head.timestamp_type and head.max_timestamp,
+            head.compression_type,
+        )
+        for offset, delta, body in raw_records.bodies(content):
+            if offset < skipped:
+                continue
+            timestamp = stamp or base + delta
+            record = raw_records.framed(len(records), timestamp - self._first, body)
+            if not records or self._size + len(record) > self._most:
+                yield from self.flush()
+                self._first = self._newest = timestamp
+                record = raw_records.framed(0, 0, body)
+            records.append(record)
+            self._size += len(record)
+            self._codec = codec or self._codec
+            if timestamp > self._newest:  # noqa: PLR1730 - faster than max
+                self._newest = timestamp
+
+    def flush(self) -> Iterator[tuple[bytes, int]]:
+        """Yield the batch that is not full yet, if it has records."""
+        if count := len(self._records):
+            codec, packed = _packed(b"".join(self._records), self._codec, self._most - _HEAD.size)
+            self._records.clear()
+            self._size, self._codec = _HEAD.size, 0
+            yield _built(codec, packed, count, self._first, self._newest), count
+
+
+def _packed(content: Content, old_codec: int, most: int) -> tuple[int, bytes]:
+    """Return codec and bytes of records: compressed if they were, or if they are above `most`."""
+    if old_codec == _ZSTD or len(content) > most:
+        codec, packed = _ZSTD, bytes(cramjam.zstd.compress(content))
+    elif old_codec:
+        codec, packed = _SNAPPY, bytes(cramjam.snappy.compress_raw(content))
+    else:
+        return 0, bytes(content)
+    return (codec, packed) if len(packed) < len(content) else (0, bytes(content))
+
+
+def _built(codec: int, packed: bytes, count: int, first_timestamp: int, max_timestamp: int) -> bytes:
+    head = _HEAD.pack(0, 0, -1, 2, 0, codec, count - 1, first_timestamp, max_timestamp, -1, -1, -1, count)
+    return _checked(bytearray(head) + packed)
 
 
 def signed(data: bytes, producer: int, sequence: int) -> bytes:
@@ -164,69 +234,12 @@ def _checked(content: bytearray) -> bytes:
     return bytes(content)
 
 
-def _built(builder: Any, most: int) -> bytes:
-    """Return the finished batch, compressed if it is large: its topic may accept it in no other way."""
-    plain = bytes(builder.build())
-    if len(plain) <= most:
-        return plain
-    packed = bytearray(plain[: _HEAD.size] + bytes(cramjam.zstd.compress(plain[_HEAD.size :])))
-    packed[_CODEC_AT] |= DefaultRecordBatch.CODEC_ZSTD
-    return _checked(packed) if len(packed) < len(plain) else plain
-
-
-def _joined(
-    batches: Iterable[Batch], start: int, keys: Mapping[int, int], values: Mapping[int, int], most: int
-) -> Iterator[tuple[bytes, int]]:
-    builder, count = _new(most), 0
-    for record in (record for batch in batches for record in batch.records() if record.offset >= start):
-        key, headers = _with_new_id(record.key, record.headers, 0, keys)
-        value, headers = _with_new_id(record.value, headers, 1, values)
-        if builder.append(count, record.timestamp, key, value, headers) is None:  # the batch is full
-            yield _built(builder, most), count
-            builder, count = _new(most), 0
-            builder.append(count, record.timestamp, key, value, headers)
-        count += 1
-    if count:
-        yield _built(builder, most), count
-
-
-def _new(most: int = _MOST) -> Any:
-    return DefaultRecordBatchBuilder(
-        magic=2,
-        compression_type=0,
-        is_transactional=False,
-        producer_id=-1,
-        producer_epoch=-1,
-        base_sequence=-1,
-        batch_size=most,
-    )
-
-
 def schema_header(headers: Headers, side: int) -> tuple[str, bytes | None] | None:
     """The header that names the schema of the key (0) or value (1); only Confluent's keeps its value."""
     for name, value in reversed(headers):
-        if name in _SCHEMA_HEADERS[side]:
-            return name, value if name == _ID_HEADERS[side] else None
+        if name in SCHEMA_HEADERS[side]:
+            return name, value if name == ID_HEADERS[side] else None
     return None
-
-
-def _with_new_id(
-    data: bytes | None, headers: Headers, side: int, ids: Mapping[int, int]
-) -> tuple[bytes | None, Headers]:
-    """Return a key or value and the record's headers. If a header names the schema, the data has no id."""
-    if not ids or not (headers and schema_header(headers, side)):
-        return _renamed(data, ids), headers
-    return data, [
-        (name, _renamed(value, ids) if name == _ID_HEADERS[side] else value) for name, value in headers
-    ]
-
-
-def _renamed(data: bytes | None, ids: Mapping[int, int]) -> bytes | None:
-    """Replace the schema id at the beginning of the data, if there is one."""
-    if not ids or data is None or len(data) < _WIRE_HEADER or data[0]:
-        return data
-    old = int.from_bytes(data[1:_WIRE_HEADER], "big")
-    return b"\0" + ids.get(old, old).to_bytes(4, "big") + data[_WIRE_HEADER:]
 
 
 def _snappy(content: bytes) -> bytes:

@@ -5,6 +5,7 @@ A limit is lifted only when Kafka refuses a batch, and is set back afterwards.
 """
 
 import logging
+import threading
 import time
 from contextlib import ExitStack
 from typing import Self
@@ -26,10 +27,11 @@ _PAUSE_SECONDS = 0.1
 
 
 class Filling:
-    """A context in which one topic takes restored batches."""
+    """A context in which one topic takes restored batches, for several partitions at a time."""
 
-    def __init__(self, cluster: KafkaReader, partitions: Log, topic: str) -> None:
-        self._cluster, self._log, self._topic = cluster, partitions, topic
+    def __init__(self, cluster: KafkaReader, topic: str) -> None:
+        self._cluster, self._topic = cluster, topic
+        self._lock = threading.Lock()
         self._afterwards = ExitStack()
         self._size = self.limit = _LARGEST
         """Bytes of the largest batch that the topic takes."""
@@ -52,23 +54,30 @@ class Filling:
         """Sets all settings back."""
         self._afterwards.close()
 
-    def write(self, partition: PartitionId, data: bytes, producer: int, sequence: int) -> None:
+    def write(self, target: Log, partition: PartitionId, data: bytes, producer: int, sequence: int) -> None:
         """Appends one batch, as :meth:`Log.write` does."""
         for _ in range(_ATTEMPTS):
+            refused_at = self._size
             try:
-                return self._log.write(partition, data, producer, sequence)
+                return target.write(partition, data, producer, sequence)
             except TimestampError:
-                log.info("%s takes any timestamp until it is filled", self._topic)
-                for name in _AGES:
-                    self._change(name, _ANY_AGE)
+                with self._lock:
+                    log.info("%s takes any timestamp until it is filled", self._topic)
+                    for name in _AGES:
+                        self._change(name, _ANY_AGE)
             except TooLargeError:
-                # How large the batch is with the topic's own compression, only the broker knows.
-                is_above = len(data) > self._size
-                self._size = min(len(data) + len(data) // 16 if is_above else self._size * 2, _LARGEST)
-                log.info("%s has %s=%s until it is filled", self._topic, _SIZE, self._size)
-                self._change(_SIZE, str(self._size))
+                with self._lock:
+                    if self._size == refused_at:  # else another partition has raised the limit since
+                        self._raise_limit(len(data))
             time.sleep(_PAUSE_SECONDS)
-        return self._log.write(partition, data, producer, sequence)
+        return target.write(partition, data, producer, sequence)
+
+    def _raise_limit(self, size: int) -> None:
+        # How large the batch is with the topic's own compression, only the broker knows.
+        limit = min(size + size // 16 if size > self._size else self._size * 2, _LARGEST)
+        log.info("%s has %s=%s until it is filled", self._topic, _SIZE, limit)
+        self._change(_SIZE, str(limit))
+        self._size = limit
 
     def _change(self, name: str, value: str) -> None:
         self._afterwards.callback(topic_setting.put_back, self._cluster, self._topic, name)

@@ -14,7 +14,7 @@ from itertools import groupby
 from typing import Any
 
 from messaging.avro import schema as avro
-from messaging.operations.backup import batches
+from messaging.operations.backup import batches, raw_records
 from messaging.operations.backup.batches import Batch
 from messaging.operations.backup.schemas import kind_of
 from messaging.registry import wire
@@ -44,6 +44,7 @@ class SchemaIds:
             for version in subject["versions"]
         }
         self._by_id = {version["id"]: version for version in (*deleted, *self._versions.values())}
+        self.known = self._by_id.keys()
         self._of_records = {
             version["id"]
             for (subject, _), version in self._versions.items()
@@ -65,7 +66,8 @@ class SchemaIds:
         seen: Counter[tuple[int, int]] = Counter()
         votes: Counter[tuple[int, int]] = Counter()
         has_guids = False
-        for record in (record for batch in stored if self._may_have_ids(batch) for record in batch.records()):
+        sampled = (batch for batch in stored if self._may_have_more(batch, seen))
+        for record in (record for batch in sampled for record in batch.records()):
             for side, part in enumerate((record.key, record.value)):
                 header = batches.schema_header(record.headers, side)
                 number = wire.id_of(part if header is None else header[1]) or 0
@@ -77,9 +79,18 @@ class SchemaIds:
         keys, values = ({number for side, number in +votes if side == wanted} for wanted in (0, 1))
         return keys, values, self._of_records if has_guids else set()
 
-    def _may_have_ids(self, batch: Batch) -> bool:
+    def _may_have_more(self, batch: Batch, seen: Counter[tuple[int, int]]) -> bool:
+        """Return whether a batch may have a known id of which too few records were seen."""
         content = batch.content()
-        return b"_schema_id" in content or bool(self._hint.search(content))
+        if b"_schema_id" in content:
+            return True
+        if not self._hint.search(content):
+            return False
+        return any(
+            (number := int.from_bytes(framed, "big")) in self._by_id and seen[side, number] < _SAMPLE
+            for side, places in enumerate(raw_records.id_places(content))
+            for framed in {content[at : at + 4] for at in places}
+        )
 
     def _fits(self, number: int, part: bytes) -> bool:
         # Three bytes fit many schemas by chance, so the subject must be one that any topic may use.

@@ -30,9 +30,9 @@ def stored(first, records, codec=0, attributes=0, producer=-1):
 def read(pieces):
     found = []
     for data, _ in pieces:
-        for batch in iter(MemoryRecords(data).next_batch, None):
-            assert batch.validate_crc()
-            found += [(one.offset, one.timestamp, one.key, one.value, one.headers) for one in batch]
+        assert MemoryRecords(data).next_batch().validate_crc()
+        for batch in batches.split(data):
+            found += [(one.offset, one.timestamp, one.key, one.value, one.headers) for one in batch.records()]
     return found
 
 

@@ -3,6 +3,7 @@
 import json
 
 import pytest
+from kafka.record.default_records import DefaultRecordBatchBuilder
 
 from messaging.operations.backup import batches
 from messaging.operations.backup.schema_ids import SchemaIds, subjects_of
@@ -14,7 +15,7 @@ SEVEN = b"\0\0\0\0\7"
 
 
 def log(*records):
-    builder = batches._new()
+    builder = DefaultRecordBatchBuilder(2, 0, False, -1, -1, -1, 1 << 19)
     for offset, (key, value, headers) in enumerate(records):
         builder.append(offset, 1000, key, value, headers)
     return list(batches.split(bytes(builder.build())))
