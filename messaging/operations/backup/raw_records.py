@@ -36,7 +36,7 @@ def bodies(content: Content) -> Iterator[tuple[int, int, Content]]:
 def framed(offset: int, timestamp: int, body: Content) -> bytes:
     """Return a record with these deltas."""
     deltas = _encoded(timestamp) + _encoded(offset)
-    return b"%b\0%b%b" % (_encoded(1 + len(deltas) + len(body)), deltas, body)
+    return b"".join((_encoded(1 + len(deltas) + len(body)), b"\0", deltas, body))
 
 
 def has_schema_headers(content: Content) -> bool:

@@ -117,9 +117,9 @@ class Restore:
             steps += [("schemas", f"register {subject}", count) for subject, count in missing.items()]
             steps += [("schemas", f"set {subject} to {level}", 1) for subject, level in levels.items()]
         if "records" in self._parts:
-            for name, gap in self._source.gaps:
-                if name in self._topics:
-                    log.info(gap)
+            for name, warning in self._source.warnings:
+                if not name or name in self._topics:
+                    log.info(warning)
             faults += self._other_restores()
             faults += self._topic_faults(existing)
             begun = self._begun()

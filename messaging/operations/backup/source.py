@@ -28,6 +28,8 @@ class Chunk:
     read: Callable[[], bytes]
     count: int | None = None
     """Number of its records, if that is known without reading them."""
+    latest: int | None = None
+    """Its highest timestamp, if that is known."""
 
 
 class SavedLog:
@@ -95,10 +97,12 @@ class SavedLog:
         """Return how many records are older, up to the first chunk that has none: retention stops there."""
         total = 0
         for chunk, within in zip(self._chunks, self._counts, strict=True):
-            stored = self._batches(chunk, chunk.read()) if within else ()
+            if not within or (chunk.latest is not None and chunk.latest < timestamp):
+                total += within
+                continue
+            stored = self._batches(chunk, chunk.read())
             old = (batch for batch in stored if batch.head.max_timestamp < timestamp)
-            count = self._count(old, self._first(chunk), self.end)
-            if within and not count:
+            if not (count := self._count(old, self._first(chunk), self.end)):
                 break
             total += count
         return total
@@ -134,8 +138,8 @@ class Source:
     log: Callable[[PartitionId], SavedLog]
     """Returns the records of one of the `partitions`."""
     partitions: Sequence[PartitionId]
-    gaps: Sequence[tuple[str, str]] = ()
-    """A topic and a sentence, for each range of offsets that the backup lacks."""
+    warnings: Sequence[tuple[str, str]] = ()
+    """What the backup lacks: a sentence, after the topic that it is about, if any."""
     has_records: bool = True
     moment: int | None = None
     """The time of a point in ms; None for an archive."""
@@ -171,5 +175,5 @@ def of_archive(archive: Reader) -> Source:
         replays=archive.document(snapshot.REPLAYS, []),
         partitions=list(starts),
         log=log,
-        gaps=[(gap["topic"], records.explain(gap)) for gap in records.lost(archive.members)],
+        warnings=[(gap["topic"], records.explain(gap)) for gap in records.lost(archive.members)],
     )

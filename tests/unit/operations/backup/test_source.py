@@ -45,7 +45,7 @@ def generated(chance, reads):
 
 @pytest.mark.parametrize("seed", range(25))
 def test_a_range_of_a_log_is_counted_and_sent_from_any_record_on(seed):
-    chance = random.Random(seed)
+    chance = random.Random(seed)  # noqa: S311
     chunks, records = generated(chance, Counter())
     start, end = sorted(chance.randrange(chunks[-1].next + 5) for _ in range(2))
     kept = [offset for offset in records if start <= offset < end]
@@ -69,7 +69,7 @@ def test_a_range_of_a_log_is_counted_and_sent_from_any_record_on(seed):
 
 def test_counting_reads_only_the_chunk_that_an_offset_is_in():
     reads = Counter()
-    chunks, records = generated(random.Random(5), reads)
+    chunks, records = generated(random.Random(5), reads)  # noqa: S311
     middle = max(chunks[1:-1], key=lambda chunk: chunk.count)
     saved = SavedLog(chunks[0].first, chunks[-1].next, chunks)
 

@@ -1,0 +1,319 @@
+"""A secured platform under load loses every volume; a new one gets all back from the continuous backup.
+
+Before that, its brokers restart, its backup service is killed, and its store is away for a minute. The new
+platform has only the store and its keys. The steps are those of the runbook "The whole platform is lost".
+
+Takes Docker on Linux, `weed`, 8 GB of memory and 20 minutes; `-k dev` takes a third. `-s` shows the figures.
+"""
+
+import json
+import os
+import random
+import threading
+import time
+import uuid
+from collections import defaultdict
+from contextlib import closing, contextmanager
+from typing import NamedTuple
+from urllib.parse import urlsplit
+
+import pytest
+import yaml
+from confluent_kafka import Consumer, Producer
+
+from messaging.admin.scan import scan
+from messaging.admin.timed_reads import Deadline
+from messaging.operations.backup.log import watermarks
+from messaging.operations.backup.store import Location, Store
+from messaging.registry import wire
+from messaging.stack import Stack
+from tests.platform import letters
+from tests.support import backends, cluster, harness
+from tests.support.relay import Relay
+from tests.support.traffic import CLIENT
+
+pytestmark = [
+    backends.NEEDS_S3,
+    pytest.mark.timeout(3600),
+    pytest.mark.filterwarnings("ignore:(read|open)_text is deprecated"),  # kafka-python's
+]
+STREAM, RAW, GROUP = "sensor-data", "readings", "billing"
+QUEUE = f"{STREAM}.dlq.processing_error"
+RATE, EVERY, AWAY, TRIMMED = 400, 5, 60, 50
+"""Messages a second; seconds between points; seconds without a store; messages cut from the front of RAW."""
+
+
+class Message(NamedTuple):
+    """All that a restore must keep of a record."""
+
+    timestamp: int
+    key: bytes
+    value: bytes
+    headers: tuple
+
+
+class Site:
+    """One platform with tls+scram that backs up to a prefix of the bucket."""
+
+    def __init__(self, folder, stack, store, prefix):
+        folder.mkdir()
+        if stack == "prod":
+            self.workspace = cluster.make(folder)
+        else:
+            self.workspace = harness.new_workspace(folder, f"t{uuid.uuid4().hex[:6]}")
+        self.to = f"s3://{backends.BUCKET}/{prefix}"
+        keys = {"access_key": store["AWS_ACCESS_KEY_ID"], "secret": store["AWS_SECRET_ACCESS_KEY"]}
+        self.store = Store.open(Location(self.to, endpoint=store["direct"], **keys))
+        self.change("security", profile="tls+scram")
+        self.change("canary", enabled=True)
+        self.change(
+            "backup", to=self.to, endpoint=store["url"], accessKey=keys["access_key"], every=f"{EVERY}s"
+        )
+        self.workspace.pulumi("config", "set", "--secret", "messaging:backupSecret", text=keys["secret"])
+
+    def change(self, key, **values):
+        file = self.workspace.root / f"Pulumi.{self.workspace.stack}.yaml"
+        content = yaml.safe_load(file.read_text())
+        content["config"].setdefault(f"messaging:{key}", {}).update(values)
+        file.write_text(yaml.safe_dump(content, sort_keys=False))
+
+    def up(self):
+        done = self.workspace.up("--skip-preview", timeout=1200)
+        with pytest.MonkeyPatch.context() as patch:
+            for name, value in self.workspace.variables().items():
+                patch.setenv(name, value)
+            self.platform, self.kafka = Stack(self.workspace.root, self.workspace.stack).platform.connect()
+            with self.platform.registry_client() as registry:
+                self.schema = wire.Codec(registry).newest(f"{STREAM}-value")
+        return done.text
+
+    def command(self, *words, **options):
+        """For `tests.platform.letters`, too."""
+        return self.workspace.command(*words, "--stack", self.workspace.stack, **options)
+
+    def run(self, *words):
+        return self.command("messaging", *words, timeout=600)
+
+    def service(self):
+        filters = {"name": f"^/{self.workspace.instance}-kafka-backup"}
+        (container,) = harness.client().containers.list(all=True, filters=filters)
+        return container
+
+    def wait_for_point(self):
+        """Waits for a point that has all that is acknowledged now."""
+        now = time.time() * 1000
+        harness.wait_for(lambda: self.store.newest().time > now, "a new point", 180, pause=1)
+
+    def messages(self, *topics):
+        """The messages of each partition, by offset."""
+        known = self.kafka.metadata(Deadline(20), fresh=True).topics
+        marks = watermarks(self.kafka, [each for topic in topics for each in known[topic].online_partitions])
+        begin, end = ({each: getattr(mark, side) for each, mark in marks.items()} for side in ("low", "high"))
+        found = defaultdict(dict)
+        for record in scan(self.kafka.client, begin, end):
+            headers = tuple(map(tuple, record.headers))
+            message = Message(record.timestamp, record.key, record.value, headers)
+            found[record.topic, record.partition][record.offset] = message
+        return found
+
+    def schemas(self):
+        with self.platform.registry_client() as registry:
+            return {
+                (subject, number): (registry.version(subject, number).text, registry.compatibility(subject))
+                for subject in registry.subjects()
+                for number in registry.versions(subject)
+            }
+
+    def to_replay(self):
+        rows = self.run("dlq", "replay", STREAM, "-o", "json").json()
+        return sorted((row["what"], row["messages"], row["group"]) for row in rows)
+
+
+class Load:
+    """Writes Avro to a stream and random bytes to a topic, which a group reads."""
+
+    def __init__(self, site):
+        self.acknowledged = defaultdict(dict)
+        """Each message with the time of its acknowledgement, by partition and offset."""
+        self.failed, self.read = [], {}
+        self._site, self._stop = site, threading.Event()
+        self._threads = [threading.Thread(target=work, daemon=True) for work in (self._write, self._read)]
+
+    def __enter__(self):
+        for thread in self._threads:
+            thread.start()
+        return self
+
+    def __exit__(self, *_):
+        self._stop.set()
+        for thread in self._threads:
+            thread.join(30)
+
+    def _write(self):
+        settings = {"enable.idempotence": True, "compression.type": "lz4", "linger.ms": 50}
+        producer = Producer(self._site.kafka.client | CLIENT | settings | {"delivery.timeout.ms": 600_000})
+        chance, began, number = random.Random(1), time.monotonic(), 0  # noqa: S311
+        while not self._stop.wait(0.05):
+            while number < (time.monotonic() - began) * RATE:
+                number, now = number + 1, int(time.time() * 1000)
+                reading = {"sensor_id": f"s{number}", "timestamp": now, "value": number / 7, "unit": "K"}
+                value = self._site.schema.write(reading) if number % 2 else chance.randbytes(number % 900 + 1)
+                message = Message(now, b"%d" % number, value, (("trace", chance.randbytes(8)),))
+                producer.produce(
+                    STREAM if number % 2 else RAW,
+                    **message._asdict() | {"headers": [*message.headers]},
+                    on_delivery=lambda error, stored, message=message: self._note(error, stored, message),
+                )
+            producer.poll(0)
+        producer.purge()
+
+    def _note(self, error, stored, message):
+        if error:
+            self.failed.append(error)
+        else:
+            self.acknowledged[stored.topic(), stored.partition()][stored.offset()] = (time.time(), message)
+
+    def _read(self):
+        settings = {"group.id": GROUP, "auto.offset.reset": "earliest", "auto.commit.interval.ms": 1000}
+        with closing(Consumer(self._site.kafka.client | CLIENT | settings)) as consumer:
+            consumer.subscribe([RAW])
+            while not self._stop.is_set():
+                for message in consumer.consume(1000, 0.2):
+                    if not message.error():
+                        self.read[RAW, message.partition()] = message.offset()
+
+
+@pytest.fixture
+def store():
+    with backends.s3() as variables:
+        direct = variables["PULUMI_BACKEND_URL"].partition("endpoint=")[2].partition("&")[0]
+        with Relay(urlsplit(direct).port) as relay:
+            yield variables | {"direct": direct, "url": relay.url, "relay": relay}
+
+
+@pytest.fixture(params=["dev", "prod"])
+def sites(request, tmp_path, store):
+    """Makes platforms that share neither state nor passwords."""
+    made = []
+
+    def make(prefix):
+        made.append(Site(tmp_path / prefix, request.param, store, prefix))
+        return made[-1]
+
+    yield make
+    for site in made:
+        site.workspace.remove()
+
+
+def report(line):
+    print(f"{time.strftime('%H:%M:%S')} {line}", flush=True)  # noqa: T201 - the figures are to be reported
+
+
+@contextmanager
+def timed(what):
+    began = time.monotonic()
+    yield
+    report(f"{what}: {time.monotonic() - began:.0f} s")
+
+
+def prepare(site, load):
+    """Makes offsets differ from counts, and adds a group that stands still, dead letters and a schema."""
+    harness.wait_for(lambda: len(load.read) == 3 and min(load.read.values()) > 4 * TRIMMED, "traffic", 180)
+    site.run("topic", "trim", RAW, "--before", f"+{TRIMMED}", "--yes")
+    site.run("group", "reset-offsets", "archive", "--to", "+37", "-t", RAW, "--execute")
+    letters.write(site, STREAM, 8)
+    site.run("dlq", "replay", STREAM, "--where", "database", "--execute")
+    letters.write(site, STREAM, 3)
+    with site.platform.registry_client() as registry:
+        registry.register("audit-value", json.dumps({"type": "record", "name": "Audit", "fields": []}))
+
+
+def disturb(site, relay):
+    """Restarts the brokers, kills the service and takes the store away; the backup goes on after each."""
+    with timed("rolling restart"):
+        site.change("cluster", heap="480m")
+        canary = [
+            line.strip()
+            for line in site.up().splitlines()
+            if "canary" in line.lower() and "%" in line or "anary:" in line
+        ]
+    report(canary)
+    assert canary or site.workspace.stack == "dev"
+    site.wait_for_point()
+
+    service = site.service()
+    service.kill()
+    service.wait()
+    service.start()
+    with timed("next point after the kill"):
+        site.wait_for_point()
+
+    with relay.away():
+        back_at, last = time.monotonic() + AWAY, site.store.newest().number
+        harness.wait_for(lambda: time.monotonic() > back_at, "the end of the outage", 2 * AWAY)
+        assert site.store.newest().number <= last + 1
+    with timed("next point after the store was away"):
+        site.wait_for_point()
+
+
+def test_a_new_platform_gets_back_all_that_was_acknowledged_before_the_last_point(sites, store):
+    old = sites("first")
+    with timed("first platform"):
+        old.up()
+    old.run("topic", "create", RAW, "-p", "3")
+    with Load(old) as load:
+        prepare(old, load)
+        disturb(old, store["relay"])
+        schemas, dead_letters, to_replay = old.schemas(), old.messages(QUEUE), old.to_replay()
+        old.wait_for_point()
+        assert load.failed == []
+        lost_at = time.time()
+        for container in harness.client().containers.list(filters={"name": f"^/{old.workspace.instance}-"}):
+            container.kill()
+        old.workspace.remove()
+    assert old.workspace.remains() == []
+    point = old.store.newest()
+
+    new = sites("second")
+    with timed("verify --deep"):
+        new.run("backup", "verify", old.to, "--deep")
+    with timed("new platform"):
+        new.up()
+    with timed("restore"):
+        report(new.run("restore", old.to, "--execute").text)
+
+    restored, needed, lost = new.messages(STREAM, RAW), 0, 0
+    committed = new.kafka.committed([GROUP, "archive"], Deadline(20))
+    for partition, written in load.acknowledged.items():
+        first = TRIMMED if partition[0] == RAW else 0
+        expected = {offset: message for offset, (_, message) in sorted(written.items()) if offset >= first}
+        due = sum(written[offset][0] * 1000 < point.time for offset in expected)
+        got = [message for message in restored[partition].values() if not message.key.startswith(b"letter")]
+        if partition[0] == STREAM:  # the new registry may have given the schema another id
+            assert {wire.id_of(message.value) for message in got} == {new.schema.id}
+            header = old.schema.id.to_bytes(wire.HEADER, "big")
+            got = [message._replace(value=header + message.value[wire.HEADER :]) for message in got]
+        assert len(got) >= due > 0, partition
+        assert got[: len(expected)] == [*expected.values()][: len(got)], partition
+        needed, lost = needed + due, lost + max(0, len(expected) - len(got))
+    for group in (GROUP, "archive"):
+        assert len(committed[group]) == len(point.groups[group]) == 3
+        for topic, number, offset in point.groups[group]:
+            last_read = restored[topic, number][committed[group][topic, number] - 1]
+            assert last_read == load.acknowledged[topic, number][offset - 1][1], group
+    assert set(committed["archive"].values()) == {37}
+    assert new.schemas() == schemas
+    assert new.messages(QUEUE) == dead_letters
+    assert new.to_replay() == to_replay
+    assert sum(count for what, count, _ in to_replay if what.startswith("goes")) == 7
+    report(
+        f"{needed:,} messages are back; the point was {lost_at - point.time / 1000:.1f} s old, {lost} lost"
+    )
+    report(f"schema id {old.schema.id} became {new.schema.id}; {os.cpu_count()} processors")
+
+    new.wait_for_point()
+    new.run("backup", "verify", "--deep")
+    saved = sum(span.end - span.start for span in new.store.newest().spans if span.topic in (STREAM, RAW))
+    assert saved == sum(map(len, restored.values())), "the new platform backs up what was restored"
+    assert old.store.newest() == point
+    new.workspace.pulumi("preview", "--expect-no-changes", timeout=600)

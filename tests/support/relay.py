@@ -1,0 +1,64 @@
+"""A way from containers to a test's server on the loopback address, which the test can cut."""
+
+import contextlib
+import socket
+import threading
+
+from tests.support import harness
+
+
+class Relay:
+    """Listens on this machine's address in Docker's default network, as long as its context."""
+
+    def __init__(self, port):
+        self._port, self._open, self._is_away = port, set(), False
+        host = harness.client().networks.get("bridge").attrs["IPAM"]["Config"][0]["Gateway"]
+        self._listener = socket.create_server((host, 0))
+        self.url = f"http://{host}:{self._listener.getsockname()[1]}"
+
+    def __enter__(self):
+        threading.Thread(target=self._accept, daemon=True).start()
+        return self
+
+    def __exit__(self, *_):
+        _cut(self._listener, *self._open)
+        self._listener.close()
+
+    @contextlib.contextmanager
+    def away(self):
+        """Ends all connections, and each new one at once."""
+        self._is_away = True
+        _cut(*self._open)
+        try:
+            yield
+        finally:
+            self._is_away = False
+
+    def _accept(self):
+        with contextlib.suppress(OSError):
+            while True:
+                threading.Thread(target=self._serve, args=self._listener.accept()[:1], daemon=True).start()
+
+    def _serve(self, client):
+        with client, socket.create_connection(("127.0.0.1", self._port)) as server:
+            self._open.add(client)
+            if not self._is_away:
+                answers = threading.Thread(target=_copy, args=(server, client), daemon=True)
+                answers.start()
+                _copy(client, server)
+                answers.join()
+            self._open.discard(client)
+
+
+def _copy(source, target):
+    with contextlib.suppress(OSError):
+        target.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        while data := source.recv(1 << 20):
+            target.sendall(data)
+    _cut(source, target)
+
+
+def _cut(*connections):
+    for connection in connections:
+        with contextlib.suppress(OSError):
+            connection.shutdown(socket.SHUT_RDWR)
