@@ -1,18 +1,15 @@
-"""``messaging backup`` and ``restore``: a platform's topics, schemas, groups and records in one file."""
+"""``messaging backup``: a platform's topics, schemas, groups and records in one file."""
 
-from contextlib import closing
 from pathlib import Path
 from typing import Annotated
 
 import typer
 
 from messaging.cli import context, output
-from messaging.cli.output import Execute, Form, options
+from messaging.cli.output import Form, options
 from messaging.errors import CommandError
-from messaging.operations.backup import restoring, snapshot
-from messaging.operations.backup.archive import Reader
+from messaging.operations.backup import snapshot
 from messaging.operations.backup.records import WAIT_SECONDS, explain
-from messaging.operations.backup.source import of_archive
 
 app = output.verbs(
     "backup",
@@ -73,30 +70,3 @@ def inspect(file: File) -> None:
     output.note(f"of {contents['madeAt']}, as it was written; {counts}")
     for gap in contents["lost"]:
         output.note(explain(gap))
-
-
-@app.command()
-def restore(
-    ctx: typer.Context,
-    file: File,
-    only: Annotated[str, typer.Option(help="Parts, such as topics,quotas,schemas,records,offsets.")] = "",
-    topic: Topics = None,
-    keep_old: Annotated[
-        bool, typer.Option("--keep-old", help="Set retention.ms=-1 where records are older than it allows.")
-    ] = False,
-    execute: Execute = False,
-) -> None:
-    """Restore a backup; existing data stays. To continue an interrupted restore, run the command again."""
-    parts = {part.strip() for part in only.split(",") if part.strip()}
-    if unknown := sorted(parts - set(restoring.PARTS)):
-        raise CommandError(f"there is no part {', '.join(unknown)}. There are: {', '.join(restoring.PARTS)}")
-    platform, cluster = connection = context.connect(ctx)
-    admin = connection.admin_client()
-    with closing(Reader(file)) as archive, platform.registry_client() as registry:
-        work = restoring.Restore(
-            of_archive(archive), cluster, admin, registry, parts=parts, chosen=topic or (), keeps_old=keep_old
-        )
-        steps = work.plan()
-        if execute:
-            work.execute()
-    output.show_steps(steps, execute=execute, none="all of it is there")

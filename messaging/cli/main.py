@@ -24,7 +24,7 @@ class _All(Commands):
         "dlq": "dead_letters",
         "import": "importing",
         "backup": "backup",
-        "restore": "backup",
+        "restore": "restore",
         "health": "health",
         "logs": "containers",
         "doctor": "doctor",

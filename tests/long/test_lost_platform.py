@@ -7,8 +7,8 @@ Takes Docker on Linux, `weed`, 8 GB of memory and 20 minutes; `-k dev` takes a t
 """
 
 import json
-import os
 import random
+import re
 import threading
 import time
 import uuid
@@ -232,13 +232,9 @@ def disturb(site, relay):
     """Restarts the brokers, kills the service and takes the store away; the backup goes on after each."""
     with timed("rolling restart"):
         site.change("cluster", heap="480m")
-        canary = [
-            line.strip()
-            for line in site.up().splitlines()
-            if "canary" in line.lower() and "%" in line or "anary:" in line
-        ]
+        canary = re.findall("canary during the .*", site.up())
     report(canary)
-    assert canary or site.workspace.stack == "dev"
+    assert site.workspace.stack == "dev" or re.search(r"all [\d,]+ probes came back", canary[0]), canary
     site.wait_for_point()
 
     service = site.service()
@@ -254,6 +250,31 @@ def disturb(site, relay):
         assert site.store.newest().number <= last + 1
     with timed("next point after the store was away"):
         site.wait_for_point()
+
+
+def compare(old, new, load, point, restored):
+    """Checks messages and groups; returns how many messages had to come back, and how many did not."""
+    needed = lost = 0
+    committed = new.kafka.committed([GROUP, "archive"], Deadline(20))
+    for partition, written in load.acknowledged.items():
+        first = TRIMMED if partition[0] == RAW else 0
+        expected = {offset: message for offset, (_, message) in sorted(written.items()) if offset >= first}
+        due = sum(written[offset][0] * 1000 < point.time for offset in expected)
+        got = [message for message in restored[partition].values() if not message.key.startswith(b"letter")]
+        if partition[0] == STREAM:  # the new registry may have given the schema another id
+            assert {wire.id_of(message.value) for message in got} == {new.schema.id}
+            header = old.schema.id.to_bytes(wire.HEADER, "big")
+            got = [message._replace(value=header + message.value[wire.HEADER :]) for message in got]
+        assert len(got) >= due > 0, partition
+        assert got[: len(expected)] == [*expected.values()][: len(got)], partition
+        needed, lost = needed + due, lost + max(0, len(expected) - len(got))
+    for group in (GROUP, "archive"):
+        assert len(committed[group]) == len(point.groups[group]) == 3
+        for topic, number, offset in point.groups[group]:
+            last_read = restored[topic, number][committed[group][topic, number] - 1]
+            assert last_read == load.acknowledged[topic, number][offset - 1][1], group
+    assert set(committed["archive"].values()) == {37}
+    return needed, lost
 
 
 def test_a_new_platform_gets_back_all_that_was_acknowledged_before_the_last_point(sites, store):
@@ -282,26 +303,8 @@ def test_a_new_platform_gets_back_all_that_was_acknowledged_before_the_last_poin
     with timed("restore"):
         report(new.run("restore", old.to, "--execute").text)
 
-    restored, needed, lost = new.messages(STREAM, RAW), 0, 0
-    committed = new.kafka.committed([GROUP, "archive"], Deadline(20))
-    for partition, written in load.acknowledged.items():
-        first = TRIMMED if partition[0] == RAW else 0
-        expected = {offset: message for offset, (_, message) in sorted(written.items()) if offset >= first}
-        due = sum(written[offset][0] * 1000 < point.time for offset in expected)
-        got = [message for message in restored[partition].values() if not message.key.startswith(b"letter")]
-        if partition[0] == STREAM:  # the new registry may have given the schema another id
-            assert {wire.id_of(message.value) for message in got} == {new.schema.id}
-            header = old.schema.id.to_bytes(wire.HEADER, "big")
-            got = [message._replace(value=header + message.value[wire.HEADER :]) for message in got]
-        assert len(got) >= due > 0, partition
-        assert got[: len(expected)] == [*expected.values()][: len(got)], partition
-        needed, lost = needed + due, lost + max(0, len(expected) - len(got))
-    for group in (GROUP, "archive"):
-        assert len(committed[group]) == len(point.groups[group]) == 3
-        for topic, number, offset in point.groups[group]:
-            last_read = restored[topic, number][committed[group][topic, number] - 1]
-            assert last_read == load.acknowledged[topic, number][offset - 1][1], group
-    assert set(committed["archive"].values()) == {37}
+    restored = new.messages(STREAM, RAW)
+    needed, lost = compare(old, new, load, point, restored)
     assert new.schemas() == schemas
     assert new.messages(QUEUE) == dead_letters
     assert new.to_replay() == to_replay
@@ -309,7 +312,7 @@ def test_a_new_platform_gets_back_all_that_was_acknowledged_before_the_last_poin
     report(
         f"{needed:,} messages are back; the point was {lost_at - point.time / 1000:.1f} s old, {lost} lost"
     )
-    report(f"schema id {old.schema.id} became {new.schema.id}; {os.cpu_count()} processors")
+    report(f"schema id {old.schema.id} became {new.schema.id}")
 
     new.wait_for_point()
     new.run("backup", "verify", "--deep")

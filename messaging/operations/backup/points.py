@@ -77,7 +77,9 @@ def _lacks(point: Point) -> Iterator[tuple[str, str]]:
         if span.complete_at < point.time - _LATE_MS:
             extent = f"only up to {formats.iso(span.complete_at)}" if span.complete_at else "only in part"
             yield span.topic, f"{span.topic}-{span.partition} is saved {extent}: the backup was behind"
-    if 0 < point.schemas_at < point.time - _LATE_MS:
+    if not point.schemas_at:
+        yield "", "the point has no schemas: the backup had no Schema Registry that answered"
+    elif point.schemas_at < point.time - _LATE_MS:
         yield (
             "",
             f"the schemas are those of {formats.iso(point.schemas_at)}: later ones are not in this point",
@@ -90,4 +92,5 @@ def _earlier(store: Store, point: Point, topic: str) -> Iterator[str]:
     numbers = {last for last, span in point.former_spans if span.topic == topic and span.topic_id not in ids}
     if last := next(store.readable(sorted(numbers, reverse=True)), None):
         what = "deleted and created again" if ids else "deleted"
-        yield f"{topic} was {what} before this point. For its old messages, use --at @{formats.iso(last.time)}"
+        option = f"--at @{formats.iso(last.time)}"
+        yield f"{topic} was {what} before this point. For its old messages, use {option}"

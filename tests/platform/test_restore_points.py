@@ -1,0 +1,88 @@
+"""Restores from the points that real rounds wrote to a folder."""
+
+import re
+from contextlib import closing
+
+import pytest
+from confluent_kafka import TopicPartition
+
+from messaging.admin import formats
+from messaging.admin.alter import groups
+from messaging.admin.timed_reads import Deadline
+from messaging.operations.backup import points
+from messaging.operations.backup.log import Log
+from messaging.operations.backup.restoring import Restore
+from messaging.operations.backup.rounds.rounds import Rounds
+from messaging.operations.backup.store import Location, Store
+from tests.platform.test_backup_in_use import kafka  # noqa: F401 - a fixture
+
+pytestmark = pytest.mark.filterwarnings("ignore:(read|open)_text is deprecated")  # kafka-python's
+
+
+class Backup:
+    """A topic, and a store that gets a point after each write."""
+
+    def __init__(self, platform, cluster, folder):
+        self.kafka, self.topic, self.folder = cluster, cluster.topic(), folder
+        self.store, self._platform = Store.open(Location(str(folder))), platform
+        self.rounds = Rounds(cluster.cluster, None, self.store, every=60, keep=3600)
+
+    def point(self, values=()):
+        self.kafka.write(self.topic, [{"value": value} for value in values])
+        return self.rounds.take().point
+
+    def values(self):
+        return [value for _, _, value, _ in self.kafka.stored(self.topic)]
+
+    def restore(self, *words):
+        command = ("messaging", "restore", str(self.folder), "-t", self.topic, "--execute", *words)
+        done = self._platform.command(*command, check=False)
+        assert "Traceback" not in done.text
+        return done
+
+
+@pytest.fixture
+def backup(platform, kafka, tmp_path):  # noqa: F811
+    made = Backup(platform, kafka, tmp_path)
+    with closing(made.rounds):
+        yield made
+
+
+def test_a_deleted_topic_comes_back_from_the_point_that_the_error_names(backup):
+    partition, cluster = (backup.topic, 0), backup.kafka.cluster
+    backup.point([b"trimmed", b"read"])
+    backup.kafka.admin.delete_records([TopicPartition(*partition, 1)]).popitem()[1].result()
+    groups.commit(cluster, backup.topic, {partition: 2})
+    backup.point([b"unread"])
+    backup.kafka.delete(backup.topic)
+    backup.point()
+
+    refused = backup.restore()
+    assert refused.code == 1
+    assert backup.restore("--at", re.search(r"--at (@\S+)", refused.err)[1]).code == 0
+
+    assert backup.values() == [b"read", b"unread"]
+    assert cluster.committed([backup.topic], Deadline(20)) == {backup.topic: {partition: 1}}
+    assert not [*backup.folder.glob("holds/*")]
+
+
+def test_an_interrupted_restore_continues_with_its_own_point(backup, monkeypatch):
+    values = [bytes([number]) * 100_000 for number in range(15)]
+    first = backup.point(values)
+    second = backup.point([b"later"])
+    backup.kafka.delete(backup.topic)
+    write = Log.write
+
+    def is_killed(*arguments):
+        write(*arguments)
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(Log, "write", is_killed)
+    source, kafka = points.source(backup.store, first), backup.kafka  # noqa: F811
+    with pytest.raises(KeyboardInterrupt):
+        Restore(source, kafka.cluster, kafka.admin, None, parts=(), chosen=[backup.topic]).execute()
+    assert 0 < len(backup.values()) < len(values)
+
+    assert formats.iso(first.time) in backup.restore("--at", f"@{second.time}").err.splitlines()[-1]
+    assert backup.restore().code == 0
+    assert backup.values() == values
