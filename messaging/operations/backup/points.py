@@ -77,9 +77,9 @@ def _lacks(point: Point) -> Iterator[tuple[str, str]]:
         if span.complete_at < point.time - _LATE_MS:
             extent = f"only up to {formats.iso(span.complete_at)}" if span.complete_at else "only in part"
             yield span.topic, f"{span.topic}-{span.partition} is saved {extent}: the backup was behind"
-    if not point.schemas_at:
-        yield "", "the point has no schemas: the backup had no Schema Registry that answered"
-    elif point.schemas_at < point.time - _LATE_MS:
+    if point.notes.get("lacksSchemas"):
+        yield "", "the point has no schemas: the registry had not answered the backup yet"
+    elif 0 < point.schemas_at < point.time - _LATE_MS:
         yield (
             "",
             f"the schemas are those of {formats.iso(point.schemas_at)}: later ones are not in this point",
