@@ -58,6 +58,8 @@ class KafkaClusterArgs:
     """The Docker provider of each host, by host name. Other hosts use the component's provider."""
     drain: BrokerDrain | None = None
     """Set it if something outside the cluster must wait until leaving brokers are empty."""
+    canary: Blueprint | None = None
+    """The container that is asked what it saw of a rolling restart."""
 
 
 class KafkaCluster(pulumi.ComponentResource):
@@ -280,6 +282,7 @@ def _ready_inputs(
         "containers": [container.id for container in containers],
         "timeoutSeconds": args.settings.cluster.ready_timeout_seconds,
         "topics": _REGISTRY_TOPICS if args.settings.images.source == LOCAL and len(brokers) > 1 else [],
+        **({"canary": args.canary.reference} if args.canary else {}),
     }
 
 

@@ -11,6 +11,7 @@ import pulumi
 from components import platform_arguments, scaling
 from components.access import Rights, Users
 from components.backup import Backup
+from components.canary import Canary
 from components.container import OtherService
 from components.declarations import Applications, Declarations
 from components.docker_hosts import DockerHosts
@@ -32,7 +33,7 @@ from components.schema_registry import SchemaRegistry
 from messaging import tokens
 from messaging.config.argument_types import KafkaPlatformArgs
 from messaging.config.settings import RegistryAccess, Settings
-from messaging.naming import BACKUP, LOAD_BALANCER, MONITORING, SCHEMA_REGISTRY, UI
+from messaging.naming import BACKUP, CANARY, LOAD_BALANCER, MONITORING, SCHEMA_REGISTRY, UI
 from messaging.streams import overruled, rights
 from messaging.streams.model import Catalogue
 
@@ -230,6 +231,7 @@ class KafkaPlatform(pulumi.ComponentResource):
             certificates=certificates,
             providers=hosts.providers,
             drain=drain,
+            canary=next(iter(plan.containers_of(CANARY)), None),
         )
         self.cluster = cluster = KafkaCluster(f"{prefix}kafka", cluster_args, hosts.options)
         hosts.pin_node_addresses(after=cluster.ready)
@@ -254,7 +256,11 @@ class KafkaPlatform(pulumi.ComponentResource):
         if MONITORING in plan.services:
             Monitoring(prefix + MONITORING, hosts.service(MONITORING, *logins, *registries), hosts.options)
         self._backup(hosts, *logins, *registries)
-        for role in sorted(plan.services.keys() - {BACKUP, LOAD_BALANCER, SCHEMA_REGISTRY, UI, MONITORING}):
+        if CANARY in plan.services:
+            Canary(prefix + CANARY, hosts.service(CANARY, *logins), cluster, plan.topology, hosts.options)
+        for role in sorted(
+            plan.services.keys() - {BACKUP, CANARY, LOAD_BALANCER, SCHEMA_REGISTRY, UI, MONITORING}
+        ):
             OtherService(prefix + role, hosts.service(role, *logins, *registries), hosts.options)
         self.target = Target(
             provider=cluster.provider,
@@ -319,7 +325,9 @@ class KafkaPlatform(pulumi.ComponentResource):
             if MONITORING in plan.services:
                 Monitoring(prefix + MONITORING, hosts.service(MONITORING, cluster.identity), hosts.options)
             self._backup(hosts, cluster.identity)
-            for role in sorted(plan.services.keys() - {BACKUP, UI, MONITORING}):
+            if CANARY in plan.services:
+                Canary(prefix + CANARY, hosts.service(CANARY), cluster, plan.topology, hosts.options)
+            for role in sorted(plan.services.keys() - {BACKUP, CANARY, UI, MONITORING}):
                 OtherService(prefix + role, hosts.service(role, cluster.identity), hosts.options)
         if existing.has_rights:
             rules = rights.rules(catalogue.entries, rights.users(catalogue.entries, {}))

@@ -41,6 +41,9 @@ LONGEST_TOPIC = 249
 TOPIC_RULE = re.compile(rf"(?!\.{{1,2}}$)[A-Za-z0-9._-]{{1,{LONGEST_TOPIC}}}")
 """Kafka's rule for names of topics."""
 
+CANARY_TOPIC, CANARY_CLIENT = "_messaging-canary", "messaging-canary"
+"""The canary's topic, and its client id."""
+
 THROTTLES = ("follower.replication.throttled.replicas", "leader.replication.throttled.replicas")
 """Topic settings that a partition reassignment sets; a stack leaves them alone."""
 

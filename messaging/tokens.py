@@ -15,6 +15,7 @@ TOPIC = "kafka:index/topic:Topic"
 
 COMPONENT_PREFIX = "messaging:index:"
 BACKUP = "messaging:index:Backup"
+CANARY = "messaging:index:Canary"
 CERTIFICATES = "messaging:index:Certificates"
 CLIENT = "messaging:index:Client"
 DOCKER_HOST = "messaging:index:DockerHost"

@@ -17,6 +17,34 @@ tests:
               summary: kafka-1 does not answer
               action: "`messaging repair` brings it back; `docker logs` says why it stopped"
               runbook: docs/runbooks.md#a-broker-failed
+  - name: one of the canary's partitions stays silent, another one only during a restart
+    interval: 15s
+    input_series:
+      - {series: 'messaging_canary_silence_seconds{partition="0"}', values: "0x4 0+15x20"}
+      - {series: 'messaging_canary_silence_seconds{partition="1"}', values: "0x4 0+15x6 0x20"}
+      - {series: 'messaging_canary_lost_total{partition="1", broker="2"}', values: "0x16 1x10"}
+      - {series: 'messaging_canary_partitions', values: "2x8 0x60"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname=~"Canary.*", alertstate="firing"}', eval_time: 3m}
+      - expr: ALERTS{alertname=~"Canary.*", alertstate="firing"}
+        eval_time: 5m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="CanaryFails", alertstate="firing", severity="critical", partition="0"}', value: 1}
+          - {labels: 'ALERTS{alertname="CanaryLostProbes", alertstate="firing", severity="critical", partition="1"}', value: 1}
+      - expr: ALERTS{alertname="CanaryIdle", alertstate="firing"}
+        eval_time: 13m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="CanaryIdle", alertstate="firing", severity="warning"}', value: 1}
+  - name: the canary has no right to its topic, which says nothing about the cluster
+    interval: 15s
+    input_series:
+      - {series: 'messaging_canary_silence_seconds{partition="0"}', values: "0+15x60"}
+      - {series: 'messaging_canary_denied', values: "1x60"}
+    promql_expr_test:
+      - expr: ALERTS{alertname=~"Canary.*", alertstate="firing"}
+        eval_time: 11m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="CanaryIdle", alertstate="firing", severity="warning"}', value: 1}
   - name: the quorum is lost, and with it who counts
     interval: 15s
     input_series:

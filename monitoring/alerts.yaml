@@ -95,6 +95,31 @@ groups:
           action: "`docker logs` says what its JMX agent could not read"
           runbook: docs/monitoring.md#monitoring-is-blind
 
+  - name: canary
+    rules:
+      - alert: CanaryFails
+        expr: messaging_canary_silence_seconds > 120 unless on () messaging_canary_denied == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "No probe has come back through partition {{ $labels.partition }} of the canary for {{ $value | humanizeDuration }}"
+          action: "`messaging health` names the broker at fault; the canary's log has Kafka's error"
+          runbook: docs/monitoring.md#the-canary-fails
+      - alert: CanaryLostProbes
+        expr: sum by (partition) (increase(messaging_canary_lost_total[10m])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Kafka acknowledged probes in partition {{ $labels.partition }} of the canary, and no longer has them"
+          action: Other topics on its brokers may have lost acknowledged messages, too
+          runbook: docs/monitoring.md#messages-may-be-lost
+      - alert: CanaryIdle
+        expr: messaging_canary_partitions == 0 or messaging_canary_denied == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The canary cannot find or may not use its topic, so it probes no broker
+          action: "Its log says why; `pulumi up --refresh` restores the topic and its rights"
+          runbook: docs/monitoring.md#the-canary-fails
+
   - name: streams
     rules:
       - alert: ConsumerStalled

@@ -267,6 +267,7 @@ def prod(dev: Settings) -> Settings:
             free_disk_percent=15,
             receivers=(),
         ),
+        has_canary=True,
         free_disk_mib=10_240,
     )
 

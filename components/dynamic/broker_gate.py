@@ -13,7 +13,7 @@ import socket
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 
-from components.dynamic import advice, start_check
+from components.dynamic import advice, canary_report, start_check
 from components.dynamic.provider import (
     FROM_SITE,
     PREVIEWING,
@@ -118,6 +118,9 @@ class BrokerGateProvider(EmptyProvider):
             diagnose=lambda: judge_nodes(nodes, facts, stack=stack_name()),
             engine=engines[target.name][-1],
         )
+        container = facts[target.name].container
+        if container and container.runs and not target.is_built(container):
+            canary_report.note_restart(str(news["clusterId"]))
         changed = reasons(olds["settings"], news["settings"]) if "settings" in olds else []
         return {_REASON: some(changed) or olds.get(_REASON, "")}
 

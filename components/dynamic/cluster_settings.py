@@ -184,7 +184,8 @@ def _min_in_sync_refusals(address: Address, olds: Mapping[str, Any], news: Mappi
     short = {
         partition.topic
         for partition in cluster.look(address).partitions
-        if is_internal(partition.topic) and partition.min_in_sync < least and len(partition.replicas) <= least
+        if is_internal(partition.topic) and partition.is_needed
+        if partition.min_in_sync < least and len(partition.replicas) <= least
     }
     own = cluster.configuration(address, cluster.TOPIC, short, keys=[cluster.MIN_IN_SYNC], dynamic=True)
     return [

@@ -48,7 +48,7 @@ class ExistingIdentityProvider(EmptyProvider):
         wanted = {name: WantedTopic.of(topic) for name, topic in news["topics"].items()}
         news["topics"] = sorted(wanted)
         try:
-            live = _find(news["brokers"], login, {*wanted, *adopted})
+            live = find(news["brokers"], login, {*wanted, *adopted})
             # The state's id comes first: its topics are in that cluster, whatever the stack's file says.
             expected = list(filter(None, (olds.get("clusterId"), news["clusterId"])))
             if wrong := _wrong_cluster(live, expected, news["brokers"], must_be_named=must_be_named):
@@ -108,7 +108,7 @@ def login_inputs(login: Credentials | None) -> dict[str, Any]:
     return inputs
 
 
-def _find(servers: str, given: Mapping[str, Any], topics: set[str]) -> Found:
+def find(servers: str, given: Mapping[str, Any], topics: set[str]) -> Found:
     """Describe the cluster, through the first bootstrap server that accepts the ``given`` login."""
     login: Credentials | None = None
     account: Account | None = None

@@ -9,6 +9,7 @@ import itertools
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
+from components.dynamic import canary_report
 from components.dynamic.broker_gate import declared_nodes
 from components.dynamic.provider import (
     DynamicResource,
@@ -40,7 +41,7 @@ GRACE_SECONDS = 10.0
 class ClusterReadyProvider(EmptyProvider):
     """Waits whenever a node or its container changes."""
 
-    ignored_inputs = ("timeoutSeconds", "topics")
+    ignored_inputs = ("timeoutSeconds", "topics", "canary")
 
     def resource_id(self, props: Mapping[str, Any]) -> str:
         """Return the nodes' names."""
@@ -76,6 +77,8 @@ class ClusterReadyProvider(EmptyProvider):
         wait_until_complete(find_problems, names, timeout=float(news["timeoutSeconds"]), diagnose=diagnose)
         if topics := news.get("topics"):
             _create_topics(topics, list(brokers.values()))
+        if "canary" in news and (line := canary_report.report(str(news["clusterId"]), news["canary"])):
+            notify(line)
 
 
 class ClusterReady(DynamicResource, provider=ClusterReadyProvider):

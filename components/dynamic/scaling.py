@@ -13,6 +13,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Any
 
+from components.dynamic import canary
 from components.dynamic.provider import (
     DynamicResource,
     EmptyProvider,
@@ -102,6 +103,8 @@ class BrokerDrainProvider(EmptyProvider):
             _check_removal(nodes, leaving, news)
             if news["moves"]:
                 _move(nodes, _goal(news, leaving), news)
+            else:
+                _move_canary(nodes, leaving)
             if all(_retire(deployed, broker, name, news) for broker, name in leaving.items()):
                 return
         raise Refusal(
@@ -222,7 +225,7 @@ def _check_removal(nodes: KafkaNodes, leaving: Mapping[int, str], props: Mapping
             f"{leaving[voters[-1]]} is a controller, and Kafka cannot take one out of a static quorum. "
             f"Keep messaging:cluster.brokers at {voters[-1]} or more"
         )
-    held = [partition.name for partition in view.partitions if leaving.keys() & partition.replicas]
+    held = [part.name for part in view.partitions if part.is_needed and leaving.keys() & part.replicas]
     if held and not props["moves"]:
         options = "".join(f" --without {name}" for name in leaving.values())
         raise Refusal(
@@ -245,6 +248,15 @@ def _move(nodes: KafkaNodes, goal: moves.Goal, props: Mapping[str, Any]) -> None
     rate, patience = int(props["rate"]), float(props["timeoutSeconds"])
     if done := moves.carry_out(nodes, goal, rate=rate, report=show_status, patience=patience):
         notify(f"moved {counted(len(done), 'partition')}")
+
+
+def _move_canary(nodes: KafkaNodes, leaving: Collection[int]) -> None:
+    """Move the canary's partitions off these brokers, even where no other replica may move."""
+    address, view = nodes.look()
+    probed = [partition.replicas for partition in view.partitions if not partition.is_needed]
+    if any(broker in leaving for replicas in probed for broker in replicas):
+        staying = [broker for broker in view.brokers if broker.id not in leaving]
+        canary.spread(address, staying, min(map(len, probed)))
 
 
 def _retire(deployed: _Deployed, broker: int, name: str, props: Mapping[str, Any]) -> bool:

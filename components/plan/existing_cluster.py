@@ -2,12 +2,12 @@
 
 from dataclasses import replace
 
-from components.plan import backup, kafka_ui, monitoring, topology
+from components.plan import backup, canary, kafka_ui, monitoring, topology
 from components.plan.platform import Platform
 from messaging.config.existing_cluster import ExistingCluster
 from messaging.config.settings import Settings
 from messaging.errors import MessagingError
-from messaging.naming import BACKUP, MONITORING, UI
+from messaging.naming import BACKUP, CANARY, MONITORING, UI
 from messaging.streams import topics
 from messaging.streams.model import Catalogue, Topic
 
@@ -39,6 +39,8 @@ def plan(
     services = {UI: kafka_ui.service(settings, no_nodes)} if settings.ui_product else {}
     if saving := backup.service(settings, no_nodes, names):
         services[BACKUP] = saving
+    if probing := canary.service(settings, no_nodes):
+        services[CANARY] = probing
     if service := monitoring.service(settings, no_nodes, services.values(), names):
         services[MONITORING] = service
     return Platform(settings=settings, topology=no_nodes, nodes=(), services=services, streams=streams)

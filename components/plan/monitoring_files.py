@@ -45,7 +45,7 @@ def dashboards(settings: Settings) -> dict[str, str]:
 
     Dashboards of services that do not run are left out; for an existing cluster, also panels without data.
     """
-    runs = {"backup": settings.backup}
+    runs = {"backup": settings.backup, "canary": settings.has_canary}
     files = [file for file in sorted((DATA / "dashboards").glob("*.json")) if runs.get(file.stem, True)]
     texts = {f"{DASHBOARDS}/{file.name}": file.read_text(encoding="utf-8") for file in files}
     if settings.existing is None:

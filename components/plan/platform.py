@@ -6,6 +6,7 @@ from typing import Any
 
 from components.plan import (
     backup,
+    canary,
     haproxy_config,
     kafka_cluster,
     kafka_ui,
@@ -23,7 +24,7 @@ from components.plan.service import Service
 from components.plan.topology import Topology
 from messaging import ports
 from messaging.config.settings import RegistryAccess, Settings
-from messaging.naming import BACKUP, LOAD_BALANCER, MONITORING, SCHEMA_REGISTRY, UI
+from messaging.naming import BACKUP, CANARY, LOAD_BALANCER, MONITORING, SCHEMA_REGISTRY, UI
 from messaging.security.credentials import Login
 from messaging.streams import model, topics
 from messaging.streams.model import Catalogue, Topic
@@ -33,6 +34,7 @@ SERVICES = {
     SCHEMA_REGISTRY: schema_registry.service,
     LOAD_BALANCER: load_balancer.service,
     UI: kafka_ui.service,
+    CANARY: canary.service,
 }
 """Plans each service except the backup and monitoring, by the role of its containers."""
 

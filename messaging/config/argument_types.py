@@ -233,6 +233,13 @@ class BackupArgs(TypedDict, total=False):
     """Memory limit of its container."""
 
 
+class CanaryArgs(TypedDict, total=False):
+    """The argument ``canary``."""
+
+    enabled: bool | None
+    """Whether the canary runs."""
+
+
 SecurityUsersArgs = TypedDict("SecurityUsersArgs", {
     "as": str | None,
     "password": Input[str] | None,
@@ -303,6 +310,7 @@ class KafkaPlatformArgs(TypedDict, total=False):
     backup: BackupArgs | None
     backup_secret: Input[str] | None
     """The secret of `backup.access_key`."""
+    canary: CanaryArgs | None
     security: SecurityArgs | None
     docker: DockerArgs | None
     overrides: Mapping[str, OverridesArgs] | None

@@ -198,6 +198,8 @@ KEYS = (  # a table reads better than a call a key over five lines
         "the host on which the backup service runs", follows="the first host"),
     Key("backup.memory", size(128), "memory limit of its container", "384m"),
     Key("backupSecret", SECRET, "the secret of `backup.accessKey`"),
+    Key("canary.enabled", TRUTH, "whether the [canary](monitoring.md#the-canary) runs", False,
+        follows="as `monitoring.enabled`"),
     Key("security.profile", choice("none", "tls", "tls+scram", "mtls"),
         "encryption and logins: [security](security.md)", "none"),
     Key("security.transition", choice("prepare", "switch", "done"),

@@ -8,6 +8,10 @@ from messaging.config.keys import EMAIL
 from messaging.naming import INSTANCE_RULE
 
 SECRETS = "receiverSecrets"
+NO_CANARY_IMAGE = (
+    "the canary does not run, because this machine has built no image for it. Name one in "
+    "messaging:images.services, or set messaging:canary.enabled to false"
+)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -54,6 +58,21 @@ def read_monitoring(section: Section, secrets: Section, config: Fields, *, is_of
         free_disk_percent=section["freeDisk"],
         receivers=receivers,
     )
+
+
+def read_canary(
+    section: Section, config: Fields, monitoring: Monitoring | None, *, is_existing: bool, has_image: bool
+) -> bool:
+    """Read ``canary``: whether it runs. By default it does wherever monitoring runs.
+
+    A stack that names all images of an earlier release has none for the canary, and must still deploy.
+    """
+    if not config.section("canary").has_value("enabled"):
+        return monitoring is not None and has_image
+    if section["enabled"] and is_existing and not monitoring:
+        problem = "is true, but beside kafka.brokers only Prometheus reads it. Set monitoring.enabled, too"
+        config.fault("canary.enabled", problem)
+    return bool(section["enabled"])
 
 
 def _receiver(name: str, section: Mapping[str, str], secret: str, config: Fields) -> Receiver:

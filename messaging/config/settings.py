@@ -24,7 +24,13 @@ from messaging.config.existing_cluster import BACKUP, MONITORING, UI_PRODUCT, Ex
 from messaging.config.fields import Fields, Section
 from messaging.config.hosts import Host, is_loopback, read_hosts
 from messaging.config.keys import AWS_IAM, CONSOLE, KAFKA_UI, LOCAL, REGISTRY
-from messaging.config.monitoring_settings import SECRETS, Monitoring, read_monitoring
+from messaging.config.monitoring_settings import (
+    NO_CANARY_IMAGE,
+    SECRETS,
+    Monitoring,
+    read_canary,
+    read_monitoring,
+)
 from messaging.config.security import DONE, OPEN, PLAIN, SWITCHED, Security, read_security
 from messaging.config.site import ADVERTISED_HOST, IMAGE_SOURCE, warning
 from messaging.config.sources import PINS_FILE, SITE_FILE, SITE_KEYS, Sources
@@ -125,6 +131,7 @@ class Settings:
     """The cluster that somebody else runs; None for a stack with brokers of its own."""
     backup: Backup | None = None
     """None for a stack without a continuous backup."""
+    has_canary: bool = False
     other_hosts: tuple[Host, ...] = ()
     spread: str = PLAIN
     """The step of the move from one host to several, named like the steps of a security transition."""
@@ -204,6 +211,10 @@ def read(sources: Sources) -> Settings:
     }
     is_off = bool(existing) and not existing_cluster.is_given(config, MONITORING)
     monitoring = read_monitoring(values["monitoring"], values[SECRETS], config, is_off=is_off)
+    has_image = source != LOCAL or bool(values["images"][keys.SERVICES] or site["images"][CONSOLE])
+    has_canary = read_canary(
+        values["canary"], config, monitoring, is_existing=bool(existing), has_image=has_image
+    )
     is_secret = sources.is_secret("security")
     security = read_security(values["security"], config, root, is_secret=is_secret)
     transition, offset = values["listeners"]["transition"], values["portOffset"]
@@ -222,7 +233,7 @@ def read(sources: Sources) -> Settings:
         *([_UI_ROLES[product]] if product else ()),
         *(["loadBalancer"] if balancer else ()),
         *(keys.MONITORING_ROLES if monitoring else ()),
-        *([keys.SERVICES] if monitoring or backup else ()),
+        *([keys.SERVICES] if has_canary or backup else ()),
     ]
     images = read_images(values["images"], sources, source, site["images"], roles)
     cluster, named_kafka = values["cluster"], values["images"]["kafka"]
@@ -266,6 +277,7 @@ def read(sources: Sources) -> Settings:
         overrides=overrides,
         free_disk_mib=values["docker"]["freeDisk"],
         existing=existing,
+        has_canary=has_canary,
         backup=backup,
     )
     if settings.level.durable:
@@ -274,6 +286,8 @@ def read(sources: Sources) -> Settings:
         check_containers(settings, existing, config)
     if report := sources.report():
         raise SettingsError(report)
+    if monitoring and not has_image and not config.section("canary").has_value("enabled"):
+        pulumi.warn(NO_CANARY_IMAGE)
     return settings
 
 

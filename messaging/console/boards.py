@@ -109,7 +109,8 @@ def _legend(form: str, labels: Mapping[str, str]) -> str:
 def written(value: float, unit: str) -> str:
     """A number with its unit, by Grafana's name of the unit."""
     if unit == "percentunit":
-        return f"{value:.0%}"
+        # An availability just below 100 % must not be rounded up to it.
+        return f"{min(value, 0.9999):.2%}" if 0.99 < value < 1 else f"{value:.0%}"  # noqa: PLR2004
     if unit in {"bytes", "Bps"}:
         return formats.size(int(value)) + ("/s" if unit == "Bps" else "")
     if unit == "s" and value >= _MINUTE:

@@ -8,6 +8,7 @@ its own state does not matter.
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
+from messaging.naming import CANARY_TOPIC
 from messaging.text import some
 
 NO_BROKER = -1
@@ -39,6 +40,11 @@ class Partition:
     def name(self) -> str:
         """The name that Kafka's logs use."""
         return f"{self.topic}-{self.number}"
+
+    @property
+    def is_needed(self) -> bool:
+        """Whether a restart, a move or a repair must care for it. Nobody needs the canary's probes."""
+        return self.topic != CANARY_TOPIC
 
     @property
     def missing(self) -> tuple[int, ...]:
@@ -83,11 +89,11 @@ def obstacles(partitions: Iterable[Partition], broker: int) -> dict[str, str]:
     Partitions without a spare replica are left out, as they would block every restart (:func:`interrupted`).
     """
     reasons = {}
-    for partition in sorted(partitions):
+    for partition in sorted(partition for partition in partitions if partition.is_needed):
         count, least = len(partition.in_sync), partition.min_in_sync
         # Even a replica that is not in sync is needed below the minimum: it may be the first to catch up.
-        is_needed = count < least or (count == least and broker in partition.in_sync)
-        if broker in partition.replicas and partition.can_lose_one and is_needed:
+        is_essential = count < least or (count == least and broker in partition.in_sync)
+        if broker in partition.replicas and partition.can_lose_one and is_essential:
             in_sync = ", ".join(map(str, sorted(partition.in_sync)))
             reasons[partition.name] = (
                 f"{partition.name} is {'below' if count < least else 'at'} its minimum: {count} of "
@@ -101,7 +107,7 @@ def interrupted(partitions: Iterable[Partition], broker: int) -> list[str]:
     return sorted(
         partition.name
         for partition in partitions
-        if broker in partition.replicas and not partition.can_lose_one
+        if broker in partition.replicas and partition.is_needed and not partition.can_lose_one
     )
 
 
@@ -171,7 +177,7 @@ def unserved(partitions: Iterable[Partition], *, brokers: Collection[int]) -> Pr
     leaderless: list[str] = []
     below: list[str] = []
     lost: list[str] = []
-    for partition in partitions:
+    for partition in (partition for partition in partitions if partition.is_needed):
         here = len(set(partition.replicas) & set(brokers))
         if partition.leader == NO_BROKER:
             (leaderless if here else lost).append(partition.name)

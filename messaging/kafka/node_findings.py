@@ -95,7 +95,11 @@ def restart_obstacle(node: DeclaredNode, fact: Fact, view: View | None, quorum: 
         hangs = fact.container and fact.container.probe is Probe.HANGS
         return "" if hangs else "the other nodes do not say whether the cluster can do without it"
     for partition in view.partitions:
-        if node.id in partition.in_sync and len(partition.in_sync) <= partition.min_in_sync:
+        if (
+            partition.is_needed
+            and node.id in partition.in_sync
+            and len(partition.in_sync) <= partition.min_in_sync
+        ):
             return f"{partition.name} needs it for its minimum of in-sync replicas"
     return "" if node.id in quorum.behind else availability.quorum_obstacle(quorum, node.id) or ""
 

@@ -44,7 +44,8 @@ def partitions(workspace):
 
 
 def replicas_on(workspace, number):
-    return sum(number in partition.replicas for partition in partitions(workspace))
+    """Counts a broker's replicas, without the canary's."""
+    return sum(number in partition.replicas for partition in partitions(workspace) if partition.is_needed)
 
 
 def throttles(workspace):

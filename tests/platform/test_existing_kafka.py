@@ -294,14 +294,18 @@ def page_and_prometheus_work(elsewhere: Elsewhere) -> None:
     subjects = requests.get(f"{page}/subjects", timeout=20)
     assert f"{ADOPTED}-value" in subjects.text
 
+    def series(query: str) -> list[dict[str, dict[str, str]]]:
+        answer = requests.get(f"{outputs['prometheusUrl']}/api/v1/query", {"query": query}, timeout=20)
+        return list(answer.json()["data"]["result"])
+
     def measured() -> set[str]:
-        query = {"query": "kafka_topic_partition_current_offset"}
-        found = requests.get(f"{outputs['prometheusUrl']}/api/v1/query", query, timeout=20).json()
-        return {one["metric"]["topic"] for one in found["data"]["result"]}
+        return {one["metric"]["topic"] for one in series("kafka_topic_partition_current_offset")}
 
     harness.wait_for(lambda: ADOPTED in measured(), "metrics of the stack's topics")
     assert STRANGE not in measured(), "it is another team's"
-    inspected = str([project.container(name).attrs for name in ("kafka-ui-dev", "prometheus-dev")])
+    harness.wait_for(lambda: series("messaging_canary_read_total > 0"), "a probe of the canary")
+    names = ("kafka-ui-dev", "prometheus-dev", "kafka-canary-dev")
+    inspected = str([project.container(name).attrs for name in names])
     assert PASSWORD not in inspected
     assert SECRET not in inspected
 

@@ -32,7 +32,7 @@ def test_every_part_is_looked_at_and_nothing_is_wrong(production: Workspace) -> 
     wait_for(lambda: ask(production, "count(up)") and not ask(production, "up == 0"), "an answer of all", 120)
 
     jobs = {one["metric"]["job"] for one in ask(production, "up")}
-    assert jobs == {"kafka", "offsets", "load-balancer", "host", "alertmanager"}
+    assert jobs == {"kafka", "offsets", "load-balancer", "host", "alertmanager", "canary"}
     assert len(ask(production, 'up{job="kafka"}')) == 3
     assert "monitoring" in production.command("messaging", "health", "--stack", "prod", "--json").json()
 

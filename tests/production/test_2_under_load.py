@@ -62,7 +62,10 @@ def test_a_setting_that_needs_a_restart_rolls_through_all_brokers_unnoticed(
     set_kafka(production, "queued.max.requests", 600)
 
     with traffic.stretch() as stretch:
-        production.up(timeout=UP_SECONDS)
+        run = production.up(timeout=UP_SECONDS)
+
+    assert "canary during the rolling restart" in run.text
+    assert "but lost" not in run.text
 
     assert_unnoticed(stretch, nodes=3)
     assert not set(ids(production)) & set(before)

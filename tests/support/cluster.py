@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 BROKERS = ("kafka-1", "kafka-2", "kafka-3")
 REGISTRIES = ("schema-registry-1", "schema-registry-2")
-CONTAINERS = (*BROKERS, *REGISTRIES, "kafka-lb", "kafka-ui")
+CONTAINERS = (*BROKERS, *REGISTRIES, "kafka-lb", "kafka-ui", "kafka-canary")
 INSIDE = ("--bootstrap-server", "localhost:29092")
 FULL_ISR_SECONDS = 60
 STOOD_STILL_SECONDS = 3.0

@@ -19,6 +19,7 @@ Base = TypeVar("Base")
 
 COMPONENTS = {
     "Backup": "messaging:index:Backup",
+    "Canary": "messaging:index:Canary",
     "Certificates": "messaging:index:Certificates",
     "Client": "messaging:index:Client",
     "DockerHost": "messaging:index:DockerHost",
@@ -43,6 +44,8 @@ COMPONENTS = {
     "Users": "messaging:index:Users",
 }
 DYNAMIC_RESOURCES = {
+    "CanaryTopic": "dynamic/messaging:CanaryTopic",
+    "ExistingCanaryTopic": "dynamic/messaging:ExistingCanaryTopic",
     "Authority": "dynamic/messaging:Authority",
     "BackupStore": "dynamic/messaging:BackupStore",
     "BrokerDrain": "dynamic/messaging:BrokerDrain",
@@ -73,6 +76,8 @@ PROVIDERS = {
     "components.dynamic.backup_store.BackupStoreProvider",
     "components.dynamic.broker_guard.BrokerGuardProvider",
     "components.dynamic.broker_gate.BrokerGateProvider",
+    "components.dynamic.canary.CanaryTopicProvider",
+    "components.dynamic.canary.ExistingCanaryTopicProvider",
     "components.dynamic.cluster_settings.ClusterSettingsProvider",
     "components.dynamic.catalogue.CatalogueCheckProvider",
     "components.dynamic.certificates.AuthorityProvider",

@@ -15,6 +15,7 @@ from messaging.admin.topics import fits
 from messaging.config.environments import LEVELS
 from messaging.kafka import cluster as nodes
 from messaging.kafka.protocol import first
+from messaging.naming import CANARY_TOPIC
 from messaging.operations.importing.entries import (
     FoundTopic,
     obstacles,
@@ -79,7 +80,7 @@ class Import:
 
 def choose(cluster: KafkaReader, catalogue: Catalogue, pattern: str) -> list[Topic]:
     """Return the matching topics that the catalogue lacks; internal ones only for a pattern with _."""
-    declared = {name for entry in catalogue.entries for name in entry.topic_names}
+    declared = {name for entry in catalogue.entries for name in entry.topic_names} | {CANARY_TOPIC}
     return [
         topic
         for name, topic in cluster.metadata(deadline()).topics.items()

@@ -6,6 +6,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 from messaging.errors import CommandError
+from messaging.kafka import canary_topic
 from messaging.kafka.availability import Partition
 from messaging.kafka.cluster import Broker
 from messaging.text import some
@@ -64,13 +65,16 @@ def plan(
     """Returns the moves that empty the brokers in `without`, and balance the others.
 
     Each topic that `grows` gets at least `copies` replicas, if there are enough brokers. A partition's
-    replicas go to different racks and, where racks leave a choice, to different `hosts`.
+    replicas go to different racks and, where racks leave a choice, to different `hosts`. The canary's
+    partitions take no part in that: each has its place, so that every broker leads one.
     """
     holders = {broker for partition in partitions for broker in partition.replicas}
     if offline := holders - {broker.id for broker in brokers} - set(without):
         listed = ", ".join(map(str, sorted(offline)))
         raise CommandError(f"the brokers {listed} hold replicas and do not serve: `messaging repair` first")
     left = [broker for broker in brokers if broker.id not in without]
+    probed = [partition for partition in partitions if not partition.is_needed]
+    partitions = [partition for partition in partitions if partition.is_needed]
     if short := [partition for partition in sorted(partitions) if len(partition.replicas) > len(left)]:
         most = max(len(partition.replicas) for partition in short)
         raise CommandError(
@@ -84,6 +88,9 @@ def plan(
     before = {(partition.topic, partition.number): partition.replicas for partition in in_turns}
     placing = _Placing(left, before.values(), hosts or {})
     after = placing.place(before, lambda topic: copies if grows(topic) else 0)
+    for partition in probed if left else ():
+        key, count = (partition.topic, partition.number), max(copies, len(partition.replicas))
+        before[key], after[key] = partition.replicas, [*canary_topic.replicas(partition.number, left, count)]
     return [
         Move(topic=topic, number=number, before=before[topic, number], after=tuple(replicas))
         for (topic, number), replicas in sorted(after.items())

@@ -65,7 +65,9 @@ def assess(
         return replace(
             loss, unsure=unsure, topics=tuple(topics), subjects=schemas if topics or forgets else ()
         )
-    partitions = {(partition.topic, partition.number): partition for partition in view.partitions}
+    partitions = {
+        (partition.topic, partition.number): partition for partition in view.partitions if partition.is_needed
+    }
     lost = frozenset(key for key in partitions if _is_lost(partitions[key], brokers, eligible.get(key, ())))
     lost_topics = {topic for topic, _ in lost}
     return replace(

@@ -129,6 +129,13 @@ def test_iam_takes_the_region_of_the_brokers_and_no_secret(
 
 BESIDE = {"ui": '{"product": "console"}', "monitoring": '{"enabled": true}'}
 MEASURED_OUTSIDE = {
+    "BackupBehind",
+    "BackupDamaged",
+    "BackupGap",
+    "BackupSchemasBehind",
+    "CanaryFails",
+    "CanaryLostProbes",
+    "CanaryIdle",
     "ConsumerStalled",
     "ConsumerBehind",
     "LagUnknown",
@@ -154,7 +161,7 @@ def beside(run: Callable[..., Engine]) -> Engine:
 def test_a_page_and_prometheus_run_beside_it_if_asked(beside: Engine) -> None:
     names = {resource.inputs["name"] for resource in beside.of_type("container:Container")}
 
-    assert names == {"kafka-ui", "prometheus", "alertmanager"}
+    assert names == {"kafka-ui", "prometheus", "alertmanager", "kafka-canary"}
     assert {"uiUrl", "prometheusUrl"} <= beside.outputs["messaging-prod"].keys()
 
 

@@ -66,7 +66,7 @@ def comparable(engine, prefix):
 
 def test_it_registers_the_same_resources_as_our_own_program(production, recording_engine):
     images = {"source": "local", "kafka": "i/kafka:1", "schema_registry": "i/registry:1", "console": "i/ui:1"}
-    images |= {"load_balancer": "i/haproxy:1"}
+    images |= {"load_balancer": "i/haproxy:1", "services": "i/services:1"}
     images |= dict.fromkeys(("prometheus", "alertmanager", "node_exporter"), "i/monitoring:1")
     args = {"environment": "prod", "instance": "", "images": images, "catalogue": PROJECT / "schemas"}
     pulumi.runtime.settings.reset_options()

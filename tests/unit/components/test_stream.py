@@ -219,7 +219,7 @@ def test_a_stream_that_pulumi_takes_for_a_new_one_does_not_replace_its_topics(en
 def test_a_topic_of_an_existing_cluster_is_taken_over_only_if_it_is_adopted(engine, monkeypatch, adopt):
     present = {"orders": wanted_topics.Size(partitions=1, replicas=1)}
     found = wanted_topics.Found(cluster_id="theirs", controller=None, topics=present)
-    monkeypatch.setattr(existing, "_find", lambda *_: found)
+    monkeypatch.setattr(existing, "find", lambda *_: found)
     monkeypatch.setattr(wanted_topics, "refused_settings", lambda *_, **__: [])
     monkeypatch.setattr(wanted_topics, "in_force", lambda *_, **__: {})
     engine.run(lambda: stream(platform(kafka=EXISTING["kafka"] | {"adopt": adopt})))

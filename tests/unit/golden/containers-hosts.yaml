@@ -195,6 +195,12 @@ kafka-3:
     \ KAFKA_HEAP_OPTS=-Xms2048m -Xmx2048m KAFKA_JVM_PERFORMANCE_OPTS=-server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 -XX:G1HeapRegionSize=16M -XX:+ExplicitGCInvokesConcurrent -XX:+ParallelRefProcEnabled -XX:Tier4InvocationThreshold=50000 -XX:Tier4MinInvocationThreshold=6000 -XX:Tier4CompileThreshold=150000 -XX:Tier4BackEdgeThreshold=400000 -Dkeystore.pkcs12.keyPbeIterationCount=1 -Djdk.net.hosts.file=/etc/messaging-hosts/kafka-3 KAFKA_JMX_PORT=9103 KAFKA_JMX_HOSTNAME=localhost EXTRA_ARGS=-name kafkaServer"
   image: i/kafka:1
   ports: 9194:19192, 9394:19392, 29394:29394, 29194:29194
+kafka-canary:
+  MESSAGING_SETTINGS_FILE: /etc/messaging/settings.json
+  built-from: ffb8ddd20eb3f57f
+  command: python3 -m messaging.services.canary
+  image: i/services:1
+  ports: ''
 kafka-lb:
   built-from: e5339ed2ad9cd471
   command: bash -c trap 'exit 0' TERM USR1; until [ -s /etc/kafka-lb/haproxy.cfg ]; do sleep 0.2 & wait $!; done; exec haproxy -W -db -f /etc/kafka-lb/haproxy.cfg
@@ -220,7 +226,7 @@ kafka-ui:
   KAFKA_CLUSTERS_0_PROPERTIES_SSL_TRUSTSTORE_LOCATION: /etc/kafka/secrets/own-ca.pem
   KAFKA_CLUSTERS_0_PROPERTIES_SSL_TRUSTSTORE_TYPE: PEM
   KAFKA_CLUSTERS_0_SCHEMAREGISTRY: http://kafka-lb:8081
-  built-from: 571fac2b5779ef69
+  built-from: 8c6afb712a9bb6f3
   command: ''
   image: i/ui:1
   ports: ''
@@ -240,7 +246,7 @@ node-exporter-c:
   image: i/monitoring:1
   ports: ''
 prometheus:
-  built-from: 01ba95e59ab6f8d2
+  built-from: 0b00dfc79944f990
   command: --config.file=/etc/prometheus/prometheus.yml --storage.tsdb.path=/prometheus --storage.tsdb.retention.time=1296000s --storage.tsdb.retention.size=2048MB --web.external-url=https://10.0.0.1:9190
   image: i/monitoring:1
   ports: ''

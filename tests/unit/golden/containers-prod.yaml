@@ -129,6 +129,12 @@ kafka-3:
     \ KAFKA_HEAP_OPTS=-Xms2048m -Xmx2048m KAFKA_JVM_PERFORMANCE_OPTS=-server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 -XX:G1HeapRegionSize=16M -XX:+ExplicitGCInvokesConcurrent -XX:+ParallelRefProcEnabled -XX:Tier4InvocationThreshold=50000 -XX:Tier4MinInvocationThreshold=6000 -XX:Tier4CompileThreshold=150000 -XX:Tier4BackEdgeThreshold=400000 KAFKA_JMX_PORT=9103 KAFKA_JMX_HOSTNAME=localhost EXTRA_ARGS=-name kafkaServer"
   image: i/kafka:1
   ports: 9094:19092, 9103:9103
+kafka-canary:
+  MESSAGING_SETTINGS_FILE: /etc/messaging/settings.json
+  built-from: 29af210d9d1a948a
+  command: python3 -m messaging.services.canary
+  image: i/services:1
+  ports: ''
 kafka-lb:
   built-from: c88041ee00036255
   command: bash -c trap 'exit 0' TERM USR1; until [ -s /etc/kafka-lb/haproxy.cfg ]; do sleep 0.2 & wait $!; done; exec haproxy -W -db -f /etc/kafka-lb/haproxy.cfg
@@ -139,7 +145,7 @@ kafka-ui:
   KAFKA_CLUSTERS_0_NAME: iot-platform-prod
   KAFKA_CLUSTERS_0_PROMETHEUS: http://prometheus:9090
   KAFKA_CLUSTERS_0_SCHEMAREGISTRY: http://kafka-lb:8081
-  built-from: 0b22eb0686ca04a4
+  built-from: a9f369f25a292e19
   command: ''
   image: i/ui:1
   ports: 8080:8080
@@ -149,7 +155,7 @@ node-exporter:
   image: i/monitoring:1
   ports: ''
 prometheus:
-  built-from: 26fbb56f42317e5e
+  built-from: ea81d906d1fb85be
   command: --config.file=/etc/prometheus/prometheus.yml --storage.tsdb.path=/prometheus --storage.tsdb.retention.time=1296000s --storage.tsdb.retention.size=2048MB --web.external-url=http://localhost:9090
   image: i/monitoring:1
   ports: 9090:9090

@@ -48,16 +48,18 @@ def test_every_node_and_service_is_looked_at(prod):
         "load-balancer": ["kafka-lb:8404"],
         "host": ["node-exporter:9100"],
         "alertmanager": ["alertmanager:9093"],
+        "canary": ["kafka-canary:8080"],
     }
 
 
 def test_switching_it_on_replaces_no_container_but_the_console(prod):
     whole, on = planned(prod)
-    _, off = planned(replace(prod, monitoring=None))
+    _, off = planned(replace(prod, monitoring=None, has_canary=False))
 
     changed = {name for name in off if arguments(off[name], prod.owner) != arguments(on[name], prod.owner)}
     assert changed == {"kafka-ui"}
-    assert on.keys() - off.keys() == {blueprint.name for blueprint in whole.containers_of("monitoring")}
+    added = (*whole.containers_of("monitoring"), *whole.containers_of("canary"))
+    assert on.keys() - off.keys() == {blueprint.name for blueprint in added}
 
 
 @pytest.mark.parametrize("source", ["kafka-ui", "console"])

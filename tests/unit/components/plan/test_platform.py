@@ -96,6 +96,7 @@ def test_the_production_platform_is_on_the_ports_that_people_know(prod):
         "schema-registry-1": [],
         "schema-registry-2": [],
         "kafka-ui": [8080],
+        "kafka-canary": [],
         "prometheus": [9090],
         "alertmanager": [],
         "node-exporter": [],

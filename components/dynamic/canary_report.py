@@ -1,0 +1,61 @@
+"""Says in one line what the canary saw during a rolling restart.
+
+The gates note when it began; they run in the same process as the resource that waits for its end.
+"""
+
+import json
+import time
+from collections.abc import Mapping
+from typing import Any
+
+from messaging.docker_engine import EngineError, connected
+from messaging.services.settings_file import PORT
+from messaging.text import counted
+
+_ASK_SECONDS = 15
+_SLACK_SECONDS = 2
+_began: dict[str, float] = {}
+"""When this run let the first running node of a cluster stop, by the cluster's id."""
+
+
+def note_restart(cluster_id: str) -> None:
+    """Note that a running node stops now."""
+    _began.setdefault(cluster_id, time.monotonic())
+
+
+def report(cluster_id: str, canary: Mapping[str, str]) -> str:
+    """Return the line, given the canary's engine and container; empty if no node restarted."""
+    if cluster_id not in _began:
+        return ""
+    seconds = time.monotonic() - _began.pop(cluster_id)
+    try:
+        return describe(_summary(canary, seconds), seconds)
+    except (EngineError, ValueError):
+        # This update may be the one that creates it.
+        return f"the canary saw nothing of this rolling restart: {canary['container']} did not run or answer"
+
+
+def describe(summary: Mapping[str, Any], seconds: float) -> str:
+    """Put the canary's summary of a rolling restart of so many seconds into words."""
+    sent, read = summary["sent"], summary["read"]
+    if not sent:
+        return "the canary sent no probes during this rolling restart: its log says why"
+    span = f"the rolling restart ({seconds:.0f} s)"
+    if summary["seconds"] < seconds - _SLACK_SECONDS:
+        span = f"the last {summary['seconds']:.0f} s of {span}"
+    fates = {"failed": "failed", "pending": "not back yet", "lost": "acknowledged but lost"}
+    parts = [
+        f"{'all' if read == sent else f'{read:,} of'} {counted(sent, 'probe')} came back",
+        *([f"the slowest after {summary['slowestSeconds']:.2f} s"] if read else []),
+        *(f"{summary[name]:,} {fate}" for name, fate in fates.items() if summary[name]),
+    ]
+    return f"{'warning: ' if summary['lost'] else ''}canary during {span}: {', '.join(parts)}"
+
+
+def _summary(canary: Mapping[str, str], seconds: float) -> Any:
+    """Ask from inside the container: its port is not published."""
+    request = rf"GET /summary?seconds={seconds:.1f} HTTP/1.0\r\n\r\n"
+    script = f"exec 3<>/dev/tcp/127.0.0.1/{PORT} && printf '{request}' >&3 && cat <&3"
+    with connected(canary["dockerHost"]) as client:
+        run = client.exec_create(canary["container"], ["timeout", str(_ASK_SECONDS), "bash", "-c", script])
+        return json.loads(client.exec_start(run["Id"]).partition(b"\r\n\r\n")[2])

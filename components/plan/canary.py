@@ -1,0 +1,41 @@
+"""Plans the canary's container, and the rights of its user."""
+
+from components.plan import health_checks, pages, service_settings
+from components.plan.blueprint import Blueprint
+from components.plan.service import Service
+from components.plan.topology import Topology
+from messaging.config.settings import Settings
+from messaging.naming import CANARY, CANARY_CLIENT, CANARY_TOPIC
+from messaging.security import own_users
+from messaging.services.settings_file import PORT
+from messaging.streams import rights
+from messaging.streams.rights import Rule
+
+_MEMORY_MIB = 128
+_RULES = (
+    Rule(own_users.CANARY, rights.TOPIC, CANARY_TOPIC, "Write"),
+    Rule(own_users.CANARY, rights.TOPIC, CANARY_TOPIC, "Read"),
+    # Its consumer never joins the group, but asks for the coordinator.
+    Rule(own_users.CANARY, rights.GROUP, CANARY_CLIENT, "Describe"),
+)
+
+
+def service(settings: Settings, cluster: Topology) -> Service | None:
+    """Returns the canary, or None if it is disabled. It runs beside Prometheus."""
+    if not settings.has_canary:
+        return None
+    container = Blueprint(
+        name=settings.owner.name(f"kafka-canary{settings.level.suffix}"),
+        role=CANARY,
+        image=settings.images.services,
+        network=cluster.network,
+        host=pages.host(settings),
+        memory_mib=_MEMORY_MIB,
+        health=health_checks.http(PORT, "/health"),
+        command=("python3", "-m", "messaging.services.canary"),
+        environment=service_settings.ENVIRONMENT,
+        secret_files=service_settings.files({"kafka": service_settings.kafka(settings, cluster)}),
+        user=own_users.CANARY if settings.security.is_on else "",
+        is_confined=True,
+    )
+    return Service(containers=(container,), metrics={CANARY: (f"{container.name}:{PORT}",)}, rules=_RULES)

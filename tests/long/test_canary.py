@@ -1,0 +1,168 @@
+"""The canary on a development stack with three small brokers and monitoring, and beside an existing cluster.
+
+Takes Docker, 4 GiB of memory, and ten minutes.
+"""
+
+import re
+import shutil
+import threading
+import uuid
+
+import pytest
+import requests
+import yaml
+from confluent_kafka.admin import AclBinding, AdminClient
+
+from components.dynamic.canary import ExistingCanaryTopicProvider
+from components.dynamic.existing import login_inputs
+from messaging.kafka import canary_topic
+from messaging.naming import CANARY_TOPIC
+from messaging.security import client_settings
+from messaging.services.canary import Canary
+from tests.support import cluster, foreign_cluster, harness
+
+pytestmark = pytest.mark.timeout(1200)
+SMALL = {"brokers": 3, "quorum": 3, "replicationFactor": 3, "minInsyncReplicas": 2, "heap": "256m"}
+
+
+def change(workspace, key, **values):
+    file = workspace.root / "Pulumi.dev.yaml"
+    content = yaml.safe_load(file.read_text())
+    content["config"].setdefault(f"messaging:{key}", {}).update(values)
+    file.write_text(yaml.safe_dump(content, sort_keys=False))
+
+
+def keep_one_topic(workspace):
+    folder, sizes = workspace.root / "schemas", {"partitions": 3, "retention": "7d"}
+    shutil.rmtree(folder)
+    folder.mkdir()
+    topic = {
+        "owner": "facilities",
+        "purpose": "Doors that open.",
+        "environments": {"dev": sizes, "prod": dict(sizes)},
+    }
+    (folder / "streams.yaml").write_text(yaml.safe_dump({"topics": {"door-events": topic}}))
+
+
+@pytest.fixture(scope="module")
+def stack(tmp_path_factory):
+    workspace = harness.new_workspace(tmp_path_factory.mktemp("canary"), f"c{uuid.uuid4().hex[:6]}")
+    try:
+        keep_one_topic(workspace)
+        change(workspace, "cluster", **cluster.SMALL | SMALL)
+        change(workspace, "monitoring", enabled=True)
+        workspace.up("--skip-preview")
+        yield workspace
+    finally:
+        workspace.remove()
+
+
+def ask(stack, query):
+    address = f"http://localhost:{stack.port(9090)}/api/v1/query"
+    return requests.get(address, {"query": query}, timeout=10).json()["data"]["result"]
+
+
+def wait_until_probed(stack, brokers):
+    def probed():
+        series = ask(stack, "sum by (broker) (irate(messaging_canary_read_total[1m])) > 0.5")
+        return {int(entry["metric"]["broker"]) for entry in series}
+
+    harness.wait_for(lambda: probed() == set(brokers), f"probes through the brokers {brokers}", 120, pause=2)
+
+
+def replicas(stack):
+    return canary_topic.describe(cluster.broker(stack, 1))[1]
+
+
+def test_it_probes_every_broker_and_is_in_nobodys_way(stack):
+    wait_until_probed(stack, [1, 2, 3])
+
+    assert CANARY_TOPIC not in stack.command("messaging", "topic", "list").out
+    assert "canary" not in stack.command("messaging", "group", "list").out
+    assert CANARY_TOPIC not in stack.command("messaging", "rebalance", "--json").out
+    stack.command("messaging", "health")
+
+
+def test_a_rolling_restart_ends_with_what_the_canary_saw(stack):
+    change(stack, "cluster", heap="260m")
+
+    run = stack.up("--skip-preview")
+
+    print(run.text)  # noqa: T201 - to be reported
+    assert re.search(r"canary during the rolling restart \(\d+ s\): all \d+ probes came back", run.text)
+
+
+def test_it_follows_the_number_of_brokers_even_if_no_other_replica_may_move(stack):
+    container = stack.container("kafka-canary-dev").id
+    change(stack, "cluster", brokers=4, moveReplicas=False)
+    assert "rolling restart" not in stack.up("--skip-preview").text
+    assert replicas(stack) == {0: (1, 2, 3), 1: (2, 3, 4), 2: (3, 4, 1), 3: (4, 1, 2)}
+    wait_until_probed(stack, [1, 2, 3, 4])
+
+    change(stack, "cluster", brokers=3)
+    stack.up("--skip-preview")
+
+    assert replicas(stack) == {0: (1, 2, 3), 1: (2, 3, 1), 2: (3, 1, 2), 3: (1, 2, 3)}
+    assert stack.container("kafka-canary-dev").id == container
+    assert not ask(stack, 'ALERTS{alertname=~"Canary.*"}')
+
+
+def test_a_deleted_topic_is_drift_and_comes_back(stack):
+    stack.pulumi("preview", "--expect-no-changes")
+    canary_topic.delete(cluster.broker(stack, 1))
+    harness.wait_for(lambda: ask(stack, "min(messaging_canary_silence_seconds) > 10"), "silence", pause=2)
+
+    assert stack.change() == [("update", "canary-topic")]
+
+    wait_until_probed(stack, [1, 2, 3])
+
+
+def test_switching_it_off_removes_its_topic_and_restarts_no_broker(stack):
+    broker = stack.container("kafka-dev-1").id
+    change(stack, "canary", enabled=False)
+
+    stack.up("--skip-preview")
+
+    assert replicas(stack) == {}
+    assert [name for name in stack.remains() if "canary" in name] == []
+    assert stack.container("kafka-dev-1").id == broker
+
+
+def test_a_login_without_rights_in_an_existing_cluster_is_a_warning_and_no_drift(capsys):
+    provider, stop = ExistingCanaryTopicProvider(), threading.Event()
+    with foreign_cluster.running() as foreign:
+        admin, settings = AdminClient(foreign.settings("open")), foreign.settings("scram")
+        login = login_inputs(client_settings.login(settings))
+        inputs = {"brokers": foreign.brokers("scram"), "login": login, "without": [], "replicationFactor": 3}
+        canary = Canary(settings)
+
+        def allow(user, operation, kind="TOPIC", name=CANARY_TOPIC):
+            rule = AclBinding(kind, name, "LITERAL", f"User:{user}", "*", operation, "ALLOW")
+            admin.create_acls([rule])[rule].result(30)
+            harness.wait_for(lambda: rule in foreign.rules(), "the ACL")
+
+        def metric(name):
+            return canary.probes.registry.get_sample_value(f"messaging_canary_{name}")
+
+        # What has an ACL is closed to all others.
+        for resource in (("TOPIC", CANARY_TOPIC), ("BROKER", "kafka-cluster"), ("GROUP", "*")):
+            allow("stranger", "ALL", *resource)
+        assert provider.check({}, dict(inputs)).failures == []
+        created = provider.create(inputs)
+        assert "canary.enabled" in capsys.readouterr().out
+        assert not provider.changed(created.outs, inputs)
+
+        for operation in ("CREATE", "WRITE"):
+            allow(foreign_cluster.USER, operation)
+        assert provider.changed(created.outs, inputs)
+        provider.update(created.id, created.outs, inputs)
+        probing = threading.Thread(target=canary.run, args=[stop])
+        probing.start()
+        try:
+            harness.wait_for(lambda: metric("denied"), "the refusal to read")
+            allow(foreign_cluster.USER, "READ")
+            harness.wait_for(lambda: not metric("denied"), "a round trip", 120)
+        finally:
+            stop.set()
+            probing.join()
+        assert not provider.changed(created.outs, inputs)

@@ -1,0 +1,85 @@
+"""Where the canary runs, and with which login."""
+
+import pytest
+
+from components.plan import platform, service_settings
+from components.plan.blueprint import arguments
+from messaging.config.settings import SettingsError
+from messaging.services.canary import read_settings
+from messaging.streams.model import Catalogue
+from tests.conftest import IMAGES, PRODUCTION_IMAGES
+
+
+@pytest.fixture
+def plan(load):
+    def plan(**config):
+        return platform.plan(load(images=IMAGES | PRODUCTION_IMAGES, **config), Catalogue(streams=()))
+
+    return plan
+
+
+@pytest.mark.parametrize(
+    ("config", "runs"),
+    [
+        ({}, False),
+        ({"monitoring": {"enabled": True}}, True),
+        ({"canary": {"enabled": True}}, True),
+        ({"environment": "prod"}, True),
+        ({"environment": "prod", "monitoring": {"enabled": False}}, False),
+        ({"environment": "prod", "canary": {"enabled": False}}, False),
+    ],
+)
+def test_it_runs_wherever_monitoring_runs_unless_the_stack_says_otherwise(plan, config, runs):
+    assert bool(plan(**config).containers_of("canary")) == runs
+
+
+def test_a_stack_that_names_the_images_of_an_earlier_release_deploys_without_it(load, monkeypatch):
+    warnings = []
+    monkeypatch.setattr("pulumi.warn", warnings.append)
+    images = {role: image for role, image in (IMAGES | PRODUCTION_IMAGES).items() if role != "services"}
+    config = {"environment": "prod", "images": images | {"source": "local"}}
+
+    assert not load("imageSource: registry\n", **config).has_canary
+    assert any("images.services" in warning for warning in warnings)
+    with pytest.raises(SettingsError, match=r"images\.services"):
+        load("imageSource: registry\n", **config, canary={"enabled": True})
+
+
+@pytest.mark.parametrize("profile", ["none", "tls", "tls+scram", "mtls"])
+def test_switching_it_replaces_no_broker(plan, profile):
+    on, off = (
+        plan(environment="prod", security={"profile": profile}, canary={"enabled": enabled})
+        for enabled in (True, False)
+    )
+
+    owner = on.settings.owner
+    assert [arguments(node, owner) for node in on.nodes] == [arguments(node, owner) for node in off.nodes]
+
+
+def test_more_brokers_do_not_replace_it(plan):
+    three, five = (plan(environment="prod", cluster={"brokers": count}) for count in (3, 5))
+
+    assert three.containers_of("canary") == five.containers_of("canary")
+
+
+def test_its_user_may_touch_no_other_topic(plan):
+    secured = plan(environment="prod", security={"profile": "mtls"})
+
+    (canary,) = secured.containers_of("canary")
+    rules = {(rule.name, rule.operation) for rule in secured.rules if rule.user == canary.user}
+    assert rules == {
+        ("_messaging-canary", "Write"),
+        ("_messaging-canary", "Read"),
+        ("messaging-canary", "Describe"),
+    }
+
+
+def test_the_service_reads_the_file_that_the_stack_writes(plan, tmp_path):
+    (canary,) = plan(environment="prod").containers_of("canary")
+    ((variable, path),) = service_settings.ENVIRONMENT.items()
+    (tmp_path / "settings.json").write_text(canary.secret_files[path])
+
+    kafka, port = read_settings({variable: str(tmp_path / "settings.json")})
+
+    assert kafka == {"bootstrap.servers": "kafka-1:9092,kafka-2:9092,kafka-3:9092"}
+    assert str(port) in canary.health[-1]
