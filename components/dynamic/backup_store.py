@@ -66,7 +66,7 @@ class BackupStore(DynamicResource, provider=BackupStoreProvider):
     """
 
     owner: pulumi.Output[str]
-    """``UID:GID`` of a folder that does not belong to the image's user; otherwise empty."""
+    """``UID:GID`` of a folder; empty for a bucket."""
 
 
 def _new_store_fault(client: docker.APIClient, news: dict[str, Any]) -> str:
@@ -104,14 +104,12 @@ def _report_old_store(client: docker.APIClient, news: dict[str, Any]) -> str:
 
 
 def _probe(client: docker.APIClient, news: dict[str, Any]) -> tuple[str, bool]:
-    """Return the store's error and whether it is away. Sets ``owner`` to the user that the check ran as."""
+    """Return the store's error and whether it is away. Fills in a folder's ``owner``."""
     store, to = {key: news[key] for key in _STORE}, news["to"]
-    arguments = {"image": news["image"], "network": news["network"], "store": store}
     try:
-        result = store_probe.run(client, **arguments, user="")
-        news["owner"] = result.get("owner", "")
-        if news["owner"]:
-            result = store_probe.run(client, **arguments, user=news["owner"])
+        if to.startswith("/"):
+            news["owner"] = store_probe.owner(client, news["image"], to)
+        result = store_probe.check(client, news["image"], store, network=news["network"], user=news["owner"])
     except store_probe.NoFolderError as error:
         if _is_local(news) and Path(to).is_dir():
             return f"the backup store {to} is a folder that Docker cannot mount ({error}). {_SHARE}", False

@@ -6,6 +6,7 @@ The machine on which Pulumi runs never connects to the store, because it may hav
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
@@ -18,7 +19,7 @@ from messaging.docker_engine import EngineError
 if TYPE_CHECKING:
     import docker
 
-ANSWER_SECONDS = 60
+ANSWER_SECONDS = 180
 _MEMORY = "256m"
 _STATUS = (
     f"exec 3<>/dev/tcp/127.0.0.1/{PORT} && printf 'GET /status HTTP/1.0\\r\\n\\r\\n' >&3 && timeout 5 cat <&3"
@@ -39,17 +40,52 @@ def service_status(client: docker.APIClient, container: str) -> Mapping[str, Any
     return None
 
 
-def run(
-    client: docker.APIClient, *, image: str, network: str, store: Mapping[str, str], user: str
+def owner(client: docker.APIClient, image: str, folder: str) -> str:
+    """Return ``UID:GID`` of a host's folder, as containers see it."""
+    command = ["stat", "-c", "%u:%g", folder]
+    output = _run(client, image, command, folder=folder, network="none")
+    if not re.fullmatch(r"\d+:\d+", output):
+        raise EngineError(f"{image} does not tell the owner of {folder}: {output[-200:] or 'no output'}")
+    return output
+
+
+def check(
+    client: docker.APIClient, image: str, store: Mapping[str, str], *, network: str, user: str
 ) -> Mapping[str, Any]:
     """Return the result of :mod:`messaging.services.store_check`. An empty ``user`` is the image's."""
-    import docker
-
     folder = store["to"] if store["to"].startswith("/") else ""
     # An S3 server may be a container on the stack's network, which a new stack does not have yet.
     has_network = any(known["Name"] == network for known in client.networks(names=[network]))
+    output = _run(
+        client,
+        image,
+        ["python3", "-m", "messaging.services.store_check"],
+        folder=folder,
+        network="none" if folder else network if has_network else "bridge",
+        user=user,
+        files=service_settings.files({"kafka": {"bootstrap.servers": "unused:9092"}, "store": store}),
+    )
+    try:
+        return dict(json.loads(output))
+    except (ValueError, TypeError):
+        raise EngineError(f"the check in {image} gave no result: {output[-200:] or 'no output'}") from None
+
+
+def _run(
+    client: docker.APIClient,
+    image: str,
+    command: list[str],
+    *,
+    folder: str,
+    network: str,
+    user: str = "",
+    files: Mapping[str, str] | None = None,
+) -> str:
+    """Run a command in a temporary container, and return the last line of its output."""
+    import docker
+
     config = client.create_host_config(
-        network_mode="none" if folder else network if has_network else "bridge",
+        network_mode=network,
         mem_limit=_MEMORY,
         cap_drop=["ALL"],
         # Unlike a bind, a mount does not create a missing folder.
@@ -57,26 +93,17 @@ def run(
     )
     try:
         container = client.create_container(
-            image,
-            ["python3", "-m", "messaging.services.store_check"],
-            user=user or None,
-            environment=service_settings.ENVIRONMENT,
-            host_config=config,
+            image, command, user=user or None, environment=service_settings.ENVIRONMENT, host_config=config
         )
         try:
-            files = service_settings.files({"kafka": {"bootstrap.servers": "unused:9092"}, "store": store})
-            client.put_archive(container, "/", packed({path[1:]: text for path, text in files.items()}))
+            if files:
+                client.put_archive(container, "/", packed({path[1:]: text for path, text in files.items()}))
             client.start(container)
             client.wait(container, timeout=ANSWER_SECONDS)
-            output = client.logs(container).decode(errors="replace").strip()
+            return str(client.logs(container).decode(errors="replace").strip().rpartition("\n")[2])
         finally:
             client.remove_container(container, force=True, v=True)
     except docker.errors.APIError as error:
         if folder and "mount" in str(error.explanation).lower():
             raise NoFolderError(" ".join(str(error.explanation).split())) from None
         raise
-    last_line = output.rpartition("\n")[2]
-    try:
-        return dict(json.loads(last_line))
-    except (ValueError, TypeError):
-        raise EngineError(f"the check in {image} gave no result: {last_line[-200:] or 'no output'}") from None

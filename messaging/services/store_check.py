@@ -2,7 +2,6 @@
 
 ``pulumi preview`` and ``pulumi up`` run it in a temporary container. The members of the result:
 
-* ``owner``: ``UID:GID`` of a folder that belongs to another user. Nothing else was checked.
 * ``error``: why the store cannot be used, as one sentence.
 * ``isAway``: whether the store did not answer, so that its login could not be checked.
 """
@@ -12,7 +11,6 @@ import os
 import re
 import sys
 from collections.abc import Mapping
-from pathlib import Path
 
 from messaging.errors import MessagingError
 from messaging.operations.backup.store import Location, Store
@@ -26,10 +24,6 @@ def check(environment: Mapping[str, str]) -> dict[str, object]:
     """Return the result for the store in the service's settings file."""
     try:
         location = Location(**backup_settings.read(environment).store)
-        if not location.is_s3 and (folder := Path(location.to)).is_dir():
-            details = folder.stat()
-            if details.st_uid != os.getuid():
-                return {"owner": f"{details.st_uid}:{details.st_gid}"}
         Store.open(location, seconds=_SECONDS).check()
     except MessagingError as error:
         return {"error": str(error), "isAway": bool(_AWAY.search(str(error)))}

@@ -1,7 +1,6 @@
 """What the temporary container of a preview reports about a store."""
 
 import json
-import os
 import socket
 
 import pytest
@@ -19,17 +18,8 @@ def check(tmp_path):
     return check
 
 
-def test_a_folder_is_written_only_as_its_owner(check, tmp_path, monkeypatch):
-    folder = tmp_path / "backup"
-    folder.mkdir()
-    details = folder.stat()
-
-    with monkeypatch.context() as patch:
-        patch.setattr(os, "getuid", lambda: details.st_uid + 1)
-        assert check(to=str(folder)) == {"owner": f"{details.st_uid}:{details.st_gid}"}
-        assert list(folder.iterdir()) == []
-
-    assert check(to=str(folder)) == {}
+def test_a_folder_that_can_be_written_has_no_fault(check, tmp_path):
+    assert check(to=str(tmp_path)) == {}
 
 
 def test_a_missing_folder_is_a_fault_and_a_server_that_is_down_is_away(check, tmp_path, monkeypatch):
