@@ -45,7 +45,7 @@ def open_store(
             raise CommandError(f"{found.to} is a file: check it with `messaging backup inspect {found.to}`")
         return Store.open(found)
     if location:
-        found = _with_keys(ctx, found, endpoint)
+        found = _with_keys(ctx, found)
     pem = text_in(Path(authority).expanduser()) if authority else found.authority
     return Store.open(
         replace(found, endpoint=endpoint or found.endpoint, region=region or found.region, authority=pem)
@@ -57,7 +57,7 @@ def _of_stack(stack: Stack) -> Location | None:
     return Location(**asdict(access)) if access else None
 
 
-def _with_keys(ctx: typer.Context, location: Location, endpoint: str) -> Location:
+def _with_keys(ctx: typer.Context, location: Location) -> Location:
     variables = os.environ
     given = replace(
         location,
@@ -80,10 +80,8 @@ def _with_keys(ctx: typer.Context, location: Location, endpoint: str) -> Locatio
                 raise
             own = None
     # The variables may be those of Pulumi's backend, which can be another account or server.
-    if own and own.is_s3:
-        is_same = own.bucket == location.bucket and endpoint.rstrip("/") in {"", own.endpoint}
-        if is_same or not has_keys:
-            return replace(own, to=location.to)
+    if own and own.is_s3 and (own.bucket == location.bucket or not has_keys):
+        return replace(own, to=location.to)
     if not has_keys:
         raise CommandError(
             f"there are no keys for {location.to}: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use "

@@ -62,7 +62,7 @@ def test_a_place_without_points_is_not_called_sound(tmp_path, command):
         (("s3://acme/old",), True, ("http://127.0.0.1:1", "stack")),
         (("s3://other/prod",), False, ("http://127.0.0.1:1", "stack")),
         (("s3://other/prod",), True, ("http://127.0.0.1:2", "variable")),
-        (("s3://acme/prod", "--endpoint", "http://127.0.0.1:3"), True, ("http://127.0.0.1:3", "variable")),
+        (("s3://acme/prod", "--endpoint", "http://127.0.0.1:3"), True, ("http://127.0.0.1:3", "stack")),
         (("--endpoint", "http://127.0.0.1:3"), True, ("http://127.0.0.1:3", "stack")),
     ],
 )

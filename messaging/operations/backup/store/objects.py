@@ -182,7 +182,7 @@ def _cause(location: Location, verb: str, text: str) -> str:
         if re.search(pattern, words):
             region = location.region or "us-east-1"
             return cause.format(
-                bucket=location.bucket, key=location.access_key, region=region, verb=verb, user=os.getuid()
+                bucket=location.bucket, key=location.access_key, region=region, verb=verb, user=os.geteuid()
             )
     status = re.search(r"status code: (\d{3}[\w ]*)", text)
     return f"failed to {verb}: {status[1] if status else text.partition(chr(10))[0][:200]}"

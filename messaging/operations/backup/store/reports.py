@@ -57,8 +57,13 @@ def verify(store: Store, *, deep: bool = False) -> Verdict:
     oldest, newest = next(store.readable(numbers), None), next(store.readable(numbers[::-1]), None)
     if oldest is None or newest is None:
         return Verdict(len(numbers), 0, 0, damage)
+
+    def has_point(number: int) -> bool:
+        return store.objects.has(layout.point_name(number))
+
     for before, after in pairwise(numbers):
-        if after > before + 1 and store.objects.has(layout.point_name(before)):
+        # The listing may have missed points that were written or have expired meanwhile.
+        if after > before + 1 and not has_point(before + 1) and has_point(before):
             damage.append(f"points {before + 1} to {after - 1} are missing")
     spans, documents = layout.needs(oldest, newest)
     for name in sorted(documents):
