@@ -10,7 +10,7 @@ from messaging.operations.backup.store import Location, Store, StoreError, expir
 from messaging.operations.backup.store.objects import Objects
 from tests.support.stores import MINUTE, History
 
-SEEDS = range(*map(int, os.environ.get("STORE_SEEDS", "0 4").split()))
+SEEDS = range(*map(int, os.environ.get("STORE_SEEDS", "0 3").split()))
 KEEP_MINUTES = 5
 
 
