@@ -32,7 +32,8 @@ docker:index/container:Container:
   tmpfs: map
   ulimits!: [{ hard: integer, name: string, soft: integer }]
   uploads!: [{ content: string, file: string }]
-  volumes!: [{ containerPath: string, readOnly: boolean, volumeName: string }]
+  user!: string
+  volumes!: [{ containerPath: string, hostPath: string, readOnly: boolean, volumeName: string }]
 docker:index/network:Network:
   driver!: string
   ipamDriver!: string

@@ -150,7 +150,7 @@ def test_all_faults_of_the_settings_are_named(configure, backup, more, keys):
 
 
 @pytest.mark.parametrize("profile", ["none", "tls", "tls+scram", "mtls"])
-def test_switching_it_on_changes_no_container_but_prometheus(prod, profile):
+def test_switching_it_on_replaces_only_the_containers_that_watch_it(prod, profile):
     if profile != "none":
         prod = replace(prod, security=replace(prod.security, profile=profile, step=DONE))
     without, with_backup = (
@@ -163,7 +163,7 @@ def test_switching_it_on_changes_no_container_but_prometheus(prod, profile):
 
     changed = {name for name in with_backup if with_backup[name] != without.get(name)}
 
-    assert changed == {"kafka-backup", "prometheus"}
+    assert changed == {"kafka-backup", "kafka-ui", "prometheus"}
 
 
 def test_its_user_only_reads_and_is_not_a_service_called_backup(prod):
