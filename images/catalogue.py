@@ -135,12 +135,12 @@ _REGISTRY = Image(
 _HAPROXY = Image(
     role="haproxy", version="3.0", title="HAProxy load balancer", parent=_BASE, site_key="loadBalancer"
 )
-PACKAGES = Image(role="python", version=own_image.PYTHON, title="Python and its packages", parent=_BASE)
+_PYTHON = Image(role="python", version=own_image.PYTHON, title="Python and its packages", parent=_BASE)
 _CONSOLE = Image(
     role="console",
     version=own_image.VERSION,
     title="Web console, backup and canary",
-    parent=PACKAGES,
+    parent=_PYTHON,
     has_sources=True,
     site_key="console",
 )
@@ -161,6 +161,6 @@ _MONITORING = Image(
 )
 IMAGES = {
     image.role: image
-    for image in (_BASE, _JAVA, _KAFKA, _REGISTRY, _HAPROXY, PACKAGES, _CONSOLE, _SERVICES, _MONITORING)
+    for image in (_BASE, _JAVA, _KAFKA, _REGISTRY, _HAPROXY, _PYTHON, _CONSOLE, _SERVICES, _MONITORING)
 }
 """All images by role, each after its parent and its tools."""

@@ -169,7 +169,7 @@ def console(site: Site) -> Iterator[str]:
     for own in HOST_CERTIFICATES.glob("*.crt"):
         shutil.copy(own, certificates)
     built = site.build("console")
-    references = [site.reference(role) for role in ("console", "base")]
+    references = [site.reference(role) for role in ("console", "python", "base")]
     try:
         assert built.returncode == 0, built.stderr
         yield references[0]
