@@ -64,6 +64,7 @@ class Site:
         self.to = f"s3://{backends.BUCKET}/{prefix}"
         keys = {"access_key": store["AWS_ACCESS_KEY_ID"], "secret": store["AWS_SECRET_ACCESS_KEY"]}
         self.store = Store.open(Location(self.to, endpoint=store["direct"], **keys))
+        self.change("cluster", readyTimeout="300s")
         self.change("security", profile="tls+scram")
         self.change("canary", enabled=True)
         self.change(
@@ -219,7 +220,7 @@ def timed(what):
 def prepare(site, load):
     """Makes offsets differ from counts, and adds a group that stands still, dead letters and a schema."""
     harness.wait_for(lambda: len(load.read) == 3 and min(load.read.values()) > 4 * TRIMMED, "traffic", 180)
-    site.run("topic", "trim", RAW, "--before", f"+{TRIMMED}", "--yes")
+    site.run("topic", "trim", RAW, "--before", str(TRIMMED), "--yes")
     site.run("group", "reset-offsets", "archive", "--to", "+37", "-t", RAW, "--execute")
     letters.write(site, STREAM, 8)
     site.run("dlq", "replay", STREAM, "--where", "database", "--execute")
@@ -229,12 +230,11 @@ def prepare(site, load):
 
 
 def disturb(site, relay):
-    """Restarts the brokers, kills the service and takes the store away; the backup goes on after each."""
+    """Restarts the brokers, kills the service and takes the store away; returns what the canary saw."""
     with timed("rolling restart"):
         site.change("cluster", heap="480m")
         canary = re.findall("canary during the .*", site.up())
     report(canary)
-    assert site.workspace.stack == "dev" or re.search(r"all [\d,]+ probes came back", canary[0]), canary
     site.wait_for_point()
 
     service = site.service()
@@ -250,6 +250,7 @@ def disturb(site, relay):
         assert site.store.newest().number <= last + 1
     with timed("next point after the store was away"):
         site.wait_for_point()
+    return canary
 
 
 def compare(old, new, load, point, restored):
@@ -284,7 +285,7 @@ def test_a_new_platform_gets_back_all_that_was_acknowledged_before_the_last_poin
     old.run("topic", "create", RAW, "-p", "3")
     with Load(old) as load:
         prepare(old, load)
-        disturb(old, store["relay"])
+        canary = disturb(old, store["relay"])
         schemas, dead_letters, to_replay = old.schemas(), old.messages(QUEUE), old.to_replay()
         old.wait_for_point()
         assert load.failed == []
@@ -320,3 +321,4 @@ def test_a_new_platform_gets_back_all_that_was_acknowledged_before_the_last_poin
     assert saved == sum(map(len, restored.values())), "the new platform backs up what was restored"
     assert old.store.newest() == point
     new.workspace.pulumi("preview", "--expect-no-changes", timeout=600)
+    assert old.workspace.stack == "dev" or re.search(r"all [\d,]+ probes came back", canary[0]), canary
