@@ -13,6 +13,8 @@ from urllib.parse import urlsplit
 import pytest
 
 from components.plan.broker_properties import DATA_FOLDER
+from messaging.kafka.protocol import CLIENT_ID
+from messaging.operations.backup import quotas
 from messaging.operations.backup.log import Log, watermarks
 from messaging.operations.backup.store import Location, Store, expire
 from tests.support import backends, harness
@@ -204,3 +206,20 @@ def test_a_log_that_got_shorter_is_read_anew_even_if_it_has_grown_again(site, pl
     assert span_of(after.point, whole).folder == span_of(before, whole).folder
     assert [site.values(before, topic) for topic in topics] == [numbered(0, 20)] * 3
     assert not site.damage()
+
+
+def test_a_quota_leads_to_shorter_responses_and_the_round_completes(site):
+    topic = site.topic()
+    values = site.write(topic, numbered(0, 3000, 1000), {"batch.num.messages": 50})
+    limit = {"entity": {"client-id": CLIENT_ID}, "limits": {"consumer_byte_rate": 200_000.0}}
+    quotas.write(site.cluster, [limit])
+    try:
+        harness.wait_for(lambda: limit in quotas.read(site.cluster), "the quota")
+        outcome = site.start().take()
+    finally:
+        quotas.write(site.cluster, [limit | {"limits": {"consumer_byte_rate": 1e12}}])
+
+    assert not outcome.problems
+    assert site.values(outcome.point, topic) == values
+    assert len(site.store.pieces(span_of(outcome.point, topic))) > 1
+    assert limit in site.store.document(outcome.point.documents["quotas"])

@@ -27,6 +27,7 @@ from messaging.streams.dead_letters import stream_of
 log = logging.getLogger(__name__)
 
 _OPTIONAL = ("quotas", "schemas", "deleted")
+_SLOW_REGISTRY = "the registry is still being read"
 
 
 class ForeignHistoryError(StoreError):
@@ -136,7 +137,8 @@ class Rounds:
             self._schemas.refresh(is_needed=copied.has_moved)
             if latest := self._schemas.latest:
                 documents["schemas"], documents["deleted"], schemas_at = latest
-            problems += filter(None, [self._schemas.error])
+            if self._schemas.error or not latest:
+                problems.append(f"the schemas are not backed up: {self._schemas.error or _SLOW_REGISTRY}")
         known = replace(previous, documents=usable)
         point = Point(
             number=previous.number + 1,

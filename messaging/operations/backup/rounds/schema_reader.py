@@ -54,7 +54,7 @@ class SchemaReader:
         try:
             self.latest, self.error = self._read(), ""
         except MessagingError as error:
-            self.error = f"the schemas are not backed up: {error}"
+            self.error = str(error)
         finally:
             reading.set_result(None)
 
