@@ -99,7 +99,7 @@ def _report_old_store(client: docker.APIClient, news: dict[str, Any]) -> str:
         owner = news["owner"]
         error = _probe(client, news)[0] or (error if news["owner"] == owner else "")
     if error:
-        notify_once(f"the backup is failing: {error}")
+        notify_once(f"the backup has a problem: {error}")
     return ""
 
 

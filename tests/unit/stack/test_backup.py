@@ -3,10 +3,12 @@
 import json
 
 import pytest
+from pulumi.runtime import rpc
 
+from messaging import tokens
 from messaging.config.backup_settings import StoreAccess
 from messaging.errors import CommandError
-from messaging.stack import Stack, backup
+from messaging.stack import Stack, backup, pulumi_cli
 
 BUCKET = {"to": "s3://acme/prod", "accessKey": "key"}
 ENCRYPTED = {"secure": "v1:..."}
@@ -40,3 +42,28 @@ def test_a_bucket_has_its_keys_before_the_first_update(tmp_path, access_key):
 def test_a_missing_secret_is_named(tmp_path):
     with pytest.raises(CommandError, match="--secret messaging:backupSecret"):
         backup.store_of(stack_with(tmp_path, backup=BUCKET))
+
+
+def test_a_platform_of_a_program_has_the_store_that_its_state_names(tmp_path, monkeypatch):
+    def resources(name, secret):
+        root = {
+            "type": tokens.KAFKA_PLATFORM,
+            "urn": f"urn:pulumi:dev::shop::{tokens.KAFKA_PLATFORM}::{name}",
+        }
+        inputs = {"to": f"s3://{name}", "endpoint": "", "region": "eu", "authority": ""}
+        inputs |= {"accessKey": secret(f"{name}-key"), "secret": secret(f"{name}-word")}
+        return [root, {"type": tokens.BACKUP_STORE, "urn": name, "parent": root["urn"], "inputs": inputs}]
+
+    def state(secret):
+        return [*resources("a", secret), *resources("b", secret)]
+
+    shown = state(lambda text: {rpc._special_sig_key: rpc._special_secret_sig, "plaintext": json.dumps(text)})
+    monkeypatch.setattr(pulumi_cli, "ask", lambda *_: json.dumps({"deployment": {"resources": shown}}))
+    (tmp_path / "Pulumi.yaml").write_text("name: shop\n")
+    (tmp_path / "__main__.py").write_text("from messaging import KafkaPlatform\n")
+    stack = Stack(tmp_path, "dev", "b")
+    stack.all_resources = state(lambda _: {"ciphertext": "v1:..."})
+
+    assert backup.store_of(stack) == StoreAccess(
+        to="s3://b", region="eu", access_key="b-key", secret="b-word"
+    )
