@@ -25,7 +25,7 @@ _MOST_SECONDS = 20
 
 def ask(stack: Stack, container: Item) -> BackupStatus:
     """Returns the status of the service in a container."""
-    address = engines.addresses(stack, stack.resources)[container.host]
+    address = engines.addresses(stack, stack.resources).get(container.host, stack.docker_host)
     with engines.client_of(address) as client:
         _, text = hosts.run(client, container.name, ["timeout", str(_MOST_SECONDS), "bash", "-c", _GET])
     return BackupStatus.of_json(text.partition("\r\n\r\n")[2])
@@ -64,7 +64,10 @@ def judge(answers: Answers, at_fault: Collection[str]) -> Iterator[Finding]:
     if isinstance(status, NoAnswer):
         if name in at_fault:
             return
-        if status.is_late:
+        seen = answers.containers.get(name)
+        if seen and seen.container.health == "starting":
+            yield unknown("the backup", f"{name} is starting")
+        elif status.is_late:
             yield unknown("the backup", status.reason)
         else:
             cause = f"cannot ask {name}, so nothing may be backed up: {status.reason}"

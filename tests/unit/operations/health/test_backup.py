@@ -7,9 +7,11 @@ import pytest
 
 from messaging.admin.backup_status import BackupStatus
 from messaging.kafka.findings import Status
+from messaging.kafka.roll import Container
 from messaging.operations.health import backup
 from messaging.operations.health.answers import Answers
 from messaging.operations.health.diagnosis import Diagnosis
+from messaging.operations.health.hosts import Seen
 from messaging.operations.health.questions import NoAnswer
 from messaging.report.drift import Fault
 
@@ -48,6 +50,15 @@ def test_a_fault_of_the_backup_degrades_the_platform_and_is_no_drift(status, kin
     assert (finding.kind, finding.status) == (kind, Status.DEGRADED)
     assert named in finding.text
     assert not Fault.of_json(finding.plain()).is_drift
+
+
+def test_a_service_that_is_starting_is_no_fault():
+    container = Container(state="running", built_from="", health="starting")
+    seen = {"kafka-backup": Seen(name="kafka-backup", role="backup", host="", container=container)}
+
+    (finding,) = backup.judge(replace(answers(NoAnswer("refused", OSError())), containers=seen), ())
+
+    assert finding.status == Status.UNKNOWN
 
 
 def test_a_late_answer_is_unknown_and_a_stopped_container_is_reported_once():
