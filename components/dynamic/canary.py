@@ -6,6 +6,7 @@ the next update tries again.
 
 from collections.abc import Mapping
 from contextlib import suppress
+from operator import not_
 from typing import Any
 
 from components.dynamic import existing
@@ -63,10 +64,21 @@ class CanaryTopic(DynamicResource, provider=CanaryTopicProvider):
 
 def spread(address: Address, brokers: list[cluster.Broker], copies: int) -> None:
     """Spread the topic over these brokers, wait for its moves, and let each broker lead its partition."""
-    wanted = canary_topic.spread(address, brokers, copies)
-    if not until(lambda: canary_topic.describe(address)[1] == wanted, seconds=_MOVE_SECONDS, pause=0.1):
-        raise NodeError(f"the partitions of {CANARY_TOPIC} have not moved after {_MOVE_SECONDS:.0f} s")
-    cluster.elect(address, [(CANARY_TOPIC, number) for number in wanted])
+
+    def problem() -> str:
+        # Repeating does no harm, and a broker that has just started may be slow or know too little.
+        try:
+            wanted = canary_topic.spread(address, brokers, copies)
+            if canary_topic.describe(address)[1] != wanted:
+                return f"the partitions of {CANARY_TOPIC} have not moved after {_MOVE_SECONDS:.0f} s"
+        except NodeError as error:
+            return str(error)
+        with suppress(NodeError):  # Kafka elects them, too, some minutes later
+            cluster.elect(address, [(CANARY_TOPIC, number) for number in wanted])
+        return ""
+
+    if reason := until(problem, done=not_, seconds=_MOVE_SECONDS):
+        raise NodeError(reason)
 
 
 def _broker(props: Mapping[str, Any], timeout: float = ANSWER_SECONDS) -> Address:

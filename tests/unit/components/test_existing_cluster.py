@@ -165,6 +165,10 @@ def test_a_page_and_prometheus_run_beside_it_if_asked(beside: Engine) -> None:
     assert {"uiUrl", "prometheusUrl"} <= beside.outputs["messaging-prod"].keys()
 
 
+def test_the_login_with_which_the_canarys_topic_is_created_is_a_secret(beside: Engine) -> None:
+    assert "value" in beside.named("canary-topic").inputs["login"]
+
+
 def test_the_login_of_the_page_is_in_a_secret_file_alone(beside: Engine) -> None:
     assert "secret-word" in str(uploads(beside, "kafka-ui-container"))
     assert "value" in beside.named("kafka-ui-container").inputs["uploads"], "it is no secret in the state"

@@ -2,13 +2,13 @@
 
 import pytest
 
-from components.dynamic import broker_gate, start_check
+from components.dynamic import broker_gate, canary_report, start_check
 from components.dynamic.provider import Refusal
 from messaging.docker_engine import NoAnswerError
 from messaging.kafka import cluster, observe
 from messaging.kafka.findings import Finding
 from messaging.kafka.protocol import NodeError
-from messaging.kafka.roll import Container, Verdict
+from messaging.kafka.roll import Container, Fact, Verdict
 
 GO = Verdict(passes=True, progress=(0, 0, 0, 0, 0))
 WAIT = Verdict(passes=False, reasons=("orders-0 is at its minimum",), progress=(0, 0, 0, 1, 3_000_000))
@@ -379,3 +379,25 @@ def test_a_new_name_of_a_broker_must_be_known_here(kafka, monkeypatch):
 
     assert "host.docker.internal" in reason
     assert checked(there, there) == []
+
+
+@pytest.mark.parametrize(("state", "is_reported"), [("running", True), ("missing", False)])
+def test_the_canary_is_asked_only_after_a_running_node_was_restarted(monkeypatch, state, is_reported):
+    container = Container(state=state, built_from="old")
+    monkeypatch.setattr(observe, "containers", lambda engines: dict.fromkeys(engines, container))
+    monkeypatch.setattr(
+        observe,
+        "facts",
+        lambda _addresses, containers, *_, **__: {
+            name: Fact(container=container, view="silent", quorum="silent") for name in containers
+        },
+    )
+    monkeypatch.setattr(broker_gate.roll, "decide", lambda *_, **__: Verdict(passes=True))
+    monkeypatch.setattr(canary_report, "_began", {})
+    summary = {"sent": 9, "read": 9, "failed": 0, "pending": 0, "lost": 0, "slowestSeconds": 1, "seconds": 3}
+    monkeypatch.setattr(canary_report, "_summary", lambda *_: summary)
+    inputs = gate() | {"clusterId": "c", "timeoutSeconds": 60}
+
+    broker_gate.BrokerGateProvider().apply({}, inputs)
+
+    assert ("all 9 probes" in canary_report.report("c", {})) == is_reported

@@ -1,0 +1,66 @@
+"""The canary's topic never fails an update, and what it cannot have is no drift."""
+
+from types import SimpleNamespace
+
+import pytest
+
+from components.dynamic import existing
+from components.dynamic.canary import CanaryTopicProvider, ExistingCanaryTopicProvider
+from messaging.kafka import canary_topic, cluster
+from messaging.kafka.protocol import NodeError
+
+OWN = {
+    "clusterId": "c",
+    "nodes": [{"id": 1.0, "host": "localhost", "port": 9092.0}],
+    "racks": {"1": ""},
+    "replicationFactor": 1.0,
+}
+EXISTING = {"brokers": "localhost:9092", "login": {}, "without": ["segment.ms"], "replicationFactor": 3.0}
+
+
+@pytest.fixture
+def kafka(monkeypatch):
+    """One broker, which refuses so many attempts to create the topic."""
+    state = SimpleNamespace(refusals=0, partitions={}, settings=None)
+
+    def create(_address, _size, settings, *, dry_run=False):
+        if state.refusals:
+            state.refusals -= 1
+            raise NodeError("Authorization failed")
+        if not dry_run:
+            state.partitions, state.settings = {0: (1,)}, settings
+
+    monkeypatch.setattr(canary_topic, "_create", create)
+    monkeypatch.setattr(
+        canary_topic, "describe", lambda *_, **__: ([cluster.Broker(id=1, rack=None)], state.partitions)
+    )
+    monkeypatch.setattr(cluster, "confirm", lambda *_, **__: None)
+    monkeypatch.setattr(cluster, "elect", lambda *_: None)
+    monkeypatch.setattr(existing, "find", lambda *_: SimpleNamespace(controller=None))
+    return state
+
+
+@pytest.mark.parametrize(("refusals", "fails"), [(2, False), (1000, True)])
+def test_a_failure_that_lasts_is_a_warning_and_the_next_update_tries_again(kafka, capsys, refusals, fails):
+    provider, kafka.refusals = CanaryTopicProvider(), refusals
+
+    outputs = provider.create(OWN).outs
+
+    assert ("warning" in capsys.readouterr().out) == fails
+    assert provider.changed(outputs, OWN) == fails
+
+
+def test_a_login_that_may_not_create_it_gets_one_warning_and_no_drift(kafka, capsys):
+    provider, kafka.refusals = ExistingCanaryTopicProvider(), 1000
+
+    assert provider.check({}, dict(EXISTING)).failures == []
+    outputs = provider.create(EXISTING).outs
+
+    assert not provider.changed(outputs, EXISTING)
+    assert capsys.readouterr().out.count("canary.enabled") == 1
+
+    kafka.refusals = 0
+    assert provider.changed(outputs, EXISTING)
+    provider.update("id", outputs, EXISTING)
+    assert kafka.settings.keys() == {"cleanup.policy", "retention.ms"}
+    assert not provider.changed(outputs, EXISTING)
