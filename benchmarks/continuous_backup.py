@@ -52,7 +52,8 @@ class Run:
         self.figures.note("full speed: records/s", rate, WITHOUT)
         with self.service as service:
             harness.wait_for(lambda: service.metric("records_total") >= records, "the first point", 240)
-            self.figures.note("a backlog: records/s", records / service.metric("round_seconds"), WITH)
+            seconds = time.time() - service.status()["startedAt"] / 1000
+            self.figures.note("a backlog: records/s", records / seconds, WITH)
             self.figures.note("a backlog: peak memory, MiB", service.peak_mib(), WITH)
         self._delete("backlog")
         keys = {
