@@ -219,7 +219,12 @@ class RegistryClient:
 
     def set_compatibility(self, subject: str, level: str) -> None:
         """Sets the compatibility level of one subject."""
-        self._request("PUT", f"/config/{quote(subject, safe='')}", {"compatibility": level})
+        request = ("PUT", f"/config/{quote(subject, safe='')}", {"compatibility": level})
+        try:
+            self._request(*request)
+        except IncompatibleError:
+            # Apicurio answers 409 if a slow request that was repeated has created the rule meanwhile.
+            self._request(*request)
 
     def compatibility(self, subject: str = "") -> str | None:
         """The effective compatibility level of a subject, or the default level; None if there is none."""

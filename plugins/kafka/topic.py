@@ -5,6 +5,7 @@ from decimal import Decimal, InvalidOperation
 from typing import Any
 
 from messaging.naming import THROTTLES
+from messaging.waiting import until
 from plugins.kafka.cluster import Entry
 from plugins.provider.resource import ProviderError
 from plugins.provider.schema import Failure
@@ -13,6 +14,8 @@ from plugins.provider.values import UNKNOWN, Values
 _ABSENT, _PRESENT = "UNKNOWN_TOPIC_OR_PART", "TOPIC_ALREADY_EXISTS"
 _GROWN = "INVALID_PARTITIONS"
 """Kafka's error for a topic that already has this many partitions."""
+_NEWS_SECONDS = 10
+"""How long the brokers may take to learn of a new topic."""
 
 
 class Topic(Entry):
@@ -64,15 +67,14 @@ class Topic(Entry):
                 )
             return
         topic = NewTopic(name, partitions, news["replicationFactor"], config=news.get("config", {}))
-        if not self.system.ask(f"cannot create topic {name}", "create_topics", [topic], unless=_PRESENT):
-            # Kafka does not show a topic's owner. It is safe to adopt one that never had a message.
-            existing = self.read(name, news)
-            if not existing or self.diff(existing, news) or self._has_messages(name, partitions):
-                raise ProviderError(
-                    f"topic {name} exists already, and this stack does not know it: adopt it with `pulumi "
-                    f"import --generate-code=false kafka:index/topic:Topic RESOURCE {name}`, or if nobody "
-                    f"needs its messages, `messaging topic delete {name}`"
-                )
+        is_new = self.system.ask(f"cannot create topic {name}", "create_topics", [topic], unless=_PRESENT)
+        # Kafka does not show a topic's owner. It is safe to adopt one that never had a message.
+        if not is_new and not self._is_unused(news):
+            raise ProviderError(
+                f"topic {name} exists already, and this stack does not know it: adopt it with `pulumi "
+                f"import --generate-code=false kafka:index/topic:Topic RESOURCE {name}`, or if nobody "
+                f"needs its messages, `messaging topic delete {name}`"
+            )
 
     def is_applied(self, identifier: str, inputs: Values) -> bool:
         """Whether all partitions have a leader and its settings apply; other settings do not matter."""
@@ -110,13 +112,29 @@ class Topic(Entry):
         """Deletes the topic."""
         self.system.ask(f"cannot remove topic {identifier}", "delete_topics", [identifier], unless=_ABSENT)
 
-    def _has_messages(self, name: str, partitions: int) -> bool:
+    def _is_unused(self, declared: Values) -> bool:
+        """Whether an existing topic is as declared and never had a message.
+
+        The client repeats a request that takes long, so the topic may be too new for some brokers to know it.
+        """
+        name = declared["name"]
+
+        def judge() -> bool | None:
+            existing = self.read(name, declared)
+            if not existing or (declared.get("config") and not existing.get("config")):
+                return None
+            return not self.diff(existing, declared) and self._is_empty(name, declared["partitions"])
+
+        return bool(until(judge, seconds=_NEWS_SECONDS, pause=0.1, done=lambda verdict: verdict is not None))
+
+    def _is_empty(self, name: str, partitions: int) -> bool | None:
+        """None if a partition's leader does not know the topic yet."""
         from confluent_kafka import TopicPartition
         from confluent_kafka.admin import OffsetSpec
 
         query = {TopicPartition(name, index): OffsetSpec.latest() for index in range(partitions)}
-        answers = self.system.ask(f"cannot look into topic {name}", "list_offsets", query)
-        return any(answer.offset for answer in answers.values())
+        answers = self.system.ask(f"cannot look into topic {name}", "list_offsets", query, unless=_ABSENT)
+        return None if answers is None else not any(answer.offset for answer in answers.values())
 
     def _configure(self, name: str, had: dict[str, str], config: dict[str, str]) -> None:
         """Changes only the keys that differ."""

@@ -1,11 +1,14 @@
 """What the Kafka plugin makes of answers that only a moment is to blame for."""
 
 from concurrent.futures import Future
+from contextlib import nullcontext
+from types import SimpleNamespace
 
 import pytest
 from confluent_kafka import KafkaError, KafkaException
 
 from plugins.kafka import cluster
+from plugins.kafka.topic import Topic
 from plugins.provider.resource import ProviderError
 
 
@@ -42,3 +45,15 @@ def test_a_partition_that_gets_another_leader_is_asked_again(asked, code):
 def test_what_no_election_explains_is_told_at_once(asked):
     with pytest.raises(ProviderError, match="cannot look: "):
         asked(KafkaError.TOPIC_AUTHORIZATION_FAILED, 1)
+
+
+@pytest.mark.parametrize("end", [0, 1])
+def test_a_topic_that_brokers_learn_of_late_is_adopted_unless_it_has_messages(end):
+    declared = {"name": "orders", "partitions": 1, "replicationFactor": 3, "config": {"retention.ms": "1"}}
+    shown = iter([None, declared | {"config": {}}, declared, declared])
+    answers = {"create_topics": iter([None]), "list_offsets": iter([None, {0: SimpleNamespace(offset=end)}])}
+    topic = Topic({}, SimpleNamespace(ask=lambda _, request, *__, **___: next(answers[request])))
+    topic.read, topic.diff = lambda *_: next(shown), lambda old, new: old != new
+
+    with pytest.raises(ProviderError, match="exists already") if end else nullcontext():
+        topic.request_change({}, declared)

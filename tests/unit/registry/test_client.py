@@ -160,3 +160,13 @@ def test_a_rate_limit_that_would_last_too_long_is_an_error_at_once(registry):
 
     with pytest.raises(schema_registry.RateLimitError):
         registry.client().subjects()
+
+
+def test_a_level_is_set_although_a_repeated_request_has_created_its_rule(
+    registry: FakeRegistry, client: RegistryClient
+) -> None:
+    registry.failures = [409]
+
+    client.set_compatibility(SUBJECT, "FULL")
+
+    assert registry.levels[SUBJECT] == "FULL"
