@@ -51,7 +51,8 @@ def backup(platform, kafka, tmp_path):  # noqa: F811
 def test_a_deleted_topic_comes_back_from_the_point_that_the_error_names(backup):
     partition, cluster = (backup.topic, 0), backup.kafka.cluster
     backup.point([b"trimmed", b"read"])
-    backup.kafka.admin.delete_records([TopicPartition(*partition, 1)]).popitem()[1].result()
+    (trimmed,) = backup.kafka.admin.delete_records([TopicPartition(*partition, 1)]).values()
+    trimmed.result(30)
     groups.commit(cluster, backup.topic, {partition: 2})
     backup.point([b"unread"])
     backup.kafka.delete(backup.topic)
