@@ -221,7 +221,7 @@ def prepare(site, load):
     """Makes offsets differ from counts, and adds a group that stands still, dead letters and a schema."""
     harness.wait_for(lambda: len(load.read) == 3 and min(load.read.values()) > 4 * TRIMMED, "traffic", 180)
     site.run("topic", "trim", RAW, "--before", str(TRIMMED), "--yes")
-    site.run("group", "reset-offsets", "archive", "--to", "+37", "-t", RAW, "--execute")
+    site.run("group", "reset-offsets", "archive", "--to", str(TRIMMED + 37), "-t", RAW, "--execute")
     letters.write(site, STREAM, 8)
     site.run("dlq", "replay", STREAM, "--where", "database", "--execute")
     letters.write(site, STREAM, 3)
