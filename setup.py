@@ -29,7 +29,10 @@ COMMANDS = next(
 )
 """Parsed, not imported: a build has no typer."""
 ENTRIES = (
-    *(f"messaging.cli.{name}" for name in (*COMMANDS.values(), "old_names", "release", "start")),
+    *(
+        f"messaging.cli.{name}"
+        for name in (*COMMANDS.values(), "backup_store", "old_names", "release", "start")
+    ),
     *(
         "components.mocks",
         "components.program",
@@ -39,7 +42,7 @@ ENTRIES = (
         "images",
     ),
     *("messaging.client", "messaging.config.reference", "messaging.console"),
-    *(f"messaging.services.{file.stem}" for file in sorted((PACKAGE / "services").glob("[a-z]*.py"))),
+    *(f"messaging.services.{name}" for name in ("backup", "canary", "store_check")),
     *("messaging.operations.drift", "messaging.report.presumed", "messaging.report.redact"),
     *("plugins.cli", "plugins.cli.command", "plugins.cli.stack", "plugins.docker", "plugins.kafka"),
 )

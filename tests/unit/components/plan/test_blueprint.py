@@ -38,7 +38,8 @@ def camel(value):
 
 
 def test_a_container_is_given_what_its_fingerprint_is_made_of_and_nothing_else(engine, prod):
-    planned = platform.plan(prod, Catalogue(streams=())).containers
+    plan = platform.plan(prod, Catalogue(streams=()))
+    planned = plan.containers
 
     def program():
         parent = pulumi.ComponentResource("test:index:Parent", "parent")
@@ -49,7 +50,11 @@ def test_a_container_is_given_what_its_fingerprint_is_made_of_and_nothing_else(e
 
     for blueprint in planned:
         given = arguments(blueprint, prod.owner)
-        assert engine.named(blueprint.name).inputs == camel(given) | {"mustRun": False}
+        inputs = dict(engine.named(blueprint.name).inputs)
+        if blueprint.secret_files:  # the only input that the fingerprint leaves out
+            assert blueprint not in plan.nodes
+            assert {upload["file"] for upload in inputs.pop("uploads")["value"]} == {*blueprint.secret_files}
+        assert inputs == camel(given) | {"mustRun": False}
         without = [label for label in given["labels"] if label["label"] != BUILT_FROM_LABEL]
         assert fingerprint(given | {"labels": without}) == built_from(given)
 
