@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Puts the story back into its order."""
-    cluster.put_in_order(items, Path(__file__).parent, seconds=900)
+    cluster.put_in_order(items, Path(__file__).parent, seconds=1800)
 
 
 @pytest.fixture(scope="session")

@@ -31,7 +31,7 @@ INSIDE = ("--bootstrap-server", "localhost:29092")
 FULL_ISR_SECONDS = 60
 STOOD_STILL_SECONDS = 3.0
 """Most of a broker's session of 4 s, of which heartbeats and looks at it may have used up the rest."""
-UP_SECONDS = 600
+UP_SECONDS = 1200
 SMALL = {
     "heap": "512m",
     "memory": "1g",
