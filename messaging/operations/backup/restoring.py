@@ -11,7 +11,7 @@ import time
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor, as_completed
-from contextlib import closing
+from contextlib import closing, suppress
 from functools import cache, cached_property
 from itertools import groupby
 from typing import Any
@@ -25,6 +25,7 @@ from messaging.admin.alter.results import SECONDS
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline
 from messaging.admin.model import PartitionId, Topic, Watermarks
+from messaging.admin.timed_reads import ReadError
 from messaging.errors import MessagingError
 from messaging.kafka.availability import is_internal
 from messaging.operations.backup import batches, new_topics, quotas, replays, retention, snapshot
@@ -41,15 +42,24 @@ log = logging.getLogger(__name__)
 
 PARTS = ("topics", "quotas", "schemas", "records", "offsets")
 GROUP = snapshot.RESTORE_GROUP
+_COORDINATOR_SECONDS = 120
 _WRITERS = 4
 """Partitions of a topic that are filled at the same time."""
 
 
 def interrupted(cluster: KafkaReader) -> dict[PartitionId, int | None]:
     """Return the partitions of an interrupted restore, each with the time of its point; None for a file."""
-    moments = {
-        partition: note.partition(" ")[2] for partition, note in cluster.notes(GROUP, deadline()).items()
-    }
+
+    def read() -> dict[PartitionId, str] | None:
+        with suppress(ReadError):
+            return cluster.notes(GROUP, deadline())
+        log.info("waiting for Kafka's group coordinators")
+        return None
+
+    # A new cluster creates __consumer_offsets when it is first asked for a group.
+    notes = until(read, seconds=_COORDINATOR_SECONDS, done=lambda answer: answer is not None)
+    notes = cluster.notes(GROUP, deadline()) if notes is None else notes
+    moments = {partition: note.partition(" ")[2] for partition, note in notes.items()}
     return {partition: int(moment) if moment else None for partition, moment in moments.items()}
 
 
