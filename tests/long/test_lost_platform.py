@@ -3,7 +3,7 @@
 Before that, its brokers restart, its backup service is killed, and its store is away for a minute. The new
 platform has only the store and its keys. The steps are those of the runbook "The whole platform is lost".
 
-Takes Docker on Linux, `weed`, 8 GB of memory and 20 minutes; `-k dev` takes a third. `-s` shows the figures.
+Takes Docker on Linux, `weed`, 8 GB of memory and 30 minutes; `-k dev` takes a third. `-s` shows the figures.
 """
 
 import json
@@ -30,7 +30,7 @@ from messaging.stack import Stack
 from tests.platform import letters
 from tests.support import backends, cluster, harness
 from tests.support.relay import Relay
-from tests.support.traffic import CLIENT
+from tests.support.traffic import QUIET
 
 pytestmark = [
     backends.NEEDS_S3,
@@ -152,10 +152,10 @@ class Load:
 
     def _write(self):
         settings = {"enable.idempotence": True, "compression.type": "lz4", "linger.ms": 50}
-        producer = Producer(self._site.kafka.client | CLIENT | settings | {"delivery.timeout.ms": 600_000})
+        producer = Producer(self._site.kafka.client | QUIET | settings | {"delivery.timeout.ms": 600_000})
         chance, began, number = random.Random(1), time.monotonic(), 0  # noqa: S311
         while not self._stop.wait(0.05):
-            while number < (time.monotonic() - began) * RATE:
+            while number < (time.monotonic() - began) * RATE and len(producer) < 10 * RATE:
                 number, now = number + 1, int(time.time() * 1000)
                 reading = {"sensor_id": f"s{number}", "timestamp": now, "value": number / 7, "unit": "K"}
                 value = self._site.schema.write(reading) if number % 2 else chance.randbytes(number % 900 + 1)
@@ -168,6 +168,15 @@ class Load:
             producer.poll(0)
         producer.purge()
 
+    def wait_until_flowing(self):
+        """Waits until each partition acknowledges a message: a load that has stalled proves nothing."""
+        before = {partition: len(written) for partition, written in [*self.acknowledged.items()]}
+        harness.wait_for(
+            lambda: all(len(self.acknowledged[partition]) > count for partition, count in before.items()),
+            "new acknowledgements",
+            180,
+        )
+
     def _note(self, error, stored, message):
         if error:
             self.failed.append(error)
@@ -176,7 +185,7 @@ class Load:
 
     def _read(self):
         settings = {"group.id": GROUP, "auto.offset.reset": "earliest", "auto.commit.interval.ms": 1000}
-        with closing(Consumer(self._site.kafka.client | CLIENT | settings)) as consumer:
+        with closing(Consumer(self._site.kafka.client | QUIET | settings)) as consumer:
             consumer.subscribe([RAW])
             while not self._stop.is_set():
                 for message in consumer.consume(1000, 0.2):
@@ -287,6 +296,7 @@ def test_a_new_platform_gets_back_all_that_was_acknowledged_before_the_last_poin
         prepare(old, load)
         canary = disturb(old, store["relay"])
         schemas, dead_letters, to_replay = old.schemas(), old.messages(QUEUE), old.to_replay()
+        load.wait_until_flowing()
         old.wait_for_point()
         assert load.failed == []
         lost_at = time.time()
