@@ -138,6 +138,9 @@ class Load:
         """Each message with the time of its acknowledgement, by partition and offset."""
         self.failed, self.read = [], {}
         self._site, self._stop = site, threading.Event()
+        # Not the reader's own settings: with those, a client that loses its brokers does not look for them.
+        address = {"bootstrap.servers": site.kafka.client["bootstrap.servers"]}
+        self._client = address | site.kafka.login.librdkafka() | QUIET
         self._threads = [threading.Thread(target=work, daemon=True) for work in (self._write, self._read)]
 
     def __enter__(self):
@@ -152,7 +155,7 @@ class Load:
 
     def _write(self):
         settings = {"enable.idempotence": True, "compression.type": "lz4", "linger.ms": 50}
-        producer = Producer(self._site.kafka.client | QUIET | settings | {"delivery.timeout.ms": 600_000})
+        producer = Producer(self._client | settings | {"delivery.timeout.ms": 600_000})
         chance, began, number = random.Random(1), time.monotonic(), 0  # noqa: S311
         while not self._stop.wait(0.05):
             while number < (time.monotonic() - began) * RATE and len(producer) < 10 * RATE:
@@ -185,7 +188,7 @@ class Load:
 
     def _read(self):
         settings = {"group.id": GROUP, "auto.offset.reset": "earliest", "auto.commit.interval.ms": 1000}
-        with closing(Consumer(self._site.kafka.client | QUIET | settings)) as consumer:
+        with closing(Consumer(self._client | settings)) as consumer:
             consumer.subscribe([RAW])
             while not self._stop.is_set():
                 for message in consumer.consume(1000, 0.2):
