@@ -11,13 +11,14 @@ from pathlib import Path
 import pytest
 from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient
+from kafka.record.default_records import DefaultRecordBatchBuilder
 
 from messaging.admin.alter import topic_setting
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.model import Topic
 from messaging.admin.timed_reads import Deadline
 from messaging.kafka.protocol import Connection, NodeError
-from messaging.operations.backup import batches, contents, records
+from messaging.operations.backup import contents, records
 from messaging.operations.backup.archive import Reader, Writer
 from messaging.operations.backup.log import Log
 from messaging.operations.backup.restoring import Restore
@@ -157,7 +158,7 @@ def test_a_batch_whose_answer_was_lost_is_written_once(cluster, topic, monkeypat
         return answer
 
     monkeypatch.setattr(Connection, "ask", loses_the_first)
-    builder = batches._new()
+    builder = DefaultRecordBatchBuilder(2, 0, False, -1, -1, -1, batch_size=1024)
     builder.append(0, 1, b"k", b"v", [])
     with closing(Log(cluster)) as log:
         producer = log.new_producer()
