@@ -45,7 +45,7 @@ PAUSE_SECONDS = 0.4
 HOPELESS_SECONDS = 12.0
 PROGRESS_SECONDS = 5.0
 SHOWN_EFFECTS = 2
-_NOT_SERVING = ("starting", "hangs", "out-of-disk")
+_NOT_SERVING = ("starting", "crashed", "hangs", "out-of-disk")
 """Kinds of findings about a node that is out of the cluster and answers no client."""
 
 _REASON = "restartedFor"

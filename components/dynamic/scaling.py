@@ -8,9 +8,10 @@ Both find the brokers by their containers, because the state of an earlier relea
 killed update leaves their old inputs in the state, so the next one continues the moves.
 """
 
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Any
 
 from components.dynamic import canary
@@ -27,8 +28,10 @@ from messaging.admin.formats import size
 from messaging.docker_engine import EngineError, connected
 from messaging.errors import MessagingError
 from messaging.kafka import cluster, observe
+from messaging.kafka.availability import NO_LEADER
 from messaging.kafka.protocol import ANSWER_SECONDS, NodeError
 from messaging.operations.rebalance import moves, throttle
+from messaging.operations.rebalance.placement import Move
 from messaging.stack.containers import GRACE_SECONDS, KafkaNodes
 from messaging.text import counted, some
 from messaging.waiting import until
@@ -37,7 +40,7 @@ LAST_CHANGE = "lastChange"
 """An input that the drain's check fills in, and that the rebalance gets from it: the ``serial`` number of the
 last change of the brokers' number, and the number that it went ``from``."""
 _ATTEMPTS = 5
-"""How often a broker is emptied if applications keep creating topics on it."""
+"""How often moves begin again: after Kafka was silent, or got new topics on a leaving broker."""
 _NODE_ID = "KAFKA_NODE_ID="
 _OPTIONS = ("nodes", "clusterId", "engines", "labels", "moves", "rate", "timeoutSeconds")
 
@@ -97,20 +100,8 @@ class BrokerDrainProvider(EmptyProvider):
             # An update has stopped it and failed, and now the number is back.
             if olds and olds["count"] < broker <= news["count"]:
                 deployed.start(name)
-        if not (leaving and deployed.engines):
-            return
-        for _ in range(_ATTEMPTS):
-            _check_removal(nodes, leaving, news)
-            if news["moves"]:
-                _move(nodes, _goal(news, leaving), news)
-            else:
-                _move_canary(nodes, leaving)
-            if all(_retire(deployed, broker, name, news) for broker, name in leaving.items()):
-                return
-        raise Refusal(
-            f"{_listed(leaving)} cannot be removed: applications keep creating topics there. "
-            "Run `pulumi up` again when they have finished"
-        )
+        if leaving and deployed.engines:
+            _resuming(partial(_drain, deployed, leaving, news), nodes, news)
 
 
 class BrokerDrain(DynamicResource, provider=BrokerDrainProvider):
@@ -162,7 +153,8 @@ class RebalanceProvider(EmptyProvider):
     def apply(self, olds: dict[str, Any], news: dict[str, Any]) -> None:
         """Move replicas to the new brokers."""
         if news["moves"] and _joining(olds, news):
-            _move(_deployed(olds, news).nodes, _goal(news), news)
+            nodes = _deployed(olds, news).nodes
+            _resuming(partial(_move, nodes, _goal(news), news), nodes, news)
         elif throttled := throttle.left_behind(addresses(news), news["clusterId"], timeout=ANSWER_SECONDS):
             throttle.remove(throttled)
 
@@ -235,19 +227,59 @@ def _check_removal(nodes: KafkaNodes, leaving: Mapping[int, str], props: Mapping
         )
 
 
+def _copied(planned: Collection[Move]) -> str:
+    """Count the partitions that get a new replica; the other moves only change the preferred leader."""
+    return counted(sum(bool(move.joining) for move in planned), "partition")
+
+
 def _announce(nodes: KafkaNodes, goal: moves.Goal, purpose: str, props: Mapping[str, Any]) -> None:
     planned = moves.plan(nodes, goal)
-    copied = sum(bool(move.joining) for move in planned)
     notify(
-        f"moving {counted(copied, 'partition')} ({size(moves.bytes_to_copy(nodes, planned))}) {purpose}, "
+        f"moving {_copied(planned)} ({size(moves.bytes_to_copy(nodes, planned))}) {purpose}, "
         f"at up to {size(int(props['rate']))}/s for each broker"
+    )
+
+
+def _resuming(work: Callable[[], None], nodes: KafkaNodes, props: Mapping[str, Any]) -> None:
+    """Do the work, and continue it after Kafka was silent, as during the election of a controller."""
+    staying = {int(node["id"]) for node in props["nodes"]}
+
+    def is_whole() -> bool:
+        with suppress(NodeError):
+            address, view = nodes.look()
+            return staying <= {*view.broker_ids} and cluster.quorum(address).leader_id != NO_LEADER
+        return False
+
+    for attempts_left in reversed(range(_ATTEMPTS)):
+        try:
+            return work()
+        except NodeError as error:
+            show_status(f"waiting for Kafka: {error}")
+            if not (attempts_left and until(is_whole, seconds=float(props["timeoutSeconds"]), times=2)):
+                advice = "`messaging health` says why. Then `pulumi up` continues here"
+                raise Refusal(f"the moves have stopped: {error}. {advice}") from None
+    return None
+
+
+def _drain(deployed: _Deployed, leaving: Mapping[int, str], props: Mapping[str, Any]) -> None:
+    for _ in range(_ATTEMPTS):
+        _check_removal(deployed.nodes, leaving, props)
+        if props["moves"]:
+            _move(deployed.nodes, _goal(props, leaving), props)
+        else:
+            _move_canary(deployed.nodes, leaving)
+        if all(_retire(deployed, broker, name, props) for broker, name in leaving.items()):
+            return
+    raise Refusal(
+        f"{_listed(leaving)} cannot be removed: applications keep creating topics there. "
+        "Run `pulumi up` again when they have finished"
     )
 
 
 def _move(nodes: KafkaNodes, goal: moves.Goal, props: Mapping[str, Any]) -> None:
     rate, patience = int(props["rate"]), float(props["timeoutSeconds"])
     if done := moves.carry_out(nodes, goal, rate=rate, report=show_status, patience=patience):
-        notify(f"moved {counted(len(done), 'partition')}")
+        notify(f"moved {_copied(done)}")
 
 
 def _move_canary(nodes: KafkaNodes, leaving: Collection[int]) -> None:

@@ -1,18 +1,20 @@
 """What a change of the number of brokers touches, keeps and refuses."""
 
 import json
+import time
 
 import pytest
 
 from components.dynamic import scaling
 from components.dynamic.identity import RETAINED, TO_RETAIN, ClusterIdentityProvider
+from components.dynamic.provider import Refusal
 from components.dynamic.scaling import LAST_CHANGE, BrokerDrainProvider, RebalanceProvider
 from components.plan import platform
 from components.plan.blueprint import arguments
 from messaging.kafka import cluster
-from messaging.kafka.availability import Partition, Quorum
+from messaging.kafka.availability import NO_LEADER, Partition, Quorum
 from messaging.kafka.cluster import Broker, View
-from messaging.kafka.protocol import Address
+from messaging.kafka.protocol import Address, NodeError
 from messaging.kafka.roll import Container
 from messaging.stack.containers import KafkaNodes
 from messaging.streams.model import Catalogue
@@ -151,3 +153,37 @@ def test_replicas_move_to_new_brokers_only_after_the_number_has_changed(
     RebalanceProvider().check(olds, inputs(counts[-1], **{LAST_CHANGE: drained[LAST_CHANGE]}))
 
     assert ("to fill" in capsys.readouterr().out) == moves
+
+
+@pytest.fixture
+def silences(four, monkeypatch):
+    """For each error in this list, one attempt to retire a broker fails."""
+    errors = []
+
+    def retire(*_):
+        if errors:
+            raise errors.pop()
+        return True
+
+    monkeypatch.setattr(scaling, "_retire", retire)
+    monkeypatch.setattr(time, "sleep", lambda _: None)
+    return errors
+
+
+def test_a_drain_goes_on_after_kafka_was_silent(silences):
+    silences += [NodeError("h:1 does not answer")] * 2
+
+    BrokerDrainProvider().apply(inputs(4), inputs(3, moves=False, timeoutSeconds=5))
+
+    assert silences == []
+
+
+@pytest.mark.parametrize(("leader", "left"), [(1, 4), (NO_LEADER, 8)], ids=["again and again", "no quorum"])
+def test_a_drain_that_cannot_go_on_says_what_to_do(silences, monkeypatch, leader, left):
+    monkeypatch.setattr(cluster, "quorum", lambda _: Quorum(leader_id=leader, voters={1: 0, 2: 0, 3: 0}))
+    silences += [NodeError("h:1 does not answer")] * 9
+
+    with pytest.raises(Refusal, match=r"h:1 does not answer.*messaging health"):
+        BrokerDrainProvider().apply(inputs(4), inputs(3, moves=False, timeoutSeconds=0))
+
+    assert len(silences) == left
