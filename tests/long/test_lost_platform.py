@@ -3,7 +3,7 @@
 Before that, its brokers restart, its backup service is killed, and its store is away for a minute. The new
 platform has only the store and its keys. The steps are those of the runbook "The whole platform is lost".
 
-Takes Docker on Linux, `weed`, 8 GB of memory and 30 minutes; `-k dev` takes a third. `-s` shows the figures.
+Takes Docker on Linux, `weed`, 8 GB of memory and 10 to 30 minutes for each stack. `-s` shows the figures.
 """
 
 import json
