@@ -88,6 +88,17 @@ def judge_container(name: str, container: Container, repair: str) -> Finding | N
     return None
 
 
+def not_ready(name: str, container: Container) -> Finding:
+    """Returns the finding for a container that runs and does not listen yet."""
+    logs = f"`docker logs {name} --tail 50`"
+    if container.restarts:
+        # One that crashes again and again is starting most of the time, and waiting does not help.
+        cause = f"{name} has crashed and is starting again (restart {container.restarts})"
+        return Finding(kind="crashed", subject=name, cause=cause, advice=f"{logs} says why it ended")
+    advice = f"Wait; {logs} shows its progress"
+    return Finding(kind="starting", subject=name, cause=f"{name} is starting", advice=advice)
+
+
 def restart_obstacle(node: DeclaredNode, fact: Fact, view: View | None, quorum: Quorum | None) -> str:
     """Says why a restart of a node that is at fault could make things worse; empty if it cannot."""
     if view is None or quorum is None:
@@ -110,12 +121,13 @@ def _judge_answers(
     name = node.name
     if not (kind := _kind(node, fact, view, quorum)):
         return None
+    if kind == "starting" and fact.container:
+        return not_ready(name, fact.container)
     logs = f"`docker logs {name} --tail 50`"
     why = fact.view if fact.container else "its Docker host does not answer"
     cause, advice = {
         "unknown": (f"the state of {name} is unknown: {why}", ""),
         "behind": (f"{name} is behind the leader of the controllers", f"If that lasts, read {logs}"),
-        "starting": (f"{name} is starting", f"Wait; {logs} shows its progress"),
         "unreachable": (
             f"{name} runs, but this machine cannot reach it: {fact.view}",
             "If all else is well, set messaging:listeners.advertisedHost to a name that clients can reach",

@@ -168,6 +168,7 @@ def container(details: Mapping[str, Any], docker_host: str = "", *, is_local: bo
         is_off_network=state["Status"] == "running" and "NetworkSettings" in details and not networks,
         health=str((state.get("Health") or {}).get("Status", "")),
         exit_code=state.get("ExitCode", 0),
+        restarts=details.get("RestartCount", 0),
         exceeded_memory=details["HostConfig"].get("Memory", 0) // 2**20 if state.get("OOMKilled") else 0,
     )
 

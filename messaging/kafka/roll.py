@@ -61,6 +61,8 @@ class Container:
     health: str = ""
     """The result of Docker's health check: starting, healthy or unhealthy; empty if it has none."""
     exit_code: int = 0
+    restarts: int = 0
+    """How often Docker has restarted it since it was last started by a command."""
     exceeded_memory: int = 0
     """Its memory limit in MiB if it was killed for exceeding it; otherwise 0."""
     is_out_of_disk: bool = False

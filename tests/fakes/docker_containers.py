@@ -57,6 +57,7 @@ class Engine:
             "Running": status in {"running", PAUSED},
             "Paused": status == PAUSED,
             "ExitCode": 0,
+            "FinishedAt": "0001-01-01T00:00:00Z",
             "Health": {"Status": "healthy" if formed else "unhealthy"},
         }
         roles = "broker" if name in self.plain_brokers else "broker,controller"

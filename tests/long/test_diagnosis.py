@@ -31,6 +31,13 @@ def traffic(production):
         yield running
 
 
+@pytest.fixture(scope="module")
+def disks():
+    """A broker's small disk stays mounted, for the tests that follow."""
+    with ExitStack() as mounted:
+        yield mounted
+
+
 def pause(platform, name):
     platform.container(name).pause()
 
@@ -127,7 +134,9 @@ def assert_in_time(seconds):
 
 
 @pytest.mark.parametrize(("fail", "name", "kind"), FAILURES)
-def test_all_tools_name_a_failure_and_their_cure_ends_it(production, traffic, tmp_path, *, fail, name, kind):
+def test_all_tools_name_a_failure_and_their_cure_ends_it(
+    production, traffic, disks, tmp_path, *, fail, name, kind
+):
     subject = production.name(name) if name in cluster.CONTAINERS else name
     report, answers = tmp_path / "drift.md", []
 
@@ -138,25 +147,24 @@ def test_all_tools_name_a_failure_and_their_cure_ends_it(production, traffic, tm
         answers.append(health(production, *PATIENT))
         return named(answers[-1][0].json()["findings"])
 
-    with ExitStack() as cleanup:
-        if fail is fill:
-            disk = SmallDisk(production, tmp_path / "disk", megabytes=400)
-            cleanup.callback(disk.unmount)
+    if fail is fill:
+        disk = SmallDisk(production, tmp_path / "disk", megabytes=400)
+        disks.callback(disk.unmount)
+    wait_until_healthy(production)
+    with traffic.stretch(at_least=500) as stretch:
+        make_room = fill(disk) if fail is fill else fail(production, name)
+        harness.wait_for(is_named, f"health names {subject} as {kind}", 90)
+        sick = answers[-1][0]
+        quick, seconds = health(production)
+        (finding,) = named(sick.json()["findings"])
+        with ThreadPoolExecutor() as pool:
+            drifting = pool.submit(production.shell, f".ci/drift prod {report}", check=False, timeout=400)
+            doctor = production.shell("messaging doctor --stack prod -o json", check=False)
+        planned = production.shell(f"{finding['cure']} --dry-run")
+        if make_room:
+            make_room()  # what the finding's advice asks for
+        production.shell(finding["cure"], timeout=cluster.UP_SECONDS)
         wait_until_healthy(production)
-        with traffic.stretch(at_least=500) as stretch:
-            make_room = fill(disk) if fail is fill else fail(production, name)
-            harness.wait_for(is_named, f"health names {subject} as {kind}", 90)
-            sick = answers[-1][0]
-            quick, seconds = health(production)
-            (finding,) = named(sick.json()["findings"])
-            with ThreadPoolExecutor() as pool:
-                drifting = pool.submit(production.shell, f".ci/drift prod {report}", check=False, timeout=400)
-                doctor = production.shell("messaging doctor --stack prod -o json", check=False)
-            planned = production.shell(f"{finding['cure']} --dry-run")
-            if make_room:
-                make_room()  # what the finding's advice asks for
-            production.shell(finding["cure"], timeout=cluster.UP_SECONDS)
-            wait_until_healthy(production)
 
     assert sick.code in {3, 4}, sick.text
     assert quick.code in {3, 4}, quick.text

@@ -4,6 +4,7 @@ import re
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from datetime import datetime
 from typing import Any
 
 import docker
@@ -19,7 +20,10 @@ PROBE_SECONDS = 3
 _PROBED = (*KAFKA_ROLES, naming.SCHEMA_REGISTRY, naming.LOAD_BALANCER)
 _TIMED_OUT = 124
 _FULL_BYTES = 1024 * 1024
+_ROOM_BYTES = 100 * 1024 * 1024
+"""A node that starts deletes some files and needs the space again, so less than this is no room."""
 _NO_SPACE = b"No space left on device"
+_LAST_WORDS_SECONDS = 30
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -35,6 +39,8 @@ class Seen:
     """The command of its health check."""
     disk: tuple[int, int] | None = None
     """Free and total bytes of the disk of a Kafka node's data."""
+    ended_at: float = 0
+    """When its process last ended, in seconds since 1970 by its host's clock."""
 
 
 def containers(host: str, address: str, owner: naming.Owner, networks: Mapping[str, Any]) -> list[Seen]:
@@ -61,6 +67,7 @@ def containers(host: str, address: str, owner: naming.Owner, networks: Mapping[s
                     container=container,
                     node_id=int(variables.get("KAFKA_NODE_ID", 0)),
                     check=["/bin/sh", "-c", *words] if form == "CMD-SHELL" else words,
+                    ended_at=datetime.fromisoformat(details["State"]["FinishedAt"]).timestamp(),
                 )
                 found.append(seen)
     return found
@@ -70,26 +77,40 @@ def examine(seen: Seen, address: str) -> Seen:
     """Looks into a container: whether its process answers now, and whether its disk is full."""
     if seen.role not in _PROBED:
         return seen
-    container, disk = seen.container, None
-    with engines.client_of(address) as client, suppress(docker.errors.APIError):  # it has just ended
-        if container.state == "running":
-            # Docker calls a container unhealthy only after a minute of failed checks.
-            command = ["timeout", str(PROBE_SECONDS), *(seen.check or ["true"])]
-            if seen.role in KAFKA_ROLES:
-                command = ["sh", "-c", f'df -Pk {DATA_FOLDER}; exec "$@"', "-", *command]
-            code, text = run(client, seen.name, command)
-            if sizes := re.search(r"(\d+) +\d+ +(\d+) +\d+%", text):
-                disk = int(sizes[2]) * 1024, int(sizes[1]) * 1024
-            container = replace(
-                container,
-                probe={0: Probe.ANSWERS, _TIMED_OUT: Probe.HANGS}.get(code, Probe.FAILS)
-                if seen.check
-                else None,
-                is_out_of_disk=disk is not None and disk[0] < _FULL_BYTES,
-            )
-        elif seen.role in KAFKA_ROLES and container.state != "paused":
-            container = replace(container, is_out_of_disk=_NO_SPACE in client.logs(seen.name, tail=200))
-    return replace(seen, container=container, disk=disk)
+    with engines.client_of(address) as client:
+        if seen.container.state == "running":
+            with suppress(docker.errors.APIError):  # it has just ended
+                seen = _probed(client, seen)
+        if seen.role in KAFKA_ROLES:
+            with suppress(docker.errors.APIError):  # it has just been removed
+                container = replace(seen.container, is_out_of_disk=_is_out_of_disk(client, seen))
+                seen = replace(seen, container=container)
+    return seen
+
+
+def _probed(client: docker.APIClient, seen: Seen) -> Seen:
+    """Runs the health check now: Docker calls a container unhealthy only after a minute of failed checks."""
+    command = ["timeout", str(PROBE_SECONDS), *(seen.check or ["true"])]
+    if seen.role in KAFKA_ROLES:
+        command = ["sh", "-c", f'df -Pk {DATA_FOLDER}; exec "$@"', "-", *command]
+    code, text = run(client, seen.name, command)
+    sizes = re.search(r"(\d+) +\d+ +(\d+) +\d+%", text)
+    probe = {0: Probe.ANSWERS, _TIMED_OUT: Probe.HANGS}.get(code, Probe.FAILS) if seen.check else None
+    return replace(
+        seen,
+        container=replace(seen.container, probe=probe),
+        disk=(int(sizes[2]) * 1024, int(sizes[1]) * 1024) if sizes else None,
+    )
+
+
+def _is_out_of_disk(client: docker.APIClient, seen: Seen) -> bool:
+    """Whether a node's disk is full, or was when the node ended and has not got room since."""
+    container, free = seen.container, seen.disk[0] if seen.disk else None
+    if free is not None and not _FULL_BYTES <= free < _ROOM_BYTES:
+        return free < _FULL_BYTES
+    has_crashed = container.state == "running" and container.restarts and container.probe is not Probe.ANSWERS
+    since = max(1, int(seen.ended_at - _LAST_WORDS_SECONDS))
+    return bool(has_crashed or not container.runs) and _NO_SPACE in client.logs(seen.name, since=since)
 
 
 def run(client: docker.APIClient, container: str, command: Sequence[str]) -> tuple[int, str]:

@@ -7,7 +7,7 @@ from messaging.admin import formats
 from messaging.kafka.availability import NO_BROKER
 from messaging.kafka.cluster import View
 from messaging.kafka.findings import Finding, Status
-from messaging.kafka.node_findings import judge_container
+from messaging.kafka.node_findings import judge_container, not_ready
 from messaging.kafka.roll import Probe
 from messaging.naming import SCHEMA_REGISTRY
 from messaging.operations.health.answers import Answers
@@ -43,17 +43,14 @@ def judge_containers(answers: Answers, view: View | None) -> Iterator[Finding]:
     for name, seen in sorted(answers.containers.items()):
         if seen.role in KAFKA_ROLES:
             continue
-        container, logs = seen.container, f"`docker logs {name} --tail 50`"
-        found = partial(Finding, subject=name)
+        container = seen.container
         is_unwell = container.probe != Probe.ANSWERS if container.probe else container.health == "unhealthy"
         if finding := judge_container(name, container, repair):
             yield finding
         elif is_unwell and container.health == "starting":
-            yield found(
-                kind="starting", cause=f"{name} is starting", advice=f"Wait; {logs} shows its progress"
-            )
+            yield not_ready(name, container)
         elif is_unwell:
-            hangs = partial(found, kind="hangs", cause=f"{name} runs but does not answer")
+            hangs = partial(Finding, kind="hangs", subject=name, cause=f"{name} runs but does not answer")
             if seen.role == SCHEMA_REGISTRY and not _serves_schemas(view):
                 yield hangs(advice=f"Do not restart it now: it could not read {SCHEMAS_TOPIC} from Kafka")
             else:

@@ -234,6 +234,7 @@ def third(*, seen="timed out", quorum="timed out", **container):
         (third(probe=Probe.ANSWERS), "cut-off", REPAIR),
         (third(seen=view(1, 2, 3)), "cut-off", REPAIR),
         (third(health="starting", probe=Probe.FAILS), "starting", ""),
+        (third(health="starting", probe=Probe.FAILS, restarts=7), "crashed", ""),
         (third(seen="it closed the connection", health="unhealthy", probe=Probe.FAILS), "starting", ""),
         (replace(third(), container=None), "unknown", ""),
     ],

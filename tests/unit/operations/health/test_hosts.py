@@ -1,0 +1,56 @@
+"""A full disk is found at any moment of a node's crash loop."""
+
+from contextlib import nullcontext
+
+import docker
+import pytest
+
+from messaging.kafka.roll import Container
+from messaging.naming import BROKER
+from messaging.operations.health import hosts
+from messaging.stack import engines
+
+ENDED_AT = 1_800_000_000
+ENDS = None
+"""In place of the free KiB: the node ends before it can be asked."""
+
+
+class Engine:
+    """Has one node, which does not listen, and which wrote just before its last end that the disk is full."""
+
+    def __init__(self, free):
+        self._free = free
+
+    def exec_create(self, *_):
+        if self._free is ENDS:
+            raise docker.errors.APIError("the container is restarting")
+        return {"Id": "1"}
+
+    def exec_start(self, _):
+        return f"disk 9000000 1 {self._free} 1% /data".encode()
+
+    def exec_inspect(self, _):
+        return {"ExitCode": 1}
+
+    def logs(self, _, since):
+        return b"java.io.IOException: No space left on device" if since < ENDED_AT else b""
+
+
+@pytest.mark.parametrize(
+    ("state", "restarts", "free", "is_full"),
+    [
+        ("running", 0, 0, True),
+        ("restarting", 3, ENDS, True),
+        ("exited", 0, ENDS, True),
+        pytest.param("running", 3, ENDS, True, id="it crashes again just now"),
+        pytest.param("running", 3, 20_000, True, id="it has deleted some files"),
+        pytest.param("running", 3, 400_000, False, id="somebody has made room"),
+        pytest.param("running", 0, 20_000, False, id="somebody has started it"),
+    ],
+)
+def test_a_node_is_out_of_disk_until_it_has_room(monkeypatch, state, restarts, free, is_full):
+    monkeypatch.setattr(engines, "client_of", lambda _: nullcontext(Engine(free)))
+    container = Container(state=state, built_from="", restarts=restarts)
+    seen = hosts.Seen(name="k", role=BROKER, host="", container=container, check=["check"], ended_at=ENDED_AT)
+
+    assert hosts.examine(seen, "").container.is_out_of_disk == is_full
