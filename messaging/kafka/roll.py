@@ -133,7 +133,7 @@ def decide(target: Node, nodes: Sequence[Node], facts: Mapping[str, Fact], *, be
     # Brokers keep serving without controllers, but a stopped broker could not come back.
     if not any(fact.answers for fact in facts.values()) and 2 * running <= len(voters):
         reason = f"only {running} of {len(voters)} controllers run, so no client can be interrupted"
-        return Verdict(passes=True, reasons=(reason,) if running else ())
+        return Verdict(passes=True, reasons=(reason,) if own.runs else ())
     if own.container and own.container.state == MISSING and own.answers:
         reason = (
             f"this Docker engine knows no container {target.name}, but {own.address} answers for the "

@@ -18,7 +18,8 @@ from messaging.operations.backup import quotas
 from messaging.operations.backup.log import Log, watermarks
 from messaging.operations.backup.store import Location, Store, expire
 from tests.support import backends, harness
-from tests.support.backup_service import BackupService, Line, in_bucket
+from tests.support.backup_service import BackupService, in_bucket
+from tests.support.relay import Relay
 from tests.support.rounds import Site, numbered, span_of
 
 pytestmark = pytest.mark.filterwarnings("ignore:(read|open)_text is deprecated")  # kafka-python's
@@ -105,17 +106,16 @@ def test_a_store_that_is_away_is_named_and_the_backup_catches_up(site, bucket, t
         bucket["to"], bucket["endpoint"], access_key=bucket["accessKey"], secret=bucket["secret"]
     )
     site.store = Store.open(location)
-    with closing(Line(urlsplit(bucket["endpoint"]).port)) as line:
-        store = bucket | {"endpoint": f"http://127.0.0.1:{line.port}"}
+    with Relay(urlsplit(bucket["endpoint"]).port, "127.0.0.1") as relay:
+        store = bucket | {"endpoint": relay.url}
         with service_of(site, tmp_path, store, behindSeconds=2) as service:
             site.write(topic, numbered(0, 100))
             service.catch_up()
-            line.is_cut = True
-            site.write(topic, numbered(100, 200))
-            harness.wait_for(lambda: bucket["to"] in (service.status()["error"] or ""), "the error", 120)
-            harness.wait_for(lambda: service.status()["behind"], "the backup is behind")
-            assert service.get("/health").ok
-            line.is_cut = False
+            with relay.away():
+                site.write(topic, numbered(100, 200))
+                harness.wait_for(lambda: bucket["to"] in (service.status()["error"] or ""), "the error", 120)
+                harness.wait_for(lambda: service.status()["behind"], "the backup is behind")
+                assert service.get("/health").ok
             service.catch_up()
             assert bucket["secret"] not in service.log()
             assert "Traceback" not in service.log()

@@ -1,14 +1,11 @@
-"""The backup service as a process of this machine, and a store that can go away."""
+"""The backup service as a process of this machine."""
 
 import json
 import os
 import re
-import socket
 import subprocess
 import sys
-import threading
 import time
-from contextlib import suppress
 from pathlib import Path
 from urllib.parse import parse_qs, urlsplit
 
@@ -88,35 +85,3 @@ def in_bucket(variables, prefix):
         "accessKey": variables["AWS_ACCESS_KEY_ID"],
         "secret": variables["AWS_SECRET_ACCESS_KEY"],
     }
-
-
-class Line:
-    """Forwards connections to a local port, and breaks them while `is_cut`."""
-
-    def __init__(self, port):
-        self._target, self.is_cut = port, False
-        self._server = socket.create_server(("127.0.0.1", 0))
-        self.port = self._server.getsockname()[1]
-        threading.Thread(target=self._serve, daemon=True).start()
-
-    def close(self):
-        with suppress(OSError):
-            self._server.shutdown(socket.SHUT_RDWR)
-        self._server.close()
-
-    def _serve(self):
-        with suppress(OSError):
-            while True:
-                threading.Thread(target=self._join, args=(self._server.accept()[0],), daemon=True).start()
-
-    def _join(self, client):
-        with client, suppress(OSError), socket.create_connection(("127.0.0.1", self._target)) as server:
-            threading.Thread(target=self._forward, args=(server, client), daemon=True).start()
-            self._forward(client, server)
-
-    def _forward(self, source, target):
-        with suppress(OSError):
-            while (data := source.recv(1 << 16)) and not self.is_cut:
-                target.sendall(data)
-        with suppress(OSError):
-            target.shutdown(socket.SHUT_RDWR)

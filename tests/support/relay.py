@@ -1,4 +1,4 @@
-"""A way from containers to a test's server on the loopback address, which the test can cut."""
+"""A way to a test's server on the loopback address, which the test can cut."""
 
 import contextlib
 import socket
@@ -8,11 +8,11 @@ from tests.support import harness
 
 
 class Relay:
-    """Listens on this machine's address in Docker's default network, as long as its context."""
+    """Listens as long as its context; without a host, where the containers of this machine reach it."""
 
-    def __init__(self, port):
+    def __init__(self, port, host=""):
         self._port, self._open, self._is_away = port, set(), False
-        host = harness.client().networks.get("bridge").attrs["IPAM"]["Config"][0]["Gateway"]
+        host = host or harness.client().networks.get("bridge").attrs["IPAM"]["Config"][0]["Gateway"]
         self._listener = socket.create_server((host, 0))
         self.url = f"http://{host}:{self._listener.getsockname()[1]}"
 

@@ -72,6 +72,10 @@ def test_without_a_majority_of_controllers_there_is_nothing_to_disturb(facts):
     assert all(verdict(number, *facts).passes for number in (1, 2, 3))
 
 
+def test_a_new_cluster_gets_its_second_node_without_a_remark():
+    assert verdict(2, down("running"), down("missing"), down("missing")).reasons == ()
+
+
 def test_brokers_that_serve_without_a_majority_of_controllers_are_left_alone():
     """They could not come back; their leaders serve on as long as they live."""
     controllers = [
