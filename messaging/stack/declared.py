@@ -45,6 +45,8 @@ class Declared:
     """Whether the cluster was complete once, so that it may hold more than is declared."""
     urns: tuple[str, ...]
     """The URNs of all resources in Kafka and the registry."""
+    acls: tuple[str, ...] = ()
+    """Those of them that are ACLs."""
     deployed_topics: tuple[DeployedTopic, ...] = ()
     subject_inputs: tuple[Mapping[str, Any], ...] = ()
     """The inputs of each subject. Shared types come before the subjects that reference them."""
@@ -64,7 +66,7 @@ class Declared:
 
 def read(resources: Iterable[Mapping[str, Any]]) -> Declared:
     """Read it from a state's resources."""
-    urns = []
+    urns: dict[str, str] = {}
     inputs: dict[str, list[Mapping[str, Any]]] = defaultdict(list)
     for resource in resources:
         if resource.get("delete"):
@@ -72,7 +74,7 @@ def read(resources: Iterable[Mapping[str, Any]]) -> Declared:
         kind = str(resource.get("type"))
         inputs[kind].append(resource.get("inputs") or {})
         if kind.startswith(tokens.KAFKA_PREFIX) or kind == tokens.SUBJECT:
-            urns.append(str(resource.get("urn")))
+            urns[str(resource.get("urn"))] = kind
     identity, check = (
         next(iter(inputs[kind]), {}) for kind in (tokens.CLUSTER_IDENTITY, tokens.CATALOGUE_CHECK)
     )
@@ -110,6 +112,7 @@ def read(resources: Iterable[Mapping[str, Any]]) -> Declared:
         voters=voters,
         complete=bool(inputs[tokens.CLUSTER_READY]),
         urns=tuple(urns),
+        acls=tuple(urn for urn, kind in urns.items() if kind == tokens.ACL),
         deployed_topics=deployed,
         subject_inputs=tuple(inputs[tokens.SUBJECT]),
         node_ids=node_ids,

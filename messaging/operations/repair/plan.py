@@ -10,6 +10,7 @@ from messaging.operations.health.diagnosis import Diagnosis
 from messaging.operations.repair.loss import Loss, explain, summary
 from messaging.stack.declared import SCHEMAS_TOPIC
 from messaging.stack.state import Item, State
+from messaging.text import counted
 
 RESTARTED = frozenset({"hangs", "cut-off", "fenced"})
 """The kinds of findings that a restart cures."""
@@ -81,6 +82,13 @@ class Recreate(Step):
 
     items: Sequence[Item]
     redo: Sequence[str] = ()
+
+
+@dataclass(frozen=True)
+class ForgetAcls(Step):
+    """Takes ACLs out of the state, which Kafka may have lost: the next `pulumi up` creates them."""
+
+    urns: Sequence[str]
 
 
 @dataclass(frozen=True)
@@ -174,7 +182,8 @@ def _bring_back(state: State, damage: Damage, *, accept_loss: bool) -> list[Step
     topics = {*loss.topics, *loss.missing_topics, *(topic for topic, _ in loss.leaderless)} - {SCHEMAS_TOPIC}
     registries = state.names("container", SCHEMA_REGISTRY)
     data = RecreateLostData(registries, state.declared.urns, sorted(topics), loss.subjects)
-    return [ElectLeaders(loss, during=[*start, recreate]), *wait, data]
+    acls = [ForgetAcls(state.declared.acls)] if state.declared.acls else []
+    return [*acls, ElectLeaders(loss, during=[*start, recreate]), *wait, data]
 
 
 def _quorum(state: State, missing: Sequence[Item]) -> Iterator[WaitForQuorum]:
@@ -205,6 +214,8 @@ def describe(*steps: Step) -> Iterator[str]:
             case Recreate(items):
                 for item in items:
                     yield f"make the {item.kind} {item.name} again{item.host and f' on host {item.host}'}"
+            case ForgetAcls(urns):
+                yield f"create {counted(len(urns), 'ACL')} again, which may be lost"
             case ElectLeaders(_, during):
                 yield from describe(*during)
             case RecreateLostData(registries, _, topics, subjects):

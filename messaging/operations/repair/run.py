@@ -16,7 +16,7 @@ from messaging.errors import CommandError
 from messaging.kafka import cluster
 from messaging.kafka.protocol import NodeError
 from messaging.naming import BROKER, SCHEMA_REGISTRY, data_volume
-from messaging.operations.repair import curing, killed_run, lost_hosts, plan
+from messaging.operations.repair import curing, killed_run, lost_acls, lost_hosts, plan
 from messaging.operations.repair.loss import Key, Loss, assess, electable, leaderless
 from messaging.report.preview import CREATE, DELETE, REPLACE, UPDATE
 from messaging.stack import Stack, platforms, pulumi_cli
@@ -111,6 +111,8 @@ def _bring_back(step: plan.Step, containers: StackContainers) -> None:
             lost_hosts.wait_for_quorum(containers, survivors, majority)
         case plan.Recreate(items, redo):
             _deploy(stack, [item.urn for item in items if item.urn], redo)
+        case plan.ForgetAcls(urns):
+            lost_acls.forget(stack, urns)
         case plan.ElectLeaders(loss, during):
             with _electing(containers, loss):
                 for inner in during:

@@ -4,9 +4,11 @@ from dataclasses import replace
 
 import pytest
 
+from messaging import tokens
 from messaging.errors import CommandError
-from messaging.operations.repair import plan
+from messaging.operations.repair import lost_acls, plan
 from messaging.operations.repair.loss import Loss
+from messaging.stack import declared
 from messaging.stack.state import Item, State
 
 BROKER = Item(kind="container", name="kafka-2", role="broker", id="2", urn="urn:kafka-2", host="b")
@@ -57,3 +59,16 @@ def test_each_change_has_a_line():
         "restart registry, which answers from memory",
         "bring back without what is lost: 1 topic (readings) and 2 subjects (a, b)",
     ]
+
+
+def test_acls_leave_the_state_before_lost_nodes_are_created_again():
+    acl = {"type": tokens.ACL, "urn": "urn:acl"}
+    registry = {"type": "other", "urn": "urn:registry", "dependencies": ["urn:acl", "urn:network"]}
+    state = State(there=True, declared=declared.read([acl, registry]))
+
+    first, *_ = plan.plan_repair(state, replace(NONE, missing=[BROKER], loss=LOSS), accept_loss=True)
+
+    assert first == plan.ForgetAcls(("urn:acl",))
+    (left,) = lost_acls.without({"resources": [acl, registry]}, first.urns)["resources"]
+    assert (left["urn"], left["dependencies"]) == ("urn:registry", ["urn:network"])
+    assert plan.plan_repair(state, replace(NONE, missing=[BROKER])) == [plan.Recreate([BROKER], [])]
