@@ -18,13 +18,16 @@ from messaging.operations.backup import quotas
 from messaging.operations.backup import store as stores
 from messaging.operations.backup.rounds import brokers
 from messaging.operations.backup.rounds.rounds import Rounds
-from messaging.registry.client import RegistryClient
+from messaging.registry.client import RegistryClient, UnreachableError
 from messaging.services import backup_settings
 from messaging.services.backup_settings import BackupSettings
 from messaging.services.backup_status import State, application
+from messaging.waiting import until
 
 RETRY_SECONDS = 10.0
 """How soon a round that failed is repeated."""
+REGISTRY_SECONDS = 30.0
+"""How long the first round waits for a registry that is starting, too."""
 UPKEEP_SECONDS = 3600.0
 VERIFY_SECONDS = 24 * 3600.0
 
@@ -41,6 +44,7 @@ class Service:
         registry = None
         if access.registry:
             registry = RegistryClient(access.registry, user=access.registry_user, login=access.registry_login)
+        self._registry = registry
         cluster = KafkaReader(access.brokers, access.login, call_seconds=brokers.SECONDS)
         self._rounds = Rounds(
             cluster,
@@ -56,6 +60,19 @@ class Service:
         self.state = State(
             store=str(self._store.location), limit=settings.behind, has_registry=bool(registry)
         )
+
+    def take_rounds(self) -> None:
+        """Take rounds without end. A first one without schemas would be a fault until the next."""
+        until(self._registry_has_started, seconds=REGISTRY_SECONDS)
+        _repeat(self.round)
+
+    def _registry_has_started(self) -> bool:
+        try:
+            if self._registry:
+                self._registry.subjects()
+        except MessagingError as error:
+            return not isinstance(error, UnreachableError)
+        return True
 
     def round(self) -> float:
         """Take a round. Return the seconds until the next one."""
@@ -143,8 +160,8 @@ def main() -> int:
         "listening on port %s; backing up to %s every %g s",
         *(server.effective_port, service.state.store, settings.every),
     )
-    for step in (service.round, service.upkeep):
-        threading.Thread(target=_repeat, args=(step,), name=step.__name__, daemon=True).start()
+    for name, work in (("round", service.take_rounds), ("upkeep", partial(_repeat, service.upkeep))):
+        threading.Thread(target=work, name=name, daemon=True).start()
     server.run()
     # A round may end at any moment: the next start takes over its pieces.
     logging.shutdown()

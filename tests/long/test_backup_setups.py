@@ -1,0 +1,193 @@
+"""The continuous backup runs, shows its age and restores in each kind of platform.
+
+These are the profiles tls and mtls, a program with KafkaPlatform, an existing Kafka, and three hosts.
+One more loses all but its state, and one changes its number of brokers.
+Takes 20 minutes; the hosts take root.
+"""
+
+import json
+import shutil
+import time
+import uuid
+
+import pytest
+import requests
+import yaml
+
+from tests.platform.conftest import installed  # noqa: F401 - a fixture
+from tests.platform.test_existing_kafka import ADOPTED, elsewhere  # noqa: F401 - a fixture
+from tests.support import cluster, harness, machines, programs
+
+EXAMPLE = harness.ROOT / "examples" / "pulumi"
+READINGS = [
+    {"sensor_id": f"s{number}", "timestamp": number, "value": 21.5, "unit": "C"} for number in range(9)
+]
+
+
+@pytest.fixture
+def folder(tmp_path):
+    made = tmp_path / "backup"
+    made.mkdir()
+    return made
+
+
+def production(folder):
+    workspace = cluster.make(folder)
+    workspace.environment["PULUMI_STACK"] = "prod"
+    return workspace
+
+
+def change(workspace, **sections):
+    file = workspace.root / f"Pulumi.{workspace.stack}.yaml"
+    content = yaml.safe_load(file.read_text())
+    content["config"] |= {f"messaging:{name}": values for name, values in sections.items()}
+    file.write_text(yaml.safe_dump(content))
+
+
+def stored(workspace, topic):
+    """The messages of each partition in their order, without offsets and schema ids: those change."""
+    printed = workspace.command("messaging", "topic", "consume", topic, "--tail", "1000", "-o", "json").out
+    records = sorted(map(json.loads, printed.splitlines()), key=lambda one: (one["partition"], one["offset"]))
+    return [record | dict.fromkeys(("offset", "keySchema", "valueSchema")) for record in records]
+
+
+def write_and_wait_for_point(workspace, topic, values):
+    """Returns all messages of the topic, and the time of a point that has them, as `health` shows it."""
+    workspace.command("messaging", "topic", "produce", topic, text="\n".join(map(json.dumps, values)))
+    before, written_at = stored(workspace, topic), time.time() * 1000
+    health = {}
+
+    def has_point():
+        health.update(workspace.command("messaging", "health", "-o", "json", check=False).json())
+        assert health["backup"]["completeAt"] > written_at, health
+        return True
+
+    harness.wait_for(has_point, "a point with the messages", 120, pause=2)
+    assert [finding for finding in health["findings"] if finding["subject"] == "backup"] == []
+    assert len(before) >= len(values)
+    return before, health["backup"]["pointAt"]
+
+
+def assert_comes_back(workspace, topic, values):
+    """Writes messages, deletes them when they are saved, and restores that point."""
+    before, moment = write_and_wait_for_point(workspace, topic, values)
+    workspace.command("messaging", "topic", "trim", topic, "--before", "end", "--yes")
+    assert stored(workspace, topic) == []
+
+    workspace.command("messaging", "restore", "--at", f"@{moment}", "-t", topic, "--execute")
+
+    assert stored(workspace, topic) == before
+    workspace.command("messaging", "backup", "verify", "--deep")
+    workspace.pulumi("preview", "--expect-no-changes")
+
+
+def test_with_tls_and_then_with_certificates(tmp_path, folder):
+    workspace = harness.new_workspace(tmp_path, f"ttls{uuid.uuid4().hex[:6]}")
+    try:
+        change(workspace, backup={"to": str(folder), "every": "5s"})
+        for profile in ("tls", "mtls"):
+            change(workspace, security={"profile": profile})
+            workspace.up("--skip-preview")
+            assert_comes_back(workspace, "sensor-data", READINGS)
+    finally:
+        workspace.remove()
+
+
+@pytest.mark.parametrize("stack", ["dev", "prod"])
+def test_after_everything_but_the_state_was_lost(tmp_path, folder, stack):
+    """The runbook "The whole platform is lost", for somebody who still has Pulumi's state."""
+    workspace = (
+        production(tmp_path)
+        if stack == "prod"
+        else harness.new_workspace(tmp_path, f"t{uuid.uuid4().hex[:6]}")
+    )
+    try:
+        change(workspace, backup={"to": str(folder), "every": "5s"}, security={"profile": "tls+scram"})
+        workspace.up("--skip-preview")
+        before, _ = write_and_wait_for_point(workspace, "sensor-data", READINGS)
+        workspace.remove()
+
+        workspace.command("messaging", "backup", "verify", str(folder))
+        objects = sorted(folder.glob("points/*"))
+        workspace.command("messaging", "repair", "--accept-loss", timeout=cluster.UP_SECONDS)
+        service = workspace.container("kafka-backup" if stack == "prod" else "kafka-backup-dev")
+        harness.wait_for(lambda: b"another" in service.logs(), "the service's refusal")
+        workspace.configure("backup.to", str(tmp_path / "backup-2"))
+        workspace.up("--skip-preview")
+        assert sorted(folder.glob("points/*")) == objects
+        workspace.command("messaging", "restore", str(folder), "--execute")
+
+        assert stored(workspace, "sensor-data") == before
+        write_and_wait_for_point(workspace, "sensor-data", READINGS)
+        harness.wait_for(lambda: workspace.command("messaging", "health"), "a healthy platform", 180, pause=2)
+        workspace.pulumi("preview", "--expect-no-changes")
+    finally:
+        workspace.remove()
+
+
+def test_while_a_broker_joins_and_leaves_a_platform_with_logins(tmp_path, folder):
+    workspace = harness.new_workspace(tmp_path, f"tgrow{uuid.uuid4().hex[:6]}")
+    small = cluster.SMALL | {"quorum": 3, "replicationFactor": 3, "minInsyncReplicas": 2, "heap": "256m"}
+    try:
+        change(workspace, backup={"to": str(folder), "every": "5s"}, security={"profile": "tls+scram"})
+        for brokers in (3, 4, 3):
+            change(workspace, cluster=small | {"brokers": brokers})
+            workspace.up("--skip-preview", timeout=cluster.UP_SECONDS)
+            write_and_wait_for_point(workspace, "sensor-data", READINGS)
+
+        assert len(stored(workspace, "sensor-data")) == 3 * len(READINGS)
+        assert_comes_back(workspace, "sensor-data", READINGS)
+    finally:
+        workspace.remove()
+
+
+def test_from_a_program_of_ones_own(installed, tmp_path, folder):  # noqa: F811
+    root = shutil.copytree(EXAMPLE, tmp_path / "shop", ignore=shutil.ignore_patterns(".pulumi"))
+    program = (EXAMPLE / "__main__.py").read_text().partition("application = ")[0]
+    backup = json.dumps({"to": str(folder), "every": "5s"})
+    workspace = programs.project(
+        root, installed, program.replace('"services":', f'"backup": {backup}, "services":'), stack="dev"
+    )
+    try:
+        workspace.command("python", "-m", "messaging.plugins.cli")
+        workspace.up("--skip-preview")
+        assert_comes_back(workspace, "orders", [{"id": "o1", "amount": 9.5}])
+    finally:
+        workspace.remove()
+
+
+def test_on_an_existing_kafka_with_the_web_page_and_prometheus(elsewhere, folder):  # noqa: F811
+    project = elsewhere.project
+    elsewhere.configure(adopt=[ADOPTED])
+    change(
+        project,
+        backup={"to": str(folder), "every": "5s"},
+        ui={"product": "console"},
+        monitoring={"enabled": True},
+    )
+    project.up("--skip-preview")
+
+    assert_comes_back(project, ADOPTED, READINGS)
+
+    outputs = project.outputs()
+    page = requests.get(f"{outputs['uiUrl']}/api/clusters/{project.name('iot-platform-dev')}", timeout=20)
+    assert time.time() * 1000 - page.json()["backup"]["point_at"] < 60_000
+    age = {"query": "time() - messaging_backup_last_point_timestamp_seconds < 60"}
+    prometheus = f"{outputs['prometheusUrl']}/api/v1/query"
+    harness.wait_for(lambda: requests.get(prometheus, age, timeout=20).json()["data"]["result"], "the metric")
+
+
+@harness.needs("dockerd", "unshare", "nsenter", "ip", "sshd", root=True)
+def test_on_the_second_of_three_hosts(tmp_path_factory, tmp_path, folder):
+    with machines.reached_by_ssh(tmp_path_factory.mktemp("machines"), 3) as hosts:
+        workspace = production(tmp_path)
+        engines = ({"docker": f"ssh://ops@{host.address}"} for host in hosts)
+        change(
+            workspace,
+            hosts=dict(zip("abc", engines, strict=True)),
+            security={"profile": "tls+scram"},
+            backup={"to": str(folder), "every": "5s", "host": "b"},
+        )
+        workspace.up("--skip-preview", timeout=cluster.UP_SECONDS)
+
+        assert_comes_back(workspace, "sensor-data", READINGS)
