@@ -16,7 +16,8 @@ import yaml
 
 from tests.platform.conftest import installed  # noqa: F401 - a fixture
 from tests.platform.test_existing_kafka import ADOPTED, elsewhere  # noqa: F401 - a fixture
-from tests.support import cluster, harness, machines, programs
+from tests.platform.test_security import settings, written
+from tests.support import cluster, dashboards, harness, machines, programs
 
 EXAMPLE = harness.ROOT / "examples" / "pulumi"
 READINGS = [
@@ -81,6 +82,11 @@ def assert_comes_back(workspace, topic, values):
     workspace.pulumi("preview", "--expect-no-changes")
 
 
+def assert_application_writes(workspace):
+    """It needs its password and its ACLs."""
+    assert written(settings(workspace, "sensor-gateway")) == (None, "")
+
+
 def test_with_tls_and_then_with_certificates(tmp_path, folder):
     workspace = harness.new_workspace(tmp_path, f"ttls{uuid.uuid4().hex[:6]}")
     try:
@@ -120,7 +126,11 @@ def test_after_everything_but_the_state_was_lost(tmp_path, folder, stack):
         assert stored(workspace, "sensor-data") == before
         write_and_wait_for_point(workspace, "sensor-data", READINGS)
         harness.wait_for(lambda: workspace.command("messaging", "health"), "a healthy platform", 180, pause=2)
-        workspace.pulumi("preview", "--expect-no-changes")
+        assert workspace.operations() == []
+        assert_application_writes(workspace)
+        if stack == "dev":
+            workspace.command("messaging", "repair", "--accept-loss")  # now with nothing lost
+            assert_application_writes(workspace)
     finally:
         workspace.remove()
 
@@ -172,9 +182,7 @@ def test_on_an_existing_kafka_with_the_web_page_and_prometheus(elsewhere, folder
     outputs = project.outputs()
     page = requests.get(f"{outputs['uiUrl']}/api/clusters/{project.name('iot-platform-dev')}", timeout=20)
     assert time.time() * 1000 - page.json()["backup"]["point_at"] < 60_000
-    age = {"query": "time() - messaging_backup_last_point_timestamp_seconds < 60"}
-    prometheus = f"{outputs['prometheusUrl']}/api/v1/query"
-    harness.wait_for(lambda: requests.get(prometheus, age, timeout=20).json()["data"]["result"], "the metric")
+    dashboards.wait_for_data(outputs["prometheusUrl"], ["backup"])
 
 
 @harness.needs("dockerd", "unshare", "nsenter", "ip", "sshd", root=True)

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 import requests
 from confluent_kafka import Producer
 
+from tests.support import dashboards
 from tests.support.cluster import entry
 from tests.support.harness import ROOT, wait_for
 
@@ -17,8 +18,6 @@ if TYPE_CHECKING:
     from tests.support.harness import Workspace
 
 MONITORING = ROOT / "monitoring"
-NOTHING_YET = {"Dead letters in 10 minutes", "Consumer lag by group, as time"}
-"""Panels of a cluster that nobody has used."""
 
 
 def ask(production: Workspace, query: str) -> list[dict[str, Any]]:
@@ -29,28 +28,22 @@ def ask(production: Workspace, query: str) -> list[dict[str, Any]]:
 
 
 def test_every_part_is_looked_at_and_nothing_is_wrong(production: Workspace) -> None:
-    wait_for(lambda: ask(production, "count(up)") and not ask(production, "up == 0"), "an answer of all", 120)
+    def all_answer() -> bool:
+        jobs = {one["metric"]["job"] for one in ask(production, "up")}
+        assert jobs == {"kafka", "offsets", "load-balancer", "host", "alertmanager", "canary"}
+        assert len(ask(production, 'up{job="kafka"}')) == 3
+        return not ask(production, "up == 0")
 
-    jobs = {one["metric"]["job"] for one in ask(production, "up")}
-    assert jobs == {"kafka", "offsets", "load-balancer", "host", "alertmanager", "canary"}
-    assert len(ask(production, 'up{job="kafka"}')) == 3
+    wait_for(all_answer, "an answer of all", 120)
+
     assert "monitoring" in production.command("messaging", "health", "--stack", "prod", "--json").json()
 
 
 def test_every_panel_has_data(production: Workspace) -> None:
-    boards = [json.loads(file.read_text()) for file in (MONITORING / "dashboards").glob("*.json")]
-    queries = {
-        f"{panel['title']}: {target['expr']}": target["expr"]
-        for board in boards
-        for panel in board["panels"]
-        if panel["title"] not in NOTHING_YET
-        for target in panel["targets"]
-    }
+    # This platform has no backup.
+    names = {file.stem for file in dashboards.FOLDER.glob("*.json")} - {"backup"}
 
-    def empty() -> list[str]:
-        return [name for name, query in queries.items() if not ask(production, query)]
-
-    wait_for(lambda: not empty(), "data for every panel", 240, pause=10)
+    dashboards.wait_for_data(f"http://localhost:{production.port(9090)}", names)
 
 
 def promtool_passes(production: Workspace, test: str, **files: str) -> bool:
