@@ -1,8 +1,8 @@
 """A planned roll of three brokers behind its gates, the same roll without them, and brokers that are killed.
 
 Prints one row a round: seconds that the change took, the longest gap between two acknowledgements of a
-producer with `acks=all` at 400 messages a second, and what was lost. Needs the images and Docker; it makes
-a copy of the project with its own names and ports and removes it again.
+producer with `acks=all` at 400 messages a second, the longest wait of a message, and what was lost. Needs
+the images and Docker; it makes a copy of the project with its own names and ports and removes it again.
 """
 
 from __future__ import annotations
@@ -26,6 +26,10 @@ if TYPE_CHECKING:
     from tests.support.harness import Workspace
     from tests.support.traffic import Stretch
 
+COLUMNS = (
+    *("longest gap, s", "longest wait, s", "acknowledged", "lost"),
+    *("most down", "under min ISR", "full ISR, s"),
+)
 GATE = "components/dynamic/broker_gate.py"
 GATED, OPEN = "        wait_until_safe(\n", "        return\n        wait_until_safe(\n"
 
@@ -35,18 +39,16 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rounds", type=int, default=2, help="how often each roll is measured")
     options = parser.parse_args()
-    table = Table(
-        "what", "s", "longest gap, s", "acknowledged", "lost", "most down", "under min ISR", "full ISR, s"
-    )
+    table = Table("what", "s", *COLUMNS)
     with tempfile.TemporaryDirectory() as folder:
         workspace = production.make(Path(folder))
         try:
             began = time.monotonic()
             workspace.up(timeout=production.UP_SECONDS)
-            table.add_row("from nothing to all ready", f"{time.monotonic() - began:.1f}", *[""] * 6)
+            table.add_row("from nothing to all ready", f"{time.monotonic() - began:.1f}")
             began = time.monotonic()
             workspace.up()
-            table.add_row("up without a change", f"{time.monotonic() - began:.1f}", *[""] * 6)
+            table.add_row("up without a change", f"{time.monotonic() - began:.1f}")
             with Traffic(workspace, production.bootstrap(workspace), list(production.BROKERS)) as traffic:
                 _measure(table, traffic, workspace, options.rounds)
         finally:
@@ -83,6 +85,7 @@ def _measure(table: Table, traffic: Traffic, workspace: Workspace, rounds: int) 
 def _columns(stretch: Stretch) -> tuple[str, ...]:
     return (
         f"{stretch.longest_gap:.2f}",
+        f"{stretch.longest_wait:.2f}",
         str(stretch.acknowledged),
         str(stretch.lost),
         str(stretch.most_down),

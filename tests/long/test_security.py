@@ -21,7 +21,8 @@ class Writer:
 
     def __init__(self, client):
         self.acknowledged, self.failed = 0, []
-        self._producer = Producer(client | {"acks": "all", "enable.idempotence": False, "log_level": 0})
+        settings = {"acks": "all", "enable.idempotence": False, "max.in.flight": 5, "log_level": 0}
+        self._producer = Producer(client | settings)
         self._stop = threading.Event()
         self._thread = threading.Thread(target=self._write, daemon=True)
 

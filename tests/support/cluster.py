@@ -29,6 +29,8 @@ REGISTRIES = ("schema-registry-1", "schema-registry-2")
 CONTAINERS = (*BROKERS, *REGISTRIES, "kafka-lb", "kafka-ui", "kafka-canary")
 INSIDE = ("--bootstrap-server", "localhost:29092")
 FULL_ISR_SECONDS = 60
+LONGEST_WAIT_SECONDS = 30
+"""For an acknowledgement during a planned change: a quarter of the time after which a producer gives up."""
 STOOD_STILL_SECONDS = 3.0
 """Most of a broker's session of 4 s, of which heartbeats and looks at it may have used up the rest."""
 UP_SECONDS = 1200
@@ -199,9 +201,10 @@ def assert_never_under_min(stretch: Stretch) -> None:
 
 
 def assert_unnoticed(stretch: Stretch, *, nodes: int) -> None:
-    """Nothing lost, one broker at a time, no partition below its minimum, all in sync again in time."""
+    """Nothing lost or held up, one broker at a time, no partition below its minimum, all in sync in time."""
     assert_nothing_lost(stretch)
     assert stretch.unread == 0, stretch
+    assert stretch.longest_wait <= LONGEST_WAIT_SECONDS + stretch.stood_still, stretch
     assert stretch.most_down == (1 if nodes else 0), stretch
     assert_never_under_min(stretch)
     assert stretch.slowest_recovery <= FULL_ISR_SECONDS * max(1, nodes), stretch

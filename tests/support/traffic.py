@@ -47,6 +47,8 @@ PRODUCER: dict[str, Any] = CLIENT | {
     "acks": "all",
     # An idempotent one is busy all the time that an acknowledgement takes. What comes twice counts once here.
     "enable.idempotence": False,
+    # As with idempotence. By default, small requests pile up at a busy broker until their messages expire.
+    "max.in.flight": 5,
     "compression.type": "snappy",
     "linger.ms": 25,
     "retry.backoff.ms": 50,
@@ -69,8 +71,12 @@ class Stretch:
     to come together again."""
     failed: int = 0
     """Neither acknowledged nor in the topic, as far as the producer knows."""
+    errors: set[str] = field(default_factory=set)
+    """Why those failed."""
     longest_gap: float = 0.0
     """Seconds between two acknowledgements."""
+    longest_wait: float = 0.0
+    """Seconds that a message waited for its answer, or still waits. A backlog shows here, and in no gap."""
     samples: int = 0
     most_down: int = 0
     """The most brokers that did not run in any one sample."""
@@ -86,11 +92,12 @@ class Stretch:
     def __str__(self) -> str:
         return (
             f"{self.acknowledged} acknowledged, {self.lost} lost, {self.unread} unread, "
-            f"{self.failed} refused, longest gap {self.longest_gap:.2f} s; "
+            f"{self.failed} refused, longest gap {self.longest_gap:.2f} s, "
+            f"longest wait {self.longest_wait:.2f} s; "
             f"{self.samples} samples: at most {self.most_down} down and {self.most_under_min} under min ISR; "
             f"full ISR within {self.slowest_recovery:.1f} s; "
             f"the machine stood still for {self.stood_still:.2f} s"
-            + "".join(f"\n{line}" for line in self.sessions_ended)
+            + "".join(f"\n{line}" for line in (*sorted(self.errors), *self.sessions_ended))
         )
 
 
@@ -111,7 +118,11 @@ class Traffic:
     containers: list[str]
     rate: int = RATE
     _acknowledged: list[tuple[int, float]] = field(default_factory=list)
-    _failed: int = 0
+    _failed: list[str] = field(default_factory=list)
+    _waiting: dict[int, float] = field(default_factory=dict)
+    """When each message without an answer was handed to the producer."""
+    _waits: list[tuple[float, float]] = field(default_factory=list)
+    """When each of the others was, and when its answer came."""
     _consumed: set[int] = field(default_factory=set)
     _samples: list[_Sample] = field(default_factory=list)
     _pulse: list[tuple[float, float]] = field(default_factory=list)
@@ -143,7 +154,7 @@ class Traffic:
             whole: whether they must be, at its end.
         """
         found = Stretch()
-        first, first_sample, failed = len(self._acknowledged), len(self._samples), self._failed
+        first, first_sample, failed = len(self._acknowledged), len(self._samples), len(self._failed)
         began, began_at = time.monotonic(), dt.datetime.now(tz=dt.UTC)
         yield found
         ended = time.monotonic()
@@ -158,7 +169,9 @@ class Traffic:
         found.acknowledged = len(mine)
         found.unread = len({one for one, _ in mine} - self._consumed)
         found.lost = self.gone() if found.unread else 0
-        found.failed = self._failed - failed
+        found.failed = len(self._failed) - failed
+        found.errors = set(self._failed[failed:])
+        found.longest_wait = self._longest_wait(since=began)
         found.longest_gap = max(after - before for before, after in itertools.pairwise(times))
         found.samples = len(samples)
         found.most_down = max(sample.down for sample in samples)
@@ -198,6 +211,11 @@ class Traffic:
             consumer.close()
         return len(wanted)
 
+    def _longest_wait(self, *, since: float) -> float:
+        now = time.monotonic()
+        waits = [(sent, now) for sent in list(self._waiting.values())] + self._waits
+        return max(answered - max(sent, since) for sent, answered in waits)
+
     def _is_whole(self, *, since: float) -> bool:
         later = [sample for sample in self._samples if sample.at > since]
         return len(later) >= 3 and all(sample.whole for sample in later[-3:])
@@ -221,15 +239,18 @@ class Traffic:
         producer = Producer({"bootstrap.servers": self.bootstrap} | PRODUCER)
 
         def delivered(number: int, error: object) -> None:
+            now = time.monotonic()
+            self._waits.append((self._waiting.pop(number), now))
             if error is None:
-                self._acknowledged.append((number, time.monotonic()))
+                self._acknowledged.append((number, now))
             else:
-                self._failed += 1
+                self._failed.append(str(error))
 
         began, number = time.monotonic(), 0
         while not self._stop.is_set():
             due = int((time.monotonic() - began) * self.rate)
             for one in range(number, due):
+                self._waiting[one] = time.monotonic()
                 while True:
                     try:
                         producer.produce(
