@@ -115,14 +115,16 @@ def test_a_run_that_is_killed_in_the_middle_of_a_roll_is_finished_by_the_next(
 
 
 def test_a_broker_that_is_killed_takes_nothing_with_it(production: Workspace, traffic: Traffic) -> None:
+    active = f"kafka-{kafka.quorum(broker(production, 1)).leader_id}"
     with traffic.stretch() as stretch:
-        production.container("kafka-1").kill("SIGKILL")
-        harness.wait_for(lambda: production.container("kafka-1").status == "exited", "its end")
+        production.container(active).kill("SIGKILL")
+        sick = production.command("messaging", "health", "--stack", "prod", check=False)
         # Docker restarts only what ended by itself: a kill by hand is a stop by hand.
-        production.container("kafka-1").start()
+        production.container(active).start()
 
     assert_nothing_lost(stretch)
     assert stretch.most_down == 1, stretch
+    assert sick.code == 3, f"an election is no outage: {sick.text}"
 
 
 def test_a_setting_that_breaks_brokers_breaks_one_and_is_mended(

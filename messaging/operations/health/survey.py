@@ -8,6 +8,7 @@ from typing import Any, TypeVar
 from messaging.admin import lookup
 from messaging.errors import CommandError
 from messaging.kafka import cluster, observe, protocol
+from messaging.kafka.node_findings import newest
 from messaging.kafka.protocol import Address
 from messaging.kafka.roll import MISSING, Container, Fact
 from messaging.naming import BACKUP, BROKER
@@ -23,6 +24,7 @@ from messaging.stack.connection import Connection
 from messaging.stack.containers import KAFKA_ROLES, StackContainers
 from messaging.stack.state import State
 from messaging.stack.state_file import operator_url
+from messaging.waiting import until
 
 log = logging.getLogger(__name__)
 
@@ -30,6 +32,8 @@ Answer = TypeVar("Answer")
 
 _HOSTS_SHARE = 0.35
 """Of the time, for the Docker hosts. After it, brokers are asked at their declared address."""
+_ELECTION_SECONDS = 3.0
+"""How long controllers without a leader are asked again: after losing one, they elect the next by then."""
 _LEVEL_READERS = 4
 _ONCE = (
     "f=/tmp/messaging-release; [ -s $f ] || "
@@ -156,7 +160,7 @@ class Survey:
         brokers = {node.name: (node.id, addresses[node.name]) for node in nodes if node.name in addresses}
         details = {name: self._ask(_settings_and_features, *broker) for name, broker in brokers.items()}
         moves = {name: self._ask(cluster.moving, address) for name, address in addresses.items()}
-        facts = self._facts(nodes, addresses)
+        facts = self._after_election(nodes, self._facts(nodes, addresses))
         serving = [name for name in brokers if facts[name].answers]
         known = {
             name: answer
@@ -226,6 +230,21 @@ class Survey:
             )
             for node in nodes
         }
+
+    def _after_election(self, nodes: Sequence[Node], facts: dict[str, Fact]) -> dict[str, Fact]:
+        """Asks again while no broker knows an active controller, so that an election is not an outage."""
+        serving = {name: fact.address for name, fact in facts.items() if fact.answers and fact.address}
+
+        def ask() -> dict[str, Fact]:
+            quorums = {name: self._ask(cluster.quorum, address) for name, address in serving.items()}
+            return facts | {name: replace(facts[name], quorum=_or_reason(quorums[name])) for name in serving}
+
+        def is_led(known: Mapping[str, Fact]) -> bool:
+            return newest(nodes, known)[1] is not None
+
+        if is_led(facts) or not serving or not self._deadline.left():
+            return facts
+        return until(ask, done=is_led, seconds=min(_ELECTION_SECONDS, self._deadline.left()), pause=0.2)
 
 
 def _or_reason(question: Question[Answer] | None) -> Answer | str:

@@ -1,5 +1,7 @@
 """What a health report knows of the state, and of a release that the cluster does not use yet."""
 
+import itertools
+import math
 import re
 from contextlib import nullcontext
 
@@ -8,7 +10,8 @@ import pytest
 from messaging.cli.health import EXIT_CODES
 from messaging.errors import CommandError
 from messaging.kafka import cluster
-from messaging.kafka.cluster import Features
+from messaging.kafka.availability import NO_LEADER, Quorum
+from messaging.kafka.cluster import Features, View
 from messaging.kafka.protocol import Address, NodeError
 from messaging.operations.health import survey
 from messaging.operations.health.diagnosis import diagnose
@@ -49,6 +52,29 @@ def test_health_misses_the_nodes_and_subjects_that_the_state_knows(report, engin
 
     pulumi.knows(broker, resource(f"{DYNAMIC}:Subject", "a", **subject, registryUser="ops"))
     assert report()[1] == f"missing subjects cannot be detected: {registry.url} asks for a password"
+
+
+@pytest.mark.parametrize(("elections", "leader"), [(1, 1), (math.inf, None)], ids=["ends", "lasts"])
+@pytest.mark.parametrize("is_silent", [True, False], ids=["no answer", "no leader"])
+def test_only_an_election_that_lasts_is_an_outage(report, pulumi, monkeypatch, is_silent, elections, leader):
+    asked = itertools.count()
+
+    def quorum(_):
+        is_over = next(asked) >= elections
+        if is_silent and not is_over:
+            raise NodeError("timed out")
+        return Quorum(leader_id=1 if is_over else NO_LEADER, voters={1: 0})
+
+    pulumi.knows(docker(CONTAINER, "kafka-dev", "broker"))
+    monkeypatch.setattr(survey, "_ELECTION_SECONDS", 0.3)
+    monkeypatch.setattr(survey, "_addresses", lambda *_: {"kafka-dev": Address(host="127.0.0.1", port=1)})
+    monkeypatch.setattr(cluster, "quorum", quorum)
+    monkeypatch.setattr(cluster, "look", lambda *_, **__: View(cluster_id="", brokers=(), partitions=()))
+
+    found, _ = report()
+
+    assert found.plain()["quorumLeader"] == leader
+    assert ("quorum" in {finding.kind for finding in found.findings}) == (leader is None)
 
 
 def test_a_platform_that_was_stopped_is_told_to_be_so_and_how_it_starts(report, engine, pulumi, monkeypatch):
