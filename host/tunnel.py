@@ -18,7 +18,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from functools import cache
 from pathlib import Path
-from typing import Self
+from typing import IO, Self
 
 from host.daemon import Daemon
 from host.errors import HostError, UnreachableError
@@ -123,13 +123,16 @@ class Tunnel:
         self._ssh("-Oexit")
 
     def _is_open(self) -> bool:
+        return self._is_connected() and self.local.exists()
+
+    def _is_connected(self) -> bool:
         """Whether SSH's process answers. The check resets its idle timer."""
         with socket.socket(socket.AF_UNIX) as connection:
             try:
                 connection.connect(str(self.control))
             except OSError:
                 return False
-        return self.local.exists()
+        return True
 
     def _open_once(self) -> None:
         """Opens it unless another process does."""
@@ -143,15 +146,19 @@ class Tunnel:
             fcntl.flock(lock, fcntl.LOCK_EX)
             if self._is_open():
                 return
-            self.local.unlink(missing_ok=True)  # OpenSSH leaves it, and it would signal an open tunnel
-            self._connect()
+            # A command that ended during its login has left a connection, which lacks only the forwarding.
+            if not self._is_connected():
+                self.local.unlink(missing_ok=True)  # OpenSSH leaves it, and it would signal an open tunnel
+                self.control.unlink(missing_ok=True)  # with a socket there, `ssh` would never return
+                self._connect(lock)
             try:
                 self._forward()
             except BaseException:
                 self.close()  # the next login has the rights that were given meanwhile
                 raise
 
-    def _connect(self) -> None:
+    def _connect(self, lock: IO[str]) -> None:
+        """Logs in. ``ssh`` holds the lock as its input until then, even if this process ends before."""
         options = {
             "BatchMode": "yes",
             "ClearAllForwardings": "yes",  # the user's own, whose ports may be taken
@@ -166,9 +173,7 @@ class Tunnel:
         command = ["ssh", "-NT", f"-S{self.control}", *words, *self._destination()]
         with tempfile.TemporaryFile("w+") as errors:  # a pipe would stay open as long as the connection
             try:
-                done = subprocess.run(
-                    command, stdin=subprocess.DEVNULL, stdout=errors, stderr=errors, check=False
-                )
+                done = subprocess.run(command, stdin=lock, stdout=errors, stderr=errors, check=False)
             except FileNotFoundError:
                 raise HostError(
                     f"`ssh` is not installed, and the Docker host {self.host} is reached by it: install "

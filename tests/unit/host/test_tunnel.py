@@ -2,6 +2,7 @@
 
 import getpass
 import os
+import signal
 import socket
 import subprocess
 import sys
@@ -111,6 +112,48 @@ def test_a_lost_connection_is_made_anew_by_the_next_request(server):
 
         assert client.inspect_container("any")["Id"] == "seen"
     assert server.logins() == 2
+
+
+def ask(server):
+    """Starts another process that asks the engine for its version."""
+    environment = os.environ | {"DOCKER_HOST": server.address}
+    return subprocess.Popen(
+        [sys.executable, "-c", ASK], cwd=harness.ROOT, env=environment, stdout=subprocess.PIPE, text=True
+    )
+
+
+def answer(process):
+    with process:
+        try:
+            return process.communicate(timeout=30)[0]
+        finally:
+            process.kill()
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
+def test_the_next_command_takes_over_a_login_that_outlived_its_command(server):
+    server.process.send_signal(signal.SIGSTOP)
+    try:
+        with ask(server) as first:
+            children = Path(f"/proc/{first.pid}/task/{first.pid}/children")
+            lock = Tunnel.to(server.address).control.with_suffix(".lock")
+            harness.wait_for(lambda: lock.exists() and children.read_text(), "its ssh")
+            first.kill()
+        second = ask(server)
+    finally:
+        server.process.send_signal(signal.SIGCONT)
+
+    assert answer(second) == "1.41"
+    assert server.logins() == 1
+
+
+def test_the_socket_of_a_killed_connection_is_replaced(server):
+    control = Tunnel.to(server.address).control
+    control.parent.mkdir(parents=True)
+    with socket.socket(socket.AF_UNIX) as killed:
+        killed.bind(str(control))
+
+    assert answer(ask(server)) == "1.41"
 
 
 def test_the_connection_ends_by_itself_unless_it_is_held(server, monkeypatch):
