@@ -1,7 +1,6 @@
 """What a health report knows of the state, and of a release that the cluster does not use yet."""
 
 import itertools
-import math
 import re
 from contextlib import nullcontext
 
@@ -54,13 +53,13 @@ def test_health_misses_the_nodes_and_subjects_that_the_state_knows(report, engin
     assert report()[1] == f"missing subjects cannot be detected: {registry.url} asks for a password"
 
 
-@pytest.mark.parametrize(("elections", "leader"), [(1, 1), (math.inf, None)], ids=["ends", "lasts"])
+@pytest.mark.parametrize("leader", [1, None], ids=["ends", "lasts"])
 @pytest.mark.parametrize("is_silent", [True, False], ids=["no answer", "no leader"])
-def test_only_an_election_that_lasts_is_an_outage(report, pulumi, monkeypatch, is_silent, elections, leader):
+def test_only_an_election_that_lasts_is_an_outage(report, pulumi, monkeypatch, is_silent, leader):
     asked = itertools.count()
 
     def quorum(_):
-        is_over = next(asked) >= elections
+        is_over = next(asked) > 0 and leader is not None
         if is_silent and not is_over:
             raise NodeError("timed out")
         return Quorum(leader_id=1 if is_over else NO_LEADER, voters={1: 0})
