@@ -20,6 +20,8 @@ from tests.support import harness, machines
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from confluent_kafka.admin import PartitionMetadata
+
 TOPIC = "sensor-data"
 RATE = 500
 """Messages a second that each application writes."""
@@ -77,9 +79,15 @@ class Load:
 
     def leaders(self) -> set[int]:
         """The brokers that lead the topic's partitions."""
+        return {partition.leader for partition in self._partitions()}
+
+    def placements(self) -> set[frozenset[int]]:
+        """The sets of brokers that have the replicas of one of the topic's partitions."""
+        return {frozenset(partition.replicas) for partition in self._partitions()}
+
+    def _partitions(self) -> list[PartitionMetadata]:
         with closing(Consumer(self._settings("alerting") | {"group.id": "alerting"})) as consumer:
-            partitions = consumer.list_topics(TOPIC, timeout=30).topics[TOPIC].partitions
-            return {partition.leader for partition in partitions.values()}
+            return list(consumer.list_topics(TOPIC, timeout=30).topics[TOPIC].partitions.values())
 
     @contextmanager
     def running(self) -> Iterator[Report]:
@@ -100,6 +108,7 @@ class Load:
                     env=os.environ | self._environment(),
                     stdout=subprocess.PIPE,
                 )
+                ends.enter_context(senders[language])
                 ends.callback(senders[language].kill)
             yield report
             written = {}

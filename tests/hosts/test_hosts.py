@@ -118,3 +118,21 @@ def test_all_brokers_are_restarted_one_by_one(platform: Workspace, load: Load) -
         platform.up("--skip-preview", timeout=900)
 
     assert_kept(report)
+
+
+def test_a_fourth_broker_shares_no_partition_with_the_other_one_on_its_host(
+    platform: Workspace, hosts: list[Machine], load: Load
+) -> None:
+    with load.running() as report:
+        cluster.change(platform, "cluster", {"brokers": 4})
+        platform.up(timeout=1200)
+        assert {"kafka-1", "kafka-4"} <= on(hosts[0])
+        assert load.placements() == {frozenset({1, 2, 3}), frozenset({2, 3, 4})}
+
+        cluster.change(platform, "cluster", {"brokers": 3})
+        platform.up(timeout=1200)
+
+    assert_kept(report)
+    assert load.placements() == {frozenset({1, 2, 3})}
+    assert "kafka-4" not in on(hosts[0])
+    wait_until_healthy(platform)

@@ -6,22 +6,47 @@ from tests.support import cluster, harness, programs
 from tests.support.traffic import Traffic
 
 
-@pytest.mark.timeout(1500)
-def test_three_brokers_of_a_kafka_platform_roll_under_load(tmp_path):
+@pytest.fixture(scope="module")
+def shop(tmp_path_factory):
     program = (programs.SOURCES / "three_brokers.py").read_text()
-    shop = programs.project(
-        tmp_path / "shop", harness.BIN.parent, program, stack="prod", PULUMI_CONFIG_PASSPHRASE="correct horse"
+    folder = tmp_path_factory.mktemp("own") / "shop"
+    project = programs.project(
+        folder, harness.BIN.parent, program, stack="prod", PULUMI_CONFIG_PASSPHRASE="correct horse"
     )
     try:
-        shop.up("--skip-preview", timeout=cluster.UP_SECONDS)
-        before = cluster.ids(shop)
-        shop.pulumi("config", "set", "requests", "600")
-
-        with Traffic(shop, cluster.bootstrap(shop), list(cluster.BROKERS)) as load, load.stretch() as stretch:
-            shop.up("--skip-preview", timeout=cluster.UP_SECONDS)
-
-        cluster.assert_unnoticed(stretch, nodes=3)
-        assert not set(cluster.ids(shop)) & set(before)
-        harness.wait_for(lambda: cluster.is_healthy(shop), "a healthy cluster", 120, pause=1)
+        project.up("--skip-preview", timeout=cluster.UP_SECONDS)
+        yield project
     finally:
-        shop.remove()
+        project.remove()
+
+
+@pytest.fixture(scope="module")
+def traffic(shop):
+    with Traffic(shop, cluster.bootstrap(shop), list(cluster.BROKERS)) as running:
+        yield running
+
+
+def test_three_brokers_of_a_kafka_platform_roll_under_load(shop, traffic):
+    before = cluster.ids(shop)
+    shop.pulumi("config", "set", "requests", "600")
+
+    with traffic.stretch() as stretch:
+        shop.up("--skip-preview", timeout=cluster.UP_SECONDS)
+
+    cluster.assert_unnoticed(stretch, nodes=3)
+    assert not set(cluster.ids(shop)) & set(before)
+    harness.wait_for(lambda: cluster.is_healthy(shop), "a healthy cluster", 120, pause=1)
+
+
+def test_a_kafka_platform_grows_and_shrinks_by_its_argument(shop, traffic):
+    before = cluster.ids(shop)
+
+    with traffic.stretch() as stretch:
+        for brokers in (4, 3):
+            shop.pulumi("config", "set", "brokers", str(brokers))
+            shop.up(timeout=cluster.UP_SECONDS)
+            assert cluster.leaders(cluster.entry(shop)) == set(range(1, brokers + 1))
+
+    cluster.assert_unnoticed(stretch, nodes=0)
+    assert cluster.ids(shop) == before
+    harness.wait_for(lambda: cluster.is_healthy(shop), "a healthy cluster", 120, pause=1)

@@ -12,9 +12,11 @@ import pytest
 import requests
 import yaml
 from confluent_kafka import Consumer, Producer, TopicPartition
+from confluent_kafka.admin import AdminClient
 
 from messaging.kafka.protocol import Address
 from tests.support import harness
+from tests.support.traffic import QUIET, TOPIC
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -116,6 +118,12 @@ def entry(workspace: Workspace) -> str:
 def broker(workspace: Workspace, number: int) -> Address:
     """Where one of the first three answers."""
     return Address(host="localhost", port=workspace.port(9091 + number))
+
+
+def leaders(bootstrap: str) -> set[int]:
+    """The brokers to which a producer sends the traffic."""
+    admin = AdminClient({"bootstrap.servers": bootstrap} | QUIET)
+    return {one.leader for one in admin.list_topics(TOPIC, timeout=30).topics[TOPIC].partitions.values()}
 
 
 def is_healthy(workspace: Workspace) -> bool:
