@@ -33,7 +33,7 @@ Answer = TypeVar("Answer")
 _HOSTS_SHARE = 0.35
 """Of the time, for the Docker hosts. After it, brokers are asked at their declared address."""
 _ELECTION_SECONDS = 12.0
-"""How long brokers are asked again for the active controller. They try a dead one for 10 s."""
+"""How long brokers are asked again for the active controller. After its death, they need about 10 s."""
 _LEVEL_READERS = 4
 _ONCE = (
     "f=/tmp/messaging-release; [ -s $f ] || "
