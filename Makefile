@@ -18,19 +18,25 @@ DOCKER_DATA_ROOT ?=
 # What `make reclaim` does with volumes: `yes` removes them with the data in them.
 VOLUMES ?=
 
-# How many tests run at the same time. Most wait for a process, so three keep two processors busy.
-WORKERS ?= 3
-# The same for tests on platforms: each has platforms of its own, and two of these fill two processors.
+# How many unit tests run at the same time, and how many parts of `make test`: two platforms fill two processors.
+WORKERS ?= 2
 PLATFORMS ?= 2
-ON_PLATFORMS = $(PYTEST) tests/platform -n $(PLATFORMS) --dist loadfile --no-loadscope-reorder
-# Which tests of test-slow, test-production or test-long run, as pytest's -k has it; empty for all.
+# Which shards of tests/shards.toml run; empty for all. For test-slow, test-production and test-long: pytest's -k.
 ONLY ?=
+# A commit: only the proofs run that guard what was changed since.
+CHANGED ?=
+# `yes` also runs the proofs whose result still holds.
+AGAIN ?=
+RUNNER = $(BIN)/python -m tests.runner
+CHOICE = --only '$(ONLY)' --changed '$(CHANGED)' $(if $(filter yes,$(AGAIN)),--again)
+# $(call tests_under,FOLDER): the shards with tests in that folder, or those of its tests that ONLY selects.
+tests_under = $(if $(ONLY),$(PYTEST) $(1) -k '$(ONLY)',$(RUNNER) proofs --under $(1) $(CHOICE))
 
 # Selects or creates the stack, and runs the Pulumi command that follows on it.
 ON_STACK = $(BIN)/python -m plugins.cli.stack $(STACK)
 
 .DEFAULT_GOAL := help
-.PHONY: help up destroy preview test test-slow test-production test-hosts test-long parity public check format docs images ready tools host lock reclaim clean
+.PHONY: help up destroy preview test proofs soak test-slow test-production test-hosts test-long parity public check format docs images ready tools host lock reclaim clean
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -48,22 +54,28 @@ destroy: $(VENV)/.installed ## remove the platform with its data
 reclaim: $(VENV)/.installed ## remove this stack's Docker objects that no state knows (VOLUMES=yes: with their data)
 	@$(BIN)/messaging reclaim --yes --stack $(STACK) $(if $(filter yes,$(VOLUMES)),--volumes)
 
-test: tools test-host ## what every change must pass: units, one development platform told as a story
-	@$(PYTEST) tests/unit -n $(WORKERS)
-	@$(MAKE) test-node
-	@$(ON_PLATFORMS) -m 'not slow'
+test: tools test-host ## what every change must pass: units, Node.js, and the main story on two development platforms
+	@$(RUNNER) test $(CHOICE) --workers $(WORKERS) --parts $(PLATFORMS)
 
-test-slow: tools test-host ## the tests on development platforms that take minutes each
-	@$(ON_PLATFORMS) -m slow -k '$(ONLY)'
+# A mistake in ONLY or CHANGED is refused before the set-up.
+proofs soak:
+	@$(PYTHON) -m tests.runner $@ $(CHOICE) --list >/dev/null
+	@$(MAKE) tools test-host
+	@$(RUNNER) $@ $(CHOICE)
+proofs: ## all other tests, in shards; continues where it stopped (ONLY=shard, CHANGED=commit, AGAIN=yes)
+soak: ## what takes hours, and the generated tests with fresh seeds (ONLY=shard, SEEDS='7 8')
 
-test-production: tools test-host ## one production cluster, rolled under load, broken and mended
-	@$(PYTEST) tests/production -k '$(ONLY)'
+test-slow: tools test-host ## the shards with tests on development platforms
+	@$(call tests_under,tests/platform)
 
-test-hosts: tools test-host ## platforms on other machines; production on three, which are killed, lost and replaced
-	@$(PYTEST) tests/hosts
+test-production: tools test-host ## the shards with tests in tests/production
+	@$(call tests_under,tests/production)
 
-test-long: tools test-host ## what takes hours or the whole machine
-	@$(PYTEST) tests/long -k '$(ONLY)'
+test-hosts: tools test-host ## the shards with platforms on other machines
+	@$(call tests_under,tests/hosts)
+
+test-long: tools test-host ## the shards with tests in tests/long
+	@$(call tests_under,tests/long)
 
 parity: tools ## the same questions to Pulumi's docker and kafka plugins, where those are on PATH
 	@PLUGINS=official $(PYTEST) tests/platform/plugins
@@ -113,13 +125,22 @@ host:
 	@$(PYTHON) -m host packages
 	@$(PYTHON) -m host docker start $(if $(DOCKER_DATA_ROOT),--data-root $(DOCKER_DATA_ROOT)) >/dev/null
 
-.PHONY: test-host test-node
+.PHONY: test-host test-node node-client
 test-host:
-	@$(PYTHON) -m host packages tests || echo "going on without them: the tests that need them are skipped" >&2
+	@$(PYTHON) -m host packages tests || echo "going on without them: the tests that need them cannot run" >&2
+	@if command -v node >/dev/null && command -v npm >/dev/null; then $(MAKE) node-client; fi
 
-test-node:
-	@if command -v node >/dev/null && command -v npm >/dev/null; then cd clients/node && npm ci --no-audit --no-fund && npm test; \
-		else echo "the tests of the client for Node.js are skipped: there is no node, or no npm" >&2; fi
+test-node: $(VENV)/.installed test-host
+	@$(RUNNER) test --only node
+
+# Only when its packages have changed: `npm ci` removes those that running tests use.
+NODE := clients/node
+$(NODE)/node_modules/.installed: $(wildcard $(NODE)/package*.json $(NODE)/librdkafka/*.*)
+	@echo "installing the packages of the client for Node.js"
+	@cd $(NODE) && npm ci --no-audit --no-fund --loglevel=error >/dev/null && touch node_modules/.installed
+
+node-client: $(NODE)/node_modules/.installed
+	@cd $(NODE) && npm run --silent build
 
 # No address of any index enters a lock: a site's own pip settings decide where packages come from.
 PIP_COMPILE = CUSTOM_COMPILE_COMMAND="make lock" PIP_FIND_LINKS= $(BIN)/pip-compile --quiet --generate-hashes --strip-extras \

@@ -27,6 +27,8 @@ from messaging.config.hosts import Host
 from messaging.config.monitoring_settings import Monitoring
 from messaging.config.settings import Images, LoadBalancer, Settings
 from messaging.naming import Owner
+from tests.runner import table
+from tests.support import seeds
 
 with warnings.catch_warnings():
     # On Python 3.11 the package reads its message schemas by a call that only some versions deprecate.
@@ -38,7 +40,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
 # A busy machine makes examples slow; that is no fault of what they try.
-hypothesis_settings.register_profile("project", deadline=None)
+hypothesis_settings.register_profile("project", deadline=None, max_examples=2000 if seeds.chosen() else 100)
 hypothesis_settings.load_profile("project")
 
 # A shell's background job ignores Ctrl-C, and so would the tests that send it, and the programs they start.
@@ -47,6 +49,18 @@ if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
 
 PROJECT = Path(__file__).resolve().parents[1]
 STACK_TYPE = "pulumi:pulumi:Stack"
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_configure(config: pytest.Config) -> None:
+    """Property tests draw the same examples in each run, unless somebody names a seed."""
+    config.option.hypothesis_seed = config.option.hypothesis_seed or str(seeds.chosen(1)[0])
+
+
+def pytest_itemcollected(item: pytest.Item) -> None:
+    """Marks each test with its shard: `-m "shard(name='avro')"` selects by that."""
+    for shard in table.owners(item.nodeid):
+        item.add_marker(pytest.mark.shard(name=shard.name))
 
 
 @dataclass(frozen=True)

@@ -35,8 +35,8 @@ jobs:
         env:
           PYTHON: ${{ steps.python.outputs.python-path }}
           BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
-      - name: the tests that are too slow for the gate
-        if: github.event_name == 'push'
-        run: sudo -E env "PATH=$PATH" make test-slow
-        env:
-          PYTHON: ${{ steps.python.outputs.python-path }}
+      - uses: actions/upload-artifact@v4
+        if: ${{ failure() }}
+        with:
+          name: logs-${{ matrix.python }}
+          path: build/tests

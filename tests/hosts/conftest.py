@@ -1,6 +1,6 @@
 """Platforms on other machines than this: production begins on one, moves to three, and loses each in turn.
 
-It takes root, 6 GB of memory and up to an hour on two processors. The tests are a story in their order.
+It takes root and 6 GB of memory. The tests are a story in their order.
 """
 
 from __future__ import annotations
@@ -19,6 +19,8 @@ from tests.support.course import build_node_client
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+MOVE = "test_a_platform_moves_from_one_host_to_three_while_clients_go_on"
+
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Puts the story back into its order."""
@@ -33,8 +35,10 @@ def hosts(tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[machines.Ma
 
 
 @pytest.fixture(scope="module")
-def platform(hosts: list[machines.Machine], tmp_path_factory: pytest.TempPathFactory) -> harness.Workspace:
-    """Production on the first of them, with encryption and logins."""
+def platform(
+    hosts: list[machines.Machine], tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest
+) -> harness.Workspace:
+    """Production with encryption and logins: on all three, or on the first if a test is going to move it."""
     workspace = harness.new_workspace(
         tmp_path_factory.mktemp("hosts"),
         f"h{uuid.uuid4().hex[:6]}",
@@ -46,8 +50,12 @@ def platform(hosts: list[machines.Machine], tmp_path_factory: pytest.TempPathFac
     cluster.change(workspace, "cluster", heap)
     cluster.change(workspace, "security", {"profile": "tls+scram"})
     cluster.change(workspace, "monitoring", {"enabled": False})
+    cluster.change(workspace, "docker", {"freeDisk": "2g"})
+    if not any(item.name == MOVE for item in request.session.items):
+        step(workspace, hosts, "")
+        return workspace
     address = hosts[0].address
-    cluster.change(workspace, "docker", {"host": f"ssh://ops@{address}", "freeDisk": "2g"})
+    cluster.change(workspace, "docker", {"host": f"ssh://ops@{address}"})
     cluster.change(workspace, "listeners", {"advertisedHost": address, "bindAddress": address})
     workspace.up("--skip-preview", timeout=900)
     return workspace
@@ -66,13 +74,14 @@ def load(node_client: None, platform: harness.Workspace) -> Load:
 
 
 def step(workspace: harness.Workspace, hosts: list[machines.Machine], transition: str) -> None:
-    """One step of the way from one host to three, as docs/hosts.md tells it."""
+    """One step of the way from one host to three, as docs/hosts.md tells it; none for a new platform."""
     file = workspace.root / f"Pulumi.{workspace.stack}.yaml"
     content = yaml.safe_load(file.read_text())
     config = content["config"]
     config["messaging:hosts"] = {
         name: {"docker": f"ssh://ops@{host.address}"} for name, host in zip("abc", hosts, strict=True)
     }
-    config["messaging:listeners"] = {"transition": transition}
+    if transition:
+        config["messaging:listeners"] = {"transition": transition}
     file.write_text(yaml.safe_dump(content))
     workspace.up("--skip-preview", timeout=1200)

@@ -18,7 +18,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from messaging.kafka import cluster as kafka
 from messaging.kafka import observe
-from tests.support import harness
+from tests.support import harness, seeds
 from tests.support.cluster import (
     BROKERS,
     INSIDE,
@@ -61,7 +61,7 @@ def whole(production: Workspace) -> None:
 def test_a_roll_that_is_killed_at_any_instant_is_finished_by_the_next(
     production: Workspace, traffic: Traffic
 ) -> None:
-    seed = random.SystemRandom().randrange(2**32)
+    seed, *_ = seeds.chosen(random.SystemRandom().randrange(2**32))
     print(f"seed {seed}")  # noqa: T201 - shown if the test fails, to choose the same instants again
     chance = random.Random(seed)  # noqa: S311 - no secret depends on it
     for number in range(KILLS):

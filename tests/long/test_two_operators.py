@@ -1,7 +1,7 @@
 """Two users who are not root share one production stack. Each has a clone, a Python and a Docker context.
 
-Takes root (to create the users), PostgreSQL, `make tools`, and six minutes. OPERATOR_PYTHONS names two
-interpreters of different versions that every user may run, separated by a colon.
+Takes root (to create the users), PostgreSQL, `make tools`, and six minutes. `make proofs` installs two
+Pythons that every user may run; OPERATOR_PYTHONS names others, separated by a colon.
 """
 
 import hashlib
@@ -24,16 +24,18 @@ from confluent_kafka.admin import AdminClient
 
 from host.daemon import Daemon
 from plugins.cli import find
+from tests.runner import needs
 from tests.support import backends, cluster, harness
 
-PYTHONS = os.environ.get("OPERATOR_PYTHONS", "").split(":")
+INSTALLED = ":".join(str(needs.programs(f"{age}-python") / "python3") for age in ("oldest", "newest"))
+PYTHONS = os.environ.get("OPERATOR_PYTHONS", INSTALLED).split(":")
 PASSPHRASE = "correct horse battery staple"
 NEW_TOPICS = [f"added-{number}" for number in range(40)]
 
 pytestmark = [
     harness.needs("useradd", "dockerd", root=True),
     backends.NEEDS_POSTGRES,
-    pytest.mark.skipif(len(PYTHONS) != 2, reason="OPERATOR_PYTHONS does not name two interpreters"),
+    pytest.mark.skipif(len([*filter(shutil.which, PYTHONS)]) != 2, reason=f"not two Pythons: {PYTHONS}"),
 ]
 
 

@@ -30,21 +30,23 @@ from tests.platform.history_model import (
 
 GROUPS = ("billing", "dashboard")
 KEYS = ("a", "b", "c", "d", "e")
-QUICK = {
-    "write": 2,
-    "fail": 3,
-    "transact": 2,
-    "pause": 1,
-    "replay": 2,
+STEPS = {
+    "write": 4,
+    "fail": 5,
+    "transact": 4,
+    "pause": 2,
+    "replay": 4,
     "replay_in_a_race": 1,
     "compact": 1,
     "back_up_behind_a_transaction": 1,
     "back_up_while_compacting": 1,
     "delete_and_restore": 1,
+    "purge": 1,
+    "back_up": 1,
+    "back_up_throttled": 1,
+    "back_up_too_early": 1,
 }
 """How often each step comes in one round."""
-ALL = QUICK | {"write": 4, "fail": 5, "transact": 4, "pause": 2, "replay": 4}
-ALL |= {"purge": 1, "back_up": 1, "back_up_throttled": 1, "back_up_too_early": 1}
 PADDING = 10_000
 
 

@@ -67,7 +67,6 @@ def test_each_point_has_the_records_groups_and_settings_of_its_time(site):
 
 
 @pytest.mark.parametrize("arrives", [False, True])
-@pytest.mark.slow
 def test_a_round_that_ends_at_any_write_is_continued_and_nothing_is_written_twice(site, monkeypatch, arrives):
     monkeypatch.setattr(brokers, "BYTES", 2048)
     topic, rounds, values, written = site.topic(), site.start(), [], []
@@ -122,7 +121,6 @@ def test_a_topic_that_is_made_anew_is_saved_from_its_start_and_the_old_one_stays
 
 
 @pytest.mark.parametrize("is_older", [False, True])
-@pytest.mark.slow
 def test_a_topic_that_is_made_anew_during_a_round_is_not_mixed_with_the_old_one(site, monkeypatch, is_older):
     topic, run = site.topic(), copying.Copier.run
     with closing(OlderBroker(int(site.bootstrap.split(":")[1]), dict.fromkeys(range(99), 11))) as older:
@@ -167,7 +165,6 @@ def test_records_that_kafka_deleted_before_they_were_read_are_a_gap(site, monkey
     assert not site.damage()
 
 
-@pytest.mark.slow
 def test_a_replay_counts_only_once_its_stream_is_saved(site):
     stream, rounds = site.topic(), site.start()
     queue = site.topic(queue_names("")[0])
@@ -183,7 +180,6 @@ def test_a_replay_counts_only_once_its_stream_is_saved(site):
     assert [Ledger(first, note).was_replayed(offset) for offset in range(3)] == [True, False, True]
 
 
-@pytest.mark.slow
 def test_a_registry_that_is_down_holds_up_no_record_and_its_last_schemas_stay(site, platform):
     topic = site.topic()
     with closing(RegistryClient(f"http://localhost:{platform.port(8081)}")) as registry:
@@ -216,7 +212,6 @@ def test_a_platform_that_shares_no_topic_id_with_the_store_writes_nothing(site):
     assert {*site.store.objects.list("")} == before
 
 
-@pytest.mark.slow
 def test_of_two_services_on_one_store_each_continues_behind_the_other(site):
     topic, one, other = site.topic(), site.start(), site.start()
     one.take()
@@ -231,7 +226,6 @@ def test_of_two_services_on_one_store_each_continues_behind_the_other(site):
     assert not site.damage()
 
 
-@pytest.mark.slow
 def test_a_damaged_partition_is_read_again_over_several_rounds(site, monkeypatch, tmp_path):
     monkeypatch.setattr(brokers, "BYTES", 2048)
     topic, rounds = site.topic(), site.start(every=0.002)

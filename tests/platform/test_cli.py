@@ -250,7 +250,6 @@ def test_what_came_back_too_often_stays(platform, messaging):
     messaging("dlq", "purge", "notifications", "--yes")
 
 
-@pytest.mark.slow
 def test_a_backup_comes_back_record_for_record_into_an_empty_platform(platform, messaging, tmp_path):
     producer = Producer({"bootstrap.servers": f"localhost:{platform.port(9092)}", "linger.ms": 5})
     for number in range(20_000):

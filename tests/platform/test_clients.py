@@ -85,9 +85,7 @@ def test_a_registry_that_is_away_makes_no_dead_letters(stream, tmp_path, languag
     judge(group, 100)
 
 
-@pytest.mark.parametrize(
-    ("mine", "other"), [("python", "node"), pytest.param("node", "python", marks=pytest.mark.slow)]
-)
+@pytest.mark.parametrize(("mine", "other"), [("python", "node"), ("node", "python")])
 def test_nothing_is_lost_whatever_ends(platform, stream, tmp_path, mine, other):
     def break_broker():
         broker = platform.container("kafka-dev")

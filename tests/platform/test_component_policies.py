@@ -2,8 +2,6 @@
 
 import re
 
-import pytest
-
 from tests.support import harness, manual, programs
 
 PROGRAM = """
@@ -20,7 +18,6 @@ for name, offset, environment in (("a", 1000, "prod"), ("b", 2000, "prod"), ("c"
 """
 
 
-@pytest.mark.slow
 def test_only_min_isr_1_is_refused_among_three_platforms_and_applications(tmp_path):
     variables = {"DOCKER_HOST": manual.NO_ENGINE, "PULUMI_CONFIG_PASSPHRASE": "of this test"}
     shop = programs.project(tmp_path / "shop", harness.BIN.parent, PROGRAM, stack="prod", **variables)

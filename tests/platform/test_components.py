@@ -100,7 +100,6 @@ def error_of(futures):
     return None
 
 
-@pytest.mark.slow
 def test_a_teams_logins_work_under_its_prefix_and_nowhere_else(shop, billing):
     variables = billing.pulumi("stack", "output", "mailer", "--json", "--show-secrets").json()
     mailer = {
@@ -128,7 +127,6 @@ def test_a_teams_logins_work_under_its_prefix_and_nowhere_else(shop, billing):
     assert "billing.invoices-value" in shop.command("messaging", "schema", "list").out
 
 
-@pytest.mark.slow
 def test_a_teams_preview_deletes_nothing_while_its_access_is_unknown(billing):
     steps = billing.pulumi("preview", "--json", environment={"UNKNOWN": "1"}).json()["steps"]
 
@@ -136,7 +134,6 @@ def test_a_teams_preview_deletes_nothing_while_its_access_is_unknown(billing):
     assert [change for change in billing.operations() if change[0] != "read"] == []
 
 
-@pytest.mark.slow
 def test_an_output_that_the_platform_lacks_is_named(billing):
     refused = billing.pulumi("preview", environment={"OUTPUT": "biling"}, check=False).text
 
@@ -144,7 +141,6 @@ def test_an_output_that_the_platform_lacks_is_named(billing):
     assert "Traceback" not in refused
 
 
-@pytest.mark.slow
 def test_a_team_leaves_with_its_topics_and_then_loses_its_logins(shop, billing):
     billing.pulumi("destroy", "--yes", "--skip-preview")
     topics, stack = shop.command("messaging", "topic", "list").out, team_admin(shop, "stack")

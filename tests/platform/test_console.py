@@ -4,14 +4,12 @@ import json
 
 import pytest
 import requests
-import yaml
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from tests.platform import readings
 from tests.support import browser, harness
 
-SITE = harness.ROOT / ".site.yaml"
 EVIL = "<script>alert(1)</script><img src=x onerror=alert(2)>\"'>"
 PAGES = {
     "": "kafka-dev",
@@ -28,15 +26,11 @@ PAGES = {
 }
 """What must be read on a page, below the cluster's own."""
 
-pytestmark = pytest.mark.skipif(
-    SITE.exists() and yaml.safe_load(SITE.read_text()).get("imageSource") != "local",
-    reason="the page is Kafka UI's here",
-)
-
 
 @pytest.fixture(scope="module")
 def console(made):
     """The cluster's page, with something to show: messages, a consumer behind them, a dead letter."""
+    made.use_console()
     readings.produce(made, "sensor-1")
     for number in range(3):
         readings.send(made, "system-logs", json.dumps({EVIL: number}).encode(), key=EVIL)

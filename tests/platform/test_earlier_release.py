@@ -5,14 +5,11 @@ Its state was recorded from that release. No Docker engine is asked: whatever di
 
 import shutil
 
-import pytest
-
 from tests.support import harness
 
 RECORDED = harness.ROOT / "tests" / "data" / "released"
 
 
-@pytest.mark.slow
 def test_a_stack_of_an_earlier_release_opens_whole(tmp_path):
     workspace = harness.new_workspace(
         tmp_path, "earlier", environment={"DOCKER_HOST": "unix:///nowhere/docker.sock"}

@@ -194,7 +194,6 @@ def elsewhere(tmp_path: Path) -> Iterator[Elsewhere]:
 
 
 @harness.needs("node", "npm")
-@pytest.mark.slow
 def test_a_stack_lives_on_a_cluster_of_somebody_else_and_takes_nothing_along(elsewhere: Elsewhere) -> None:
     project, there = elsewhere.project, elsewhere.topics()
     with ThreadPoolExecutor() as beside:

@@ -1,12 +1,16 @@
-"""A few generated schemas from the catalogue to the web page; tests/long/test_generated_tools.py has more."""
+"""Generated schemas from the catalogue to the web page."""
+
+import pytest
 
 from tests.schema_cases import end_to_end
 from tests.schema_cases.cases import NEEDS_JAVA, cases
+from tests.support import seeds
 
 pytestmark = NEEDS_JAVA
 
 
-def test_commands_and_page_show_what_java_wrote_before_and_after_a_change(platform, tmp_path):
+@pytest.mark.parametrize("seed", seeds.chosen(2))
+def test_commands_and_page_show_what_java_wrote_before_and_after_a_change(platform, tmp_path, seed):
     brokers, registry = f"localhost:{platform.port(9092)}", f"http://localhost:{platform.port(8081)}"
 
-    end_to_end.check(tmp_path, brokers, registry, cases(seed=2, count=3))
+    end_to_end.check(tmp_path, brokers, registry, cases(seed=seed, count=3))

@@ -1,11 +1,14 @@
-"""One generated history; tests/long/test_histories.py runs many longer ones."""
+"""Generated histories of writes, replays, backups and restores, also throttled and incomplete ones."""
 
 import pytest
 
 from tests.platform import histories
+from tests.support import seeds
 
 pytestmark = pytest.mark.filterwarnings("ignore:(read|open)_text is deprecated")  # kafka-python's
 
 
-def test_every_group_sees_what_the_model_says(platform, tmp_path):
-    histories.run(*histories.addresses(platform), tmp_path, seed=10, steps=histories.QUICK)
+@pytest.mark.timeout(1800)
+@pytest.mark.parametrize("seed", seeds.chosen(1, 2, 3, 10))
+def test_every_group_sees_what_the_model_says(platform, tmp_path, seed):
+    histories.run(*histories.addresses(platform), tmp_path, seed=seed, steps=histories.STEPS, rounds=3)

@@ -14,7 +14,7 @@ from messaging.registry.client import RegistryClient, SchemaReference
 from messaging.streams import catalogue
 from messaging.streams.topics import Promises, plan
 from tests.platform import readings
-from tests.support import harness, importing
+from tests.support import found_cluster, harness, importing, seeds
 
 PREFIX = f"import-{uuid.uuid4().hex[:6]}"
 SETTINGS = (
@@ -121,6 +121,8 @@ def test_300_topics_become_entries_that_change_nothing(platform, brokers, regist
     assert file.read_text() == text
 
 
-@pytest.mark.slow
-def test_a_generated_cluster_is_taken_over_edited_and_given_back(platform, tmp_path):
-    importing.prove(platform, tmp_path, seed=1, count=10)
+@pytest.mark.parametrize("seed", seeds.chosen(2))
+def test_a_generated_cluster_is_taken_over_edited_and_given_back(platform, tmp_path, seed):
+    names = (*found_cluster.MORE_NAMES, *found_cluster.PULUMI_MARKERS)
+
+    importing.prove(platform, tmp_path, seed=seed, count=100, more_names=names)

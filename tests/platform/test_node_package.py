@@ -51,7 +51,6 @@ def run(folder, *command):
     return done.stdout
 
 
-@pytest.mark.slow
 def test_a_typescript_application_installs_it_and_sends_a_message(application, repository):
     own = json.loads((repository / "clients" / "node" / "package.json").read_text())
     compiler = [f"{name}@{version}" for name, version in own["devDependencies"].items()]

@@ -3,10 +3,12 @@
 import json
 import subprocess
 
+import pytest
+
 from tests.schema_cases.binary import alike, decimal_text, is_decimal, plain, shown
 from tests.schema_cases.cases import NEEDS_JAVA, cases
 from tests.schema_cases.schemas import PRIMITIVES
-from tests.support import harness
+from tests.support import harness, seeds
 from tests.support.course import build_node_client
 
 pytestmark = [harness.needs("node", "npm"), NEEDS_JAVA]
@@ -117,5 +119,6 @@ def check(drawn):
     assert wrong == []
 
 
-def test_values_are_those_of_java():
-    check(cases(seed=1, count=150))
+@pytest.mark.parametrize("seed", seeds.chosen(1))
+def test_values_are_those_of_java(seed):
+    check(cases(seed=seed, count=150))

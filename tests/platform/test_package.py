@@ -25,7 +25,6 @@ def project(installed, tmp_path_factory):
         workspace.remove()
 
 
-@pytest.mark.slow
 def test_a_new_project_runs_a_platform(project):
     project.shell("pulumi up --yes --stack dev")
 

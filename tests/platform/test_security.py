@@ -187,8 +187,7 @@ def test_the_commands_and_the_services_of_the_platform_get_in(secured):
 
 
 def test_the_consoles_user_may_see_disk_sizes_and_the_active_controller(secured):
-    if "console" not in secured.container("kafka-ui-dev").attrs["Config"]["Image"]:
-        pytest.skip("the page is Kafka UI's here")
+    secured.use_console()
     address = f"http://localhost:{secured.port(8080)}/api/clusters/{secured.name('iot-platform-dev')}"
 
     def shows_both():
@@ -234,7 +233,6 @@ def test_no_secret_shows_anywhere(secured):
 
 
 @harness.needs("kcat", "node", "npm")
-@pytest.mark.slow
 def test_users_may_show_certificates_instead(secured, tmp_path):
     secured.configure("security.profile", "mtls")
     secured.up("--skip-preview")
@@ -258,7 +256,6 @@ def test_users_may_show_certificates_instead(secured, tmp_path):
         assert f"from {client}" in found, said
 
 
-@pytest.mark.slow
 def test_a_platform_can_be_open_again(secured):
     secured.configure("security.profile", "none")
     secured.up("--skip-preview")

@@ -1,6 +1,6 @@
 """One production cluster for the whole folder, whose tests are a story in the order of the files.
 
-It takes 12 GB of memory and about a quarter of an hour on two processors.
+It takes 12 GB of memory.
 """
 
 from __future__ import annotations

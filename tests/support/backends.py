@@ -1,7 +1,7 @@
 """Throw-away servers on free loopback ports: PostgreSQL and S3 for states, Vault for secrets.
 
 Each is a context manager that yields the environment variables with which Pulumi uses it.
-PostgreSQL comes from Debian; `weed` (SeaweedFS) and `vault` come from conda-forge and must be on PATH.
+`make proofs` installs their programs from conda-forge and puts them on PATH.
 """
 
 from __future__ import annotations

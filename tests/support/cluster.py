@@ -46,17 +46,18 @@ SMALL = {
 """`messaging:cluster` of the tests' production stacks."""
 
 
-def put_in_order(items: list[pytest.Item], folder: Path, *, seconds: float) -> None:
+def put_in_order(items: list[pytest.Item], folder: Path, *, seconds: float, last: str = "") -> None:
     """Puts the tests below a folder back into the order of its files, in whatever places they were given.
 
     Args:
         items: all tests of a run, changed in place.
         folder: whose tests are meant.
         seconds: how long each of them may take that does not say so itself.
+        last: the name of a file that goes after all others.
     """
 
-    def position(item: pytest.Item) -> tuple[str, int, str]:
-        return str(item.path), item.reportinfo()[1] or 0, item.name
+    def position(item: pytest.Item) -> tuple[bool, str, int, str]:
+        return item.path.name == last, str(item.path), item.reportinfo()[1] or 0, item.name
 
     places = [place for place, item in enumerate(items) if folder in item.path.parents]
     for place, item in zip(places, sorted((items[place] for place in places), key=position), strict=True):

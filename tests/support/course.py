@@ -5,8 +5,6 @@ The clients' examples are what runs. Each reading has its number in a header, so
 
 import fcntl
 import functools
-import os
-import shutil
 import signal
 import subprocess
 import sys
@@ -34,20 +32,13 @@ def example(language, name):
 
 @functools.cache
 def build_node_client() -> None:
-    """The Node.js package with what it needs, built as its readers build it.
-
-    Once for all workers of a run: `npm ci` removes packages that another worker's programs use.
-    """
-    run = os.environ.get("PYTEST_XDIST_TESTRUNUID") or uuid.uuid4().hex
-    note = harness.ROOT / "build" / "node-client"
-    note.parent.mkdir(exist_ok=True)
-    with note.open("a") as lock:
+    """The Node.js package with what it needs, as its readers build it; one worker of a run at a time."""
+    with (harness.ROOT / "clients" / "node" / "package-lock.json").open() as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        if note.read_text() != run:
-            npm = [shutil.which("npm"), "ci", "--no-audit", "--no-fund", "--prefix", "clients/node"]
-            done = subprocess.run(npm, cwd=harness.ROOT, capture_output=True, text=True, check=False)
-            assert done.returncode == 0, done.stderr
-            note.write_text(run)
+        done = subprocess.run(
+            ["make", "node-client"], cwd=harness.ROOT, capture_output=True, text=True, check=False
+        )
+    assert done.returncode == 0, done.stdout + done.stderr
 
 
 def queue_of(number):

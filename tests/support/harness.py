@@ -195,6 +195,13 @@ class Workspace:
         """`pulumi config set messaging:KEY VALUE`, the key a path like `cluster.heap`."""
         self.pulumi("config", "set", "--path", f"messaging:{key}", value)
 
+    def use_console(self) -> None:
+        """Runs the project's own web page: with public images, the default is Kafka UI."""
+        site = self.root / ".site.yaml"
+        if not site.exists() or "imageSource: local" not in site.read_text():
+            self.configure("ui.product", "console")
+            self.up("--skip-preview")
+
     def operations(self) -> list[tuple[str, str]]:
         """What a preview would do: operation and resource name, the untouched left out."""
         return _changes(self.pulumi("preview", "--json").json()["steps"])
@@ -321,12 +328,13 @@ def free_offset() -> int:
     """An offset at which every published port is free.
 
     All ports stay below those that the kernel gives to outgoing connections: one of these could otherwise
-    have a port when the container that publishes it starts. Each worker of a run has a range of its own,
+    have a port when the container that publishes it starts. Each part or worker of a run has its own range,
     since two could find the same ports free before either uses them.
     """
     highest = min(HIGHEST_OFFSET, _first_outgoing_port() - 1 - max(PUBLISHED))
-    workers = int(os.environ.get("PYTEST_XDIST_WORKER_COUNT", "1"))
-    place = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw"))
+    place, workers = map(int, os.environ.get("TEST_PLACE", "0/1").split("/"))
+    if worker := os.environ.get("PYTEST_XDIST_WORKER"):
+        place, workers = int(worker.removeprefix("gw")), int(os.environ["PYTEST_XDIST_WORKER_COUNT"])
     share = (highest - 1000) // workers
     lowest = 1000 + place * share
     while True:

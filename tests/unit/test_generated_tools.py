@@ -4,11 +4,13 @@ import pytest
 
 from tests.schema_cases import tools
 from tests.schema_cases.cases import NEEDS_JAVA, cases
+from tests.support import seeds
 
 pytestmark = [NEEDS_JAVA, pytest.mark.timeout(300)]
 
 
 @pytest.mark.parametrize("check", tools.CHECKS)
-def test_generated_values(check):
-    for case in cases(seed=1, count=100):
+@pytest.mark.parametrize("seed", seeds.chosen(1))
+def test_generated_values(check, seed):
+    for case in cases(seed=seed, count=100):
         check(case)

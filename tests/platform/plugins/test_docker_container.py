@@ -58,8 +58,9 @@ def everything(plugin: Driver, image: str, name: Callable[[str], str]) -> Values
         "hostname": "full",
         "networksAdvanced": [{"name": network.outputs["name"]}],
         "ports": [
-            {"internal": 9092, "external": free_port(), "ip": "127.0.0.1"},
-            {"internal": 80, "external": free_port(), "ip": "127.0.0.1", "protocol": "udp"},
+            # As the program writes them: unsorted, and each with its protocol.
+            {"internal": 9092, "external": free_port(), "ip": "127.0.0.1", "protocol": "tcp"},
+            {"internal": 80, "external": free_port(), "ip": "127.0.0.1", "protocol": "tcp"},
         ],
         "volumes": [{"volumeName": volume.id, "containerPath": "/data"}],
         "healthcheck": {
@@ -193,7 +194,8 @@ def test_limits_change_while_a_container_runs(
 def test_what_others_did_to_a_container_is_seen_and_mended(
     plugin: Driver, engine: docker.DockerClient, everything: Values
 ) -> None:
-    everything |= {"mustRun": True}
+    ports = [{"internal": 9092, "external": free_port(), "ip": "127.0.0.1", "protocol": "udp"}]
+    everything |= {"mustRun": True, "ports": ports}
     made = plugin.create("Container", everything)
     container = engine.containers.get(made.id)
     container.stop(timeout=5)

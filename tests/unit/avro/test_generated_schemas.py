@@ -4,18 +4,21 @@ import pytest
 
 from tests.schema_cases import python_leg
 from tests.schema_cases.cases import NEEDS_JAVA, cases, changes
+from tests.support import seeds
 
 pytestmark = [NEEDS_JAVA, pytest.mark.timeout(300)]  # the first run on a machine fetches Java's Avro
 
 
-def test_the_catalogue_takes_what_java_takes():
-    drawn = changes(seed=1, count=310)
+@pytest.mark.parametrize("seed", seeds.chosen(1))
+def test_the_catalogue_takes_what_java_takes(seed):
+    drawn = changes(seed=seed, count=310)
 
     assert {change.verdict.is_compatible for change in drawn} == {True, False, None}
     for change in drawn:
         python_leg.check_catalogue(change)
 
 
-def test_the_python_client_reads_and_writes_as_java_does():
-    for case in cases(seed=1, count=200):
+@pytest.mark.parametrize("seed", seeds.chosen(1))
+def test_the_python_client_reads_and_writes_as_java_does(seed):
+    for case in cases(seed=seed, count=200):
         python_leg.check_client(case)

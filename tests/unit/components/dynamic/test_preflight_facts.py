@@ -19,7 +19,6 @@ ANSWERS = {
         "ID": "engine-1",
         "MemTotal": 2048 * 1024 * 1024,
         "DockerRootDir": "/",
-        "SystemTime": (datetime.now(UTC) + timedelta(hours=1)).isoformat(),
     },
     "/containers/json": [
         {
@@ -41,7 +40,8 @@ ANSWERS = {
 
 @pytest.fixture
 def engine_socket(tmp_path):
-    with docker_api.serve(ANSWERS, socket=tmp_path / "docker.sock") as address:
+    info = ANSWERS["/info"] | {"SystemTime": (datetime.now(UTC) + timedelta(hours=1)).isoformat()}
+    with docker_api.serve(ANSWERS | {"/info": info}, socket=tmp_path / "docker.sock") as address:
         yield address
 
 

@@ -1,0 +1,63 @@
+# Each shard of tests/shards.toml in a job of its own: the proofs every night, the soak every week.
+name: proofs
+on:
+  schedule:
+    - cron: "17 1 * * *"
+    - cron: "47 5 * * 6"
+  workflow_dispatch:
+    inputs:
+      tier:
+        type: choice
+        options: [proofs, soak]
+      only:
+        description: names of shards; empty for all
+permissions:
+  contents: read
+env:
+  TIER: ${{ inputs.tier || (github.event.schedule == '47 5 * * 6' && 'soak' || 'proofs') }}
+jobs:
+  table:
+    runs-on: ubuntu-latest
+    timeout-minutes: 5
+    outputs:
+      shards: ${{ steps.list.outputs.shards }}
+      minutes: ${{ env.TIER == 'soak' && 180 || 60 }}
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - id: list
+        run: |
+          shards=$(python3 -m tests.runner "$TIER" --only "$ONLY" --list)
+          echo "shards=$shards" >> "$GITHUB_OUTPUT"
+        env:
+          ONLY: ${{ inputs.only }}
+  shard:
+    name: ${{ matrix.name }}
+    needs: table
+    runs-on: ubuntu-latest
+    timeout-minutes: ${{ fromJSON(needs.table.outputs.minutes) }}
+    strategy:
+      fail-fast: false
+      matrix:
+        include: ${{ fromJSON(needs.table.outputs.shards) }}
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # earlier releases are installed from the history
+          persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - name: let root use the checkout
+        run: sudo git config --system --add safe.directory '*'
+      # sudo replaces PATH even with -E, and would not find micromamba.
+      - run: sudo -E env "PATH=$PATH" make "$TIER" ONLY="$SHARD"
+        env:
+          SHARD: ${{ matrix.name }}
+          MESSAGING_IMAGE_SOURCE: ${{ contains(matrix.needs, 'built-images') && 'local' || 'registry' }}
+      - uses: actions/upload-artifact@v4
+        if: ${{ always() }}
+        with:
+          name: ${{ matrix.name }}
+          path: build/tests

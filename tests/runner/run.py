@@ -1,0 +1,91 @@
+"""Runs one shard into its log, and judges it by the runner's report in JUnit's format."""
+
+import os
+import secrets
+import subprocess
+import sys
+import time
+from dataclasses import dataclass, field
+from xml.etree import ElementTree as ET
+
+from tests.runner import needs
+from tests.runner.table import ROOT, Shard
+
+LOGS = ROOT / "build" / "tests"
+PASSED, FAILED, NOT_RUN = "passed", "FAILED", "NOT RUN"
+
+
+@dataclass
+class Result:
+    """How a shard ended. Failures and skips are a line each."""
+
+    verdict: str
+    fingerprint: str = ""
+    seconds: float = 0
+    passed: int = 0
+    failures: list[str] = field(default_factory=list)
+    skips: list[str] = field(default_factory=list)
+
+
+def seeds(shard: Shard) -> str:
+    """The seeds that SEEDS names, else fresh ones for a shard of the soak."""
+    fresh = " ".join(str(secrets.randbelow(10**6)) for _ in range(shard.seeds))
+    return os.environ.get("SEEDS") or fresh
+
+
+def run(shard: Shard, *, seeds: str = "", workers: int = 1, place: str = "0/1") -> Result:
+    """Runs it. A skip or a missing need fails it, except in `make test`, which runs on any machine.
+
+    Args:
+        shard: what to run.
+        seeds: for generated tests, in place of their own.
+        workers: how many of its tests may run at a time, if they can.
+        place: its number among those that run side by side, each on ports of its own.
+    """
+    log, report = (LOGS / f"{shard.name}.{suffix}" for suffix in ("log", "xml"))
+    LOGS.mkdir(parents=True, exist_ok=True)
+    report.unlink(missing_ok=True)
+    is_strict, is_node = shard.tier != "test", shard.paths == ["clients/node/test"]
+    missing = [*dict.fromkeys(filter(None, map(needs.provide, shard.needs)))]
+    log.write_text("".join(f"{line}\n" for line in [*missing, f"SEEDS={seeds!r}"]))
+    if missing and (is_strict or is_node):
+        return Result(NOT_RUN if is_strict else PASSED, skips=[f"all tests: {why}" for why in missing])
+    if is_node:
+        command = ["node", "--test", "--test-reporter=spec", "--test-reporter-destination=stdout"]
+        command += ["--test-reporter=junit", f"--test-reporter-destination={report}"]
+        command += map(str, sorted((ROOT / shard.paths[0]).glob("*.test.js")))
+    else:
+        command = [sys.executable, "-m", "pytest", "--verbose", "--durations=20", f"--junitxml={report}"]
+        command += shard.repeats or [*shard.paths, "-m", f"shard(name='{shard.name}')"]
+        command += ["-n", str(workers)] if shard.parallel else []
+    # Tests run make and pytest themselves, and nobody's options may leave a test out.
+    variables = {
+        name: value for name, value in os.environ.items() if not name.startswith(("MAKE", "PYTEST_"))
+    }
+    variables |= {"PATH": needs.search_path([*shard.needs]), "SEEDS": seeds, "TEST_PLACE": place}
+    began = time.monotonic()
+    with log.open("a") as output:
+        options = {
+            "cwd": ROOT / "clients/node" if is_node else ROOT,
+            "env": variables,
+            "stdin": subprocess.DEVNULL,
+        }
+        with subprocess.Popen(command, stdout=output, stderr=output, **options) as tests:
+            try:
+                tests.wait()
+            finally:
+                tests.wait()  # Ctrl-C reaches the tests too: they remove their platforms first
+    result = Result(PASSED, seconds=time.monotonic() - began)
+    for case in ET.parse(report).iter("testcase") if report.exists() else ():  # noqa: S314 - our own report
+        outcomes = [child for child in case if child.tag in {"failure", "error", "skipped"}]
+        result.passed += not outcomes
+        for outcome in outcomes[:1]:
+            reason = outcome.get("message", "").partition("\n")[0]
+            lines = result.skips if outcome.tag == "skipped" else result.failures
+            lines.append(
+                f"{case.get('classname', '').rpartition('.')[2]}: {case.get('name')}: {reason}"[:240]
+            )
+    if not result.failures and (tests.returncode or not (result.passed or result.skips)):
+        result.failures.append(f"the run ended with code {tests.returncode} after {result.passed} tests")
+    result.verdict = FAILED if result.failures else NOT_RUN if result.skips and is_strict else PASSED
+    return result

@@ -1,0 +1,96 @@
+"""The table of shards: which one has a test, and which files its result depends on."""
+
+import hashlib
+import re
+import subprocess
+import sys
+import tomllib
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+TABLE = tomllib.loads((ROOT / "tests" / "shards.toml").read_text(encoding="utf-8"))
+LOCKS = ("requirements.lock", "requirements-dev.lock")
+"""Every test runs on these packages."""
+
+
+@dataclass(frozen=True)
+class Shard:
+    """A row of the table, which explains the fields."""
+
+    tier: str
+    name: str
+    about: str
+    tests: Sequence[str] = ()
+    needs: Sequence[str] = ()
+    guards: Sequence[str] = ()
+    gate: bool = False
+    parallel: bool = False
+    repeats: Sequence[str] = ()
+    seeds: int = 0
+
+    @property
+    def paths(self) -> list[str]:
+        """The folders and files that contain its tests."""
+        return sorted({entry.partition("::")[0] for entry in self.tests})
+
+    def files(self, *listing: str) -> set[str]:
+        """Those files of a git command's listing that it guards, or that its tests consist of."""
+        # One call for each guard: a pathspec that excludes would also exclude from the others.
+        guards = [TABLE["paths"].get(guard, [guard]) for guard in self.guards]
+        pathspecs = [*guards, [*self.paths, *_test_modules(self.paths), *LOCKS]]
+        return {name for paths in pathspecs for name in git(*listing, "-z", "--", *paths).split("\0") if name}
+
+    def fingerprint(self) -> str:
+        """Changes with its row, with Python, and with the content of its files, committed or not."""
+        digest = hashlib.sha256(f"{self} {[*map(TABLE['needs'].get, self.needs)]} {sys.version}".encode())
+        for name in sorted(self.files("ls-files", "--cached", "--others", "--exclude-standard")):
+            if (ROOT / name).is_file():
+                digest.update(name.encode() + hashlib.sha256((ROOT / name).read_bytes()).digest())
+        return digest.hexdigest()
+
+    def is_changed(self, commit: str) -> bool:
+        """Whether one of its files differs from a commit, or is new."""
+        changed = self.files("diff", "--name-only", "--no-renames", commit)
+        return bool(changed or self.files("ls-files", "--others", "--exclude-standard"))
+
+
+SHARDS = [
+    Shard(tier, name, **row) for tier in ("test", "proofs", "soak") for name, row in TABLE[tier].items()
+]
+
+
+def owners(test: str, shards: Sequence[Shard] = SHARDS) -> list[Shard]:
+    """The shards whose entries name a test (by pytest's id) most exactly; a sound table has one."""
+    naming = [(len(entry), shard) for shard in shards for entry in shard.tests if names(entry, test)]
+    longest = max((length for length, _ in naming), default=0)
+    return [shard for length, shard in naming if length == longest]
+
+
+def names(entry: str, test: str) -> bool:
+    """Whether an entry is that test, or its function, file or folder."""
+    return test == entry or test.startswith((f"{entry}/", f"{entry}::", f"{entry}["))
+
+
+def git(*words: str) -> str:
+    """What git prints; raises CalledProcessError."""
+    return subprocess.run(["git", *words], cwd=ROOT, capture_output=True, text=True, check=True).stdout
+
+
+def _test_modules(paths: Sequence[str]) -> set[str]:
+    """The modules of tests/ that pytest loads for these paths: their conftests, and all that is imported."""
+    waiting = [file for path in paths for file in (ROOT / path, *(ROOT / path).rglob("*.py"))]
+    waiting += [ROOT / folder / "conftest.py" for path in paths for folder in Path(path).parents]
+    loaded: set[Path] = set()
+    while waiting:
+        file = waiting.pop()
+        if file.suffix == ".py" and file.is_file() and file not in loaded and "runner" not in file.parts[-2:]:
+            loaded.add(file)
+            for module, imported in re.findall(r"from (tests[\w.]*) import (\([^)]*|.*)", file.read_text()):
+                place = ROOT.joinpath(*module.split("."))
+                waiting += [
+                    place.with_suffix(".py"),
+                    *(place / f"{name}.py" for name in re.findall(r"\w+", imported)),
+                ]
+    return {file.relative_to(ROOT).as_posix() for file in loaded}

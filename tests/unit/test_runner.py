@@ -1,0 +1,250 @@
+"""The runner of `make test` and `make proofs` on a small repository, with real git and real pytest."""
+
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+
+import pytest
+
+from tests.runner.table import Shard, owners
+from tests.support.harness import ROOT, needs
+
+pytestmark = needs("git")
+
+TABLE = """
+[needs]
+absent = { commands = ["no-such-command"] }
+[paths]
+product = [".", ":!*.md", ":!tests"]
+[test.unit]
+about = "units"
+tests = ["tests/test_unit.py"]
+[proofs.first]
+about = "the first"
+tests = ["tests/test_long.py"]
+guards = ["product"]
+gate = true
+[proofs.second]
+about = "the second"
+tests = ["tests/test_long.py::test_second"]
+guards = ["manual.md"]
+[soak.fresh]
+about = "seeds"
+repeats = ["tests/test_long.py::test_second"]
+seeds = 2
+"""
+CONFTEST = """
+import pytest
+from tests.runner import table
+
+def pytest_itemcollected(item):
+    for shard in table.owners(item.nodeid):
+        item.add_marker(pytest.mark.shard(name=shard.name))
+"""
+LONG = """
+import os, pathlib
+from tests.support import (
+    helper,
+)
+
+def ran(name):
+    with open("build/ran", "a") as notes:
+        print(name, os.environ["SEEDS"], file=notes)
+    if (order := pathlib.Path("build", name)).exists():
+        exec(order.read_text())
+
+def test_first(): ran("first")
+def test_second(): ran("second")
+"""
+FILES = {
+    ".gitignore": "build\n__pycache__\n.pytest_cache\n",
+    "pytest.ini": "[pytest]\naddopts = --disable-plugin-autoload\nmarkers = shard\n",
+    "manual.md": "",
+    "source.py": "",
+    "tests/shards.toml": TABLE,
+    "tests/conftest.py": CONFTEST,
+    "tests/test_long.py": LONG,
+    "tests/test_unit.py": "import pytest\ndef test_one(): pass\ndef test_two(): pytest.skip('no kcat')",
+    "tests/support/helper.py": "",
+    "tests/support/unused.py": "",
+}
+
+
+class Repository:
+    def __init__(self, root):
+        self.root = root
+
+    def write(self, name, text="# changed\n"):
+        (self.root / name).parent.mkdir(parents=True, exist_ok=True)
+        with (self.root / name).open("a") as file:
+            file.write(text)
+
+    def git(self, *words):
+        person = ("-c", "user.name=test", "-c", "user.email=test@example.org")
+        subprocess.run(["git", *person, *words], cwd=self.root, check=True, capture_output=True)
+
+    def commit(self, *changed):
+        for name in changed:
+            self.write(name)
+        self.git("add", "--all")
+        self.git("commit", "--message", "A change")
+
+    def run(self, *words):
+        (self.root / "build" / "ran").unlink(missing_ok=True)
+        command, variables = [sys.executable, "-m", "tests.runner", *words], {"PATH": os.environ["PATH"]}
+        done = subprocess.run(
+            command, cwd=self.root, env=variables, capture_output=True, text=True, check=False
+        )
+        assert "Traceback" not in done.stderr, done.stderr
+        return done
+
+    def chosen(self, *words):
+        return [shard["name"] for shard in json.loads(self.run(*words, "--list").stdout)]
+
+    @property
+    def ran(self):
+        notes = self.root / "build" / "ran"
+        return notes.read_text().split() if notes.exists() else []
+
+
+@pytest.fixture
+def repository(tmp_path):
+    made = Repository(tmp_path)
+    shutil.copytree(ROOT / "tests" / "runner", tmp_path / "tests" / "runner")
+    for name, text in FILES.items():
+        made.write(name, text)
+    made.git("init", "--initial-branch", "main")
+    made.commit()
+    return made
+
+
+def test_a_test_belongs_to_the_entry_that_names_it_most_exactly():
+    entries = {
+        "folder": "t",
+        "file": "t/a.py",
+        "test": "t/a.py::x",
+        "case": "t/a.py::x[1]",
+        "twice": "t/a.py::x[1]",
+    }
+    shards = [Shard("proofs", name, "", [entry]) for name, entry in entries.items()]
+    expected = {
+        "t/b.py::x": ["folder"],
+        "t/a.py::xy": ["file"],
+        "t/a.py::x[10]": ["test"],
+        "t/a.py::x[1]": ["case", "twice"],
+        "tt/a.py::x": [],
+    }
+
+    assert {test: [shard.name for shard in owners(test, shards)] for test in expected} == expected
+
+
+def test_a_second_run_continues_with_what_failed_or_was_changed(repository):
+    repository.write("build/second", "assert 1 == 2")
+    failed = repository.run("proofs")
+    assert (failed.returncode, repository.ran) == (1, ["first", "second"])
+    assert "test_second" in failed.stdout
+
+    (repository.root / "build" / "second").unlink()
+    assert (repository.run("proofs").returncode, repository.ran) == (0, ["second"])
+    repository.write("tests/support/unused.py")
+    assert (repository.run("proofs").returncode, repository.ran) == (0, [])
+    repository.write("new.py")
+    assert (repository.run("proofs").returncode, repository.ran) == (0, ["first"])
+    assert (repository.run("proofs", "--again", "--only", "first").returncode, repository.ran) == (
+        0,
+        ["first"],
+    )
+
+
+def test_a_result_does_not_hold_if_its_files_changed_while_it_ran(repository):
+    repository.write("build/first", "pathlib.Path('source.py').write_text('edited')")
+    repository.run("proofs", "--only", "first")
+    repository.git("checkout", "source.py")
+
+    repository.run("proofs", "--only", "first")
+
+    assert repository.ran == ["first"]
+
+
+@pytest.mark.parametrize("order", ["import pytest; pytest.skip('no S3')", "os._exit(0)"])
+def test_a_proof_that_is_skipped_or_breaks_off_has_not_passed(repository, order):
+    repository.write("build/first", order)
+
+    assert repository.run("proofs", "--only", "first").returncode == 1
+
+
+def test_a_proof_that_lacks_a_need_is_not_run_and_says_which(repository):
+    table = repository.root / "tests" / "shards.toml"
+    table.write_text(TABLE.replace("gate = true", 'needs = ["absent"]'))
+
+    done = repository.run("proofs", "--only", "first")
+
+    assert (done.returncode, repository.ran) == (1, [])
+    assert "no-such-command" in done.stdout
+
+
+def test_make_test_shows_skips_and_nothing_of_what_passed(repository):
+    done = repository.run("test")
+
+    assert done.returncode == 0
+    assert "no kcat" in done.stdout
+    assert "test_one" not in done.stdout
+    assert "test_one" in (repository.root / "build" / "tests" / "unit.log").read_text()
+
+
+def test_the_soak_prints_the_fresh_seeds_of_each_run(repository):
+    seeds = []
+    for _ in range(2):
+        printed = repository.run("soak").stdout
+        seeds.append(repository.ran[1:])
+        assert re.findall(r"SEEDS='(\d+) (\d+)'", printed) == [tuple(seeds[-1])]
+
+    assert seeds[0] != seeds[1]
+
+
+@pytest.mark.parametrize("words", [("--only", "first,frist"), ("--only", "unit"), ("--changed", "frist")])
+def test_an_unknown_shard_or_commit_is_refused_before_anything_runs(repository, words):
+    done = repository.run("proofs", *words)
+
+    assert (done.returncode, repository.ran) == (2, [])
+    assert words[1].rpartition(",")[2] in done.stderr
+
+
+@pytest.mark.parametrize(
+    ("file", "shards"),
+    [
+        ("source.py", ["first"]),
+        ("a new folder/näme", ["first"]),
+        ("manual.md", ["second"]),
+        ("tests/support/helper.py", ["first", "second"]),
+        ("tests/conftest.py", ["first", "second"]),
+        ("tests/support/unused.py", []),
+    ],
+)
+def test_a_change_calls_for_the_shards_that_guard_it_committed_or_not(repository, file, shards):
+    repository.git("switch", "--create", "work")
+    repository.write(file)
+    assert repository.chosen("proofs", "--changed", "main") == shards
+
+    repository.commit()
+    assert repository.chosen("proofs", "--changed", "main") == shards
+
+
+def test_the_gate_judges_all_commits_since_the_merge_base_and_runs_if_it_cannot_tell(repository):
+    repository.commit("README.md")
+    assert repository.chosen("gate") == ["first"], "the merge base is HEAD"
+    repository.git("switch", "--create", "work")
+    repository.commit("README.md")
+    repository.git("switch", "main")
+    repository.commit("source.py")
+    repository.git("switch", "work")
+    assert repository.chosen("gate") == [], "what happened on main meanwhile is not its change"
+    assert repository.chosen("gate", "--changed", "0" * 40) == ["first"]
+
+    repository.commit("source.py")
+    repository.commit("README.md")
+
+    assert repository.chosen("gate") == repository.chosen("gate", "--changed", "main") == ["first"]
