@@ -108,11 +108,11 @@ def main() -> int:
     head, results = f"{'shard':<15} {'result':<14} {'tests':>6} {'minutes':>8} {'skips':>6}  log", []
     if options.tier == "test":
         say(head)
+        platforms = [shard for shard in shards if shard.paths[0].startswith("tests/platform")]
+        places = {shard.name: f"{number}/{len(platforms)}" for number, shard in enumerate(platforms)}
+        run_part = partial(run, seeds=seeds(shards[0]), workers=options.workers)
         with ThreadPoolExecutor(options.parts) as pool:
-            each = {"seeds": seeds(shards[0]), "workers": options.workers}
-            parts = [
-                pool.submit(run, shard, place=f"{n}/{len(shards)}", **each) for n, shard in enumerate(shards)
-            ]
+            parts = [pool.submit(run_part, shard, place=places.get(shard.name, "0/1")) for shard in shards]
             try:
                 for shard, part in zip(shards, parts, strict=True):
                     results.append(part.result())

@@ -1,6 +1,7 @@
 """Runs one shard into its log, and judges it by the runner's report in JUnit's format."""
 
 import os
+import re
 import secrets
 import subprocess
 import sys
@@ -76,7 +77,9 @@ def run(shard: Shard, *, seeds: str = "", workers: int = 1, place: str = "0/1") 
             finally:
                 tests.wait()  # Ctrl-C reaches the tests too: they remove their platforms first
     result = Result(PASSED, seconds=time.monotonic() - began)
-    for case in ET.parse(report).iter("testcase") if report.exists() else ():  # noqa: S314 - our own report
+    # Node.js writes control characters of tests' names into its XML, which does not allow them.
+    text = re.sub(r"[\x00-\x08\x0b-\x1f]", "", report.read_text("utf-8")) if report.exists() else "<none/>"
+    for case in ET.fromstring(text).iter("testcase"):  # noqa: S314 - our own report
         outcomes = [child for child in case if child.tag in {"failure", "error", "skipped"}]
         result.passed += not outcomes
         for outcome in outcomes[:1]:
