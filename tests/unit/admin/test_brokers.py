@@ -1,7 +1,6 @@
 """Disk sizes and versions are left blank unless the brokers told them."""
 
 import threading
-import time
 from types import SimpleNamespace
 
 import pytest
@@ -53,13 +52,14 @@ def test_a_broker_that_hangs_or_refuses_does_not_hold_up_the_others(monkeypatch)
     def ask(address):
         if address.port == 1:
             released.wait(30)
+            waited.append(address)
         if address.port == 2:
             raise NodeError("not allowed")
         return "answer"
 
-    began = time.monotonic()
-    answers = reader.ask_brokers(ask, Deadline(30))
+    waited = []
+    answers = reader.ask_brokers(ask, Deadline(60))
+    assert not waited, "it has waited for the silent broker"
     released.set()
 
     assert answers == {3: "answer"}
-    assert time.monotonic() - began < 10

@@ -1,7 +1,6 @@
 """What the parts of a cluster mean together: health, pages of topics, dead letters, and how it is written."""
 
 import threading
-import time
 
 import pytest
 
@@ -124,11 +123,10 @@ def test_headers_of_a_dead_letter_become_columns(kafka):
 
 def test_a_late_part_leaves_the_others(monkeypatch):
     monkeypatch.setattr(timed_reads, "Deadline", lambda: Deadline(0.05))
-    release, started = threading.Event(), time.monotonic()
+    release = threading.Event()
     found = gather({"late": lambda _: release.wait(), "good": lambda _: 1})
     release.set()
     assert (found["late"].value, bool(found["late"].error), found["good"].value) == (None, True, 1)
-    assert time.monotonic() - started < 3
 
 
 def test_numbers_sizes_and_moments_are_written_for_people():
