@@ -26,7 +26,10 @@ def assert_kept(report: Report) -> None:
 
 
 def wait_until_healthy(platform: Workspace) -> None:
-    harness.wait_for(lambda: cluster.is_healthy(platform), "a healthy platform", 300, pause=2)
+    """The command fails with its findings, which the last error then shows."""
+    harness.wait_for(
+        lambda: platform.command("messaging", "health", "--stack", "prod"), "a healthy platform", 300, pause=2
+    )
 
 
 def on(host: Machine) -> set[str]:
