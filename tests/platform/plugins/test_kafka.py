@@ -16,6 +16,7 @@ from confluent_kafka.admin import AdminClient
 
 from messaging.streams import catalogue, model
 from tests.platform.plugins.driver import Driver, Refused, ours_only
+from tests.support.harness import wait_for
 from tests.unit.streams.catalogues import ENTRY, write
 
 if TYPE_CHECKING:
@@ -170,7 +171,8 @@ def test_what_is_created_reads_back_the_same_and_goes_away(
     assert kafka.changes(seen, inputs) == kafka.changes(made, inputs) == []
 
     kafka.delete(made)
-    assert kafka.read(made) is None
+    # The broker hears of a deletion after the controller has confirmed it.
+    wait_for(lambda: kafka.read(made) is None, "the deletion")
 
 
 @ours_only
