@@ -33,6 +33,7 @@ class Backup(pulumi.ComponentResource):
         """
         opts = component_options("Backup", name, opts, engine=args.settings.host.engine)
         super().__init__(tokens.BACKUP, name, None, opts)
+        keep_seconds = args.settings.backup.keep_seconds if args.settings.backup else 0
         (blueprint,) = args.service.containers
         inputs = {
             **store_settings(store),
@@ -44,6 +45,7 @@ class Backup(pulumi.ComponentResource):
             "image": blueprint.image,
             "network": blueprint.network,
             "owner": "",
+            "keepSeconds": keep_seconds,
             PREVIEWING: pulumi.runtime.is_dry_run(),
         }
         checked = BackupStore(

@@ -197,8 +197,8 @@ groups:
         expr: messaging_backup_gaps > 0
         labels: {severity: warning}
         annotations:
-          summary: "The backup has a gap: Kafka lost or deleted messages before they were saved"
-          action: "`messaging backup status` names the partitions and offsets"
+          summary: "The backup has a gap: its newest point lacks messages that Kafka lost or deleted"
+          action: "`messaging backup status` names the partitions and offsets, and an earlier point that has them"
           runbook: docs/monitoring.md#the-backup-has-a-gap
       - alert: BackupDamaged
         expr: messaging_backup_damaged > 0

@@ -7,6 +7,8 @@ broken since the last update, is reported and holds up nothing: Kafka must stay 
 from __future__ import annotations
 
 import shlex
+import time
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 from urllib.parse import urlsplit
@@ -17,6 +19,7 @@ from components.dynamic import store_probe
 from components.dynamic.provider import PREVIEWING, DynamicResource, EmptyProvider, notify_once
 from messaging.config.hosts import is_loopback
 from messaging.docker_engine import EngineError, address_of, connected, has_image
+from messaging.report import retention
 from messaging.stack_engine import is_elsewhere
 
 if TYPE_CHECKING:
@@ -48,6 +51,8 @@ class BackupStoreProvider(EmptyProvider):
         server = urlsplit(news["endpoint"]).hostname or ""
         if is_loopback(server) or server == "::1":
             return [f"messaging:backup.endpoint is {news['endpoint']}, {_LOOPBACK}"]
+        if olds.get("to") == news["to"]:
+            _report_shorter_keep(olds, news)
         try:
             with connected(news["dockerHost"]) as client:
                 fault = _new_store_fault(client, news) if is_new else _report_old_store(client, news)
@@ -67,6 +72,19 @@ class BackupStore(DynamicResource, provider=BackupStoreProvider):
 
     owner: pulumi.Output[str]
     """``UID:GID`` of a folder; empty for a bucket."""
+
+
+def _report_shorter_keep(olds: dict[str, Any], news: dict[str, Any]) -> None:
+    """Show which points the service will delete. An earlier release's state lacks the old value."""
+    before, after, status = olds.get("keepSeconds"), news["keepSeconds"], None
+    if before is None or after < before:
+        with suppress(EngineError), connected(news["dockerHost"]) as client:
+            before = before or store_probe.keep_seconds(client, news["container"])
+            status = store_probe.service_status(client, news["container"]) if after < (before or 0) else None
+    if before and after < before:
+        notify_once(
+            retention.shorter_keep(before, after, (status or {}).get("pointAt") or time.time() * 1000)
+        )
 
 
 def _new_store_fault(client: docker.APIClient, news: dict[str, Any]) -> str:

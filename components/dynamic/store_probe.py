@@ -40,6 +40,16 @@ def service_status(client: docker.APIClient, container: str) -> Mapping[str, Any
     return None
 
 
+def keep_seconds(client: docker.APIClient, container: str) -> float | None:
+    """Return how long the running service keeps points; None if there is none."""
+    import docker
+
+    with suppress(docker.errors.APIError, ValueError):
+        command = ["grep", "-oP", r'^  "keepSeconds": \K\d+', service_settings.FILE]
+        return float(client.exec_start(client.exec_create(container, command)["Id"]))
+    return None
+
+
 def owner(client: docker.APIClient, image: str, folder: str) -> str:
     """Return ``UID:GID`` of a host's folder, as containers see it."""
     command = ["stat", "-c", "%u:%g", folder]

@@ -22,6 +22,8 @@ class BackupStatus:
     complete_at: int | None = None
     """The time up to which all partitions are saved."""
     is_behind: bool = False
+    unsaved: tuple[str, ...] = ()
+    """Partitions that no point has in full."""
     gaps: tuple[str, ...] = ()
     """The gaps that were noticed in the last 24 hours."""
     damage: tuple[str, ...] = ()
@@ -39,6 +41,7 @@ class BackupStatus:
                 point_at=members["pointAt"],
                 complete_at=members["completeAt"],
                 is_behind=members["behind"],
+                unsaved=tuple(members.get("unsaved", ())),
                 gaps=tuple(members["gaps"]),
                 damage=tuple(members["damage"]),
                 error=members["error"] or "",

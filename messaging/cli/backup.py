@@ -8,8 +8,8 @@ import typer
 from messaging.cli import context, output
 from messaging.cli.output import Form, options
 from messaging.errors import CommandError
-from messaging.operations.backup import snapshot
-from messaging.operations.backup.records import WAIT_SECONDS, explain
+from messaging.operations.backup.archive import snapshot
+from messaging.operations.backup.archive.records import WAIT_SECONDS, explain
 
 app = output.verbs(
     "backup",

@@ -28,7 +28,7 @@ def status(
 ) -> None:
     """Show the newest and oldest point of a continuous backup, its size and its gaps.
 
-    Exit code 3: the backup lacks the messages that it names.
+    Exit code 3: the backup lacks the messages that it names. 4: its service has found damage.
     """
     store = open_store(ctx, location, endpoint, region, authority)
     with output.working(f"listing {store.location}"):
@@ -36,7 +36,9 @@ def status(
     newest = report.newest or store.point_at()  # which says that there is no point
     oldest = report.oldest or newest
     topics = sorted({span.topic for span in newest.spans})
-    complete = min((span.complete_at or newest.time for span in newest.spans), default=newest.time)
+    complete = min((span.complete_at for span in newest.spans), default=newest.time)
+    unsaved = [f"{span.topic}-{span.partition}" for span in newest.spans if not span.complete_at]
+    damage = [fault.text for fault in newest.damage if not 0 < fault.until <= time.time() * 1000]
     if options.output is Form.JSON:
         gaps = [
             {"topic": gap.topic, "partition": gap.partition, "from": gap.first, "to": gap.next - 1}
@@ -48,7 +50,9 @@ def status(
                 "store": store.location.to,
                 "newest": _facts(newest),
                 "oldest": _facts(oldest),
-                "completeAt": formats.iso(complete),
+                "completeAt": formats.iso(complete or None),
+                "unsaved": unsaved,
+                "damage": damage,
                 "points": report.points,
                 "bytes": report.bytes,
                 "topics": topics,
@@ -61,15 +65,17 @@ def status(
         lines = [
             ("store", str(store.location)),
             ("newest point", f"{_when(newest.time)} (number {newest.number})"),
-            *([("complete up to", _when(complete))] if complete < newest.time else []),
+            *([("complete up to", _when(complete))] if 0 < complete < newest.time else []),
+            *(("not saved", f"{name}: a transaction is open, or it has no leader") for name in unsaved),
             ("oldest point", f"{_when(oldest.time)} (number {oldest.number})"),
             ("topics", str(len(topics))),
             ("size", formats.size(report.bytes)),
             *([("gap", str(gap)) for gap in report.gaps] or [("gaps", "none")]),
+            *(("damage", text) for text in damage),
         ]
         typer.echo("\n".join(f"{name:<16}{text}" for name, text in lines))
-    if report.gaps:
-        raise typer.Exit(HAS_GAPS)
+    if damage or report.gaps or unsaved:
+        raise typer.Exit(DAMAGED if damage else HAS_GAPS)
 
 
 @app.command()
@@ -93,13 +99,16 @@ def verify(
     if not verdict.points:
         store.point_at()  # which says that there is no point
     counts = f"{verdict.points:,} points, {verdict.pieces:,} pieces, {formats.size(verdict.bytes)} of records"
-    if verdict.damage:
+    damage = [fault.text for fault in verdict.damage]
+    if damage:
         advice = "Points that need these objects cannot be restored in full: see docs/backup.md#damage"
-        text = "\n".join([*verdict.damage, f"{store.location} is damaged ({counts}). {advice}"])
+        text = "\n".join([*damage, f"{store.location} is damaged ({counts}). {advice}"])
     else:
         result = "every byte is as it was written" if deep else "nothing is missing; --deep reads every byte"
         text = f"{store.location}: {counts}; {result}"
-    output.show_result(text, store=store.location.to, deep=deep, **formats.plain(verdict))
+    output.show_result(
+        text, store=store.location.to, deep=deep, **formats.plain(verdict) | {"damage": damage}
+    )
     if verdict.damage:
         raise typer.Exit(DAMAGED)
 

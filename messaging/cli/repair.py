@@ -13,16 +13,27 @@ from messaging.stack.containers import unanswered
 app = typer.Typer(add_completion=False)
 
 AcceptLoss = Annotated[bool, typer.Option("--accept-loss", help="Continue without the data that is lost.")]
+WithoutSchemas = Annotated[
+    bool,
+    typer.Option("--without-schemas", help="Register no lost schema, so that a restore can keep the ids."),
+]
 
 
 @app.command()
-def repair(ctx: typer.Context, dry_run: output.DryRun = False, accept_loss: AcceptLoss = False) -> None:
+def repair(
+    ctx: typer.Context,
+    dry_run: output.DryRun = False,
+    accept_loss: AcceptLoss = False,
+    without_schemas: WithoutSchemas = False,
+) -> None:
     """Cure what `health` finds: containers that are stopped, gone or hang, and changes made by hand."""
     stack = context.stack(ctx)
     with stack.containers(partly=True) as containers:
         with output.working("asking the platform"):
             diagnosis = diagnose(stack)
         steps = run.prepare(stack, containers, plan.cures(diagnosis), accept_loss=accept_loss)
+        if without_schemas:
+            steps = plan.without_schemas(steps)
         if not dry_run:
             for step in steps:
                 run.apply(step, stack, containers)

@@ -85,19 +85,22 @@ def plan_trim(cluster: KafkaReader, name: str, before: str) -> tuple[Offsets, in
 
 def _count(cluster: KafkaReader, marks: Mapping[PartitionId, Watermarks]) -> int | None:
     """Count the messages that a consumer gets; None if they cannot be read."""
-    from messaging.operations.backup import batches  # loads kafka-python
-    from messaging.operations.backup.log import Log
+    from messaging.operations.backup.log import batches  # loads kafka-python
+    from messaging.operations.backup.log.reader import LogReader
 
     count = 0
-    with closing(Log(cluster, throttled_seconds=15)) as reader:
+    with closing(LogReader(cluster, throttled_seconds=15)) as reader:
         for partition, mark in marks.items():
             offset, stable = mark.low, mark.high
             while offset < min(mark.high, stable):
                 try:
-                    fetched, offset, stable, _ = reader.read(partition, offset)
+                    fetched = reader.read(partition, offset)
                 except NodeError:
                     return None
-                count += sum(batches.count_before(batch, mark.low, mark.high) for batch in fetched)
+                offset, stable = fetched.following(offset), fetched.stable
+                count += sum(
+                    batches.count_before(batch, mark.low, mark.high) for batch in fetched.committed()
+                )
     return count
 
 

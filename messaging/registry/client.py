@@ -218,8 +218,8 @@ class RegistryClient:
         return reasons or "the registry gives no reason"
 
     def set_compatibility(self, subject: str, level: str) -> None:
-        """Sets the compatibility level of one subject."""
-        request = ("PUT", f"/config/{quote(subject, safe='')}", {"compatibility": level})
+        """Sets the compatibility level of one subject; without a subject, the global level."""
+        request = ("PUT", f"/config/{quote(subject, safe='')}".removesuffix("/"), {"compatibility": level})
         try:
             self._request(*request)
         except IncompatibleError:

@@ -72,14 +72,22 @@ def changes(steps: Iterable[Step], messages: Sequence[Message] = ()) -> list[Cha
     Broker settings that were changed by hand are not in the state. Only the preview's messages show that
     reverting them deletes messages.
     """
-    grave = "; ".join(message.text for message in messages if message.text.startswith(retention.LESS))
-    changes = [
-        Change(kind=Kind.SHORTEN, step=step, warning=grave)
-        if grave and (step.type, step.operation) == (tokens.CLUSTER_SETTINGS, UPDATE)
-        else Change(kind=classify(step), step=step)
-        for step in steps
-        if step.operation not in {SAME, REFRESH}
+    lines = [
+        line for message in messages for line in message.text.splitlines() if line.startswith(retention.LESS)
     ]
+    of_backup = [line for line in lines if line.startswith(retention.LESS_OF_BACKUP)]
+    of_brokers = [line for line in lines if line not in of_backup]
+    changes = []
+    for step in steps:
+        grave = of_brokers if (step.type, step.operation) == (tokens.CLUSTER_SETTINGS, UPDATE) else []
+        if step.type == tokens.BACKUP_STORE and step.operation in {SAME, UPDATE}:
+            before, after = (inputs.get("keepSeconds", 0) for inputs in (step.old, step.new))
+            is_shorter = after < before and step.old.get("to") == step.new.get("to")
+            grave = of_backup or ([retention.shorter_keep(before, after)] if is_shorter else [])
+        if grave:
+            changes.append(Change(kind=Kind.SHORTEN, step=step, warning="; ".join(dict.fromkeys(grave))))
+        elif step.operation not in {SAME, REFRESH}:
+            changes.append(Change(kind=classify(step), step=step))
     order = list(Kind)
     return sorted(changes, key=lambda change: (order.index(change.kind), change.step.type, change.step.name))
 

@@ -4,11 +4,15 @@ How many messages that would delete depends on their age and number, which only 
 """
 
 import math
+import time
 from collections.abc import Mapping
 from typing import Any
 
+from messaging.text import counted
+
 LESS = "shorter retention: "
 """The beginning of a provider's message about such a change, which the values of a step may not show."""
+LESS_OF_BACKUP = f"{LESS}backup.keep "
 
 _POLICY = "cleanup.policy"
 _LIMITS = {"retention.ms": 604_800_000.0, "retention.bytes": math.inf}
@@ -32,6 +36,20 @@ def brokers_keep_less(before: Mapping[str, Any], after: Mapping[str, Any]) -> bo
     """The same for the brokers' common settings."""
     sides = ({name: side[its] for its, name in OF_BROKERS.items() if its in side} for side in (before, after))
     return keeps_less(*sides)
+
+
+def shorter_keep(before: float, after: float, newest: float | None = None) -> str:
+    """Say which points of the backup a shorter `keep` deletes, given the newest one's time in ms."""
+    points = f"the points that are more than {_duration(after)} older than the newest"
+    if newest:
+        limit = time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(newest / 1000 - after))
+        points = f"any points before {limit} UTC, except the last of them"
+    return f"{LESS_OF_BACKUP}{_duration(before)} -> {_duration(after)} deletes {points}"
+
+
+def _duration(seconds: float) -> str:
+    units = (("day", 86_400), ("hour", 3600), ("minute", 60), ("second", 1))
+    return next(counted(int(seconds) // length, unit) for unit, length in units if not int(seconds) % length)
 
 
 def _policies(settings: Mapping[str, Any]) -> set[str]:

@@ -6,8 +6,9 @@ import signal
 import sys
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import partial
+from typing import TypeVar
 
 from waitress import create_server
 
@@ -16,7 +17,7 @@ from messaging.errors import MessagingError
 from messaging.kafka import protocol
 from messaging.operations.backup import quotas
 from messaging.operations.backup import store as stores
-from messaging.operations.backup.rounds import brokers
+from messaging.operations.backup.log import brokers
 from messaging.operations.backup.rounds.rounds import Rounds
 from messaging.registry.client import RegistryClient, UnreachableError
 from messaging.services import backup_settings
@@ -30,6 +31,8 @@ REGISTRY_SECONDS = 30.0
 """How long the first round waits for a registry that is starting, too."""
 UPKEEP_SECONDS = 3600.0
 VERIFY_SECONDS = 24 * 3600.0
+
+Problem = TypeVar("Problem", str, stores.Damage)
 
 log = logging.getLogger("backup")
 
@@ -54,8 +57,7 @@ class Service:
             keep=settings.keep,
             declared=settings.declared,
         )
-        self._is_ours = threading.Event()
-        """Set while rounds succeed. Nothing is deleted from a store that may be another platform's."""
+        self._is_writing = False
         self._verify_due = 0.0
         self.state = State(
             store=str(self._store.location), limit=settings.behind, has_registry=bool(registry)
@@ -80,24 +82,25 @@ class Service:
         try:
             outcome = self._rounds.take(state.damage)
         except Exception as error:  # noqa: BLE001 - the next round may succeed, and the status must say why not
-            self._is_ours.clear()
-            state.point = self._rounds.newest
+            self._is_writing = False
+            state.point, state.losses = self._rounds.newest, _reported(self._rounds.losses, state.losses)
             state.problems = _reported([_sentence(error)], state.problems)
             return min(self._settings.every, RETRY_SECONDS)
         state.seconds = time.monotonic() - began
         state.records, state.bytes = state.records + outcome.records, state.bytes + outcome.bytes
-        if not self._is_ours.is_set():
+        if not self._is_writing:
             log.info("wrote point %s to %s", outcome.point.number, state.store)
         state.point, state.problems = outcome.point, _reported([*outcome.problems], state.problems)
-        self._is_ours.set()
+        state.losses, self._is_writing = _reported(self._rounds.losses, state.losses), True
         return self._settings.every - state.seconds
 
     def upkeep(self) -> float:
         """Expire old points, join small pieces and verify the store. Return the seconds to wait."""
         problems = []
         expire = partial(stores.expire, self._store, self._settings.keep)
-        for step in (self._verify, expire, partial(stores.join, self._store)):
-            self._is_ours.wait()
+        for step in (self._verify, expire, self._join):
+            # Nothing is deleted from another platform's store. A full one is freed although rounds fail.
+            until(lambda: self._rounds.is_ours and (self._is_writing or self.state.problems), pause=0.2)
             try:
                 step()
             except Exception as error:  # noqa: BLE001 - as for a round
@@ -108,8 +111,15 @@ class Service:
 
     def _verify(self) -> None:
         if self.state.damage or time.monotonic() >= self._verify_due:
-            self.state.damage = _reported([*stores.verify(self._store).damage], self.state.damage)
+            self._note_damage(stores.verify(self._store, known=self.state.damage or ()).damage)
             self._verify_due = time.monotonic() + VERIFY_SECONDS
+
+    def _join(self) -> None:
+        if self._is_writing:
+            stores.join(self._store, lambda fault: self._note_damage([*(self.state.damage or ()), fault]))
+
+    def _note_damage(self, damage: Iterable[stores.Damage]) -> None:
+        self.state.damage = _reported([*dict.fromkeys(damage)], self.state.damage or [])
 
 
 def _sentence(error: Exception) -> str:
@@ -119,7 +129,7 @@ def _sentence(error: Exception) -> str:
     return f"unexpected {type(error).__name__}: the log of the backup's container has the details"
 
 
-def _reported(problems: list[str], known: list[str]) -> list[str]:
+def _reported(problems: list[Problem], known: list[Problem]) -> list[Problem]:
     """Log the problems that are new, and return all."""
     for problem in problems:
         if problem not in known:

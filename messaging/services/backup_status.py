@@ -10,7 +10,7 @@ from prometheus_client import CONTENT_TYPE_LATEST, CollectorRegistry, ProcessCol
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-from messaging.operations.backup.store import Point
+from messaging.operations.backup.store import Damage, Point
 
 GAP_SECONDS = 24 * 3600
 """How long a gap is reported here: it cannot be repaired, so its alert must end by itself."""
@@ -37,7 +37,9 @@ class State(Collector):
     point: Point | None = None
     problems: list[str] = field(default_factory=list)
     upkeep_problems: list[str] = field(default_factory=list)
-    damage: list[str] = field(default_factory=list)
+    damage: list[Damage] | None = None
+    """None until the store was verified."""
+    losses: list[Damage] = field(default_factory=list)
     records: int = 0
     bytes: int = 0
     seconds: float = 0.0
@@ -46,7 +48,9 @@ class State(Collector):
         """Return the content of ``/status``. Times are in ms since 1970."""
         point, now = self.point or Point(0, 0), _now()
         complete_at = _complete_at(point) or None
-        is_behind = now - (complete_at or self.started_at) > self.limit * 1000
+        # A partition that was never saved counts from its first round, however often the service has started.
+        saved_at = min((span.complete_at or span.begun_at for span in point.spans), default=point.time)
+        is_behind = now - (saved_at or self.started_at) > self.limit * 1000
         errors = [*self.problems, *self.upkeep_problems]
         if is_behind and point.spans and now - point.time <= self.limit * 1000 and not self.problems:
             oldest = min(point.spans, key=lambda span: span.complete_at)
@@ -61,11 +65,14 @@ class State(Collector):
             "pointAt": point.time or None,
             "completeAt": complete_at,
             "schemasAt": point.schemas_at or None,
+            "unsaved": [f"{span.topic}-{span.partition}" for span in point.spans if not span.complete_at][
+                :_LISTED
+            ],
             "startedAt": self.started_at,
             "behindSeconds": self.limit,
             "behind": is_behind,
             "gaps": self._gaps(point)[-_LISTED:],
-            "damage": self.damage[:_LISTED],
+            "damage": self._damage(point)[:_LISTED],
             "error": errors[0] if errors else None,
         }
 
@@ -80,7 +87,7 @@ class State(Collector):
             ),
             "behind_limit_seconds": ("Age from which the backup is behind.", self.limit),
             "gaps": ("Gaps that were noticed in the last 24 hours.", len(self._gaps(point))),
-            "damaged": ("Faults that the last verification found.", len(self.damage)),
+            "damaged": ("Faults of the store that the service knows of.", len(self._damage(point))),
             "round_seconds": ("Duration of the last round that wrote a point.", self.seconds),
         }
         if self.has_registry:
@@ -90,6 +97,10 @@ class State(Collector):
             yield GaugeMetricFamily(f"messaging_backup_{name}", text, value=value)
         yield CounterMetricFamily("messaging_backup_records", "Records saved.", value=self.records)
         yield CounterMetricFamily("messaging_backup_bytes", "Bytes of records saved.", value=self.bytes)
+
+    def _damage(self, point: Point) -> list[str]:
+        known = dict.fromkeys((*self.losses, *(point.damage if self.damage is None else self.damage)))
+        return [fault.text for fault in known if not 0 < fault.until <= _now()]
 
     @staticmethod
     def _gaps(point: Point) -> list[str]:

@@ -22,7 +22,8 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any, Self
 from urllib.parse import parse_qs, urlsplit
 
-from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
+from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicCollection, TopicPartition
+from confluent_kafka.admin import AdminClient
 from prometheus_client import CONTENT_TYPE_PLAIN_0_0_4, disable_created_metrics, generate_latest
 
 from messaging.client import settings
@@ -99,6 +100,7 @@ class _Clients:
         """Tells its probes from those of another canary, as on a cluster that several stacks use."""
         self._first_offsets: dict[int, int] = {}
         self._closed, self._is_fatal, self._is_denied = threading.Event(), False, False
+        self._kafka = dict(kafka)
         kafka = {**kafka, "error_cb": self._on_error}
         timeout = {"delivery.timeout.ms": int(TIMEOUT_SECONDS * 1000)}
         self._producer = settings.create_client(Producer, settings.producer(kafka | timeout))
@@ -158,7 +160,7 @@ class _Clients:
             self._note(error)
             self._canary.warn(f"cannot write to {CANARY_TOPIC}-{partition}: {error.str()}")
             return
-        self._probes.acknowledged(partition, number)
+        self._probes.acknowledged(partition, number, message.offset())
         # Reading starts at the first probe, so a partition that is offline at the start holds up no other.
         if message.offset() is not None:
             self._first_offsets.setdefault(partition, message.offset())
@@ -204,7 +206,14 @@ class _Clients:
                 # A topic that has vanished keeps its partitions here, so that their probes fail.
                 if topic.partitions and not self._closed.is_set():
                     self._canary.leaders = {number: part.leader for number, part in topic.partitions.items()}
+                    with suppress(KafkaException):  # it is asked again next time
+                        self._probes.count_cuts(self._topic_id)
             self._closed.wait(_LEADERS_SECONDS)
+
+    def _topic_id(self) -> str:
+        admin = settings.create_client(AdminClient, self._kafka)
+        described = admin.describe_topics(TopicCollection([CANARY_TOPIC]), request_timeout=5)
+        return str(described[CANARY_TOPIC].result().topic_id)
 
 
 def server(canary: Canary, host: str, port: int) -> ThreadingHTTPServer:

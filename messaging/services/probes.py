@@ -23,6 +23,8 @@ class _Round:
     read: int = 0
     failed: int = 0
     lost: int = 0
+    cut: int = 0
+    """Earlier probes whose offsets a log has given again to one of these."""
     slowest: float = 0
 
 
@@ -46,6 +48,10 @@ class Probes:
         self._last_trip: dict[int, float] = {}
         self._rounds: deque[_Round] = deque(maxlen=_REMEMBERED_ROUNDS)
         self._number = 0
+        self._topic_id = ""
+        self._last_offsets: dict[int, int] = {}
+        self._cuts: list[tuple[_Probe, int]] = []
+        """Probes that showed that a log's end went back, and by how much, until the topic's id is known."""
         self.registry = registry = CollectorRegistry()
 
         def counter(name: str, text: str) -> Counter:
@@ -58,7 +64,7 @@ class Probes:
         self._acknowledged = counter("acknowledged", "Probes that Kafka acknowledged.")
         self._read = counter("read", "Probes that were read back.")
         self._failed = counter("failed", "Probes that were refused, or did not come back in time.")
-        self._lost = counter("lost", "Acknowledged probes that the reader passed without finding them.")
+        self._lost = counter("lost", "Acknowledged probes that their partition no longer has.")
         self._write_seconds = histogram("write", "Time until a probe was acknowledged.")
         self._trip_seconds = histogram("round_trip", "Time until a probe was read back.")
         text = "Time since a probe last came back through a partition."
@@ -101,14 +107,33 @@ class Probes:
         with self._lock:
             return max(map(self._silent_for, self._last_trip), default=0)
 
-    def acknowledged(self, partition: int, number: int) -> None:
+    def acknowledged(self, partition: int, number: int, offset: int | None = None) -> None:
         """Record Kafka's acknowledgement, which may arrive after the probe was read."""
         with self._lock:
             if probe := self._open.get(partition, {}).get(number):
+                if offset is not None and offset <= (last := self._last_offsets.get(partition, -1)):
+                    self._cuts.append((probe, last - offset + 1))
+                if offset is not None:
+                    self._last_offsets[partition] = offset
                 probe.is_acknowledged = True
                 self._acknowledged.labels(*probe.labels).inc()
                 self._write_seconds.labels(*probe.labels).observe(self._clock() - probe.round.at)
                 self._settle(partition)
+
+    def count_cuts(self, topic_id: Callable[[], str]) -> None:
+        """Count the probes as lost whose offsets were given again, unless the topic is a new one."""
+        with self._lock:
+            seen = len(self._cuts)
+        if self._topic_id and not seen:
+            return
+        current = topic_id()  # asked after the acknowledgements, or it could be the old topic's
+        with self._lock:
+            cuts, self._cuts = self._cuts[:seen], self._cuts[seen:]
+            if current != self._topic_id:
+                self._topic_id, self._last_offsets, self._cuts, cuts = current, {}, [], []
+            for probe, count in cuts:
+                probe.round.cut += count
+                self._lost.labels(*probe.labels).inc(count)
 
     def refused(self, partition: int, number: int) -> None:
         """Record that the producer gave a probe up."""
@@ -165,6 +190,7 @@ class Probes:
         }
         return counts | {
             "pending": counts["sent"] - counts["read"] - counts["failed"] - counts["lost"],
+            "lost": counts["lost"] + sum(each.cut for each in rounds),
             "slowestSeconds": max((each.slowest for each in rounds), default=0),
             "seconds": until - max(since, self._started, until - _REMEMBERED_ROUNDS),
         }

@@ -8,16 +8,14 @@
 
 import json
 import os
-import re
 import sys
 from collections.abc import Mapping
 
 from messaging.errors import MessagingError
-from messaging.operations.backup.store import Location, Store
+from messaging.operations.backup.store import AwayError, Location, Store
 from messaging.services import backup_settings
 
 _SECONDS = 4
-_AWAY = re.compile(r"cannot be reached|does not answer")
 
 
 def check(environment: Mapping[str, str]) -> dict[str, object]:
@@ -26,7 +24,7 @@ def check(environment: Mapping[str, str]) -> dict[str, object]:
         location = Location(**backup_settings.read(environment).store)
         Store.open(location, seconds=_SECONDS).check()
     except MessagingError as error:
-        return {"error": str(error), "isAway": bool(_AWAY.search(str(error)))}
+        return {"error": str(error), "isAway": isinstance(error, AwayError)}
     return {}
 
 

@@ -17,11 +17,11 @@ from messaging import client
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.scan import scan
 from messaging.admin.timed_reads import Deadline
-from messaging.operations.backup import records as partitions
+from messaging.operations.backup.archive import records as partitions
 from messaging.registry.client import RegistryClient, SchemaReference
 from tests.platform import letters
-from tests.platform.test_backup_in_use import Kafka
 from tests.support import cluster, harness
+from tests.support.backups import Kafka
 
 pytestmark = pytest.mark.filterwarnings("ignore:(read|open)_text is deprecated")  # kafka-python's
 PLACE = """{"type": "record", "name": "PartitionId", "namespace": "kinds", "fields": [

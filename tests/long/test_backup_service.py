@@ -4,6 +4,7 @@ Takes Docker and five minutes; one test needs SeaweedFS.
 """
 
 import random
+import re
 import time
 import uuid
 from contextlib import closing
@@ -13,9 +14,10 @@ from urllib.parse import urlsplit
 import pytest
 
 from components.plan.broker_properties import DATA_FOLDER
+from messaging.admin.alter import groups
 from messaging.kafka.protocol import CLIENT_ID
 from messaging.operations.backup import quotas
-from messaging.operations.backup.log import Log, watermarks
+from messaging.operations.backup.log.reader import LogReader, watermarks
 from messaging.operations.backup.store import Location, Store, expire
 from tests.support import backends, harness
 from tests.support.backup_service import BackupService, in_bucket
@@ -69,9 +71,10 @@ def compact(site, topic, key):
     def is_gone():
         site.write(topic, [(b"roll", b"the segment")])
         at, end = 0, watermarks(site.cluster, [(topic, 0)])[topic, 0].high
-        with closing(Log(site.cluster)) as log:
+        with closing(LogReader(site.cluster)) as log:
             while at < end:
-                some, at, *_ = log.read((topic, 0), at)
+                fetched = log.read((topic, 0), at)
+                some, at = fetched.committed(), fetched.following(at)
                 if any(record.key == key for batch in some for record in batch.records()):
                     return False
         return True
@@ -187,6 +190,7 @@ def test_a_log_that_got_shorter_is_read_anew_even_if_it_has_grown_again(site, pl
         file = f"{DATA_FOLDER}/{topic}-0/{0:020}.log"
         sizes[topic] = file, platform.execute("kafka-dev", "stat", "-c", "%s", file).strip()
         site.write(topic, numbered(10, 20))
+    groups.commit(site.cluster, shorter, {(shorter, 0): 15})
     before = rounds.take().point
 
     broker.kill()
@@ -206,6 +210,15 @@ def test_a_log_that_got_shorter_is_read_anew_even_if_it_has_grown_again(site, pl
     assert span_of(after.point, whole).folder == span_of(before, whole).folder
     assert [site.values(before, topic) for topic in topics] == [numbered(0, 20)] * 3
     assert not site.damage()
+    assert {gap.topic for gap in after.point.gaps} == {regrown, shorter}
+    assert after.point.groups[shorter] == [[shorter, 0, 0]], "its offset is one of the lost log"
+
+    site.trim(shorter, -1)
+    restore = ("messaging", "restore", site.store.location.to, "-t", shorter, "--execute")
+    refused = platform.command(*restore, check=False)
+    assert refused.code == 1
+    platform.command(*restore, "--at", re.search(r"--at (@\S+)", refused.err)[1])
+    assert len(platform.command("messaging", "topic", "consume", shorter).out.splitlines()) == 20
 
 
 def test_a_quota_leads_to_shorter_responses_and_the_round_completes(site):

@@ -111,17 +111,22 @@ def test_after_everything_but_the_state_was_lost(tmp_path, folder, stack):
         change(workspace, backup={"to": str(folder), "every": "5s"}, security={"profile": "tls+scram"})
         workspace.up("--skip-preview")
         before, _ = write_and_wait_for_point(workspace, "sensor-data", READINGS)
+        schemas = workspace.command("messaging", "schema", "list", "-o", "json").json()
         workspace.remove()
 
         workspace.command("messaging", "backup", "verify", str(folder))
         objects = sorted(folder.glob("points/*"))
-        workspace.command("messaging", "repair", "--accept-loss", timeout=cluster.UP_SECONDS)
+        workspace.command(
+            "messaging", "repair", "--accept-loss", "--without-schemas", timeout=cluster.UP_SECONDS
+        )
         service = workspace.container("kafka-backup" if stack == "prod" else "kafka-backup-dev")
         harness.wait_for(lambda: b"another" in service.logs(), "the service's refusal")
         workspace.configure("backup.to", str(tmp_path / "backup-2"))
-        workspace.up("--skip-preview")
+        workspace.up("--skip-preview", "--exclude", "**:Subject::**", "--exclude-dependents")
         assert sorted(folder.glob("points/*")) == objects
         workspace.command("messaging", "restore", str(folder), "--execute")
+        workspace.up("--skip-preview")
+        assert workspace.command("messaging", "schema", "list", "-o", "json").json() == schemas
 
         assert stored(workspace, "sensor-data") == before
         write_and_wait_for_point(workspace, "sensor-data", READINGS)

@@ -115,6 +115,23 @@ def test_a_deleted_topic_is_drift_and_comes_back(stack):
     assert stack.change() == [("update", "canary-topic")]
 
     wait_until_probed(stack, [1, 2, 3])
+    assert not ask(stack, "messaging_canary_lost_total > 0"), "a new topic begins at 0"
+
+
+def test_a_log_that_all_replicas_have_lost_is_counted(stack):
+    brokers = [stack.container(f"kafka-dev-{number}") for number in (1, 2, 3)]
+    for broker in brokers:
+        broker.kill()
+        broker.wait()
+    for broker in brokers:
+        cut = ["-c", f"truncate -s 0 /var/lib/kafka/data/{CANARY_TOPIC}-0/*.log"]
+        harness.run_once(broker.attrs["Config"]["Image"], cut, entrypoint="bash", volumes_from=[broker.id])
+    stack.command("messaging", "start")
+
+    harness.wait_for(
+        lambda: ask(stack, 'messaging_canary_lost_total{partition="0"} > 0'), "the loss", 180, pause=2
+    )
+    assert not ask(stack, 'messaging_canary_lost_total{partition!="0"} > 0')
 
 
 def test_switching_it_off_removes_its_topic_and_restarts_no_broker(stack):

@@ -1,7 +1,7 @@
 """A secured platform under load loses every volume; a new one gets all back from the continuous backup.
 
 Before that, its brokers restart, its backup service is killed, and its store is away for a minute. The new
-platform has only the store and its keys. The steps are those of the runbook "The whole platform is lost".
+platform has only the project and the store. It runs the commands of the runbook "The whole platform is lost".
 
 Takes Docker on Linux, `weed`, 8 GB of memory and 10 to 30 minutes for each stack. `-s` shows the figures.
 """
@@ -9,6 +9,7 @@ Takes Docker on Linux, `weed`, 8 GB of memory and 10 to 30 minutes for each stac
 import json
 import random
 import re
+import shutil
 import threading
 import time
 import uuid
@@ -23,7 +24,7 @@ from confluent_kafka import Consumer, Producer
 
 from messaging.admin.scan import scan
 from messaging.admin.timed_reads import Deadline
-from messaging.operations.backup.log import watermarks
+from messaging.operations.backup.log.reader import watermarks
 from messaging.operations.backup.store import Location, Store
 from messaging.registry import wire
 from messaging.stack import Stack
@@ -80,13 +81,47 @@ class Site:
 
     def up(self):
         done = self.workspace.up("--skip-preview", timeout=1200)
+        self.connect()
+        return done.text
+
+    def connect(self):
         with pytest.MonkeyPatch.context() as patch:
             for name, value in self.workspace.variables().items():
                 patch.setenv(name, value)
             self.platform, self.kafka = Stack(self.workspace.root, self.workspace.stack).platform.connect()
             with self.platform.registry_client() as registry:
                 self.schema = wire.Codec(registry).newest(f"{STREAM}-value")
-        return done.text
+
+    def follow_runbook(self, old):
+        """Runs its commands in a checkout that has the old stack's file, and no state."""
+        root, stack = self.workspace.root, self.workspace.stack
+        shutil.rmtree(root / ".pulumi")
+        shutil.copy(old.workspace.root / f"Pulumi.{stack}.yaml", root)
+        self.workspace.instance, self.workspace.offset = old.workspace.instance, old.workspace.offset
+        page = (harness.ROOT / "docs" / "runbooks.md").read_text()
+        section = page.partition("## The whole platform is lost")[2].partition("\n## ")[0]
+        for line in "".join(re.findall(r"(?s)```sh\n(.+?) *```", section)).splitlines():
+            own = (
+                line.strip()
+                .replace("s3://acme-kafka/prod-2", self.to)
+                .replace("s3://acme-kafka/prod", old.to)
+            )
+            own = own.replace(" prod", f" {stack}").replace("pulumi up", "pulumi up --yes")
+            with timed(line.strip()):
+                done = self.workspace.shell(own, timeout=1200)
+            report(done.text if "restore" in line else "")
+        self.connect()
+
+    def write_keys(self):
+        """Writes readings with Avro keys; returns bytes and partition of each such key that is there."""
+        reading = {"timestamp": 1, "value": 1.5, "unit": "K"}
+        for number in range(8):
+            value = json.dumps(reading | {"sensor_id": f"keyed-{number}"})
+            self.run("topic", "produce", STREAM, "--key", f"keyed-{number}", "-v", value)
+        found = self.messages(STREAM).items()
+        return {
+            (message.key, at) for at, some in found for message in some.values() if b"keyed" in message.key
+        }
 
     def command(self, *words, **options):
         """For `tests.platform.letters`, too."""
@@ -120,10 +155,10 @@ class Site:
     def schemas(self):
         with self.platform.registry_client() as registry:
             return {
-                (subject, number): (registry.version(subject, number).text, registry.compatibility(subject))
+                (subject, number): (registry.version(subject, number), registry.compatibility(subject))
                 for subject in registry.subjects()
                 for number in registry.versions(subject)
-            }
+            } | {"global": registry.compatibility()}
 
     def to_replay(self):
         rows = self.run("dlq", "replay", STREAM, "-o", "json").json()
@@ -238,7 +273,13 @@ def prepare(site, load):
     site.run("dlq", "replay", STREAM, "--where", "database", "--execute")
     letters.write(site, STREAM, 3)
     with site.platform.registry_client() as registry:
-        registry.register("audit-value", json.dumps({"type": "record", "name": "Audit", "fields": []}))
+        for number in range(3):
+            fields = [{"name": f"n{number}", "type": "int", "default": 0}]
+            registry.register(
+                "audit-value", json.dumps({"type": "record", "name": "Audit", "fields": fields})
+            )
+        registry.delete_version("audit-value", 2)
+        registry.set_compatibility("", "FULL")
 
 
 def disturb(site, relay):
@@ -265,7 +306,7 @@ def disturb(site, relay):
     return canary
 
 
-def compare(old, new, load, point, restored):
+def compare(new, load, point, restored):
     """Checks messages and groups; returns how many messages had to come back, and how many did not."""
     needed = lost = 0
     committed = new.kafka.committed([GROUP, "archive"], Deadline(20))
@@ -273,11 +314,7 @@ def compare(old, new, load, point, restored):
         first = TRIMMED if partition[0] == RAW else 0
         expected = {offset: message for offset, (_, message) in sorted(written.items()) if offset >= first}
         due = sum(written[offset][0] * 1000 < point.time for offset in expected)
-        got = [message for message in restored[partition].values() if not message.key.startswith(b"letter")]
-        if partition[0] == STREAM:  # the new registry may have given the schema another id
-            assert {wire.id_of(message.value) for message in got} == {new.schema.id}
-            header = old.schema.id.to_bytes(wire.HEADER, "big")
-            got = [message._replace(value=header + message.value[wire.HEADER :]) for message in got]
+        got = [message for message in restored[partition].values() if message.key.isdigit()]
         assert len(got) >= due > 0, partition
         assert got[: len(expected)] == [*expected.values()][: len(got)], partition
         needed, lost = needed + due, lost + max(0, len(expected) - len(got))
@@ -297,6 +334,7 @@ def test_a_new_platform_gets_back_all_that_was_acknowledged_before_the_last_poin
     old.run("topic", "create", RAW, "-p", "3")
     with Load(old) as load:
         prepare(old, load)
+        keys = old.write_keys()
         canary = disturb(old, store["relay"])
         schemas, dead_letters, to_replay = old.schemas(), old.messages(QUEUE), old.to_replay()
         load.wait_until_flowing()
@@ -310,15 +348,11 @@ def test_a_new_platform_gets_back_all_that_was_acknowledged_before_the_last_poin
     point = old.store.newest()
 
     new = sites("second")
-    with timed("verify --deep"):
-        new.run("backup", "verify", old.to, "--deep")
-    with timed("new platform"):
-        new.up()
-    with timed("restore"):
-        report(new.run("restore", old.to, "--execute").text)
+    new.follow_runbook(old)
+    new.run("backup", "verify", old.to, "--deep")
 
     restored = new.messages(STREAM, RAW)
-    needed, lost = compare(old, new, load, point, restored)
+    needed, lost = compare(new, load, point, restored)
     assert new.schemas() == schemas
     assert new.messages(QUEUE) == dead_letters
     assert new.to_replay() == to_replay
@@ -326,12 +360,13 @@ def test_a_new_platform_gets_back_all_that_was_acknowledged_before_the_last_poin
     report(
         f"{needed:,} messages are back; the point was {lost_at - point.time / 1000:.1f} s old, {lost} lost"
     )
-    report(f"schema id {old.schema.id} became {new.schema.id}")
 
     new.wait_for_point()
     new.run("backup", "verify", "--deep")
     saved = sum(span.end - span.start for span in new.store.newest().spans if span.topic in (STREAM, RAW))
     assert saved == sum(map(len, restored.values())), "the new platform backs up what was restored"
+    assert new.write_keys() == keys, "each key has its old bytes and partition"
+    assert len(keys) == 8
     assert old.store.newest() == point
     new.workspace.pulumi("preview", "--expect-no-changes", timeout=600)
     assert old.workspace.stack == "dev" or re.search(r"all [\d,]+ probes came back", canary[0]), canary

@@ -23,9 +23,9 @@ if TYPE_CHECKING:
 
 OWN_ENGINE, PULUMI_CLI = "392a704", "6fd6768"
 """The last release that brought a Pulumi engine of its own, and the first one without."""
-FIRST_VERSION = "f21dfea"
-"""The last commit of 0.1.0."""
-LAST_RELEASE = "534faf1"
+FIRST_VERSION, SECOND_VERSION = "f21dfea", "534faf1"
+"""The last commits of 0.1.0 and 0.2.0."""
+LAST_RELEASE = "d45656f4"
 """The last commit of the version before this one. The gate upgrades from it."""
 TOPIC = "sensor-data.dlq"
 
@@ -61,7 +61,8 @@ def deploy(release: str, earlier: Workspace) -> None:
 
 
 @pytest.mark.parametrize(
-    "release", [OWN_ENGINE, PULUMI_CLI, FIRST_VERSION, pytest.param(LAST_RELEASE, id="last_release")]
+    "release",
+    [OWN_ENGINE, PULUMI_CLI, FIRST_VERSION, SECOND_VERSION, pytest.param(LAST_RELEASE, id="last_release")],
 )
 def test_a_stack_of_an_earlier_release_opens_whole(release: str, tmp_path: Path) -> None:
     today = harness.new_workspace(tmp_path, f"u{uuid.uuid4().hex[:6]}")

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support import cluster, harness, package
+from tests.support import backups, cluster, harness, package
 
 CONTAINERS = ("kafka-dev", "schema-registry-dev", "kafka-ui-dev")
 FAILED = pytest.StashKey[str]()
@@ -46,6 +46,15 @@ def platform(made, request):
     gone = {made.name(name) for name in CONTAINERS} - running
     assert not gone, f"{', '.join(sorted(gone))}: gone since {request.session.stash.get(FAILED, 'the start')}"
     return made
+
+
+@pytest.fixture
+def kafka(platform, tmp_path):
+    """Topics of one test, and their backups."""
+    own = backups.Kafka(f"localhost:{platform.port(9092)}", tmp_path)
+    yield own
+    if own.names:
+        own.delete(*own.names)
 
 
 @pytest.fixture(scope="session")

@@ -9,10 +9,12 @@ from collections import Counter
 from contextlib import ExitStack, closing, contextmanager
 from copy import deepcopy
 from itertools import count
+from pathlib import Path
 from unittest.mock import patch
 
-from messaging.operations.backup import batches, snapshot
-from messaging.operations.backup.archive import Reader, Writer
+from messaging.operations.backup.archive import snapshot
+from messaging.operations.backup.archive.archive import Reader, Writer
+from messaging.operations.backup.log import batches
 from messaging.operations.replay import messages
 from tests.platform.history_kafka import SECONDS, Kafka, Member, number_of, until
 from tests.platform.history_model import (
@@ -25,8 +27,9 @@ from tests.platform.history_model import (
     STREAMS,
     Entry,
     Model,
-    partition_of,
+    key_bytes,
 )
+from tests.support.backups import killed_after
 
 GROUPS = ("billing", "dashboard")
 KEYS = ("a", "b", "c", "d", "e")
@@ -41,6 +44,8 @@ STEPS = {
     "back_up_behind_a_transaction": 1,
     "back_up_while_compacting": 1,
     "delete_and_restore": 1,
+    "lose_the_platform": 1,
+    "take_a_point": 1,
     "purge": 1,
     "back_up": 1,
     "back_up_throttled": 1,
@@ -48,27 +53,24 @@ STEPS = {
 }
 """How often each step comes in one round."""
 PADDING = 10_000
+KILLED = 130
 
 
-def addresses(platform):
-    """Brokers and registry of a development platform."""
-    return f"localhost:{platform.port(9092)}", f"http://localhost:{platform.port(8081)}"
-
-
-def run(brokers, registry, folder, *, seed, steps, rounds=1):
+def run(platform, folder, *, seed, steps, rounds=1):
     """Runs one history."""
     chance = random.Random(seed)  # noqa: S311 - the same each time
     names = [name for name, times in steps.items() for _ in range(times * rounds)]
     chance.shuffle(names)
     names.insert(0, "fail")
-    kafka = Kafka(brokers, registry)
+    (folder / "store").mkdir()
+    kafka = Kafka(platform, folder / "store")
     history = History(kafka, folder, chance)
     with ExitStack() as afterwards:
         afterwards.callback(kafka.remove)
         afterwards.callback(history.stop, *GROUPS, "newcomer")
         afterwards.enter_context(kafka.quick_cleaner())
         kafka.create()
-        history.start(*GROUPS)
+        history.begin()
         for done, name in enumerate([*names, "end"], 1):
             try:
                 getattr(history, name)()
@@ -86,11 +88,18 @@ class History:
         self._model, self._numbers = Model(), count(1)
         self._members, self._bugs = {}, set()
         self._backups = []
-        """Complete backups, each with the model of its time."""
+        """Complete backups, each as the arguments that name it and the model of its time."""
+
+    def begin(self):
+        self._model.key_id = self._kafka.schema_id("key")
+        self.start(*GROUPS)
 
     def check(self):
         """Waits until the running groups have no lag, and compares what their handlers got."""
-        blocked = {(self._kafka.topics[stream], partition_of(entry.key)) for stream, entry in self._open()}
+        blocked = {
+            (self._kafka.topics[stream], self._model.partition_of(entry.key))
+            for stream, entry in self._open()
+        }
         ends = self._kafka.stable_ends(blocked)
         for group, member in self._members.items():
             until(lambda: self._kafka.has_read(group, ends) or not member.is_alive(), f"{group} has no lag")  # noqa: B023
@@ -167,7 +176,7 @@ class History:
         with self._kafka.compacting():
             for partition in range(PARTITIONS):  # closes the segment that is written to
                 keys = (f"last-{number}" for number in self._numbers)
-                self._write(STATES, next(key for key in keys if partition_of(key) == partition))
+                self._write(STATES, next(key for key in keys if self._model.partition_of(key) == partition))
             self._model.compact()
             kept = sorted(entry.number for entry in self._model.logs[STATES])
             topic = self._kafka.topics[STATES]
@@ -214,19 +223,110 @@ class History:
         self._back_up(meanwhile=overwrite)
         self._backups.pop()  # the model cannot know how many of the newer records it has
 
-    def delete_and_restore(self):
-        """All topics and groups are lost, and come back from one of the backups."""
+    def take_a_point(self):
+        """A round of the continuous backup, whose service starts anew."""
+        self._end_transaction()
+        self.check()
+        running = [*self._members]
+        self.stop(*running)
+        site = self._kafka.site
+        outcome = site.start(self._kafka.subjects).take()
+        assert not outcome.problems
+        self._backups.append(
+            ((site.store.location.to, "--at", f"@{outcome.point.time}"), deepcopy(self._model))
+        )
+        self.start(*running)
+
+    def delete_and_restore(self, others=None):
+        """All topics and groups are lost, and come back from one of the backups, in one of several ways."""
         self._end_transaction()
         if not self._backups:
-            self._back_up()
-        file, model = self._chance.choice(self._backups)
+            self._chance.choice((self._back_up, self.take_a_point))()
+        backup, model = self._chance.choice(self._backups)
         self.check()
         self.stop(*GROUPS)
         self._kafka.delete()
-        self._kafka.command("restore", file, "--only", "topics,schemas,records,offsets", "--execute")
+        if others is not None:
+            self._kafka.new_registry(others)
+        ways = (
+            self._restore_in_pieces,
+            self._restore_with_a_writer,
+            self._restore_offsets_last,
+            self._restore_damaged,
+        )
+        self._chance.choice(ways)(backup)
         self._kafka.restart_producers()
         self._model = deepcopy(model)
+        self._model.key_id = self._kafka.schema_id("key")
+        assert others != 0 or self._model.key_id == model.key_id, "an empty registry gives the old ids"
+        self._check_restored(is_sorted=self._model.key_id != model.key_id)
         self.start(*GROUPS)
+        self.check()
+        self.fail()
+
+    def lose_the_platform(self):
+        """The Schema Registry is lost, too. The new one may have given the saved ids to other schemas."""
+        self.delete_and_restore(others=self._chance.randrange(4))
+
+    def _restore(self, backup, *words, only="topics,schemas,records,offsets", may_fail=False):
+        return self._kafka.command(
+            "restore", *backup, "--only", only, "--execute", *words, may_fail=may_fail
+        )[0]
+
+    def _restore_in_pieces(self, backup):
+        """It is killed again and again."""
+        code = KILLED
+        while code == KILLED:
+            with killed_after(self._chance.randint(2, 4)):
+                code = self._restore(backup, may_fail=True)
+        assert code == 0
+
+    def _restore_with_a_writer(self, backup):
+        """An application writes after a kill, to a stream that is not begun. Its topics are then deleted."""
+        with killed_after(1):
+            assert self._restore(backup, may_fail=True) == KILLED
+        for partition in range(PARTITIONS):
+            self._kafka.write_raw(self._kafka.topics[STATES], partition)
+        assert self._restore(backup, may_fail=True) == 1
+        self._kafka.delete()
+        assert self._restore(backup) == 0
+
+    def _restore_offsets_last(self, backup):
+        assert self._restore(backup, only="topics,schemas,records") == 0
+        assert self._restore(backup, only="offsets") == 0
+
+    def _restore_damaged(self, backup):
+        """No restore of damaged records ends with 0. Then the backup is put back from a copy."""
+        place = Path(backup[0])
+        files = (
+            [place]
+            if place.is_file()
+            else [file for file in place.glob("records/*-events/**/*") if file.is_file()]
+        )
+        whole = {file: file.read_bytes() for file in files}
+        for file, content in whole.items():
+            at = content.index(b"records/") + 512 if file == place else 0  # behind the header of its member
+            file.write_bytes(content[:at] + b"\xff" + content[at + 1 :])
+        assert self._restore(backup, may_fail=True) == 1
+        assert self._restore(backup, "--skip-damaged", may_fail=True) == 3
+        for file, content in whole.items():
+            file.write_bytes(content)
+        self._kafka.delete()
+        assert self._restore(backup) == 0
+
+    def _check_restored(self, *, is_sorted):
+        """Each message is there once and where its key belongs, and no group skips one."""
+        for stream, topic in self._kafka.topics.items():
+            there = Counter((number_of(one), one.key, one.partition) for one in self._kafka.records(topic))
+            assert there == Counter(
+                (entry.number, key_bytes(entry.key, self._model.key_id), self._model.partition_of(entry.key))
+                for of, entry in self._model.entries(COMMITTED)
+                if of == stream
+            )
+            for group in GROUPS:
+                self._model.continue_at(
+                    group, stream, self._kafka.coming(group, stream), may_repeat=is_sorted
+                )
 
     def end(self):
         """All bugs are fixed, the last letters are replayed, and a new group reads the compacted result."""
@@ -295,7 +395,7 @@ class History:
             self._check_backup(file, stream, [entry for of, entry in acknowledged if of == stream], lost)
         assert (not code, not lost) == (is_complete, is_complete), f"exit code {code}, and it lacks {lost}"
         if is_complete:
-            self._backups.append((file, deepcopy(self._model)))
+            self._backups.append(((file,), deepcopy(self._model)))
         self.start(*running)
 
     def _check_backup(self, file, stream, acknowledged, lost):
@@ -312,7 +412,7 @@ class History:
             if record.partition == gap["partition"] and gap["from"] <= record.offset <= gap["to"]
         )
         if stream == STATES:  # a later value of its key may stand for a message
-            later = {record.key.decode(): number_of(record) for record in records}
+            later = {record.key[6:].decode(): number_of(record) for record in records}
             acknowledged = [entry for entry in acknowledged if later.get(entry.key, 0) <= entry.number]
         missing = Counter(entry.number for entry in acknowledged) - saved - named
         assert not missing, (

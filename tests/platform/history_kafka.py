@@ -3,8 +3,7 @@
 import json
 import threading
 import time
-import uuid
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, closing, contextmanager, suppress
 
 import confluent_kafka
 from confluent_kafka import IsolationLevel, KafkaException
@@ -17,14 +16,18 @@ from messaging.admin.scan import scan
 from messaging.admin.timed_reads import Deadline
 from messaging.cli.main import app
 from messaging.cli.output import options
+from messaging.errors import MessagingError
 from messaging.kafka.protocol import CLIENT_ID
 from messaging.operations.backup import quotas
-from messaging.operations.replay import ledger
+from messaging.operations.replay import ledger, messages
 from messaging.registry.client import RegistryClient
-from tests.platform.history_model import EVENTS, PARTITIONS, STATES, STREAMS
+from tests.platform.history_model import EVENTS, PARTITIONS, STATES, STREAMS, key_bytes
+from tests.support.backups import empty_registry
+from tests.support.rounds import Site
 
 SECONDS = 60
 LAG, NEVER = "min.compaction.lag.ms", "86400000"
+KEY = '{"type": "record", "name": "Key", "fields": [{"name": "name", "type": "string"}]}'
 SETTINGS = {
     EVENTS: {},
     STATES: {"cleanup.policy": "compact", "segment.ms": "1", "min.cleanable.dirty.ratio": "0", LAG: NEVER},
@@ -69,7 +72,7 @@ class Member(threading.Thread):
         return seen
 
     def _handle(self, message):
-        place = (self._streams[message.topic], message.key)
+        place = (self._streams[message.topic], message.key["name"])
         self._seen.setdefault(place, []).append((number_of(message), message.value))
         if (self.group, number_of(message)) in self._bugs:
             raise client.Unprocessable("a bug")
@@ -78,41 +81,61 @@ class Member(threading.Thread):
 class Kafka:
     """Topics, subjects and groups under a prefix of their own."""
 
-    def __init__(self, brokers, registry):
-        self.settings, self.registry = {"bootstrap.servers": brokers}, registry
-        self._prefix = f"history-{uuid.uuid4().hex[:8]}"
+    def __init__(self, platform, folder):
+        brokers = f"localhost:{platform.port(9092)}"
+        self.settings, self._platform, self._registries = (
+            {"bootstrap.servers": brokers},
+            platform,
+            ExitStack(),
+        )
+        self.site = Site(brokers, folder)
+        """Takes points of these topics."""
+        self._prefix = self.site.prefix
         self.topics = {stream: self.name(stream) for stream in STREAMS}
         self.with_queues = [topic + suffix for topic in self.topics.values() for suffix in ("", ".dlq")]
         self._admin, self._cluster = AdminClient(self.settings | {"log_level": 0}), KafkaReader(brokers)
-        self._subjects = RegistryClient(registry)
-        self._producer = client.Producer(self.settings, {"url": registry})
-        self._transactions, self._ids = None, {}
+        self._producer = self._transactions = None
+
+    def new_registry(self, others=0):
+        """Replaces the Schema Registry by one that has only so many other schemas."""
+        self._registries.close()
+        self.registry = self._registries.enter_context(empty_registry(self._platform))
+        self.subjects = self._registries.enter_context(closing(RegistryClient(self.registry)))
+        for number in range(others):
+            self.subjects.register(
+                f"other-{number}", json.dumps({"type": "fixed", "name": f"O{number}", "size": 1})
+            )
+
+    def schema_id(self, side):
+        return self.subjects.latest(f"{self.topics[STATES]}-{side}").id
 
     def name(self, name):
         return f"{self._prefix}-{name}"
 
     def create(self):
         new = []
+        self.new_registry()
         for stream, topic in self.topics.items():
-            self._subjects.register(f"{topic}-value", '"string"')
-            self._ids[stream] = self._subjects.latest(f"{topic}-value").id
+            self.subjects.register(f"{topic}-value", '"string"')
+            self.subjects.register(f"{topic}-key", KEY)
             new.append(NewTopic(topic, PARTITIONS, config=SETTINGS[stream]))
             new.append(NewTopic(f"{topic}.dlq", 1, config={"message.timestamp.type": "LogAppendTime"}))
         for answer in self._admin.create_topics(new).values():
             answer.result()
         until(lambda: set(self.with_queues) <= self._present(), "the topics exist")
+        self.restart_producers()
 
     def remove(self):
-        self._producer.close()
+        if self._producer:
+            self._producer.close()
         self._transactions = None
         self.delete()
-        for topic in self.topics.values():
-            self._subjects.delete(f"{topic}-value")
-        self._subjects.close()
+        self.site.close()
+        self._registries.close()
 
     def delete(self):
         """Deletes topics and groups; the next writes come from new producers."""
-        topics = sorted(self._present() & set(self.with_queues))
+        topics = sorted(name for name in self._present() if name.startswith(self._prefix))
         groups = [
             group.id for group in self._cluster.groups(Deadline(SECONDS))[0] if self._prefix in group.id
         ]
@@ -124,7 +147,8 @@ class Kafka:
         until(lambda: self._present().isdisjoint(topics), "the topics are gone")
 
     def restart_producers(self):
-        self._producer.close()
+        if self._producer:
+            self._producer.close()
         self._producer = client.Producer(self.settings, {"url": self.registry})
         self._transactions = None
 
@@ -134,6 +158,10 @@ class Kafka:
         where = ["--brokers", self.settings["bootstrap.servers"], "--registry", self.registry]
         try:
             done = CliRunner().invoke(app, [*where, "-o", "json", *map(str, words)], catch_exceptions=False)
+        except MessagingError:
+            if not may_fail:
+                raise
+            return 1, None
         finally:
             vars(options).update(before)
         assert may_fail or not done.exit_code, done.output
@@ -152,9 +180,13 @@ class Kafka:
         self._transactions.begin_transaction()
         for stream, entry in entries:
             text = (entry.value or "").encode()
-            value = b"\0" + self._ids[stream].to_bytes(4) + bytes([2 * len(text)]) + text if text else None
+            value = (
+                b"\0" + self.schema_id("value").to_bytes(4) + bytes([2 * len(text)]) + text if text else None
+            )
             headers = [("number", b"%d" % entry.number)]
-            self._transactions.produce(self.topics[stream], value, entry.key, headers=headers)
+            self._transactions.produce(
+                self.topics[stream], value, key_bytes(entry.key, self.schema_id("key")), headers=headers
+            )
         assert not self._transactions.flush(SECONDS)
 
     def end(self, *, commit):
@@ -172,6 +204,20 @@ class Kafka:
 
         until(is_settled, "transactions have ended")
         return stable
+
+    def coming(self, group, stream):
+        """Number and replays of the records that a group has yet to read."""
+        name, topic = self.name(group), self.topics[stream]
+        committed = self._cluster.committed([name], Deadline(SECONDS))[name]
+        unread = [
+            one for one in self.records(topic) if one.offset >= committed.get((topic, one.partition), 0)
+        ]
+        return {(number_of(record), messages.replays(record)) for record in unread}
+
+    def write_raw(self, topic, partition):
+        producer = confluent_kafka.Producer(self.settings)
+        producer.produce(topic, b"foreign", b"foreign", partition)
+        assert not producer.flush(SECONDS)
 
     def has_read(self, group, ends):
         name = self.name(group)

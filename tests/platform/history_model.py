@@ -11,8 +11,8 @@ PARTITIONS = 2
 OPEN, COMMITTED, ABORTED = "open", "committed", "aborted"
 
 
-def partition_of(key):
-    return (murmur2(key.encode()) & 0x7FFFFFFF) % PARTITIONS
+def key_bytes(key, schema_id):
+    return b"\0" + schema_id.to_bytes(4) + bytes([2 * len(key)]) + key.encode()
 
 
 @dataclass(kw_only=True, eq=False)
@@ -39,6 +39,11 @@ class Letter:
 class Model:
     logs: dict = field(default_factory=lambda: {stream: [] for stream in STREAMS})
     letters: dict = field(default_factory=lambda: {stream: [] for stream in STREAMS})
+    key_id: int = 0
+    """The id of the keys' schema."""
+
+    def partition_of(self, key):
+        return (murmur2(key_bytes(key, self.key_id)) & 0x7FFFFFFF) % PARTITIONS
 
     def entries(self, state):
         """Stream and entry of all records in this state."""
@@ -53,8 +58,8 @@ class Model:
         blocked, hidden = set(), []
         for entry in self.logs[stream]:
             if entry.state == OPEN:
-                blocked.add(partition_of(entry.key))
-            if partition_of(entry.key) in blocked:
+                blocked.add(self.partition_of(entry.key))
+            if self.partition_of(entry.key) in blocked:
                 hidden.append(entry)
         return hidden
 
@@ -102,6 +107,15 @@ class Model:
                     replace(entry, only_for=group, replays=entry.replays + 1, read_by=set())
                 )
         return sum(not letter.went for letter in self.letters[stream])
+
+    def continue_at(self, group, stream, coming, *, may_repeat):
+        """Checks what a restored group is going to get, given as the number and replays of each record."""
+        for entry in self.logs[stream]:
+            if entry.state == COMMITTED:
+                is_coming, was_read = (entry.number, entry.replays) in coming, group in entry.read_by
+                assert is_coming or was_read, f"{group} skips {entry}"
+                assert may_repeat or not (is_coming and was_read), f"{group} gets {entry} again"
+                entry.read_by -= {group} if is_coming else set()
 
     def compact(self):
         self.logs[STATES] = [entry for entry in self.logs[STATES] if entry is self._kept(entry)]

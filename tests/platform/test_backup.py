@@ -18,14 +18,18 @@ from messaging.admin.cluster import KafkaReader
 from messaging.admin.model import Topic
 from messaging.admin.timed_reads import Deadline
 from messaging.kafka.protocol import Connection, NodeError
-from messaging.operations.backup import contents, records
-from messaging.operations.backup.archive import Reader, Writer
-from messaging.operations.backup.log import Log
-from messaging.operations.backup.restoring import Restore
-from messaging.operations.backup.schemas import DELETED, Schemas
-from messaging.operations.backup.source import of_archive
+from messaging.operations.backup import contents
+from messaging.operations.backup.archive import records
+from messaging.operations.backup.archive.archive import Reader, Writer
+from messaging.operations.backup.log.reader import LogReader
+from messaging.operations.backup.log.writer import LogWriter
+from messaging.operations.backup.restore.restoring import Restore
+from messaging.operations.backup.restore.schemas import DELETED, Schemas
+from messaging.operations.backup.restore.source import of_archive
+from messaging.operations.backup.restore.target import Target
 from messaging.registry.client import RegistryClient
 from tests.platform import letters
+from tests.support.backups import killed_after
 
 pytestmark = pytest.mark.filterwarnings("ignore:(read|open)_text is deprecated")  # kafka-python's
 HEADERS = [("null", None), ("empty", b""), ("again", b"1"), ("again", b"2"), ("binary", bytes(range(256)))]
@@ -67,11 +71,12 @@ def topic(run):
 
 def stored(cluster, topic):
     """The records of a topic's only partition, without their offsets."""
-    with closing(Log(cluster)) as log:
+    with closing(LogReader(cluster)) as log:
         marks = cluster.watermarks([(topic, 0)], Deadline(10))[topic, 0]
         found, at, end = [], marks.low, marks.high
         while at < end:
-            some, at, end, _ = log.read((topic, 0), at)
+            fetched = log.read((topic, 0), at)
+            some, at = fetched.committed(), fetched.following(at)
             found += [
                 (one.timestamp, one.key, one.value, one.headers) for batch in some for one in batch.records()
             ]
@@ -160,7 +165,7 @@ def test_a_batch_whose_answer_was_lost_is_written_once(cluster, topic, monkeypat
     monkeypatch.setattr(Connection, "ask", loses_the_first)
     builder = DefaultRecordBatchBuilder(2, 0, False, -1, -1, -1, batch_size=1024)
     builder.append(0, 1, b"k", b"v", [])
-    with closing(Log(cluster)) as log:
+    with closing(LogWriter(cluster)) as log:
         producer = log.new_producer()
         for sequence in range(2):
             log.write((topic, 0), bytes(builder.build()), producer, sequence)
@@ -194,18 +199,11 @@ def test_a_restore_does_not_repeat_what_a_killed_one_left_on_its_way(
         with closing(Reader(file)) as archive:
             Restore(of_archive(archive), cluster, admin, None, parts={"records"}, chosen=[topic]).execute()
 
-    write = Log.write
-
-    def is_killed(*arguments):
-        write(*arguments)
-        raise KeyboardInterrupt
-
-    monkeypatch.setattr(Log, "write", is_killed)
-    with pytest.raises(KeyboardInterrupt):
+    with killed_after(1), pytest.raises(KeyboardInterrupt):
         restore()
     # While a replica lags, the leader has the batch and does not show it yet.
-    monkeypatch.setattr(Log, "write", write)
-    monkeypatch.setattr(Restore, "_done", lambda *_: (0, ""))
+    monkeypatch.setattr(Target, "done", lambda *_: 0)
+    monkeypatch.setattr(Target, "record_faults", lambda _: ())
     restore()
 
     assert stored(cluster, topic) == written

@@ -1,7 +1,6 @@
 """Backups of topics that are in use, and restores into topics with limits."""
 
 import json
-import logging
 import os
 import time
 import uuid
@@ -9,115 +8,26 @@ from contextlib import closing, contextmanager
 
 import pytest
 from confluent_kafka import Producer
-from confluent_kafka.admin import AdminClient, NewTopic
 
 from messaging.admin.alter import groups, topic_setting
-from messaging.admin.cluster import KafkaReader
 from messaging.admin.timed_reads import Deadline
 from messaging.errors import MessagingError
 from messaging.kafka import cluster as nodes
 from messaging.kafka import protocol
-from messaging.operations.backup import batches, quotas, records, replays, snapshot
-from messaging.operations.backup.archive import Reader, Writer
-from messaging.operations.backup.log import Log, watermarks
-from messaging.operations.backup.restoring import Restore
-from messaging.operations.backup.source import of_archive
+from messaging.operations.backup import quotas, replays
+from messaging.operations.backup.archive import records, snapshot
+from messaging.operations.backup.archive.archive import Reader, Writer
+from messaging.operations.backup.log import batches
+from messaging.operations.backup.log.reader import LogReader, watermarks
 from messaging.operations.replay import ledger
 from messaging.registry.client import RegistryClient
 from tests.support import harness
+from tests.support.backups import Kafka, killed_after, progress, rewritten
 from tests.support.older_broker import REDPANDA_24_3, OlderBroker
 
 pytestmark = pytest.mark.filterwarnings("ignore:(read|open)_text is deprecated")  # kafka-python's
 SIZE = "max.message.bytes"
 HOUR = 3_600_000
-
-
-@contextmanager
-def progress(listener):
-    """Passes each line of progress to a function."""
-    log, handler = logging.getLogger("messaging.operations"), logging.Handler()
-    handler.emit = lambda record: listener(record.getMessage())
-    log.setLevel(logging.INFO)
-    log.addHandler(handler)
-    try:
-        yield
-    finally:
-        log.removeHandler(handler)
-
-
-class Kafka:
-    """Topics of one test, with one partition each."""
-
-    def __init__(self, bootstrap, folder):
-        self.cluster = KafkaReader(bootstrap, None, call_seconds=20)
-        self.servers = {"bootstrap.servers": bootstrap}
-        self.admin = AdminClient(self.servers)
-        self.folder, self.names = folder, []
-
-    def topic(self, settings=None, suffix="", name=""):
-        name = name or f"backup-{uuid.uuid4().hex[:8]}{suffix}"
-        self.admin.create_topics([NewTopic(name, 1, 1, config=settings or {})])[name].result()
-        self.names.append(name)
-        harness.wait_for(
-            lambda: name in self.cluster.metadata(Deadline(20), fresh=True).topics, name, 30, pause=0.05
-        )
-        watermarks(self.cluster, [(name, 0)])
-        return name
-
-    def write(self, topic, messages, settings=None):
-        producer, errors = Producer(self.servers | (settings or {})), []
-        for message in messages:
-            producer.produce(topic, **message, on_delivery=lambda error, _: errors.append(error))
-        assert not producer.flush(30)
-        assert not any(errors)
-
-    def stored(self, topic):
-        found, marks = [], watermarks(self.cluster, [(topic, 0)])[topic, 0]
-        with closing(Log(self.cluster)) as log:
-            at = marks.low
-            while at < marks.high:
-                some, at, *_ = log.read((topic, 0), at)
-                found += [(r.timestamp, r.key, r.value, r.headers) for batch in some for r in batch.records()]
-        return found
-
-    def settings(self, topic):
-        (broker, *_) = self.cluster.addresses(Deadline(20))
-        return nodes.configuration(broker, nodes.TOPIC, [topic], dynamic=True, timeout=20)[topic]
-
-    def back_up(self, *topics, registry=None, **options):
-        file = self.folder / f"{uuid.uuid4().hex}.backup"
-        with closing(Writer(file)) as writer:
-            snapshot.take(self.cluster, registry, writer, topics, records=True, **options)
-            writer.complete()
-        return file
-
-    def delete(self, *topics):
-        for future in self.admin.delete_topics([*{*topics}]).values():
-            future.exception()
-        harness.wait_for(
-            lambda: not {*topics} & self.cluster.metadata(Deadline(20), fresh=True).topics.keys(),
-            "deletion",
-            30,
-            pause=0.05,
-        )
-
-    def restore(self, file, registry=None, parts=("topics", "records"), chosen=()):
-        remarks = []
-        with closing(Reader(file)) as archive, progress(remarks.append):
-            work = Restore(
-                of_archive(archive), self.cluster, self.admin, registry, parts=parts, chosen=chosen
-            )
-            work.plan()
-            work.execute()
-        return remarks
-
-
-@pytest.fixture
-def kafka(platform, tmp_path):
-    made = Kafka(f"localhost:{platform.port(9092)}", tmp_path)
-    yield made
-    if made.names:
-        made.delete(*made.names)
 
 
 def values_in(file):
@@ -175,9 +85,9 @@ def test_a_quota_slows_a_backup_down_and_takes_nothing_from_it(kafka, monkeypatc
     written = [os.urandom(20_000) for _ in range(52)]
     kafka.write(topic, [{"value": value} for value in written], {"batch.num.messages": 1})
     monkeypatch.setattr(protocol, "CLIENT_ID", topic)
-    entity, throttled, fetch = {"client-id": topic}, [], Log._fetch
+    entity, throttled, fetch = {"client-id": topic}, [], LogReader._fetch
     monkeypatch.setattr(
-        Log, "_fetch", lambda *given: throttled.append((answer := fetch(*given)) is None) or answer
+        LogReader, "_fetch", lambda *given: throttled.append((answer := fetch(*given)) is None) or answer
     )
     quotas.write(kafka.cluster, [{"entity": entity, "limits": {"consumer_byte_rate": 100_000.0}}])
     try:
@@ -228,16 +138,11 @@ def test_records_that_their_topic_would_refuse_today_are_restored_and_its_limits
 def test_a_restore_continues_one_that_built_other_batches(kafka, monkeypatch):
     topic = kafka.topic()
     kafka.write(topic, [{"value": os.urandom(300)} for _ in range(50)])
-    written, file, write = kafka.stored(topic), kafka.back_up(topic), Log.write
+    written, file = kafka.stored(topic), kafka.back_up(topic)
     kafka.delete(topic)
 
-    def is_killed(*arguments):
-        write(*arguments)
-        raise KeyboardInterrupt
-
-    with monkeypatch.context() as patch:
+    with monkeypatch.context() as patch, killed_after(1):
         patch.setattr(batches, "_MOST", 2000)
-        patch.setattr(Log, "write", is_killed)
         with pytest.raises(KeyboardInterrupt):
             kafka.restore(file)
     kafka.restore(file)
@@ -327,16 +232,6 @@ def test_replays_are_backed_up_without_their_group_and_before_the_ends(kafka, mo
     kafka.restore(file)
 
     assert replayed(kafka, queue) == [True, False, False]
-
-
-def rewritten(file, name, change):
-    """A copy of a backup, with one document changed."""
-    copy = file.with_suffix(".changed")
-    with closing(Reader(file)) as archive, closing(Writer(copy)) as writer:
-        for member in [member for member in archive.members if member != "checksums.json"]:
-            writer.add(member, change(archive.document(member)) if member == name else archive.read(member))
-        writer.complete()
-    return copy
 
 
 def test_messages_of_a_subject_by_record_name_get_its_new_id_and_number_keys_stay(platform, kafka):

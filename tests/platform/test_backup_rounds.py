@@ -1,19 +1,29 @@
 """Rounds of the continuous backup on a real Kafka. tests/long/test_backup_service.py has the slow cases."""
 
 import itertools
+import json
+import shutil
 import socket
+import time
 from contextlib import closing
+from dataclasses import replace
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
 from messaging.admin.alter import groups
 from messaging.operations.backup import replays
-from messaging.operations.backup.rounds import brokers, copying
+from messaging.operations.backup.log import brokers
+from messaging.operations.backup.rounds import copying
 from messaging.operations.backup.rounds.rounds import ForeignHistoryError
 from messaging.operations.backup.store import StoreError
+from messaging.operations.backup.store.objects import Objects
 from messaging.operations.replay.ledger import Ledger
 from messaging.registry.client import RegistryClient
+from messaging.services import backup_settings
+from messaging.services.backup import Service
+from messaging.services.settings_file import VARIABLE
 from messaging.streams.dead_letters import queue_names
 from tests.support import harness
 from tests.support.older_broker import OlderBroker
@@ -241,3 +251,128 @@ def test_a_damaged_partition_is_read_again_over_several_rounds(site, monkeypatch
     assert not point.pending
     assert site.values(point, topic) == values
     assert not restarted.take(damage).records
+
+
+def test_a_group_is_saved_no_further_than_what_it_has_made(site):
+    source, results = site.topic("-in"), site.topic("-out")
+    site.write(source, numbered(0, 30))
+
+    def saved_after(offset, rounds):
+        groups.commit(site.cluster, source, {(source, 0): offset})
+        ((*_, saved),) = rounds.take().point.groups[source]
+        return saved
+
+    rounds = site.start()
+    with site.transaction(results, b"open") as first:
+        assert saved_after(5, rounds) == 0
+        with site.transaction(results, b"open") as second:
+            first.commit_transaction(60)
+            # Some transaction is always open, and still the group gets on.
+            harness.wait_for(lambda: saved_after(10, rounds) == 5, "the earlier offset")
+            assert saved_after(20, site.start()) == 5
+            second.abort_transaction(60)
+    harness.wait_for(lambda: saved_after(20, rounds) == 20, "the present offset")
+
+
+@pytest.fixture
+def service(site, tmp_path_factory):
+    """Starts the service without its threads: tests call its steps."""
+
+    def start(keep=3600):
+        file = tmp_path_factory.mktemp("service") / "settings.json"
+        store = {"to": site.store.location.to}
+        file.write_text(json.dumps({"kafka": site.servers, "store": store, "keepSeconds": keep}))
+        started = Service(backup_settings.read({VARIABLE: str(file)}))
+        started._rounds = site.start()
+        return started
+
+    return start
+
+
+def reported(service, platform, site):
+    """What the service's status and metrics say of damage, and the exit codes of `status` and `verify`."""
+    (metric,) = (each for each in service.state.collect() if each.name == "messaging_backup_damaged")
+    commands = [("messaging", "backup", word, site.store.location.to) for word in ("status", "verify")]
+    codes = [platform.command(*words, check=False).code for words in commands]
+    return len(service.state.status()["damage"]), metric.samples[0].value, *codes
+
+
+def test_a_store_that_was_emptied_is_reported_also_after_a_restart(site, service, platform, tmp_path):
+    site.write(site.topic(), [b"history"])
+    running = service()
+    running.round()
+    for folder in tmp_path.iterdir():
+        shutil.rmtree(folder)
+    for _ in range(2):
+        running.round()
+    assert reported(running, platform, site) == (1, 1, 4, 4)
+
+    again = service()
+    for step in (again.round, again.upkeep, again.round):
+        step()
+    assert reported(again, platform, site) == (1, 1, 4, 4)
+
+
+def test_a_piece_that_turns_out_damaged_is_reported_and_saved_again(site, service, platform, tmp_path):
+    topic, running = site.topic(), service()
+    for value in numbered(0, 9):
+        site.write(topic, [value])
+        running.round()
+    piece = sorted(tmp_path.glob("records/*/*/*/*"))[2]
+    content = piece.read_bytes()
+    piece.write_bytes(content[:-5])
+    running.upkeep()
+    running.round()
+    assert site.values(site.store.newest(), topic) == numbered(0, 9)
+
+    again = service()
+    for step in (again.round, again.upkeep, again.round):
+        step()
+    assert reported(again, platform, site) == (1, 1, 4, 4), "earlier points still need it"
+    piece.write_bytes(content)
+    again.upkeep()
+    again.round()
+    assert reported(again, platform, site) == (0, 0, 0, 0)
+
+
+def test_a_partition_that_was_never_saved_is_named(site, service, platform):
+    topic, running = site.topic(), service()
+    with site.transaction(topic, b"open") as producer:
+        running.round()
+        producer.abort_transaction(60)
+
+    status = platform.command(
+        "messaging", "backup", "status", site.store.location.to, "-o", "json", check=False
+    )
+
+    assert (status.code, status.json()["completeAt"]) == (3, None)
+    assert status.json()["unsaved"] == running.state.status()["unsaved"] == [f"{topic}-0"]
+
+
+@pytest.mark.parametrize("is_ours", [True, False])
+def test_a_shorter_keep_frees_a_full_store_but_not_that_of_another_platform(
+    site, service, monkeypatch, is_ours
+):
+    site.topic()
+    first = site.start().take().point
+    for _ in range(3):
+        later = replace(
+            first,
+            number=first.number + 1,
+            time=first.time + 60_000,
+            cluster_id=first.cluster_id if is_ours else "other",
+        )
+        first = site.store.add_point(later, first)
+    monkeypatch.setattr(time, "time", lambda: first.time / 1000)
+    monkeypatch.setattr(Objects, "put", Mock(side_effect=StoreError("is full")))
+    running = service(keep=61)
+    running.round()
+    assert running.state.status()["error"]
+
+    if is_ours:
+        running.upkeep()
+
+    assert (running._rounds.is_ours, site.store.numbers()) == (
+        is_ours,
+        [2, 3, 4] if is_ours else [1, 2, 3, 4],
+    )

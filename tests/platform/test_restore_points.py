@@ -9,12 +9,11 @@ from confluent_kafka import TopicPartition
 from messaging.admin import formats
 from messaging.admin.alter import groups
 from messaging.admin.timed_reads import Deadline
-from messaging.operations.backup import points
-from messaging.operations.backup.log import Log
-from messaging.operations.backup.restoring import Restore
+from messaging.operations.backup.restore import points
+from messaging.operations.backup.restore.restoring import Restore
 from messaging.operations.backup.rounds.rounds import Rounds
 from messaging.operations.backup.store import Location, Store
-from tests.platform.test_backup_in_use import kafka  # noqa: F401 - a fixture
+from tests.support.backups import killed_after
 
 pytestmark = pytest.mark.filterwarnings("ignore:(read|open)_text is deprecated")  # kafka-python's
 
@@ -42,7 +41,7 @@ class Backup:
 
 
 @pytest.fixture
-def backup(platform, kafka, tmp_path):  # noqa: F811
+def backup(platform, kafka, tmp_path):
     made = Backup(platform, kafka, tmp_path)
     with closing(made.rounds):
         yield made
@@ -67,23 +66,42 @@ def test_a_deleted_topic_comes_back_from_the_point_that_the_error_names(backup):
     assert not [*backup.folder.glob("holds/*")]
 
 
-def test_an_interrupted_restore_continues_with_its_own_point(backup, monkeypatch):
+def test_an_interrupted_restore_continues_with_its_own_point(backup):
     values = [bytes([number]) * 100_000 for number in range(15)]
     first = backup.point(values)
     second = backup.point([b"later"])
     backup.kafka.delete(backup.topic)
-    write = Log.write
-
-    def is_killed(*arguments):
-        write(*arguments)
-        raise KeyboardInterrupt
-
-    monkeypatch.setattr(Log, "write", is_killed)
-    source, kafka = points.source(backup.store, first), backup.kafka  # noqa: F811
-    with pytest.raises(KeyboardInterrupt):
+    source, kafka = points.source(backup.store, first), backup.kafka
+    with killed_after(1), pytest.raises(KeyboardInterrupt):
         Restore(source, kafka.cluster, kafka.admin, None, parts=(), chosen=[backup.topic]).execute()
     assert 0 < len(backup.values()) < len(values)
 
     assert formats.iso(first.time) in backup.restore("--at", f"@{second.time}").err.splitlines()[-1]
     assert backup.restore().code == 0
     assert backup.values() == values
+
+
+@pytest.mark.parametrize(
+    "harm",
+    [lambda piece: piece.write_bytes(b"other"), lambda piece: piece.unlink()],
+    ids=["changed", "missing"],
+)
+def test_a_restore_that_stops_at_damage_goes_on_past_it_and_names_it(backup, harm):
+    values = [bytes([number]) * 600_000 for number in range(3)]
+    for value in values:
+        backup.point([value])
+    groups.commit(backup.kafka.cluster, backup.topic, {(backup.topic, 0): 2})
+    backup.point()
+    harm(sorted(backup.folder.glob(f"records/{backup.topic}/*/*/*"))[1])
+    backup.kafka.delete(backup.topic)
+
+    stopped = backup.restore()
+    done = backup.restore("--skip-damaged")
+
+    assert (stopped.code, done.code) == (1, 3)
+    assert "--skip-damaged" in stopped.err
+    assert f"offsets 1 to 1 of {backup.topic}-0" in done.err.splitlines()[-1]
+    assert backup.values() == values[::2]
+    assert backup.kafka.cluster.committed([backup.topic], Deadline(20))[backup.topic] == {
+        (backup.topic, 0): 1
+    }

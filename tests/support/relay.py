@@ -1,10 +1,17 @@
 """A way to a test's server on the loopback address, which the test can cut."""
 
 import contextlib
+import ipaddress
 import socket
 import threading
 
 from tests.support import harness
+
+
+def _gateway():
+    """After its first start, an engine names only the subnet of its default network."""
+    config = harness.client().networks.get("bridge").attrs["IPAM"]["Config"][0]
+    return config.get("Gateway") or str(ipaddress.ip_network(config["Subnet"])[1])
 
 
 class Relay:
@@ -12,7 +19,7 @@ class Relay:
 
     def __init__(self, port, host=""):
         self._port, self._open, self._is_away = port, set(), False
-        host = host or harness.client().networks.get("bridge").attrs["IPAM"]["Config"][0]["Gateway"]
+        host = host or _gateway()
         self._listener = socket.create_server((host, 0))
         self.url = f"http://{host}:{self._listener.getsockname()[1]}"
 

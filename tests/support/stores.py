@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
-from messaging.operations.backup import batches
+from messaging.operations.backup.log import batches
 from messaging.operations.backup.store import Gap, Point, Span, layout
 
 MINUTE = 60_000
@@ -40,7 +40,7 @@ def steady(store, rounds, size=10):
     point = store.newest()
     for _ in range(rounds):
         number = point.number + 1 if point else 1
-        span = Span("orders", 0, "", 1, 0, 2 * number)
+        span = Span("orders", 0, "", 1, 0, 2 * number, complete_at=number * MINUTE)
         data = batch(span.end - 2, [bytes([number % 256]) * size] * 2, number * MINUTE)
         store.add_piece(span.folder, span.end - 2, span.end, 2, data)
         documents = {"topics": store.add_document([{"name": "orders"}], point)}

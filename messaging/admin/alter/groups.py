@@ -3,7 +3,7 @@
 The coordinator is asked without librdkafka, which may end the whole process while a coordinator changes.
 """
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from itertools import groupby
 from typing import Any
@@ -56,6 +56,24 @@ def forget(cluster: KafkaReader, group: str) -> None:
     def send(coordinator: Address) -> set[int]:
         response = call(coordinator, "DeleteGroups", timeout=_CALL_SECONDS, groups_names=[group], version=1)
         return {result.error_code for result in response.results} - {_NO_GROUP}
+
+    _change(cluster, group, send)
+
+
+def forget_offsets(cluster: KafkaReader, group: str, partitions: Iterable[PartitionId]) -> None:
+    """Deletes a group's offsets in these partitions."""
+    from kafka.protocol.consumer import OffsetDeleteRequest, OffsetDeleteResponse
+
+    topics = [
+        (topic, [(number,) for _, number in some])
+        for topic, some in groupby(sorted(partitions), key=lambda partition: partition[0])
+    ]
+
+    def send(coordinator: Address) -> set[int]:
+        request = OffsetDeleteRequest(group_id=group, topics=topics, version=0)
+        response = ask(coordinator, request, OffsetDeleteResponse, timeout=_CALL_SECONDS)
+        errors = {partition.error_code for topic in response.topics for partition in topic.partitions}
+        return {response.error_code, *errors} - {_NO_GROUP}
 
     _change(cluster, group, send)
 

@@ -22,15 +22,19 @@ GROUPS = "messaging-setting."
 _OF_TOPIC = "dynamic topic config"
 
 
-def change(cluster: KafkaReader, topic: str, name: str, value: str) -> None:
-    """Changes the setting until `put_back`, if the cluster has it, and waits until the brokers use it."""
+def change(cluster: KafkaReader, topic: str, name: str, value: str) -> bool:
+    """Changes the setting until `put_back`, and waits until the brokers use it.
+
+    Returns False if it has that value already, or the cluster has no such setting.
+    """
     current = {entry.name: entry for entry in cluster.topic_config(topic, Deadline(SECONDS))}.get(name)
     if current is None or current.value == value:
-        return
+        return False
     if not _saved(cluster, topic, name):
         before = current.value if current.source == _OF_TOPIC else None
         groups.commit(cluster, _group(topic, name), {(topic, 0): 0}, json.dumps(before))
     _set(cluster, topic, name, value)
+    return True
 
 
 def put_back(cluster: KafkaReader, topic: str, name: str) -> None:

@@ -1,1 +1,1 @@
-"""A platform in one file: topics, quotas, schemas, committed offsets, and records as Kafka stores them."""
+"""Backups of a platform, in one file or continuous, and their restore."""

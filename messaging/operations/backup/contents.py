@@ -12,7 +12,7 @@ from messaging.admin.model import Topic
 from messaging.admin.timed_reads import Deadline
 from messaging.errors import MessagingError
 from messaging.kafka.protocol import call, first
-from messaging.registry.client import RegisteredSchema, RegistryClient
+from messaging.registry.client import RegisteredSchema, RegistryClient, RegistryError, UnreachableError
 
 log = logging.getLogger(__name__)
 
@@ -20,6 +20,9 @@ Answer = TypeVar("Answer")
 
 RESTORE_GROUP = "messaging-restore"
 """This group has the offset where the restore of each partition began, and the id of its producer."""
+SKIP_DAMAGED = (
+    "`messaging restore --skip-damaged` restores all other messages, and names those that it leaves out"
+)
 OF_SERVICES = ("__", "_schemas", "_messaging-", "_confluent", "_redpanda")
 """Prefixes of the internal topics of Kafka, registries and this project."""
 _SECONDS = 60.0
@@ -99,6 +102,16 @@ def subjects_in(registry: RegistryClient) -> list[dict[str, Any]]:
         level = registry.compatibility(subject)
         schemas.append({"subject": subject, "compatibility": level, "versions": versions})
     return schemas
+
+
+def registry_settings(registry: RegistryClient) -> dict[str, Any]:
+    """Return the global compatibility level, unless the registry hides it from this login."""
+    try:
+        return {"compatibility": registry.compatibility()}
+    except UnreachableError:
+        raise
+    except RegistryError:
+        return {}
 
 
 def deleted_schemas(registry: RegistryClient, subjects: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:

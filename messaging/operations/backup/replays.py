@@ -10,7 +10,7 @@ from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline
 from messaging.admin.model import PartitionId, Topic
 from messaging.errors import MessagingError
-from messaging.operations.backup.log import watermarks
+from messaging.operations.backup.log.reader import watermarks
 from messaging.operations.replay import ledger
 from messaging.streams.dead_letters import stream_of
 
@@ -21,7 +21,7 @@ def read(cluster: KafkaReader, queue: Topic, groups: Collection[str]) -> list[li
     is_noted = ledger.group_of(queue.name) in groups or ledger.TOPIC in cluster.metadata(deadline()).topics
     if not (stream_of(queue.name) and is_noted):
         return []
-    marks = watermarks(cluster, queue.online_partitions)
+    marks = watermarks(cluster, [(queue.name, partition.id) for partition in queue.partitions])
     if not any(mark.count for mark in marks.values()):
         return []
     replays = ledger.read(cluster, queue.name, {partition: mark.low for partition, mark in marks.items()})

@@ -18,6 +18,7 @@ from messaging.operations.health.questions import NoAnswer
 from messaging.operations.health.services import unknown
 from messaging.stack import Stack, engines
 from messaging.stack.state import Item
+from messaging.text import some
 
 _GET = rf"exec 3<>/dev/tcp/127.0.0.1/{PORT} && printf 'GET {PATH} HTTP/1.0\r\n\r\n' >&3 && cat <&3"
 _MOST_SECONDS = 20
@@ -37,7 +38,8 @@ def summary(status: BackupStatus | NoAnswer) -> str:
         return "backup: unknown"
     if status.point_at is None:
         return f"backup: no point yet in {status.store}"
-    return f"backup: last point {_ago(status.point_at)}, in {status.store}"
+    unsaved = f"; not saved in full yet: {some(status.unsaved)}" if status.unsaved else ""
+    return f"backup: last point {_ago(status.point_at)}, in {status.store}{unsaved}"
 
 
 def plain(status: BackupStatus | NoAnswer) -> dict[str, Any]:
@@ -52,6 +54,7 @@ def plain(status: BackupStatus | NoAnswer) -> dict[str, Any]:
         "ageSeconds": status.point_at and max(0, round(time.time() - status.point_at / 1000)),
         "completeAt": status.complete_at,
         "behind": status.is_behind,
+        "unsaved": list(status.unsaved),
     }
 
 
@@ -82,7 +85,7 @@ def judge(answers: Answers, at_fault: Collection[str]) -> Iterator[Finding]:
     elif status.error:
         yield finding(kind="backup-failing", cause=f"the backup reports a fault: {status.error}")
     if status.gaps:
-        advice = f"A restore lacks these messages; `{answers.command('backup status')}` lists all gaps"
+        advice = f"The newest point lacks these messages; `{answers.command('backup status')}` lists all gaps"
         yield finding(kind="backup-gap", cause=f"the backup has a gap: {status.gaps[-1]}", advice=advice)
     if status.damage:
         advice = f"`{answers.command('backup verify --deep')}` lists all faults"

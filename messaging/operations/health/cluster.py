@@ -106,7 +106,9 @@ def _absent(
         )
     if pending := sorted(absent - created):
         cause = f"not created: {counted(len(pending), kind)} of the stack ({some(pending)})"
-        yield Finding(kind="not-created", subject=f"{kind}s", cause=cause, cure=up)
+        first = "If a backup has them, run `messaging restore` first, so that they keep their ids"
+        advice = first if kind == "subject" else ""
+        yield Finding(kind="not-created", subject=f"{kind}s", cause=cause, advice=advice, cure=up)
 
 
 def _listed(partitions: Sequence[Partition], what: str) -> str:

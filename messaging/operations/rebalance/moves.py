@@ -189,10 +189,10 @@ class _Progress:
 
     def wait(self, replicas: Mapping[Key, Sequence[int]], *, done: int, total: int) -> None:
         """Waits until these partitions have moved; `done` of `total` have moved before them."""
-        last, changed = (len(replicas), -1), time.monotonic()
+        least, changed = (len(replicas), math.inf), time.monotonic()
 
         def remaining() -> int:
-            nonlocal last, changed
+            nonlocal least, changed
             count, now = len(replicas), time.monotonic()
             # A broker may be restarting; the controllers keep the moves.
             with suppress(NodeError):
@@ -200,14 +200,15 @@ class _Progress:
                 count = len(keys)
                 if keys and now - self._reported >= PROGRESS_SECONDS:
                     self._reported = now
-                    if (state := (count, self._missing_bytes({key: replicas[key] for key in keys}))) != last:
-                        last, changed = state, now
+                    # While a target is down, the missing bytes still change with writes and retention.
+                    if (state := (count, self._missing_bytes({key: replicas[key] for key in keys}))) < least:
+                        least, changed = state, now
                         moved = f"moved {done + len(replicas) - count} of {total} partitions"
                         self._report(f"{moved}; {size(state[1])} to copy for the next {count}")
             if count and now - changed > max(self._patience, 2 * PROGRESS_SECONDS):
                 raise CommandError(
-                    f"nothing was copied for {now - changed:.0f} s, and {counted(count, 'partition')} still "
-                    f"wait for a move. {self._goal.command('doctor')} says why. Then run this again"
+                    f"the move of {counted(count, 'partition')} got no further for {now - changed:.0f} s. "
+                    f"{self._goal.command('doctor')} says why. Then run this again"
                 )
             return count
 

@@ -1,7 +1,7 @@
 """Plans a repair as a list of steps, which `--dry-run` prints and a run applies. Pure."""
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from messaging.errors import CommandError
 from messaging.kafka.findings import Change
@@ -114,6 +114,12 @@ class RecreateLostData(Step):
     urns: Sequence[str]
     topics: Sequence[str]
     subjects: Sequence[str]
+    registers: bool = True
+
+
+def without_schemas(steps: Sequence[Step]) -> list[Step]:
+    """Returns the steps, but lost schemas stay out of the registry until the next `pulumi up`."""
+    return [replace(step, registers=False) if isinstance(step, RecreateLostData) else step for step in steps]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -218,6 +224,8 @@ def describe(*steps: Step) -> Iterator[str]:
                 yield f"create {counted(len(urns), 'ACL')} again, which may be lost"
             case ElectLeaders(_, during):
                 yield from describe(*during)
-            case RecreateLostData(registries, _, topics, subjects):
+            case RecreateLostData(registries, _, topics, subjects, registers):
                 yield from (f"restart {name}, which answers from memory" for name in registries)
                 yield f"bring back without what is lost: {summary(topics, subjects)}"
+                if not registers:
+                    yield "register no schema: run `messaging restore`, and then `pulumi up`"

@@ -36,6 +36,7 @@ _SUPPORTING = {
     *(tokens.ENGINE_GUARD, tokens.HOST_IMAGES, tokens.DOCKER_PROVIDER),
 }
 """Types that only prepare, await or guard a container: their changes alone deploy nothing."""
+_WITHOUT_SCHEMAS = ("--exclude", "**:Subject::**", "--exclude-dependents")
 _FINISH = "now finish the run that was killed: `pulumi up --refresh --stack %s`"
 _START = "To start only the stopped containers, run `messaging start --stack {}`"
 
@@ -119,9 +120,9 @@ def _bring_back(step: plan.Step, containers: StackContainers) -> None:
                     _bring_back(inner, containers)
         case plan.WaitUntilHealthy(names):
             containers.wait_for(names)
-        case plan.RecreateLostData(registries, urns):
+        case plan.RecreateLostData(registries, urns, registers=registers):
             containers.restart(registries)
-            _deploy(stack, urns)
+            _deploy(stack, urns, more=() if registers else _WITHOUT_SCHEMAS)
 
 
 def _missing(containers: StackContainers, state: State, items: Sequence[Item]) -> list[Item]:
@@ -184,13 +185,13 @@ def _refuse_undeployed(damage: plan.Damage, *, accept_loss: bool) -> None:
         )
 
 
-def _deploy(stack: str, missing: Sequence[str], redo: Iterable[str] = ()) -> None:
+def _deploy(stack: str, missing: Sequence[str], redo: Iterable[str] = (), more: Iterable[str] = ()) -> None:
     """Refreshes the `missing` URNs, and runs `pulumi up`, which creates them and replaces those in `redo`."""
     if missing:
         log.info("removing what is missing from the state: pulumi refresh")
         pulumi_cli.ask(*_refresh(stack, missing))
     log.info("creating it again: pulumi up")
-    options = ("--yes", "--skip-preview", "--suppress-outputs", *_repeated("--replace", redo))
+    options = ("--yes", "--skip-preview", "--suppress-outputs", *_repeated("--replace", redo), *more)
     pulumi_cli.ask("up", *options, "--stack", stack, shown=True)
 
 

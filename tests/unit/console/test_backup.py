@@ -9,7 +9,7 @@ import pytest
 from messaging.admin.prometheus import Prometheus
 from messaging.console.app import create_app
 from messaging.console.views import BY_PROMETHEUS, Cluster
-from messaging.operations.backup.store import Point
+from messaging.operations.backup.store import Damage, Point
 from messaging.services.backup_status import State, application
 
 PAGE = "/clusters/dev"
@@ -39,7 +39,7 @@ def test_the_overview_shows_the_age_of_the_last_point_and_what_is_wrong(kafka, s
     assert ("2 min ago" in page, "The backup" in page) == (True, False)
     assert console.get(f"/api{PAGE}").json["backup"]["point"] == 7
 
-    state.limit, state.problems, state.damage = 60, ["the store is <b>full"], ["points/6 is missing"]
+    state.limit, state.problems, state.damage = 60, ["the store is <b>full"], [Damage("points/6 is missing")]
 
     page = console.get(PAGE).text
     for text in ("is behind", "the store is &lt;b&gt;full", "is damaged", "points/6 is missing"):

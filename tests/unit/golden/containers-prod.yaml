@@ -155,7 +155,7 @@ node-exporter:
   image: i/monitoring:1
   ports: ''
 prometheus:
-  built-from: ea81d906d1fb85be
+  built-from: 9896871611d43433
   command: --config.file=/etc/prometheus/prometheus.yml --storage.tsdb.path=/prometheus --storage.tsdb.retention.time=1296000s --storage.tsdb.retention.size=2048MB --web.external-url=http://localhost:9090
   image: i/monitoring:1
   ports: 9090:9090

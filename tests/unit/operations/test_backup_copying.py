@@ -8,8 +8,8 @@ from kafka.record.default_records import DefaultRecordBatchBuilder
 
 from messaging.admin.model import Partition, Topic
 from messaging.kafka.protocol import Address
-from messaging.operations.backup import batches
-from messaging.operations.backup.rounds.brokers import Brokers, Ends, Layout
+from messaging.operations.backup.log import batches
+from messaging.operations.backup.log.brokers import Brokers, Ends, Layout
 from messaging.operations.backup.rounds.records import Records
 from messaging.operations.backup.store import Location, Point, Store, verify
 
@@ -35,7 +35,7 @@ class Leader(Brokers):
     def ends(self, layout, partitions):
         return {("t", 0): Ends(0, len(self.log), len(self.log))}
 
-    def _ask(self, broker, request, response):
+    def ask(self, broker, request, response):
         (asked,) = FetchRequest.decode(request.encode(), version=request.version).topics[0].partitions
         epoch, offset = asked.last_fetched_epoch, asked.fetch_offset
         topic = FetchResponse.FetchableTopicResponse

@@ -111,3 +111,17 @@ def test_the_line_after_a_rolling_restart_hides_no_fault(probes, clock):
     assert [
         words for words in ("3 of 5", "1 failed", "1 acknowledged but lost") if words not in line(60)
     ] == []
+
+
+@pytest.mark.parametrize(("topic_id", "lost"), [("same", 400), ("new", 0)])
+def test_a_log_whose_end_goes_back_has_lost_probes_unless_its_topic_is_new(probes, topic_id, lost):
+    probes.count_cuts(lambda: "same")
+    for offset in (908, 909, 510, 511):
+        number = probes.begin_round({0: 1})
+        probes.acknowledged(0, number, offset)
+        probes.read(0, number)
+    for _ in range(2):
+        probes.count_cuts(lambda: topic_id)
+
+    assert value(probes, "lost_total", partition=0, broker=1) == lost
+    assert fates(probes) == {"read": 4} | ({"lost": lost} if lost else {})

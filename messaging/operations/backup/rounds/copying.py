@@ -10,9 +10,9 @@ from dataclasses import replace
 from messaging.admin.model import PartitionId
 from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.kafka.protocol import Address, NodeError
-from messaging.operations.backup import batches
+from messaging.operations.backup.log import batches
+from messaging.operations.backup.log.brokers import NO_EPOCH, Brokers, Fetched, Layout
 from messaging.operations.backup.rounds import partition
-from messaging.operations.backup.rounds.brokers import NO_EPOCH, Brokers, Fetched, Layout
 from messaging.operations.backup.rounds.partition import Copy, NewPiece
 from messaging.operations.backup.store import DamagedError, Piece, Store
 from messaging.operations.backup.store.layout import cover
@@ -112,12 +112,7 @@ class Copier:
             elif copy.position == (ends.low, NO_EPOCH):
                 copy.error = f"its leader refuses its first offset, {ends.low}"
             else:
-                log.warning(
-                    "%s-%s has lost records that were backed up, so it is read again from its start. "
-                    "Points up to number %s keep them until they expire",
-                    *(*copy.id, self._number - 1),
-                )
-                copy.ends, copy.target = ends, ends.high
+                copy.ends, copy.target, copy.has_lost = ends, ends.high, True
                 self._begin_again(copy)
         elif copy.may_lack_tombstones(fetched):
             log.info("%s-%s is read again: compaction may have removed tombstones that it lacks", *copy.id)

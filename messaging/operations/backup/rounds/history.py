@@ -6,9 +6,9 @@ random: one that is still there proves that it is the same cluster.
 
 from typing import Any
 
-from messaging.operations.backup.rounds.brokers import Layout
-from messaging.operations.backup.rounds.progress import topic_id
+from messaging.operations.backup.log.brokers import Layout
 from messaging.operations.backup.store import Point
+from messaging.operations.backup.store.layout import topic_id
 
 INTERNAL_IDS = "internalTopicIds"
 

@@ -4,8 +4,8 @@ from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
 from messaging.admin.model import PartitionId
-from messaging.operations.backup import batches
-from messaging.operations.backup.rounds.brokers import NO_EPOCH, Ends, Fetched, Position
+from messaging.operations.backup.log import batches
+from messaging.operations.backup.log.brokers import NO_EPOCH, Ends, Fetched, Position
 from messaging.operations.backup.store import Gap, Span
 
 
@@ -35,6 +35,8 @@ class Copy:
     """Whether the leader has confirmed that its log continues the span."""
     is_blocked: bool = False
     """Whether it has all records before an open transaction."""
+    has_lost: bool = False
+    """Whether Kafka has lost records that were saved."""
     error: str = ""
 
     def __post_init__(self) -> None:

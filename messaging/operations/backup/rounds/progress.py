@@ -13,19 +13,16 @@ from uuid import UUID
 
 from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.kafka.protocol import NodeError
-from messaging.operations.backup import batches, contents
-from messaging.operations.backup.rounds.brokers import SECONDS, Brokers, Layout, Position
+from messaging.operations.backup import contents
+from messaging.operations.backup.log.brokers import SECONDS, Brokers, Layout, Position
+from messaging.operations.backup.store.layout import Notes, Point, topic_id
 from messaging.operations.replay import ledger
 from messaging.streams.dead_letters import stream_of
 
 Rows = list[list[Any]]
 """Each row begins with a topic and a partition."""
 _LEDGER = (ledger.TOPIC, 0)
-
-
-def topic_id(uuid: UUID | None) -> str:
-    """Return a topic's id as a store has it."""
-    return str(uuid or UUID(int=0))
+_MOST_WAITING = 10
 
 
 def offsets(
@@ -44,6 +41,37 @@ def offsets(
         ]
     unread = [name for name in names if name not in answers]
     return {name: rows for name, rows in groups.items() if rows}, unread
+
+
+class HeldGroups:
+    """Holds the groups' offsets back while a partition is not saved up to the time at which they were read.
+
+    What a group has made of its messages may be in that partition. After a restore, it must make that again.
+    """
+
+    def __init__(self) -> None:
+        self._waiting: list[tuple[int, Mapping[str, Rows]]] = []
+
+    def of_point(
+        self, groups: Mapping[str, Rows], now: int, complete_at: int, previous: Point
+    ) -> tuple[Mapping[str, Rows], int]:
+        """Return the offsets for a point whose partitions are saved up to `complete_at`, and their time."""
+        self._waiting = [*self._waiting[: _MOST_WAITING - 1], (now, groups)]
+        reached = [(at, offsets) for at, offsets in self._waiting if at <= complete_at]
+        del self._waiting[: len(reached)]
+        at, safe = (
+            reached[-1] if reached else (previous.notes.get(Notes.GROUPS_AT, previous.time), previous.groups)
+        )
+        limits = {
+            (group, topic, number): offset for group, rows in safe.items() for topic, number, offset in rows
+        }
+        return {
+            group: [
+                [topic, number, min(offset, limits.get((group, topic, number), 0))]
+                for topic, number, offset in rows
+            ]
+            for group, rows in groups.items()
+        }, at
 
 
 class Replays:
@@ -94,7 +122,7 @@ class Replays:
                 self._position, self._records = Position(0), {}
             if not fetched or fetched.stable < 0:
                 raise NodeError(f"{ledger.TOPIC} cannot be read")
-            for batch in batches.committed(fetched.stored, fetched.aborted):
+            for batch in fetched.committed():
                 self._records |= {record.key: _content(record.value) for record in batch.records()}
             if fetched.stored:
                 last = fetched.stored[-1].head

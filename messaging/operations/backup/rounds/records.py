@@ -4,13 +4,14 @@ import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
+from messaging.admin import formats
 from messaging.admin.model import PartitionId
+from messaging.operations.backup.log.brokers import Brokers, Ends, Layout, TopicSettings
 from messaging.operations.backup.rounds import partition
-from messaging.operations.backup.rounds.brokers import Brokers, Ends, Layout, TopicSettings
 from messaging.operations.backup.rounds.copying import LEADER_SECONDS, Copier
 from messaging.operations.backup.rounds.partition import Copy
-from messaging.operations.backup.rounds.progress import topic_id
-from messaging.operations.backup.store import Gap, Point, Span, Store
+from messaging.operations.backup.store import Damage, Gap, Point, Span, Store
+from messaging.operations.backup.store.layout import topic_id
 from messaging.waiting import until
 
 _NO_LEADER = "its leader does not answer"
@@ -74,7 +75,7 @@ class Records:
         topics: Sequence[str],
         *,
         now: int,
-        damage: Sequence[str],
+        damage: Sequence[Damage],
     ) -> Copied:
         """Copy the topics up to their `ends`, for the point after `previous`."""
         number = previous.number + 1
@@ -111,16 +112,23 @@ class Records:
 
         for key, span in before.items():
             copied.spans.append(self._result(span, copies.get(key), now, copied))
+            is_replaced = span.since != copied.spans[-1].since and span.start < span.end
+            if is_replaced and copies[key].has_lost:
+                option = f"--at @{formats.iso(previous.time)}"
+                reason = (
+                    f"Kafka has lost some or all of them. Until its point expires, {option} restores them"
+                )
+                copied.gaps.append(Gap(*key, span.start, span.end, reason))
         folders = {span.folder for span in (*copied.spans, *copied.pending)}
         self._clean &= folders
         self._marks = {folder: marks for folder, marks in self._marks.items() if marks and folder in folders}
         copied.records, copied.bytes = copier.records, copier.bytes
         return copied
 
-    def _is_due(self, span: Span, settings: TopicSettings | None, now: int, damage: Sequence[str]) -> bool:
+    def _is_due(self, span: Span, settings: TopicSettings | None, now: int, damage: Sequence[Damage]) -> bool:
         """Return whether to read a partition anew. A compacted one would grow and keep deleted keys."""
         is_old = now - span.begun_at >= self._keep * 1000 and span.start < span.end
-        is_damaged = any(f"{span.folder}/" in f"{sentence}/" for sentence in damage)
+        is_damaged = any(fault.folder == span.folder for fault in damage)
         return is_damaged or (is_old and math.isfinite(_tombstone_ms(settings)))
 
     def _result(self, before: Span, copy: Copy | None, now: int, copied: Copied) -> Span:

@@ -7,26 +7,30 @@ a failure or a kill, the next round starts from the newest point and the pieces 
 import logging
 import time
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import asdict, dataclass, replace
 from typing import Any
 
+from messaging.admin import formats
 from messaging.admin.alter import topic_setting
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.model import PartitionId
 from messaging.errors import MessagingError
 from messaging.operations.backup import contents, quotas
+from messaging.operations.backup.log.brokers import Brokers, Ends, Layout, TopicSettings
 from messaging.operations.backup.rounds import history, progress
-from messaging.operations.backup.rounds.brokers import Brokers, Layout, TopicSettings
 from messaging.operations.backup.rounds.records import Records
 from messaging.operations.backup.rounds.schema_reader import SchemaReader
-from messaging.operations.backup.store import Point, Store, StoreError
-from messaging.operations.backup.store.layout import point_name
+from messaging.operations.backup.store import Damage, Notes, Point, Store, StoreError
+from messaging.operations.backup.store.layout import point_name, topic_id
 from messaging.registry.client import RegistryClient
 from messaging.streams.dead_letters import stream_of
 
 log = logging.getLogger(__name__)
 
+LOSS_SECONDS = 24 * 3600
+"""How long a loss is reported: it cannot be repaired, so its alert must end by itself."""
 _OPTIONAL = ("quotas", "schemas", "deleted")
+_MOST_NOTED = 100
 _SLOW_REGISTRY = "the registry is still being read"
 
 
@@ -63,7 +67,12 @@ class Rounds:
         self._schemas = SchemaReader(registry) if registry else None
         self._replays = progress.Replays(self._brokers)
         self._records = Records(self._brokers, store, every=every, keep=keep)
+        self._groups = progress.HeldGroups()
         self._is_current = False
+        self.is_ours = False
+        """Whether the store's newest point was last seen to be of this cluster."""
+        self.losses: list[Damage] = []
+        """The points that have vanished from the store while this ran."""
         self.newest: Point | None = None
         """The store's newest point as last seen; None if it has none, or one of another cluster."""
 
@@ -71,15 +80,18 @@ class Rounds:
         """Close the connections."""
         self._brokers.close()
 
-    def take(self, damage: Sequence[str] = ()) -> Outcome:
-        """Copy what is new, and write a point. What the sentences in `damage` name is written again."""
+    def take(self, damage: Sequence[Damage] | None = None) -> Outcome:
+        """Copy what is new, and write a point that notes the `damage`. What that names is written again.
+
+        None stands for what the last point has noted.
+        """
         was_current, self._is_current = self._is_current, False
         if was_current and self.newest:  # another service may have written a point meanwhile
             was_current = not self._store.objects.has(point_name(self.newest.number + 1))
+        now = int(time.time() * 1000)
         if not was_current:
             self._records.forget()
-            self.newest = self._store.newest()
-        now = int(time.time() * 1000)
+            self._find_newest(now)
         layout = self._brokers.layout()
         if self.newest and history.is_foreign(self.newest, layout):
             self.newest = None
@@ -88,13 +100,28 @@ class Rounds:
                 f"is written to it: restore from it with `messaging restore {self._store.location.to}`, and "
                 "set messaging:backup.to to a new location"
             )
+        self.is_ours = True
         if not was_current:
             self._store.check()
-        outcome = self._round(layout, now, damage)
+        if damage is None:
+            damage = self.newest.damage if self.newest else ()
+        outcome = self._round(layout, now, [*dict.fromkeys((*damage, *self.losses))])
         self.newest, self._is_current = outcome.point, True
         return outcome
 
-    def _round(self, layout: Layout, now: int, damage: Sequence[str]) -> Outcome:
+    def _find_newest(self, now: int) -> None:
+        known, found = self.newest if self.is_ours else None, self._store.newest()
+        # One point less is what the cure of a damaged point leaves.
+        if known and (found is None or found.number < known.number - 1):
+            lost = f"its points after number {found.number}" if found else "all its points"
+            text = (
+                f"the store has lost {lost}, up to number {known.number} of {formats.iso(known.time)}: "
+                "find out what deleted them, or whether its disk is mounted"
+            )
+            self.losses = [*self.losses, Damage(text, until=now + LOSS_SECONDS * 1000)]
+        self.newest, self.is_ours = found, self.is_ours and found == known
+
+    def _round(self, layout: Layout, now: int, damage: Sequence[Damage]) -> Outcome:
         previous = self.newest or Point(0, 0)
         names = [
             name
@@ -104,7 +131,7 @@ class Rounds:
         same = {
             span.topic
             for span in previous.spans
-            if span.topic in layout.ids and span.topic_id == progress.topic_id(layout.ids[span.topic])
+            if span.topic in layout.ids and span.topic_id == topic_id(layout.ids[span.topic])
         }
         listed = self._brokers.groups(layout)
         before = {group: [row for row in rows if row[0] in same] for group, rows in previous.groups.items()}
@@ -123,9 +150,15 @@ class Rounds:
         ends = self._records.ends(layout, names)
         copied = self._records.copy(layout, previous, ends, settings, names, now=now, damage=damage)
         problems = [*_unfinished(copied.unfinished), *problems]
+        complete_at = min((span.complete_at for span in copied.spans), default=now)
+        held, groups_at = self._groups.of_point(_within(groups, ends), now, complete_at, previous)
+        notes = history.notes(layout) | ({Notes.GROUPS_AT: groups_at} if groups_at != now else {})
+        notes[Notes.DAMAGE] = [asdict(fault) for fault in damage if not 0 < fault.until <= now][:_MOST_NOTED]
+        notes[Notes.REGISTRY] = previous.notes.get(Notes.REGISTRY, {})
 
         # What cannot be read now stays as the last point has it, unless that document is damaged.
-        usable = {kind: name for kind, name in previous.documents.items() if name not in " ".join(damage)}
+        damaged = {fault.name for fault in damage}
+        usable = {kind: name for kind, name in previous.documents.items() if name not in damaged}
         documents: dict[str, Any] = {kind: [] for kind in _OPTIONAL if kind not in usable}
         documents["topics"] = self._topics(layout, names, settings, listed, usable.get("topics"))
         try:
@@ -136,7 +169,7 @@ class Rounds:
         if self._schemas:
             self._schemas.refresh(is_needed=copied.has_moved)
             if latest := self._schemas.latest:
-                documents["schemas"], documents["deleted"], schemas_at = latest
+                documents["schemas"], documents["deleted"], notes[Notes.REGISTRY], schemas_at = latest
             if self._schemas.error or not latest:
                 problems.append(f"the schemas are not backed up: {self._schemas.error or _SLOW_REGISTRY}")
         known = replace(previous, documents=usable)
@@ -147,12 +180,12 @@ class Rounds:
             spans=copied.spans,
             pending=copied.pending,
             gaps=copied.gaps,
-            groups=groups,
+            groups=held,
             replays=_replays(replays, previous, same, copied.unfinished),
             documents=usable
             | {kind: self._store.add_document(each, known) for kind, each in documents.items()},
             schemas_at=schemas_at,
-            notes=history.notes(layout) | {"lacksSchemas": bool(self._schemas) and not schemas_at},
+            notes=notes | {Notes.LACKS_SCHEMAS: bool(self._schemas) and not schemas_at},
         )
         point = self._store.add_point(point, self.newest)
         for gap in copied.gaps:
@@ -174,6 +207,19 @@ class Rounds:
         temporary = [group for group in groups if group.startswith(topic_setting.GROUPS)]
         lasting = {name: topic_setting.previous(self._brokers.cluster, name, temporary) for name in names}
         return [contents.described(layout.topics[name], own.get(name, {}) | lasting[name]) for name in names]
+
+
+def _within(
+    groups: Mapping[str, progress.Rows], ends: Mapping[PartitionId, Ends]
+) -> dict[str, progress.Rows]:
+    """Return the offsets, but 0 for one past its partition's end: that log was lost since."""
+    return {
+        group: [
+            [topic, number, 0 if (topic, number) in ends and at > ends[topic, number].high else at]
+            for topic, number, at in rows
+        ]
+        for group, rows in groups.items()
+    }
 
 
 def _replays(

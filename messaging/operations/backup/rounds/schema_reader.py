@@ -23,6 +23,7 @@ class Schemas(NamedTuple):
 
     subjects: list[dict[str, Any]]
     deleted: list[dict[str, Any]]
+    settings: dict[str, Any]
     at: int
     """When the reading began, in ms since 1970."""
 
@@ -65,7 +66,7 @@ class SchemaReader:
         subjects = contents.subjects_in(self._registry)
         deleted = contents.deleted_schemas(self._registry, subjects)
         self._full_due = time.monotonic() + FULL_SECONDS
-        return Schemas(subjects, deleted, at)
+        return Schemas(subjects, deleted, contents.registry_settings(self._registry), at)
 
     def _has_news(self, known: Schemas) -> bool:
         if self._registry.subjects() != {subject["subject"] for subject in known.subjects}:

@@ -1,18 +1,27 @@
 """The store of the continuous backup, in S3 or a folder. docs/backup.md describes its layout."""
 
-from messaging.operations.backup.store.errors import ConflictError, DamagedError, MissingError, StoreError
-from messaging.operations.backup.store.layout import Gap, Piece, Point, Span
+from messaging.operations.backup.store.errors import (
+    AwayError,
+    ConflictError,
+    DamagedError,
+    MissingError,
+    StoreError,
+)
+from messaging.operations.backup.store.layout import Damage, Gap, Notes, Piece, Point, Span
 from messaging.operations.backup.store.location import Location
 from messaging.operations.backup.store.reports import Status, Verdict, status, verify
 from messaging.operations.backup.store.store import Store
 from messaging.operations.backup.store.upkeep import expire, join
 
 __all__ = [
+    "AwayError",
     "ConflictError",
+    "Damage",
     "DamagedError",
     "Gap",
     "Location",
     "MissingError",
+    "Notes",
     "Piece",
     "Point",
     "Span",

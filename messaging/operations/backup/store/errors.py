@@ -7,6 +7,10 @@ class StoreError(MessagingError):
     """The store is down, is full, refuses the login, or cannot be used for another reason."""
 
 
+class AwayError(StoreError):
+    """The store does not answer, so its login cannot be checked."""
+
+
 class ConflictError(StoreError):
     """The store's newest point is not the one that the writer knows."""
 

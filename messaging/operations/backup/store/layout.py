@@ -18,7 +18,9 @@ import json
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, fields, replace
-from typing import Any, NamedTuple
+from enum import StrEnum
+from typing import Any, NamedTuple, Self
+from uuid import UUID
 
 FORMAT = 1
 MOST_GAPS = 10
@@ -31,6 +33,40 @@ _PIECE = re.compile(rf"({RECORDS}/[^/]+/[^/]+/\d+-\d+)/(\d{{19}})-(\d+)-(\d+)-(\
 _UUID = re.compile(r"[0-9a-f-]{32,36}")
 
 
+class Notes(StrEnum):
+    """What a point's notes may have. Earlier releases read such points, and ignore what they do not know."""
+
+    LACKS_SCHEMAS = "lacksSchemas"
+    REGISTRY = "registry"
+    """The registry's own settings."""
+    GROUPS_AT = "groupsAt"
+    """The time of the groups' offsets, if they were held back; 0 if they are at the partitions' starts."""
+    DAMAGE = "damage"
+    """What the service knew to be damaged."""
+
+
+@dataclass(frozen=True, slots=True)
+class Damage:
+    """A fault of a store."""
+
+    text: str
+    folder: str = ""
+    """The folder of records that must be saved again."""
+    name: str = ""
+    """The document or piece whose content is wrong."""
+    until: int = 0
+    """For a loss that nothing can mend or show again: the time until which it is reported."""
+
+    def __str__(self) -> str:
+        return self.text
+
+    @classmethod
+    def of_piece(cls, span: "Span", piece: "Piece") -> Self:
+        """Return the damage of a piece that differs from its checksum."""
+        where = f"{span.topic}-{span.partition}: offsets {piece.first} to {piece.next - 1}"
+        return cls(f"{where} are damaged in {piece.name}", span.folder, piece.name)
+
+
 class LaterFormatError(ValueError):
     """A later release wrote the point; the argument is its format."""
 
@@ -38,6 +74,11 @@ class LaterFormatError(ValueError):
 def checksum(data: bytes) -> str:
     """Return the checksum with which the name of an object ends."""
     return hashlib.sha256(data).hexdigest()[:32]
+
+
+def topic_id(uuid: UUID | None) -> str:
+    """Return a topic's id as a store has it."""
+    return str(uuid or UUID(int=0))
 
 
 def point_name(number: int) -> str:
@@ -155,6 +196,11 @@ class Point:
     """Folders that only earlier points have, each with the last of these. The store sets it."""
     former_documents: Mapping[str, int] = field(default_factory=dict)
     """The same for documents."""
+
+    @property
+    def damage(self) -> list[Damage]:
+        """What the service knew to be damaged when it wrote this point."""
+        return [Damage(**members) for members in self.notes.get(Notes.DAMAGE, ())]
 
 
 def follow(previous: Point | None, point: Point, oldest: int) -> Point:

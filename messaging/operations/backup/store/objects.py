@@ -14,7 +14,7 @@ from typing import Any
 from obstore import exceptions
 from obstore.store import LocalStore, S3Store
 
-from messaging.operations.backup.store.errors import ConflictError, MissingError, StoreError
+from messaging.operations.backup.store.errors import AwayError, ConflictError, MissingError, StoreError
 from messaging.operations.backup.store.layout import RECORDS
 from messaging.operations.backup.store.location import Location
 
@@ -56,6 +56,8 @@ _CAUSES = (
         "has a certificate that is not trusted: check the endpoint's name, and give its `authority`",
     ),
     (r"InvalidContentType|corrupt message", "does not speak TLS: check the endpoint's scheme and port"),
+)
+_AWAY = (
     (r"(?i)dns error|failed to lookup", "cannot be reached, as its name is unknown: check the endpoint"),
     (r"(?i)timed out|TimedOut", "does not answer in time: check that it runs, and the network"),
     (
@@ -167,10 +169,10 @@ class Objects:
             is_missing = isinstance(error, FileNotFoundError | exceptions.NotFoundError)
             if is_missing and verb == "read" and "NoSuchBucket" not in text:
                 raise self.error(f"lacks {name}", MissingError) from None
-            raise self.error(_cause(self.location, verb, text)) from None
+            raise self.error(*_cause(self.location, verb, text)) from None
 
 
-def _cause(location: Location, verb: str, text: str) -> str:
+def _cause(location: Location, verb: str, text: str) -> tuple[str, type[StoreError]]:
     """Return what is wrong with the store and what to do, from obstore's long message."""
     # Names of topics, buckets and folders may contain any of the words that are looked for.
     words = re.sub(
@@ -178,14 +180,13 @@ def _cause(location: Location, verb: str, text: str) -> str:
         "",
         text.replace("</", "<"),
     )
-    for pattern, cause in _CAUSES:
-        if re.search(pattern, words):
-            region = location.region or "us-east-1"
-            return cause.format(
-                bucket=location.bucket, key=location.access_key, region=region, verb=verb, user=os.geteuid()
-            )
+    names = {"bucket": location.bucket, "key": location.access_key, "region": location.region or "us-east-1"}
+    for kind, causes in ((StoreError, _CAUSES), (AwayError, _AWAY)):
+        for pattern, cause in causes:
+            if re.search(pattern, words):
+                return cause.format(**names, verb=verb, user=os.geteuid()), kind
     status = re.search(r"status code: (\d{3}[\w ]*)", text)
-    return f"failed to {verb}: {status[1] if status else text.partition(chr(10))[0][:200]}"
+    return f"failed to {verb}: {status[1] if status else text.partition(chr(10))[0][:200]}", StoreError
 
 
 def _bucket(location: Location, seconds: float) -> S3Store:

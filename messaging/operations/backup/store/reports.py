@@ -1,12 +1,13 @@
 """Says what a store has, and whether all of it can be restored. Only reads."""
 
-from collections.abc import Iterator, Sequence
+import time
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 
 from messaging.operations.backup.store import layout
 from messaging.operations.backup.store.errors import DamagedError, MissingError
-from messaging.operations.backup.store.layout import Gap, Piece, Point, Span
+from messaging.operations.backup.store.layout import Damage, Gap, Piece, Point, Span
 from messaging.operations.backup.store.store import Store
 
 
@@ -28,8 +29,7 @@ class Verdict:
     points: int
     pieces: int
     bytes: int
-    damage: Sequence[str]
-    """One sentence for each fault."""
+    damage: Sequence[Damage]
 
 
 def status(store: Store) -> Status:
@@ -43,8 +43,11 @@ def status(store: Store) -> Status:
     return Status(newest, oldest, len(numbers), size, gaps)
 
 
-def verify(store: Store, *, deep: bool = False) -> Verdict:
-    """Check that no point, document or piece is missing; with `deep`, also read every byte."""
+def verify(store: Store, *, deep: bool = False, known: Collection[Damage] = ()) -> Verdict:
+    """Check that no point, document or piece is missing; with `deep`, also read every byte.
+
+    What is `known` to be damaged, or noted so in the newest point, is always read.
+    """
     numbers = store.numbers()
     damage = []
     for number in numbers if deep else sorted({*numbers[:1], *numbers[-1:]}):
@@ -53,10 +56,14 @@ def verify(store: Store, *, deep: bool = False) -> Verdict:
         except MissingError:
             continue  # it has expired meanwhile
         except DamagedError:
-            damage.append(f"{layout.point_name(number)} is damaged")
+            damage.append(Damage(f"{layout.point_name(number)} is damaged"))
     oldest, newest = next(store.readable(numbers), None), next(store.readable(numbers[::-1]), None)
     if oldest is None or newest is None:
         return Verdict(len(numbers), 0, 0, damage)
+
+    noted = dict.fromkeys((*newest.damage, *known))
+    damage += [loss for loss in noted if loss.until > time.time() * 1000]
+    suspects = {fault.name for fault in noted}
 
     def has_point(number: int) -> bool:
         return store.objects.has(layout.point_name(number))
@@ -64,23 +71,23 @@ def verify(store: Store, *, deep: bool = False) -> Verdict:
     for before, after in pairwise(numbers):
         # The listing may have missed points that were written or have expired meanwhile.
         if after > before + 1 and not has_point(before + 1) and has_point(before):
-            damage.append(f"points {before + 1} to {after - 1} are missing")
+            damage.append(Damage(f"points {before + 1} to {after - 1} are missing"))
     spans, documents = layout.needs(oldest, newest)
     for name in sorted(documents):
         try:
             store.document(name)
         except DamagedError as error:
             if name in _still_needed(store, newest)[1]:
-                damage.append(f"{name} is {'missing' if isinstance(error, MissingError) else 'damaged'}")
+                fault = "missing" if isinstance(error, MissingError) else "damaged"
+                damage.append(Damage(f"{name} is {fault}", name=name))
     count = size = 0
     for span in spans.values():
         chain, holes = layout.cover(
             store.stored(span.folder) if span.start < span.end else (), span.start, span.end
         )
         count, size = count + len(chain), size + sum(piece.size for piece in chain)
-        damage += _faults(
-            store, newest, span, chain if deep else [p for p in chain if p.records and not p.size], holes
-        )
+        doubtful = [p for p in chain if deep or p.name in suspects or (p.records and not p.size)]
+        damage += _faults(store, newest, span, doubtful, holes)
     return Verdict(len(numbers), count, size, damage)
 
 
@@ -92,7 +99,7 @@ def _still_needed(store: Store, newest: Point) -> tuple[dict[str, Span], set[str
 
 def _faults(
     store: Store, newest: Point, span: Span, pieces: Sequence[Piece], holes: Sequence[tuple[int, int]]
-) -> Iterator[str]:
+) -> Iterator[Damage]:
     """Yield the damage in a folder: pieces that differ from their checksums, and holes that stay."""
     where, is_suspect = f"{span.topic}-{span.partition}", bool(holes)
     for piece in pieces:
@@ -101,11 +108,13 @@ def _faults(
         except MissingError:
             is_suspect = True
         except DamagedError:
-            yield f"{where}: offsets {piece.first} to {piece.next - 1} are damaged in {piece.name}"
+            yield Damage.of_piece(span, piece)
     if not is_suspect:
         return
     # Pieces may have been joined or have expired meanwhile. Two listings do not miss the same join.
     stored = {*store.stored(span.folder), *store.stored(span.folder)}
     if needed := _still_needed(store, newest)[0].get(span.folder):
         for first, following in layout.cover(stored, needed.start, needed.end)[1]:
-            yield f"{where}: offsets {first} to {following - 1} are missing in {span.folder}"
+            yield Damage(
+                f"{where}: offsets {first} to {following - 1} are missing in {span.folder}", span.folder
+            )

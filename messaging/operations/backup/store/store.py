@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from typing import Any
 
-from messaging.operations.backup import batches
+from messaging.operations.backup.log import batches
 from messaging.operations.backup.store import layout
 from messaging.operations.backup.store.errors import ConflictError, DamagedError, MissingError, StoreError
 from messaging.operations.backup.store.layout import Piece, Point, Span
@@ -186,6 +186,20 @@ class Store:
                 return self._pieces(span.folder, span.start, span.end)
         return self._pieces(span.folder, span.start, span.end)
 
+    def intact_pieces(self, span: Span) -> tuple[list[Piece], list[tuple[int, int]]]:
+        """Return the pieces of a span that can be read, and the ranges of the others. Reads them all."""
+        stored = {*self.stored(span.folder), *self.stored(span.folder)} if span.start < span.end else set()
+        chain, damaged = layout.cover(stored, span.start, span.end)
+        pieces, at = [], span.start
+        for piece in chain:
+            first, at = max(at, piece.first), min(piece.next, span.end)
+            try:
+                self.read(part := self._part(piece, first, at))
+                pieces.append(part)
+            except DamagedError:
+                damaged.append((first, at))
+        return pieces, sorted(damaged)
+
     def read(self, piece: Piece) -> bytes:
         """Return the verified batches of a piece, also if it was joined with others since it was listed."""
         if not piece.size and piece.checksum == layout.checksum(b""):
@@ -234,18 +248,15 @@ class Store:
                     self.add_piece(span.folder, first, following, 0, b"")
 
     def _pieces(self, folder: str, start: int, end: int) -> list[Piece]:
-        pieces = []
-        for stored, first, following in self._parts(folder, start, end):
-            if (first, following) == (stored.first, stored.next):
-                pieces.append(stored)
-                continue
-            data = _cut(self._whole(stored), first, following)
-            records = sum(batches.count_before(batch, first, following) for batch in batches.split(data))
-            checksum = layout.checksum(data)
-            pieces.append(
-                Piece(folder, first, following, records, _latest(data), checksum, len(data), stored)
-            )
-        return pieces
+        return [self._part(*part) for part in self._parts(folder, start, end)]
+
+    def _part(self, stored: Piece, first: int, following: int) -> Piece:
+        if (first, following) == (stored.first, stored.next):
+            return stored
+        data = _cut(self._whole(stored), first, following)
+        records = sum(batches.count_before(batch, first, following) for batch in batches.split(data))
+        checksum = layout.checksum(data)
+        return Piece(stored.folder, first, following, records, _latest(data), checksum, len(data), stored)
 
     def _parts(self, folder: str, start: int, end: int) -> Iterator[tuple[Piece, int, int]]:
         """Yield the stored pieces between two offsets, each with the offsets to take from it."""

@@ -1,12 +1,13 @@
 """Deletes what has expired, and joins small pieces. Both may run beside a round and be killed at any time."""
 
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
+from functools import partial
 
 from messaging.operations.backup.store import layout
 from messaging.operations.backup.store.errors import DamagedError
-from messaging.operations.backup.store.layout import Piece, Point
+from messaging.operations.backup.store.layout import Damage, Piece, Point, Span
 from messaging.operations.backup.store.store import Store
 
 JOINED_BYTES = 8 * 1024 * 1024
@@ -14,6 +15,8 @@ JOINED_BYTES = 8 * 1024 * 1024
 FEWEST_JOINED = 8
 """Fewer pieces are joined only if that fills a piece."""
 _AT_ONCE = 1000
+
+Read = Callable[[Piece], bytes]
 
 
 def expire(store: Store, keep: float, now: int | None = None) -> int:
@@ -77,8 +80,17 @@ def _unneeded(store: Store, oldest: Point, newest: Point) -> Iterator[str]:
             yield name
 
 
-def join(store: Store, *, most_bytes: int = JOINED_BYTES, fewest: int = FEWEST_JOINED) -> int:
-    """Replace runs of small pieces by one piece each. Return by how many the pieces became fewer."""
+def join(
+    store: Store,
+    report: Callable[[Damage], object] = lambda _: None,
+    *,
+    most_bytes: int = JOINED_BYTES,
+    fewest: int = FEWEST_JOINED,
+) -> int:
+    """Replace runs of small pieces by one piece each, and `report` those that turn out to be damaged.
+
+    Return by how many the pieces became fewer.
+    """
     newest = store.newest()
     saved = 0
     for span in newest.spans if newest else ():
@@ -87,21 +99,30 @@ def join(store: Store, *, most_bytes: int = JOINED_BYTES, fewest: int = FEWEST_J
         # Pieces after the newest point belong to the running round.
         pieces = [piece for piece in store.stored(span.folder) if piece.next <= span.end]
         chain, _ = layout.cover(pieces, min((piece.first for piece in pieces), default=span.end), span.end)
-        saved += _delete_doubles(store, chain, pieces)
+        read = partial(_read, store, span, report)
+        saved += _delete_doubles(store, read, chain, pieces)
         # A piece with records that Kafka has deleted does not grow any more, or they would never expire.
         for run in _runs([piece for piece in chain if piece.first >= span.start], most_bytes, fewest):
-            with suppress(DamagedError):  # `verify` reports it
-                saved += _join(store, run)
+            with suppress(DamagedError):
+                saved += _join(store, read, run)
     return saved
 
 
-def _delete_doubles(store: Store, chain: Sequence[Piece], pieces: Sequence[Piece]) -> int:
+def _read(store: Store, span: Span, report: Callable[[Damage], object], piece: Piece) -> bytes:
+    try:
+        return store.read(piece)
+    except DamagedError:
+        report(Damage.of_piece(span, piece))
+        raise
+
+
+def _delete_doubles(store: Store, read: Read, chain: Sequence[Piece], pieces: Sequence[Piece]) -> int:
     """Delete pieces that lie within another: a killed `join` leaves them."""
     spare, deleted = {*pieces} - {*chain}, 0
     for piece in chain if spare else ():
         if doubles := {other for other in spare if piece.first <= other.first and other.next <= piece.next}:
             with suppress(DamagedError):
-                store.read(piece)
+                read(piece)
                 store.objects.delete([double.name for double in doubles])
                 spare -= doubles
                 deleted += len(doubles)
@@ -130,10 +151,10 @@ def _runs(chain: Sequence[Piece], most_bytes: int, fewest: int) -> Iterator[list
             yield run[first:]
 
 
-def _join(store: Store, run: Sequence[Piece]) -> int:
+def _join(store: Store, read: Read, run: Sequence[Piece]) -> int:
     groups: list[list[tuple[Piece, bytes]]] = []
     for piece in run:
-        data = store.read(piece)
+        data = read(piece)
         # After a gap, a batch can begin before its piece. Inside a joined piece it would have more records.
         if not groups or (data and int.from_bytes(data[:8], "big") < piece.first):
             groups.append([])

@@ -2,10 +2,15 @@
 
 import gc
 import warnings
+from dataclasses import replace
 
 import pytest
 
+from components.dynamic import provider
 from components.dynamic.backup_store import BackupStoreProvider
+from messaging import tokens
+from messaging.report.changes import Kind, changes
+from messaging.report.preview import SAME, UPDATE, Message, Step
 
 
 @pytest.fixture
@@ -18,6 +23,7 @@ def inputs(tmp_path):
         "image": "i/services:1",
         "network": "iot-platform",
         "previewing": True,
+        "keepSeconds": 14 * 86400.0,
     }
     with warnings.catch_warnings(action="ignore", category=ResourceWarning):
         gc.collect()  # Docker's library leaves the socket of a failed connection open
@@ -39,12 +45,12 @@ def test_an_update_does_not_accept_a_new_store_unchecked(inputs):
 
 @pytest.mark.parametrize("previewing", [True, False])
 def test_without_an_engine_an_old_store_keeps_its_owner_and_shows_no_change(inputs, previewing):
-    provider, olds = BackupStoreProvider(), inputs | {"owner": "501:20"}
+    store, olds = BackupStoreProvider(), inputs | {"owner": "501:20"}
 
-    checked = provider.check(olds, inputs | {"previewing": previewing, "image": "i/services:2"})
+    checked = store.check(olds, inputs | {"previewing": previewing, "image": "i/services:2"})
 
     assert checked.failures == []
-    assert not provider.diff("id", olds, checked.inputs).changes
+    assert not store.diff("id", olds, checked.inputs).changes
 
 
 @pytest.mark.parametrize("host", ["localhost", "127.0.0.1", "[::1]"])
@@ -54,3 +60,26 @@ def test_an_endpoint_that_no_container_reaches_is_refused(inputs, host):
     (failure,) = BackupStoreProvider().check({}, inputs | bucket).failures
 
     assert "backup.endpoint" in failure.reason
+
+
+@pytest.mark.parametrize(
+    ("change", "deletes"),
+    [
+        ({"keepSeconds": 360.0}, True),
+        ({"keepSeconds": 3e6}, False),
+        ({"keepSeconds": 360.0, "to": "/new"}, False),
+    ],
+)
+def test_a_shorter_keep_is_said_in_the_preview_and_in_the_report(
+    inputs, capsys, monkeypatch, change, deletes
+):
+    monkeypatch.setattr(provider, "_shown", set())
+    BackupStoreProvider().check(inputs, inputs | change)
+    said = [Message(severity="info", text=capsys.readouterr().out)]
+    step = Step(operation=UPDATE, urn="urn::store", type=tokens.BACKUP_STORE, old=inputs, new=inputs | change)
+
+    # With a state the resource is the same, and without one no provider knows the old value.
+    for reported in (changes([replace(step, operation=SAME, old={})], said), changes([step])):
+        assert ["14 days -> 6 minutes" in one.warning for one in reported if one.kind is Kind.SHORTEN] == [
+            True
+        ] * deletes

@@ -4,7 +4,7 @@ from contextlib import closing
 
 import pytest
 
-from messaging.operations.backup.archive import ArchiveError, Reader, Writer
+from messaging.operations.backup.archive.archive import ArchiveError, Reader, Writer
 
 
 @pytest.fixture
@@ -77,7 +77,7 @@ def test_a_document_past_a_limit_is_refused_by_name(file, content, limit):
 
 def test_what_is_too_large_to_be_read_is_not_written_either(file, monkeypatch):
     write(file, ("topics.json", ["x" * 2000]))
-    monkeypatch.setattr("messaging.operations.backup.archive.MAX_DOCUMENT_BYTES", 1000)
+    monkeypatch.setattr("messaging.operations.backup.archive.archive.MAX_DOCUMENT_BYTES", 1000)
 
     with pytest.raises(ArchiveError, match="limit"):
         Reader(file)

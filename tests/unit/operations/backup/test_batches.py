@@ -6,8 +6,8 @@ import cramjam
 import pytest
 from kafka.record import MemoryRecords, MemoryRecordsBuilder
 
-from messaging.operations.backup import batches
-from messaging.operations.backup.schemas import NewIds
+from messaging.operations.backup.log import batches
+from messaging.operations.backup.restore.schemas import NewIds
 
 SCHEMA_7 = b"\0\0\0\0\7data"
 

@@ -6,8 +6,10 @@ from types import SimpleNamespace
 import pytest
 
 from messaging.kafka.protocol import NodeError
-from messaging.operations.backup import batches, log, records
-from messaging.operations.backup.archive import Reader, Writer
+from messaging.operations.backup.archive import records
+from messaging.operations.backup.archive.archive import Reader, Writer
+from messaging.operations.backup.log import batches, reader
+from messaging.operations.backup.log.brokers import Fetched
 from tests.unit.operations.backup.test_batches import stored
 
 CLUSTER = SimpleNamespace(metadata=lambda *_, **__: SimpleNamespace(topics={"t": None}))
@@ -21,10 +23,9 @@ def copied(file, monkeypatch, states, end):
         if state is None:
             raise KeyboardInterrupt
         first = min(at for at in state if at >= offset)
-        data = stored(first, [(state[first], b"")]).data
-        return SimpleNamespace(records=data, aborted_transactions=[], last_stable_offset=max(state) + 1)
+        return Fetched(stored=(stored(first, [(state[first], b"")]),), stable=max(state) + 1)
 
-    monkeypatch.setattr(log.Log, "_fetch", fetch)
+    monkeypatch.setattr(reader.LogReader, "_fetch", fetch)
     monkeypatch.setattr(records, "MEMBER_BYTES", 1)
     with closing(Writer(file)) as writer:
         records.copy(CLUSTER, writer, [["t", 0, 0, end]])
@@ -58,8 +59,8 @@ def test_a_continued_backup_remembers_that_it_must_read_further(tmp_path, monkey
 
 
 def test_a_partition_that_does_not_answer_is_not_left_out(monkeypatch):
-    monkeypatch.setattr(log, "RETRY_SECONDS", 0)
+    monkeypatch.setattr(reader, "RETRY_SECONDS", 0)
     cluster = SimpleNamespace(watermarks=lambda *_: {("t", 0): None})
 
     with pytest.raises(NodeError, match="t-1"):
-        log.watermarks(cluster, [("t", 0), ("t", 1)])
+        reader.watermarks(cluster, [("t", 0), ("t", 1)])

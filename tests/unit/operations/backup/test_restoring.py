@@ -1,15 +1,35 @@
-"""A restore into a cluster that is only seconds old."""
+"""What a restore is asked for, and the notes that it finds."""
 
 from types import SimpleNamespace
 from unittest.mock import Mock
 
+import pytest
+
 from messaging.admin.timed_reads import ReadError
-from messaging.operations.backup import restoring
+from messaging.errors import MessagingError
+from messaging.operations.backup.contents import RESTORE_GROUP
+from messaging.operations.backup.restore import notes, restoring
 
 
-def test_a_restore_waits_for_the_coordinators_of_a_new_cluster():
+def test_the_notes_of_an_earlier_release_are_read_once_a_new_cluster_has_coordinators():
     answers = [ReadError("NotCoordinator"), ReadError("NotCoordinator"), {("a", 0): "7 1000", ("b", 0): "8"}]
+    begun = {RESTORE_GROUP: {("a", 0): 0, ("b", 0): 5}}
 
-    found = restoring.interrupted(SimpleNamespace(notes=Mock(side_effect=answers)))
+    found = notes.read(SimpleNamespace(notes=Mock(side_effect=answers), committed=lambda *_: begun))
 
-    assert found == {("a", 0): 1000, ("b", 0): None}
+    assert found == {
+        ("a", 0): notes.Note(begun=0, producer=7, moment=1000),
+        ("b", 0): notes.Note(begun=5, producer=8, moment=None),
+    }
+
+
+def test_a_topic_may_be_restored_in_its_place_and_beside_it():
+    assert restoring.choice(["a", "a:a.old", "a", "b:b"]) == {"a": "a", "a.old": "a", "b": "b"}
+
+
+@pytest.mark.parametrize(
+    "chosen", [["a:"], ["a:b c"], ["a:b:c"], ["a:.."], ["a:_schemas"], ["a:c", "b:c"], ["a:b", "b"]]
+)
+def test_a_new_name_that_cannot_be_used_is_refused(chosen):
+    with pytest.raises(MessagingError, match=chosen[-1]):
+        restoring.choice(chosen)

@@ -5,9 +5,9 @@ import json
 import pytest
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
-from messaging.operations.backup import batches
-from messaging.operations.backup.schema_ids import SchemaIds, subjects_of
-from messaging.operations.backup.schemas import NewIds
+from messaging.operations.backup.log import batches
+from messaging.operations.backup.restore.schema_ids import SchemaIds, subjects_of
+from messaging.operations.backup.restore.schemas import NewIds
 from tests.unit.operations.backup.test_batches import read
 
 ORDER = json.dumps({"type": "record", "name": "Order", "fields": [{"name": "n", "type": "long"}]})
@@ -58,6 +58,13 @@ def test_keys_that_are_64_bit_numbers_have_no_id(name, numbers):
     records = [(number.to_bytes(8, "big"), None, []) for number in numbers]
 
     assert SchemaIds([subject(name)], []).used("orders", log(*records))[0] == set()
+
+
+def test_short_keys_that_could_be_numbers_do_not_hide_the_id_of_longer_ones():
+    key = json.dumps({"type": "record", "name": "Key", "fields": [{"name": "device", "type": "string"}]})
+    records = [(SEVEN + b"\4d1", None, [])] * 300 + [(SEVEN + b"\6d10", None, [])]
+
+    assert SchemaIds([subject("orders-key", key)], []).used("orders-restored", log(*records))[0] == {7}
 
 
 @pytest.mark.parametrize(

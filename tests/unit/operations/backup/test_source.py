@@ -6,8 +6,8 @@ from collections import Counter
 import pytest
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
-from messaging.operations.backup import batches
-from messaging.operations.backup.source import Chunk, SavedLog
+from messaging.operations.backup.log import batches
+from messaging.operations.backup.restore.source import Chunk, SavedLog
 from tests.unit.operations.backup.test_batches import read
 
 OLD_ID, NEW_ID = b"\0\0\0\0\7", b"\0\0\0\1\0"

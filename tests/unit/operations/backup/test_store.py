@@ -199,7 +199,7 @@ def test_verify_covers_a_topic_that_only_points_in_the_middle_have(store):
     for number, spans in enumerate(([], [span], []), 1):
         point = store.add_point(Point(number, number, spans), point)
     store.objects.delete([piece.name])
-    assert "brief-0" in verify(store).damage[0]
+    assert "brief-0" in verify(store).damage[0].text
     with pytest.raises(DamagedError):
         store.pieces(span)
 

@@ -1,5 +1,7 @@
 """What is asked of the brokers, and what a rebalance then plans and does."""
 
+from itertools import cycle
+
 import pytest
 
 from messaging.errors import CommandError
@@ -147,9 +149,13 @@ def test_a_broker_is_named_with_or_without_the_instance():
         rebalance.broker_ids(nodes, ["kafka-9"], "shop-")
 
 
-def test_moves_that_copy_nothing_end_the_wait(brokers, monkeypatch):
+@pytest.mark.parametrize("sizes", [[0], [100, 200, 300, 150]], ids=["quiet", "written to and trimmed"])
+def test_moves_that_copy_nothing_end_the_wait(brokers, monkeypatch, sizes):
+    source = cycle(sizes)
     monkeypatch.setattr(cluster, "moving", lambda _: {("sensor-data", 0): (4, 2, 3)})
-    monkeypatch.setattr(cluster, "log_sizes", lambda _: {})
+    monkeypatch.setattr(
+        cluster, "log_sizes", lambda at: {("sensor-data", 0): next(source)} if at.port == 1 else {}
+    )
     monkeypatch.setattr(rebalance, "PROGRESS_SECONDS", 0)
 
     with pytest.raises(CommandError, match="messaging doctor --stack prod"):

@@ -1,7 +1,8 @@
 """Writes restored batches into a topic whose settings would refuse or change them.
 
-A topic may have stored records that it would not take today: they have grown old, or its limits were lowered.
-A limit is lifted only when Kafka refuses a batch, and is set back afterwards.
+A topic may have stored records that it would not take today: they have grown old, its limits were lowered,
+or it has become compacted and they have no key. A limit is lifted only when Kafka refuses a batch, and is set
+back afterwards.
 """
 
 import logging
@@ -14,14 +15,21 @@ from messaging.admin.alter import topic_setting
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline
 from messaging.admin.model import PartitionId
-from messaging.operations.backup.log import Log, TimestampError, TooLargeError
+from messaging.operations.backup.log import writer
+from messaging.operations.backup.log.writer import LogWriter, RefusedError
 
 log = logging.getLogger(__name__)
 
 _STAMPS, _SIZE = "message.timestamp.type", "max.message.bytes"
 _AGES = tuple(f"message.timestamp.{name}.max.ms" for name in ("before", "after", "difference"))
-_ANY_AGE = str((1 << 63) - 1)
 _LARGEST = (1 << 31) - 1
+_LIFTED = {
+    writer.WRONG_TIME: dict.fromkeys(_AGES, str((1 << 63) - 1)),
+    writer.ABOVE_SEGMENT: {"segment.bytes": str(_LARGEST)},
+    # In this order: without compaction, retention would delete the old records.
+    writer.INVALID_RECORD: {"retention.ms": "-1", "retention.bytes": "-1", "cleanup.policy": "delete"},
+}
+"""The settings with which a topic takes a batch, by the error with which it has refused it."""
 _ATTEMPTS = 16
 _PAUSE_SECONDS = 0.1
 
@@ -38,7 +46,7 @@ class Filling:
 
     def __enter__(self) -> Self:
         """Sets back what a killed restore has lifted, and makes the topic keep the records' timestamps."""
-        for name in (_SIZE, *_AGES):
+        for name in (_SIZE, *(name for settings in _LIFTED.values() for name in reversed(settings))):
             topic_setting.put_back(self._cluster, self._topic, name)
         settings = self._cluster.topic_config(self._topic, deadline())
         sizes = {
@@ -47,38 +55,40 @@ class Filling:
             if entry.name in (_SIZE, "segment.bytes") and entry.value
         }
         self._size, self.limit = sizes.get(_SIZE, _LARGEST), min(sizes.values(), default=_LARGEST)
-        self._change(_STAMPS, "CreateTime")
+        self._afterwards.callback(topic_setting.put_back, self._cluster, self._topic, _STAMPS)
+        topic_setting.change(self._cluster, self._topic, _STAMPS, "CreateTime")
         return self
 
     def __exit__(self, *_: object) -> None:
         """Sets all settings back."""
         self._afterwards.close()
 
-    def write(self, target: Log, partition: PartitionId, data: bytes, producer: int, sequence: int) -> None:
-        """Appends one batch, as :meth:`Log.write` does."""
+    def write(
+        self, target: LogWriter, partition: PartitionId, data: bytes, producer: int, sequence: int
+    ) -> int:
+        """Appends one batch, as :meth:`LogWriter.write` does."""
         for _ in range(_ATTEMPTS):
             refused_at = self._size
             try:
                 return target.write(partition, data, producer, sequence)
-            except TimestampError:
+            except RefusedError as error:
                 with self._lock:
-                    log.info("%s takes any timestamp until it is filled", self._topic)
-                    for name in _AGES:
-                        self._change(name, _ANY_AGE)
-            except TooLargeError:
-                with self._lock:
-                    if self._size == refused_at:  # else another partition has raised the limit since
-                        self._raise_limit(len(data))
+                    if error.code not in {writer.TOO_LARGE, *_LIFTED}:
+                        raise
+                    if error.code == writer.TOO_LARGE and self._size == refused_at:
+                        self._raise_limit(len(data))  # unless another partition has raised it since
+                    for name, value in _LIFTED.get(error.code, {}).items():
+                        self._change(name, value)
             time.sleep(_PAUSE_SECONDS)
         return target.write(partition, data, producer, sequence)
 
     def _raise_limit(self, size: int) -> None:
         # How large the batch is with the topic's own compression, only the broker knows.
         limit = min(size + size // 16 if size > self._size else self._size * 2, _LARGEST)
-        log.info("%s has %s=%s until it is filled", self._topic, _SIZE, limit)
         self._change(_SIZE, str(limit))
         self._size = limit
 
     def _change(self, name: str, value: str) -> None:
         self._afterwards.callback(topic_setting.put_back, self._cluster, self._topic, name)
-        topic_setting.change(self._cluster, self._topic, name, value)
+        if topic_setting.change(self._cluster, self._topic, name, value):
+            log.info("%s has %s=%s until it is filled", self._topic, name, value)

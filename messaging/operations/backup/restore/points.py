@@ -1,32 +1,36 @@
 """Chooses the point of a continuous backup that a restore reads, and says what that point lacks."""
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator
 from functools import partial
 from typing import Any
 
 from messaging.admin import formats
 from messaging.admin.model import PartitionId
 from messaging.errors import MessagingError
-from messaging.operations.backup.source import Chunk, SavedLog, Source
-from messaging.operations.backup.store import Point, Store
+from messaging.operations.backup.restore.source import Chunk, SavedLog, Source
+from messaging.operations.backup.store import Gap, Notes, Point, Store
+from messaging.operations.backup.store.layout import topic_id
 
 _LATE_MS = 1000
 """How much older than its point a partition or the schemas may be without a warning."""
 
 
-def choose(
-    store: Store, moment: int | None, chosen: Collection[str], interrupted: Mapping[PartitionId, int | None]
-) -> Point:
-    """Return the last point up to a moment; without one, that of an interrupted restore or the newest."""
-    begun = {at for (topic, _), at in interrupted.items() if at and (not chosen or topic in chosen)}
-    point = store.point_at(max(begun, default=None) if moment is None else moment)
+def choose(store: Store, moment: int | None, chosen: Collection[str]) -> Point:
+    """Return the last point up to a moment; without one, the newest, unless earlier ones have more."""
+    point = store.point_at(moment)
     saved = {span.topic for span in point.spans}
-    if deleted := [hint for topic in sorted({*chosen} - saved) for hint in _earlier(store, point, topic)]:
-        raise MessagingError("\n".join(deleted))
+    faults = [hint for topic in sorted({*chosen} - saved) for hint in _earlier(store, point, topic)]
+    lost = [gap for gap in point.gaps if _is_lost(gap, point) and (not chosen or gap.topic in chosen)]
+    if lost and moment is None:
+        faults += [*map(str, lost), f"To restore without these messages, use --at @{formats.iso(point.time)}"]
+    if faults:
+        raise MessagingError("\n".join(faults))
     return point
 
 
-def source(store: Store, point: Point, chosen: Collection[str] = ()) -> Source:
+def source(
+    store: Store, point: Point, chosen: Collection[str] = (), *, skips_damaged: bool = False
+) -> Source:
     """Return the content of a point. For the `chosen` topics, it also warns if they were created again."""
     spans = {(span.topic, span.partition): span for span in point.spans}
 
@@ -35,6 +39,7 @@ def source(store: Store, point: Point, chosen: Collection[str] = ()) -> Source:
 
     def log(partition: PartitionId) -> SavedLog:
         span = spans[partition]
+        pieces, damaged = store.intact_pieces(span) if skips_damaged else (store.pieces(span), [])
         chunks = (
             Chunk(
                 first=piece.first,
@@ -44,13 +49,16 @@ def source(store: Store, point: Point, chosen: Collection[str] = ()) -> Source:
                 latest=piece.latest,
                 read=partial(store.read, piece),
             )
-            for piece in store.pieces(span)
+            for piece in pieces
         )
-        return SavedLog(span.start, span.end, chunks)
+        return SavedLog(span.start, span.end, chunks, damaged)
 
     return Source(
         cluster_id=point.cluster_id,
+        made_at=point.time,
         moment=point.time,
+        topic_ids={span.topic: span.topic_id for span in point.spans if span.topic_id != topic_id(None)},
+        level=point.notes.get(Notes.REGISTRY, {}).get("compatibility"),
         topics=document("topics"),
         quotas=document("quotas"),
         subjects=document("schemas"),
@@ -77,13 +85,28 @@ def _lacks(point: Point) -> Iterator[tuple[str, str]]:
         if span.complete_at < point.time - _LATE_MS:
             extent = f"only up to {formats.iso(span.complete_at)}" if span.complete_at else "only in part"
             yield span.topic, f"{span.topic}-{span.partition} is saved {extent}: the backup was behind"
-    if point.notes.get("lacksSchemas"):
+    if point.groups and (at := point.notes.get(Notes.GROUPS_AT)) is not None:
+        since = f"where they were at {formats.iso(at)}" if at else "at their first message"
+        yield (
+            "",
+            f"groups continue {since}, so that they make again what the partitions that were behind lack",
+        )
+    if point.notes.get(Notes.LACKS_SCHEMAS):
         yield "", "the point has no schemas: the registry had not answered the backup yet"
     elif 0 < point.schemas_at < point.time - _LATE_MS:
         yield (
             "",
             f"the schemas are those of {formats.iso(point.schemas_at)}: later ones are not in this point",
         )
+
+
+def _is_lost(gap: Gap, point: Point) -> bool:
+    """Return whether earlier points have the offsets of a gap: Kafka has lost them after they were saved."""
+    return any(
+        (last, span.topic, span.partition) == (gap.point - 1, gap.topic, gap.partition)
+        and (span.start, span.end) == (gap.first, gap.next)
+        for last, span in point.former_spans
+    )
 
 
 def _earlier(store: Store, point: Point, topic: str) -> Iterator[str]:

@@ -16,8 +16,9 @@ from typing import Any
 
 from messaging.documents import DocumentLimitError, load_json
 from messaging.errors import MessagingError
+from messaging.operations.backup.contents import SKIP_DAMAGED
 
-CHECKSUMS = "checksums.json"
+CHECKSUMS, RECORDS = "checksums.json", "records"
 MAX_DOCUMENT_BYTES = 128 * 1024 * 1024
 """Limit of a JSON member."""
 MAX_DOCUMENT_VALUES = 10_000_000
@@ -121,8 +122,11 @@ class Writer:
 class Reader:
     """A finished backup."""
 
-    def __init__(self, file: Path) -> None:
-        """Opens the file and compares it with its checksums."""
+    def __init__(self, file: Path, *, skips_damaged: bool = False) -> None:
+        """Opens the file and compares it with its checksums. With `skips_damaged`, its records may differ."""
+        self._skips_damaged = skips_damaged
+        self.damaged: set[str] = set()
+        """The members with records that have changed."""
         if not file.exists() and file.with_name(f"{file.name}.partial").exists():
             raise ArchiveError(
                 f"{file} is not complete: its backup was interrupted. Run the same command again"
@@ -152,7 +156,11 @@ class Reader:
             if not self._members[name].isreg() or self._members[name].issparse():
                 return f"is not as it was written: {name} is not a plain file"
             if hashlib.sha256(self.read(name)).hexdigest() != checksum:
-                return f"is not as it was written: {name} has changed"
+                if not name.startswith(f"{RECORDS}/"):
+                    return f"is not as it was written: {name} has changed"
+                if not self._skips_damaged:
+                    return f"is not as it was written: {name} has changed. {SKIP_DAMAGED}"
+                self.damaged.add(name)
         return ""
 
     def read(self, name: str) -> bytes:

@@ -14,9 +14,9 @@ from itertools import groupby
 from typing import Any
 
 from messaging.avro import schema as avro
-from messaging.operations.backup import batches, raw_records
-from messaging.operations.backup.batches import Batch
-from messaging.operations.backup.schemas import kind_of
+from messaging.operations.backup.log import batches, raw_records
+from messaging.operations.backup.log.batches import Batch
+from messaging.operations.backup.restore.schemas import kind_of
 from messaging.registry import wire
 from messaging.registry.client import AVRO, JSON
 from messaging.streams.dead_letters import stream_of
@@ -43,8 +43,7 @@ class SchemaIds:
             for subject in subjects
             for version in subject["versions"]
         }
-        self._by_id = {version["id"]: version for version in (*deleted, *self._versions.values())}
-        self.known = self._by_id.keys()
+        self.by_id = {version["id"]: version for version in (*deleted, *self._versions.values())}
         self._of_records = {
             version["id"]
             for (subject, _), version in self._versions.items()
@@ -52,7 +51,7 @@ class SchemaIds:
         }
         """Ids in subjects named after a record, as with RecordNameStrategy and TopicRecordNameStrategy."""
         self._check = cache(self._check_of)
-        framed = (number.to_bytes(wire.HEADER, "big") for number in sorted(self._by_id))
+        framed = (number.to_bytes(wire.HEADER, "big") for number in sorted(self.by_id))
         patterns = [
             re.escape(start) + b"[%s]" % re.escape(bytes(prefix[-1] for prefix in prefixes))
             for start, prefixes in groupby(framed, lambda prefix: prefix[:-1])
@@ -72,10 +71,10 @@ class SchemaIds:
                 header = batches.schema_header(record.headers, side)
                 number = wire.id_of(part if header is None else header[1]) or 0
                 has_guids |= header is not None and not number
-                if number in self._by_id and seen[side, number] < _SAMPLE:
-                    seen[side, number] += 1
-                    fits = is_sure[side] or header is not None or self._fits(number, part)
-                    votes[side, number] += 1 if fits else -1
+                if number in self.by_id and seen[side, number] < _SAMPLE:
+                    vote = 1 if is_sure[side] or header is not None else self._vote(number, part)
+                    seen[side, number] += abs(vote)
+                    votes[side, number] += vote
         keys, values = ({number for side, number in +votes if side == wanted} for wanted in (0, 1))
         return keys, values, self._of_records if has_guids else set()
 
@@ -87,24 +86,23 @@ class SchemaIds:
         if not self._hint.search(content):
             return False
         return any(
-            (number := int.from_bytes(framed, "big")) in self._by_id and seen[side, number] < _SAMPLE
+            (number := int.from_bytes(framed, "big")) in self.by_id and seen[side, number] < _SAMPLE
             for side, places in enumerate(raw_records.id_places(content))
             for framed in {content[at : at + 4] for at in places}
         )
 
-    def _fits(self, number: int, part: bytes) -> bool:
-        # Three bytes fit many schemas by chance, so the subject must be one that any topic may use.
-        if len(part) == _LONG and number not in self._of_records:
-            return False
+    def _vote(self, number: int, part: bytes) -> int:
+        """Return 1 if the bytes fit the schema, -1 if they do not, and 0 if they may be a 64-bit number."""
         try:
             self._check(number)(part)
         except (wire.WireError, ValueError, IndexError, RecursionError):
-            return False
-        return True
+            return -1
+        # Three bytes fit many schemas by chance, so the subject must be one that any topic may use.
+        return int(len(part) != _LONG or number in self._of_records)
 
     def _check_of(self, number: int) -> Callable[[bytes], object]:
         """Return a function that raises an error for a message of another schema."""
-        schema = self._by_id[number]
+        schema = self.by_id[number]
         if kind_of(schema) == JSON:
             return lambda part: json.loads(part[wire.HEADER :])
         if kind_of(schema) != AVRO:

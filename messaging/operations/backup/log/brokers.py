@@ -17,13 +17,15 @@ from messaging.admin.cluster import KafkaReader
 from messaging.admin.model import Partition, PartitionId, Topic
 from messaging.admin.timed_reads import Deadline
 from messaging.kafka.protocol import Address, Connection, NodeError, error_name, first
-from messaging.operations.backup import batches
-from messaging.operations.backup.batches import Batch
+from messaging.operations.backup.log import batches
+from messaging.operations.backup.log.batches import Batch
 
 SECONDS = 10.0
 BYTES = 4 * 1024 * 1024
 """Limit of one response, and so of a piece; a larger batch still comes as a whole."""
 NO_EPOCH = -1
+TEMPORARY = frozenset({3, 5, 6, 7, 9, 14, 15, 16, 19, 20, 56, 74, 75, 76, 78, 100, 103})
+"""Kafka's errors for no leader, a new leader, a topic that is not known yet, or too few in-sync replicas."""
 _FEWEST_BYTES = 1024
 _EARLIEST, _LATEST = -2, -1
 _UNCOMMITTED, _COMMITTED = 0, 1
@@ -83,6 +85,15 @@ class Fetched:
     has_diverged: bool = False
     """Whether the log was cut before the position, even if it has grown past it again."""
     error: str = ""
+    is_temporary: bool = False
+
+    def committed(self) -> list[Batch]:
+        """Return the batches that consumers see."""
+        return list(batches.committed(self.stored, self.aborted))
+
+    def following(self, offset: int) -> int:
+        """Return the next offset to read, given the one that was asked for."""
+        return int(self.stored[-1].head.next_offset) if self.stored else offset
 
 
 class TopicSettings(NamedTuple):
@@ -95,9 +106,9 @@ class TopicSettings(NamedTuple):
 class Brokers:
     """Connections to the brokers of a cluster, for one thread."""
 
-    def __init__(self, cluster: KafkaReader) -> None:
-        """Does not connect yet."""
-        self.cluster = cluster
+    def __init__(self, cluster: KafkaReader, seconds: float = SECONDS) -> None:
+        """Does not connect yet. A broker has `seconds` for each answer."""
+        self.cluster, self._seconds = cluster, seconds
         self._connections: dict[Address, Connection] = {}
         self._bytes = BYTES
 
@@ -109,8 +120,8 @@ class Brokers:
     def layout(self) -> Layout:
         """Return all topics that this client may see."""
         answer = first(
-            self.cluster.addresses(Deadline(SECONDS)),
-            lambda broker: self._ask(
+            self.cluster.addresses(Deadline(self._seconds)),
+            lambda broker: self.ask(
                 broker,
                 metadata.MetadataRequest(topics=None, allow_auto_topic_creation=False, version=10),
                 metadata.MetadataResponse,
@@ -132,7 +143,7 @@ class Brokers:
 
         def ask(broker: Address) -> Any:
             request = admin.DescribeConfigsRequest(**fields, version=4)
-            return self._ask(broker, request, admin.DescribeConfigsResponse).results
+            return self.ask(broker, request, admin.DescribeConfigsResponse).results
 
         return {
             topic.resource_name: TopicSettings(
@@ -148,7 +159,7 @@ class Brokers:
         names: set[str] = set()
         for broker in layout.brokers.values():
             with suppress(NodeError):
-                answer = self._ask(broker, admin.ListGroupsRequest(version=2), admin.ListGroupsResponse)
+                answer = self.ask(broker, admin.ListGroupsRequest(version=2), admin.ListGroupsResponse)
                 names.update(group.group_id for group in answer.groups)
         return names
 
@@ -197,7 +208,7 @@ class Brokers:
             topics=topics,
             version=_BY_ID if has_ids else _BY_ID - 1,
         )
-        answer = self._ask(leader, request, consumer.FetchResponse)
+        answer = self.ask(leader, request, consumer.FetchResponse)
         if answer.error_code:
             raise NodeError(f"{leader} does not return records: {error_name(answer.error_code)}")
         # Kafka drops a whole response that is above the quota, so a smaller one passes sooner.
@@ -236,12 +247,13 @@ class Brokers:
         )
         return {
             (topic.name, partition.partition_index): partition.offset
-            for topic in self._ask(leader, request, consumer.ListOffsetsResponse).topics
+            for topic in self.ask(leader, request, consumer.ListOffsetsResponse).topics
             for partition in topic.partitions
             if not partition.error_code and partition.offset >= 0
         }
 
-    def _ask(self, broker: Address, request: Any, response: Any) -> Any:
+    def ask(self, broker: Address, request: Any, response: Any) -> Any:
+        """Return a broker's response. The request may reach it twice."""
         if kept := self._connections.pop(broker, None):
             try:
                 answer = kept.ask(request, response)
@@ -250,7 +262,7 @@ class Brokers:
             else:
                 self._connections[broker] = kept
                 return answer
-        connection = Connection(broker, SECONDS)
+        connection = Connection(broker, self._seconds)
         try:
             answer = connection.ask(request, response)
         except NodeError:
@@ -284,7 +296,7 @@ def _fetched(answer: Any) -> Fetched:
     if answer.error_code == _OUT_OF_RANGE:
         return Fetched(is_out_of_range=True)
     if answer.error_code:
-        return Fetched(error=error_name(answer.error_code))
+        return Fetched(error=error_name(answer.error_code), is_temporary=answer.error_code in TEMPORARY)
     if answer.diverging_epoch and answer.diverging_epoch.end_offset >= 0:
         return Fetched(has_diverged=True)
     return Fetched(

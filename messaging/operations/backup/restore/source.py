@@ -6,12 +6,16 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass
 from functools import cached_property, partial
+from itertools import groupby
+from operator import itemgetter
 from typing import Any
 
 from messaging.admin.model import PartitionId
-from messaging.operations.backup import batches, records, snapshot
-from messaging.operations.backup.archive import Reader
-from messaging.operations.backup.batches import Batch
+from messaging.operations.backup.archive import records, snapshot
+from messaging.operations.backup.archive.archive import RECORDS, Reader
+from messaging.operations.backup.log import batches
+from messaging.operations.backup.log.batches import Batch
+from messaging.operations.replay.ledger import Ledger
 
 _AHEAD = 4
 """Chunks of a partition that are read at the same time, as a store may be far away."""
@@ -35,9 +39,14 @@ class Chunk:
 class SavedLog:
     """The records of one partition, from `start` to before `end`. Counting reads as few chunks as it can."""
 
-    def __init__(self, start: int, end: int, chunks: Iterable[Chunk]) -> None:
-        """The first and last chunk may have more records, which do not count."""
-        self.start, self.end = start, end
+    def __init__(
+        self, start: int, end: int, chunks: Iterable[Chunk], damaged: Sequence[tuple[int, int]] = ()
+    ) -> None:
+        """The first and last chunk may have more records, which do not count.
+
+        `damaged` has the first and the next offset of each range that is left out.
+        """
+        self.start, self.end, self.damaged = start, end, damaged
         self._chunks = [chunk for chunk in chunks if chunk.next > start and chunk.first < end]
 
     @cached_property
@@ -54,20 +63,28 @@ class SavedLog:
             for chunk in self._chunks
         ]
 
-    def batches(self, offset: int = 0) -> Iterator[Batch]:
-        """Yield the batches from the chunk with an offset on."""
+    def batches(self, offset: int = 0, *, ahead: int = _AHEAD) -> Iterator[Batch]:
+        """Yield the batches from the chunk with an offset on; so many chunks are read `ahead`."""
         waiting: deque[tuple[Chunk, Future[bytes]]] = deque()
         with ThreadPoolExecutor(_AHEAD) as pool:
             for chunk in self._chunks:
                 if chunk.next > offset:
                     waiting.append((chunk, pool.submit(chunk.read)))
-                while len(waiting) > 1 and (
-                    len(waiting) > _AHEAD or sum(each.size for each, _ in waiting) > _AHEAD_BYTES
+                while len(waiting) > ahead or (
+                    len(waiting) > 1 and sum(each.size for each, _ in waiting) > _AHEAD_BYTES
                 ):
                     oldest, data = waiting.popleft()
                     yield from self._batches(oldest, data.result())
             for chunk, data in waiting:
                 yield from self._batches(chunk, data.result())
+
+    def last_batch(self, offset: int) -> Batch | None:
+        """Return the last batch that begins before an offset, or else the first one."""
+        for chunk, count in reversed([*zip(self._chunks, self._counts, strict=True)]):
+            stored = self._batches(chunk, chunk.read()) if count and chunk.first < offset else ()
+            if before := [batch for batch in stored if batch.head.base_offset < offset]:
+                return before[-1]
+        return next(self.batches(ahead=0), None)
 
     def offsets(self) -> Iterator[int]:
         """Yield the offset of each record."""
@@ -125,10 +142,31 @@ class SavedLog:
 
 
 @dataclass(frozen=True, kw_only=True)
+class SavedTopic:
+    """The records of one topic, and what refers to their offsets, each by the partition's number."""
+
+    logs: Mapping[int, SavedLog]
+    groups: Mapping[str, Mapping[int, int]]
+    ledgers: Mapping[int, Ledger]
+    origin: str
+    """Differs between any two contents, so that a restore continues only its own kind."""
+    moment: int | None
+    has_records: bool = True
+    is_moved: bool = False
+    ids: tuple[Mapping[int, int], Mapping[int, int]] = ({}, {})
+    """The schema ids that its keys and its values get, by the old ones."""
+
+
+@dataclass(frozen=True, kw_only=True)
 class Source:
     """The content of a backup; its documents have the form of an archive's members."""
 
     cluster_id: str
+    made_at: int
+    topic_ids: Mapping[str, str]
+    """Early archives have none, and neither have clusters before Kafka 2.8."""
+    level: str | None
+    """The registry's global compatibility level, which early backups lack."""
     topics: Sequence[dict[str, Any]]
     quotas: Sequence[dict[str, Any]]
     subjects: Sequence[dict[str, Any]]
@@ -144,6 +182,28 @@ class Source:
     moment: int | None = None
     """The time of a point in ms; None for an archive."""
 
+    @cached_property
+    def _numbers(self) -> dict[str, list[int]]:
+        return {
+            topic: [number for _, number in some]
+            for topic, some in groupby(sorted(self.partitions), itemgetter(0))
+        }
+
+    def topic(self, name: str) -> SavedTopic:
+        """Return what it has of one topic."""
+        groups = {
+            group: {number: at for topic, number, at in rows if topic == name}
+            for group, rows in self.groups.items()
+        }
+        return SavedTopic(
+            logs={number: self.log((name, number)) for number in self._numbers.get(name, ())},
+            groups={group: offsets for group, offsets in groups.items() if offsets},
+            ledgers={number: Ledger(*summary) for topic, number, *summary in self.replays if topic == name},
+            origin=f"{name} {self.made_at}",
+            moment=self.moment,
+            has_records=self.has_records,
+        )
+
 
 def of_archive(archive: Reader) -> Source:
     """Return the content of a backup's file."""
@@ -154,20 +214,36 @@ def of_archive(archive: Reader) -> Source:
         with lock:
             return archive.read(name)
 
+    # Earlier releases left out a partition that had no leader.
+    topics = archive.document(snapshot.TOPICS)
+    absent = {
+        (topic["name"], number) for topic in topics for number in range(topic["partitions"])
+    } - starts.keys()
+    starts |= dict.fromkeys(absent, 0)
+    warnings = [
+        (name, f"{name}-{number} is not in the backup: it had no leader") for name, number in sorted(absent)
+    ]
+
     def log(partition: PartitionId) -> SavedLog:
         chunks: list[Chunk] = []
-        for name in archive.names(f"{records.RECORDS}/{partition[0]}/{partition[1]}"):
-            # The first batch after a gap may begin before its member's name says.
-            first, following = chunks[-1].next if chunks else 0, int(name.rpartition("-")[2])
-            chunks.append(
-                Chunk(first=first, next=following, size=archive.size(name), read=partial(read, name))
-            )
-        return SavedLog(starts[partition], chunks[-1].next if chunks else 0, chunks)
+        damaged, end = [], 0
+        for name in archive.names(f"{RECORDS}/{partition[0]}/{partition[1]}"):
+            first, following = map(int, name.rpartition("/")[2].split("-"))
+            if name in archive.damaged:
+                damaged.append((first, following))
+            else:  # the first batch after a gap may begin before its member's name says
+                size = archive.size(name)
+                chunks.append(Chunk(first=end, next=following, size=size, read=partial(read, name)))
+            end = following
+        return SavedLog(starts[partition], end, chunks, damaged)
 
     return Source(
         cluster_id=about["asked"]["clusterId"],
+        made_at=about["madeAt"],
+        topic_ids=about.get("topicIds", {}),
+        level=archive.document(snapshot.REGISTRY, {}).get("compatibility"),
         has_records=about["asked"]["records"],
-        topics=archive.document(snapshot.TOPICS),
+        topics=topics,
         quotas=archive.document(snapshot.QUOTAS),
         subjects=archive.document(snapshot.SCHEMAS),
         deleted=archive.document(snapshot.DELETED, []),
@@ -175,5 +251,5 @@ def of_archive(archive: Reader) -> Source:
         replays=archive.document(snapshot.REPLAYS, []),
         partitions=list(starts),
         log=log,
-        warnings=[(gap["topic"], records.explain(gap)) for gap in records.lost(archive.members)],
+        warnings=warnings + [(gap["topic"], records.explain(gap)) for gap in records.lost(archive.members)],
     )

@@ -39,6 +39,28 @@ def framed(offset: int, timestamp: int, body: Content) -> bytes:
     return b"".join((_encoded(1 + len(deltas) + len(body)), b"\0", deltas, body))
 
 
+def key_of(body: Content) -> bytes:
+    """Return a record's key; empty if it has none."""
+    length, at = _varint(body, 0)
+    return bytes(body[at : at + max(length, 0)])
+
+
+def with_header(body: Content, name: str, value: bytes) -> Content:
+    """Return a record's body with another value for the last header of this name, if it has one."""
+    length, at = _varint(body, 0)
+    length, at = _varint(body, at + max(length, 0))
+    count, at = _varint(body, at + max(length, 0))
+    changed = body
+    for _ in range(count):
+        length, at = _varint(body, at)
+        is_wanted, start = body[at : at + length] == name.encode(), at + length
+        length, at = _varint(body, start)
+        at += max(length, 0)
+        if is_wanted:
+            changed = b"".join((body[:start], _encoded(len(value)), value, body[at:]))
+    return changed
+
+
 def has_schema_headers(content: Content) -> bool:
     """Return whether a record may name its schema in a header."""
     return b"_schema_id" in content or b"apicurio." in content

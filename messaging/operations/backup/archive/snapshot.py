@@ -14,9 +14,9 @@ from messaging.admin.cluster import KafkaReader
 from messaging.admin.timed_reads import Deadline
 from messaging.errors import CommandError, MessagingError
 from messaging.operations.backup import contents, quotas, replays
-from messaging.operations.backup import records as partitions
-from messaging.operations.backup.archive import Reader, Writer
-from messaging.operations.backup.log import watermarks
+from messaging.operations.backup.archive import records as partitions
+from messaging.operations.backup.archive.archive import RECORDS, Reader, Writer
+from messaging.operations.backup.log.reader import watermarks
 from messaging.registry.client import RegistryClient
 from messaging.stack.connection import Connection
 
@@ -30,7 +30,8 @@ DELETED = "deleted.json"
 """Schemas without a subject, which records may still use. Early backups do not have them."""
 REPLAYS = "replays.json"
 """Which dead letters were replayed. Early backups do not have it."""
-RESTORE_GROUP = contents.RESTORE_GROUP
+REGISTRY = "registry.json"
+"""The registry's own settings. Early backups do not have them."""
 _SECONDS = 60.0
 
 
@@ -61,7 +62,7 @@ def inspect(file: Path) -> dict[str, Any]:
     with closing(Reader(file)) as archive:
         description = about(archive)
         sizes: Counter[str] = Counter()
-        for name in archive.names(partitions.RECORDS):
+        for name in archive.names(RECORDS):
             sizes[name.split("/")[1]] += archive.size(name)
         return {
             "madeAt": formats.iso(description["madeAt"]),
@@ -118,7 +119,7 @@ def take(
                     name,
                     name,
                 )
-    partition_ids = [partition for topic in wanted for partition in topic.online_partitions]
+    partition_ids = [(topic.name, partition.id) for topic in wanted for partition in topic.partitions]
     if begun is None or not {GROUPS, REPLAYS} <= {*writer.names}:
         # Groups and replays come before the ends, so that the backup has all that they count as done.
         ids = contents.topic_ids(cluster)
@@ -129,7 +130,9 @@ def take(
         marks = (
             watermarks(cluster, partition_ids)
             if records
-            else cluster.watermarks(partition_ids, Deadline(_SECONDS))
+            else cluster.watermarks(
+                [at for topic in wanted for at in topic.online_partitions], Deadline(_SECONDS)
+            )
         )
         starts = {(topic, number): start for topic, number, start, _ in begun["partitions"]} if begun else {}
         ranges = [
@@ -144,11 +147,12 @@ def take(
         known = [group.id for group in cluster.groups(Deadline(_SECONDS))[0]]
         return [*contents.of_each(cluster, wanted, lambda topic: contents.topic_entry(cluster, topic, known))]
 
-    documents: dict[str, Callable[[], list[Any]]] = {
+    documents: dict[str, Callable[[], Any]] = {
         TOPICS: described,
         QUOTAS: lambda: quotas.read(cluster),
         SCHEMAS: lambda: contents.subjects_in(registry) if registry else [],
         DELETED: lambda: contents.deleted_schemas(registry, writer.documents[SCHEMAS]) if registry else [],
+        REGISTRY: lambda: contents.registry_settings(registry) if registry else {},
     }
     for name, content in documents.items():
         if name not in writer.names:

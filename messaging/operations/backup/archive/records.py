@@ -11,12 +11,12 @@ from messaging.admin.cluster import KafkaReader
 from messaging.admin.model import PartitionId
 from messaging.admin.timed_reads import Deadline
 from messaging.errors import MessagingError
-from messaging.operations.backup.archive import Writer
-from messaging.operations.backup.log import GoneError, Log, watermarks
+from messaging.operations.backup.archive.archive import RECORDS, Writer
+from messaging.operations.backup.log import batches
+from messaging.operations.backup.log.reader import GoneError, LogReader, watermarks
 
 log = logging.getLogger(__name__)
 
-RECORDS = "records"
 LACKS = "lacks"
 """Empty members whose names say which offsets were not read."""
 _OPEN = "open"
@@ -68,7 +68,7 @@ def copy(
             folder, topic, number, offsets = name.split("/")
             (ends if folder == _ENDS else reached)[topic, int(number)] = int(offsets.rpartition("-")[2])
     deadline = cache(lambda: Deadline(wait))
-    with closing(Log(cluster)) as reader:
+    with closing(LogReader(cluster)) as reader:
         for topic, number, start, end in ranges:
             partition_id = (topic, number)
             partition = _Partition(
@@ -119,7 +119,9 @@ class _Partition:
         self._first = self.at
 
 
-def _read(cluster: KafkaReader, reader: Log, partition: _Partition, deadline: Callable[[], Deadline]) -> None:
+def _read(
+    cluster: KafkaReader, reader: LogReader, partition: _Partition, deadline: Callable[[], Deadline]
+) -> None:
     (topic, number), blocked_at = partition.id, None
     while partition.is_open:
         try:
@@ -127,12 +129,12 @@ def _read(cluster: KafkaReader, reader: Log, partition: _Partition, deadline: Ca
         except GoneError:
             partition.skip(*_behind_gap(cluster, reader, partition.id, partition.at))
             continue
-        if fetched.is_compacted:
+        if batches.lack_offsets(fetched.stored, partition.at):
             # The record that replaced a removed one may be younger than the backup, but it is stable.
             partition.extend(fetched.stable)
-        if fetched.following > partition.at:
-            wanted = (batch.data for batch in fetched.batches if batch.head.base_offset < partition.end)
-            partition.add(b"".join(wanted), fetched.following)
+        if (following := fetched.following(partition.at)) > partition.at:
+            wanted = (batch.data for batch in fetched.committed() if batch.head.base_offset < partition.end)
+            partition.add(b"".join(wanted), following)
         elif deadline().left():
             if blocked_at != partition.at:
                 blocked_at = partition.at
@@ -142,7 +144,9 @@ def _read(cluster: KafkaReader, reader: Log, partition: _Partition, deadline: Ca
             partition.skip(partition.end, partition.end, in_open_transaction=True)
 
 
-def _behind_gap(cluster: KafkaReader, reader: Log, partition: PartitionId, missed: int) -> tuple[int, int]:
+def _behind_gap(
+    cluster: KafkaReader, reader: LogReader, partition: PartitionId, missed: int
+) -> tuple[int, int]:
     """Return the next offset with a record after a gap in a partition, and the offset to continue reading at.
 
     The first is smaller if its batch begins within the gap.
@@ -155,5 +159,5 @@ def _behind_gap(cluster: KafkaReader, reader: Log, partition: PartitionId, misse
                 "the topic was created again. Remove the .partial file and begin again"
             )
         with suppress(GoneError):
-            batches = reader.read(partition, marks.low).batches
-            return min([marks.low, *(batch.head.base_offset for batch in batches)]), marks.low
+            stored = reader.read(partition, marks.low).committed()
+            return min([marks.low, *(batch.head.base_offset for batch in stored)]), marks.low

@@ -16,8 +16,8 @@ from crc32c import crc32c
 from kafka.record import MemoryRecords
 from kafka.record.default_records import DefaultRecordBatch
 
-from messaging.operations.backup import raw_records
-from messaging.operations.backup.raw_records import ID_HEADERS, SCHEMA_HEADERS, Content
+from messaging.operations.backup.log import raw_records
+from messaging.operations.backup.log.raw_records import ID_HEADERS, SCHEMA_HEADERS, Content
 
 Headers = Sequence[tuple[str, bytes | None]]
 
@@ -217,6 +217,14 @@ def _packed(content: Content, old_codec: int, most: int) -> tuple[int, bytes]:
 def _built(codec: int, packed: bytes, count: int, first_timestamp: int, max_timestamp: int) -> bytes:
     head = _HEAD.pack(0, 0, -1, 2, 0, codec, count - 1, first_timestamp, max_timestamp, -1, -1, -1, count)
     return _checked(bytearray(head) + packed)
+
+
+def stored_at(offset: int, records: Sequence[tuple[int, Content]], codec: int) -> bytes:
+    """Return a batch as a log has it at an offset; each record is its timestamp and its body."""
+    first = records[0][0]
+    content = b"".join(raw_records.framed(at, time - first, body) for at, (time, body) in enumerate(records))
+    data = _built(*_packed(content, codec, _MOST), len(records), first, max(time for time, _ in records))
+    return struct.pack(">q", offset) + data[_LENGTH_AT:]
 
 
 def signed(data: bytes, producer: int, sequence: int) -> bytes:

@@ -1,0 +1,1 @@
+"""Reads and writes the record batches of partitions, as Kafka stores them."""

@@ -1,0 +1,1 @@
+"""Restores an archive, or a point of the continuous backup, into a cluster."""

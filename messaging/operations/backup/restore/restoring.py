@@ -1,0 +1,367 @@
+"""Restores a backup topic by topic. What exists stays, and an interrupted restore continues."""
+
+import logging
+import re
+import time
+from collections.abc import Collection, Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import replace
+from functools import cache, cached_property
+from itertools import chain
+from tempfile import TemporaryFile, gettempdir
+from typing import Any, NamedTuple
+
+from confluent_kafka.admin import AdminClient
+
+from messaging.admin.alter import groups
+from messaging.admin.alter import topics as alter
+from messaging.admin.alter.results import SECONDS
+from messaging.admin.cluster import KafkaReader
+from messaging.admin.lookup import deadline
+from messaging.errors import MessagingError
+from messaging.kafka.availability import is_internal
+from messaging.operations.backup import contents, quotas
+from messaging.operations.backup.log.reader import watermarks
+from messaging.operations.backup.restore import moving, new_topics, notes, retention
+from messaging.operations.backup.restore.schema_ids import SchemaIds, subjects_of
+from messaging.operations.backup.restore.schemas import NewIds, Schemas, needed
+from messaging.operations.backup.restore.source import SavedTopic, Source
+from messaging.operations.backup.restore.target import Target
+from messaging.registry.client import RegistryClient
+from messaging.streams.dead_letters import stream_of
+from messaging.waiting import until
+
+log = logging.getLogger(__name__)
+
+PARTS = ("topics", "quotas", "schemas", "records", "offsets")
+_NAME = re.compile(r"(?!\.\.?$)[\w.-]{1,249}", re.ASCII)
+
+
+class Step(NamedTuple):
+    """A line of the plan."""
+
+    part: str
+    what: str
+    amount: int
+
+
+def choice(chosen: Collection[str]) -> dict[str, str]:
+    """Return the names in the backup by those in the cluster, from ``TOPIC`` and ``TOPIC:NEW-NAME``."""
+    names: dict[str, str] = {}
+    for text in chosen:
+        saved, colon, new = text.partition(":")
+        if colon and (not _NAME.fullmatch(new) or new.startswith(contents.OF_SERVICES)):
+            raise MessagingError(
+                f"-t {text}: the new name must have up to 249 letters, digits, . _ and -, and not be one of "
+                f"a service's own topics. Write it as -t {saved}:{saved}-restored"
+            )
+        if names.setdefault(new or saved, saved) != saved:
+            raise MessagingError(f"-t {text}: {names[new or saved]} is restored as {new or saved}, too")
+    return names
+
+
+def interrupted(cluster: KafkaReader, topics: Collection[str]) -> int | None:
+    """Return the time of the point from which these topics, or any, are partly restored."""
+    moments = {
+        partition: note.moment
+        for partition, note in notes.read(cluster).items()
+        if note.moment
+        and (not topics or partition[0] in topics)
+        and partition[0] in cluster.metadata(deadline()).topics
+    }
+    marks = watermarks(cluster, [*moments])
+    return max((moment for partition, moment in moments.items() if marks[partition].count), default=None)
+
+
+class Restore:
+    """The restore of one backup into one cluster. Topics are known by their names in the cluster."""
+
+    def __init__(
+        self,
+        source: Source,
+        cluster: KafkaReader,
+        admin: AdminClient,
+        registry: RegistryClient | None,
+        *,
+        parts: Collection[str],
+        chosen: Collection[str],
+        keeps_old: bool = False,
+    ) -> None:
+        """Read the backup's `chosen` topics and `parts`; empty means all."""
+        self._source, self._cluster, self._admin, self._registry = source, cluster, admin, registry
+        # Without the records, their offsets mean nothing. Quotas belong to no topic.
+        unasked = {*(() if source.has_records else ("records", "offsets")), *(("quotas",) if chosen else ())}
+        self._parts, self._keeps_old, self._is_whole = parts or {*PARTS} - unasked, keeps_old, not chosen
+        # Early backups may have the topics of services.
+        self._every = {
+            topic["name"]: topic
+            for topic in source.topics
+            if topic.get("isData") or not is_internal(topic["name"])
+        }
+        self._names = choice(chosen) or {name: name for name in self._every}
+        unknown = sorted({*self._names.values()} - self._every.keys())
+        if internal := [*filter(is_internal, unknown)]:
+            raise MessagingError(f"{', '.join(internal)}: what services keep for themselves is not restored")
+        if unknown:
+            raise MessagingError(
+                f"the backup has no topic {', '.join(unknown)}. It has: {', '.join(self._every)}"
+            )
+        self._topics = {name: self._every[saved] | {"name": name} for name, saved in self._names.items()}
+        self._ids = SchemaIds(source.subjects, source.deleted)
+        self._saved, self._used = cache(self._saved_as), cache(self._used_by)
+
+    def _saved_as(self, name: str) -> SavedTopic:
+        """Groups read the live topic, so a topic beside it has none."""
+        saved = self._source.topic(self._names[name])
+        return saved if name == self._names[name] else replace(saved, groups={}, ledgers={})
+
+    def _used_by(self, name: str) -> tuple[set[int], set[int], set[int]]:
+        stored = (batch for saved in self._saved(name).logs.values() for batch in saved.batches())
+        return self._ids.used(self._names[name], stored)
+
+    @cached_property
+    def _notes(self) -> dict[str, dict[int, notes.Note]]:
+        by_topic: dict[str, dict[int, notes.Note]] = {}
+        for (topic, number), note in notes.read(self._cluster).items():
+            by_topic.setdefault(topic, {})[number] = note
+        return by_topic
+
+    @cached_property
+    def _topic_ids(self) -> dict[str, str]:
+        return contents.topic_ids(self._cluster)
+
+    @cached_property
+    def _schemas(self) -> Schemas | None:
+        if self._registry is None:
+            return None
+        subjects, deleted = self._source.subjects, self._source.deleted
+        if self._is_whole:
+            return Schemas(self._registry, subjects, deleted, level=self._source.level)
+
+        def of_topics(names: Collection[str]) -> tuple[list[dict[str, Any]], list[dict[str, Any]]]:
+            ids = {number for name in names for some in self._used(name) for number in some}
+            return needed(
+                subjects, deleted, {each for name in names for each in subjects_of(self._names[name])}, ids
+            )
+
+        chosen, gone = of_topics(self._names)
+        in_place, _ = of_topics([name for name, saved in self._names.items() if name == saved])
+        untouched = {subject["subject"] for subject in chosen} - {subject["subject"] for subject in in_place}
+        return Schemas(self._registry, chosen, gone, untouched=untouched, spare=self._ids.by_id)
+
+    def plan(self) -> list[dict[str, Any]]:
+        """Return the steps of the restore, by part; an error if it is impossible."""
+        planned, faults = self._new_topics() if "topics" in self._parts else ([], [])
+        steps = [Step("topics", topic.step, topic.partitions) for topic in planned]
+        steps.append(Step("quotas", "set", len(self._source.quotas)))
+        if "schemas" in self._parts and self._schemas:
+            steps += [Step("schemas", *step) for step in self._schemas.steps()]
+        if "records" in self._parts:
+            for name, warning in self._source.warnings:
+                if not name or name in self._names.values():
+                    log.info(warning)
+            if not self._source.has_records:
+                faults.append("the backup has no records: it was made without --records")
+        if {*self._parts} == {"offsets"}:
+            beside = [name for name, saved in self._names.items() if name != saved]
+            faults += [f"{name} gets no offsets: groups belong to {self._names[name]}" for name in beside]
+        offsets: dict[str, int] = {}
+        for name in self._names if {"records", "offsets"} & {*self._parts} else ():
+            if not (own := [*self._topic_faults(name)]):
+                own = self._plan_topic(name, steps, offsets)
+            faults += own
+        steps += [Step("offsets", f"set {group}", count) for group, count in offsets.items()]
+        for group in self._cluster.describe([*offsets], deadline())[0] if "offsets" in self._parts else ():
+            if group.state not in groups.IDLE:
+                faults.append(f"the group {group.id} is reading: stop its members first")
+        if faults:
+            raise MessagingError(
+                "nothing was restored:\n" + "\n".join(f"  {text}" for text in dict.fromkeys(faults))
+            )
+        return [
+            {"part": part, "what": what, "count": count}
+            for part, what, count in steps
+            if part in self._parts and count
+        ]
+
+    def _topic_faults(self, name: str) -> Iterator[str]:
+        existing = self._cluster.metadata(deadline()).topics.get(name)
+        wanted, has_records = self._topics[name]["partitions"], "records" in self._parts
+        if existing is None and not (has_records and "topics" in self._parts):
+            yield f"there is no topic {name}: restore topics and records, too"
+        elif existing and len(existing.partitions) != wanted and has_records:
+            yield f"{name} has {len(existing.partitions)} partitions, its backup {wanted}"
+        if has_records and "schemas" not in self._parts and self._schemas and self._schemas.missing:
+            lacking = sorted({*subjects_of(self._names[name])} & self._schemas.missing.keys())
+            yield from (
+                f"the registry lacks schemas of {subject}: restore schemas, too" for subject in lacking
+            )
+            keys, values, _ = self._used(name)
+            if not lacking and (keys | values) - self._schemas.ids.keys():
+                yield f"the registry lacks schemas of the messages in {name}: restore schemas, too"
+
+    def _plan_topic(self, name: str, steps: list[Step], offsets: dict[str, int]) -> list[str]:
+        """Add a topic's steps, and its number of offsets to each group. Return its faults."""
+        saved, has_records = self._saved(name), "records" in self._parts
+        left, wanted = {number: each.total for number, each in saved.logs.items()}, saved.groups
+        faults: list[str] = []
+        if name in self._cluster.metadata(deadline()).topics:
+            with self._target(name, is_sorted=name in self._notes) as (target, content):
+                left = {number: each.total - target.done(number) for number, each in content.logs.items()}
+                wanted = target.open_groups() if "offsets" in self._parts else {}
+                if has_records:
+                    faults += target.record_faults()
+                else:
+                    faults += target.offset_faults(is_same_topic=self._is_same(name))
+        for group, partitions in wanted.items():
+            offsets[group] = offsets.get(group, 0) + len(partitions)
+        if has_records:
+            steps += [Step("records", f"write {name}-{number}", count) for number, count in left.items()]
+            steps += [Step("records", f"leave out {text}", count) for text, count in self._damaged(name)]
+            steps.append(Step("records", self._aging(name), self._old(name)))
+            if move := self._move(name):
+                faults += self._move_faults(name, move)
+                what = f"sort {name} into the partitions of its keys, whose schema gets another id"
+                if move.own and len(saved.logs) > 1:
+                    steps.append(Step("records", what, sum(left.values())))
+        return faults
+
+    def _is_same(self, name: str) -> bool:
+        """Return whether it is the very topic that was saved: a new platform has the old cluster id."""
+        saved = self._source.topic_ids.get(self._names[name])
+        return saved is not None and saved == self._topic_ids.get(name)
+
+    def _damaged(self, name: str) -> Iterator[tuple[str, int]]:
+        for number, saved in self._saved(name).logs.items():
+            for first, following in saved.damaged:
+                offsets = f"offsets {first} to {following - 1} of {self._names[name]}-{number}"
+                yield f"{offsets}, which are damaged in the backup", following - first
+
+    def _old(self, name: str) -> int:
+        """Return how many records are older than their topic's retention allows."""
+        kept = retention.of_topic(self._cluster, name, self._topics[name]["config"])
+        limit = int(time.time() * 1000) - kept
+        return sum(saved.count_older(limit) for saved in self._saved(name).logs.values()) if kept >= 0 else 0
+
+    def _aging(self, topic: str) -> str:
+        if self._keeps_old:
+            return f"set retention.ms=-1 of {topic}, which keeps its old records"
+        return f"lose from {topic}, as Kafka deletes what is older than its retention: --keep-old keeps it"
+
+    def _new_topics(self) -> tuple[list[new_topics.Planned], list[str]]:
+        """Return the topics that the cluster lacks, and why it refuses some."""
+        metadata = self._cluster.metadata(deadline())
+        planned, faults = [], []
+        for name, topic in self._topics.items():
+            try:
+                if name not in metadata.topics:
+                    planned.append(new_topics.plan(self._admin, topic, len(metadata.brokers)))
+            except MessagingError as error:
+                faults.append(str(error))
+        return planned, faults
+
+    def _move(self, name: str) -> moving.Move | None:
+        """Return where a topic's keys belong, if they get other bytes and that can matter."""
+        stream, _ = stream_of(self._names[name]) or ("", "")
+        of_stream = self._every[stream]["partitions"] if stream in self._every else 0
+        if not (self._schemas and self._schemas.changing) or max(len(self._saved(name).logs), of_stream) == 1:
+            return None
+        if not (changing := self._used(name)[0] & self._schemas.changing):
+            return None
+        ids = {old: self._schemas.ids.get(old, old) for old in changing}
+        return moving.plan(self._saved(name), ids, of_stream)
+
+    def _move_faults(self, name: str, move: moving.Move) -> list[str]:
+        if move.own or name != self._names[name] or stream_of(name):
+            return []
+        fault = (
+            f"the keys of {name} get another schema id, so producers may choose other partitions for them, "
+            "and neither murmur2 nor CRC32 chose the old ones. Restore into a registry without other "
+            f"schemas, or keep the partitions beside the topic: -t {name}:{name}-restored"
+        )
+        return [fault]
+
+    @contextmanager
+    def _target(self, name: str, *, is_sorted: bool) -> Iterator[tuple[Target, SavedTopic]]:
+        """Yield a topic with its content, which is sorted by its keys' new bytes if that is needed."""
+        saved, move = self._saved(name), self._move(name) if is_sorted else None
+        with TemporaryFile() as file:
+            try:
+                saved = moving.moved(saved, move, file) if move else saved
+            except OSError as error:
+                raise MessagingError(
+                    f"{name} cannot be sorted in {gettempdir()}: {error.strerror}. "
+                    "Set TMPDIR to a folder with room for it"
+                ) from None
+            if is_sorted and "records" in self._parts:
+                saved = replace(saved, ids=(self._new_ids(name, 0), self._new_ids(name, 1)))
+            yield Target(self._cluster, name, saved, self._notes.get(name, {})), saved
+
+    def _new_ids(self, name: str, side: int) -> Mapping[int, int]:
+        """Return new schema ids for the keys (0) or values (1) of a topic, by the old ones."""
+        ids = self._schemas.ids if self._schemas else {}
+        is_same = self._source.cluster_id == self._cluster.metadata(deadline()).cluster_id
+        keeps_ids = all(old == new for old, new in ids.items())
+        if not self._schemas or (is_same and keeps_ids):
+            return {}
+        new = NewIds(ids)
+        if subjects_of(self._names[name])[side] in self._ids.subjects:
+            return new
+        if keeps_ids and self._ids.by_id.keys() <= ids.keys():
+            return {}
+        return {old: new[old] for old in self._used(name)[side] if new[old] != old}
+
+    def execute(self) -> list[str]:
+        """Carries out the plan. Returns a sentence for all saved messages that are not in their topics."""
+        if "topics" in self._parts:
+            self._create_topics()
+        if "schemas" in self._parts and self._schemas:
+            self._schemas.register()
+        lacks: list[str] = []
+        for name in self._names if {"records", "offsets"} & {*self._parts} else ():
+            lacks += self._restore_topic(name)
+        if "quotas" in self._parts:  # last, or they would slow down the restore itself
+            quotas.write(self._cluster, self._source.quotas)
+        # A later run with only the offsets needs the notes.
+        has_groups, has_records = "offsets" in self._parts, "records" in self._parts
+        ended = [name for name in self._names if has_groups or (has_records and not self._saved(name).groups)]
+        notes.forget(self._cluster, ended)
+        return lacks
+
+    def _restore_topic(self, name: str) -> list[str]:
+        has_records = "records" in self._parts
+        with self._target(name, is_sorted=has_records or name in self._notes) as (target, _):
+            if has_records:
+                # Applications may have written since the plan, and the registry may have given other ids.
+                move = self._move(name)
+                if faults := [*target.record_faults(), *(self._move_faults(name, move) if move else ())]:
+                    raise MessagingError("\n".join(dict.fromkeys(faults)))
+                if self._keeps_old and self._old(name):
+                    alter.configure(
+                        self._admin, name, {"retention.ms": "-1"}, f"the retention of {name} stays as it is"
+                    )
+                    log.info(
+                        "%s keeps its records for ever: set its retention.ms again when they are not needed",
+                        name,
+                    )
+                target.fill()
+            if "offsets" in self._parts:
+                target.set_groups()
+            lacks = chain((f"left out {text}" for text, _ in self._damaged(name)), target.deleted())
+            return [*lacks] if has_records else []
+
+    def _create_topics(self) -> None:
+        planned, faults = self._new_topics()
+        if faults:
+            raise MessagingError("\n".join(faults))
+        for topic in planned:
+            alter.create(self._admin, topic.name, topic.partitions, topic.replicas, topic.config)
+            log.info("created %s", topic.name)
+        if not until(
+            lambda: all(self._has_leaders(topic.name) for topic in planned), seconds=SECONDS, pause=0.2
+        ):
+            raise MessagingError("the new topics have no leaders yet. Run the same command again")
+
+    def _has_leaders(self, name: str) -> bool:
+        topic = self._cluster.metadata(deadline(), fresh=True).topics.get(name)
+        return topic is not None and len(topic.online_partitions) == self._topics[name]["partitions"]

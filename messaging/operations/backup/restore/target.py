@@ -1,0 +1,267 @@
+"""Writes one saved topic into a topic of the cluster, and finds out what is there already.
+
+A partition has a restore's records in one run, from the offset where it began. Kafka keeps the producer's id
+and sequence number with each batch: by the last one, a later run knows that nobody has written in between.
+"""
+
+import logging
+import threading
+import time
+import zlib
+from collections.abc import Iterator, Mapping
+from concurrent.futures import ThreadPoolExecutor, as_completed
+from contextlib import closing, suppress
+from dataclasses import replace
+from typing import Any
+
+from messaging.admin import formats
+from messaging.admin.alter import groups
+from messaging.admin.cluster import KafkaReader
+from messaging.admin.lookup import deadline
+from messaging.errors import MessagingError
+from messaging.operations.backup import replays
+from messaging.operations.backup.log import batches, writer
+from messaging.operations.backup.log.batches import Batch
+from messaging.operations.backup.log.reader import GoneError, LogReader, watermarks
+from messaging.operations.backup.log.writer import LogWriter, RefusedError
+from messaging.operations.backup.restore import notes, retention
+from messaging.operations.backup.restore.filling import Filling
+from messaging.operations.backup.restore.notes import Note
+from messaging.operations.backup.restore.source import SavedLog, SavedTopic
+
+log = logging.getLogger(__name__)
+
+_WRITERS = 4
+"""Partitions of a topic that are filled at the same time."""
+_ADVICE = "Delete or trim the topic first, or restore beside it with -t TOPIC:NEW-NAME"
+
+
+class Target:
+    """A topic that exists, and what is to be in it. Partitions are known by their numbers."""
+
+    def __init__(self, cluster: KafkaReader, name: str, saved: SavedTopic, noted: Mapping[int, Note]) -> None:
+        """Looks at the topic, of which earlier runs have `noted` so much."""
+        self._cluster, self._name, self._saved = cluster, name, saved
+        self._read_marks()
+        self._notes = dict(noted)
+        for number, note in [*self._notes.items()]:
+            marks = self._marks.get(number)
+            # An emptied partition begins again. An empty one keeps its producer: a batch may be on its way.
+            is_waiting = marks and note.begun == marks.high and self._is_own(number) and not note.is_filled
+            if not (marks and (marks.count or is_waiting)):
+                del self._notes[number]
+
+    def _read_marks(self) -> None:
+        marks = watermarks(self._cluster, [(self._name, number) for number in self._saved.logs])
+        self._marks = {number: mark for (_, number), mark in marks.items()}
+
+    def done(self, number: int) -> int:
+        """Return how many records of a partition are restored."""
+        note = self._notes.get(number)
+        return (
+            max(0, min(self._marks[number].high - note.begun, self._saved.logs[number].total)) if note else 0
+        )
+
+    def record_faults(self) -> Iterator[str]:
+        """Yield why partitions cannot be filled."""
+        with closing(LogReader(self._cluster)) as reader:
+            for number, saved in self._saved.logs.items():
+                name, note = f"{self._name}-{number}", self._notes.get(number)
+                count = self._marks[number].count
+                if note and not self._is_own(number):
+                    other = "a file" if note.moment is None else f"the point --at @{formats.iso(note.moment)}"
+                    yield (
+                        f"{self._name} is partly restored from {other}, which differs from this restore: "
+                        "continue that one as it was begun, or delete the topic"
+                    )
+                elif count and not note and saved.total:
+                    yield f"{name} has {count:,} messages already. {_ADVICE}"
+                elif count and note and not note.is_filled and not self._has_only_own(reader, number):
+                    yield f"{name} was written to by others since its restore began. {_ADVICE}"
+
+    def _is_own(self, number: int) -> bool:
+        """Return whether a partition's note is of the same records, as far as they are written."""
+        note, saved = self._notes[number], self._saved.logs[number]
+        if note.moment != self._saved.moment or note.origin not in {"", self._saved.origin}:
+            return False
+        if not note.origin and self._saved.is_moved:
+            return False
+        if saved.damaged and not note.skipped:  # it has stopped at the damage, or before
+            (before,) = saved.counts_before([saved.damaged[0][0]]).values()
+            return self._marks[number].high - note.begun <= before
+        return note.skipped == _skipped(saved)
+
+    def _has_only_own(self, reader: LogReader, number: int) -> bool:
+        note, done = self._notes[number], self.done(number)
+        batch = self._batch_at(reader, number, note.begun + done - 1)
+        return bool(
+            batch
+            and batch.head.producer_id == note.producer
+            and batch.head.base_sequence == (batch.head.base_offset - note.begun) % writer.SEQUENCES
+        )
+
+    def _batch_at(self, reader: LogReader, number: int, offset: int) -> Batch | None:
+        with suppress(GoneError):
+            stored = reader.read((self._name, number), offset).stored
+            return next((batch for batch in stored[:1] if batch.head.base_offset <= offset), None)
+        return None
+
+    def fill(self) -> None:
+        """Writes the records that the topic lacks, and which of them were replayed."""
+        logs = {number: saved for number, saved in self._saved.logs.items() if saved.total}
+        waiting = [
+            number for number in logs if number not in self._notes or not self._notes[number].is_filled
+        ]
+        if not waiting:
+            return
+        with closing(LogWriter(self._cluster)) as target:
+            producer = target.new_producer()
+        for number in waiting:
+            new = Note(begun=self._marks[number].high, producer=producer, moment=self._saved.moment)
+            note = self._notes.get(number, new)
+            self._notes[number] = replace(note, origin=self._saved.origin, skipped=_skipped(logs[number]))
+        self._write_notes()
+        stop = threading.Event()
+        with Filling(self._cluster, self._name) as filling, ThreadPoolExecutor(_WRITERS) as pool:
+            try:
+                running = [pool.submit(self._fill, filling, number, stop) for number in waiting]
+                for each in as_completed(running):
+                    each.result()
+            finally:
+                stop.set()  # after an error or Ctrl-C, the other partitions do not go on
+        replayed = {
+            (self._name, number): (self._notes[number].begun, marks)
+            for number, ledger in self._saved.ledgers.items()
+            if number in waiting and any(marks := [*map(ledger.was_replayed, logs[number].offsets())])
+        }
+        if replayed:
+            replays.write(self._cluster, replayed)
+        self._write_notes(is_filled=True)
+        self._read_marks()
+
+    def _write_notes(self, **changes: Any) -> None:
+        self._notes = {number: replace(note, **changes) for number, note in self._notes.items()}
+        notes.write(self._cluster, {(self._name, number): note for number, note in self._notes.items()})
+
+    def _fill(self, filling: Filling, number: int, stop: threading.Event) -> None:
+        """Writes the records that a partition lacks.
+
+        An earlier run may have been killed while sending a batch. Kafka stores that batch once, as this run
+        sends it with the same producer id and sequence number.
+        """
+        partition, note, saved = (self._name, number), self._notes[number], self._saved.logs[number]
+        done = self.done(number)
+        start = saved.offset_after(done) if done < saved.total and not stop.is_set() else saved.end
+        disturbed = MessagingError(
+            f"{self._name}-{number} was written to by others during its restore. {_ADVICE}"
+        )
+        with closing(LogWriter(self._cluster)) as target:
+            for data, count in batches.pieces(saved.batches(start), start, *self._saved.ids, filling.limit):
+                if stop.is_set():
+                    return
+                try:
+                    if filling.write(target, partition, data, note.producer, done) != note.begun + done:
+                        raise disturbed
+                except RefusedError as error:
+                    raise disturbed if error.code == writer.OUT_OF_ORDER else error from None
+                done += count
+        if done == saved.total:
+            log.info("%s-%s: %s records", self._name, number, f"{done:,}")
+        elif not stop.is_set():
+            raise MessagingError(
+                f"{self._name}-{number}: the backup gave {done:,} of its {saved.total:,} records"
+            )
+
+    def deleted(self) -> Iterator[str]:
+        """Name restored messages that are gone again, but not those that the plan has called too old."""
+        for number, note in self._notes.items():
+            if (gone := min(self._marks[number].low - note.begun, self.done(number))) > 0:
+                kept = retention.of_topic(self._cluster, self._name, {})
+                if kept < 0 or gone > self._saved.logs[number].count_older(int(time.time() * 1000) - kept):
+                    yield (
+                        f"{self._name}-{number} lacks its first {gone:,} messages: a trim or retention.bytes "
+                        "has deleted them after they were restored"
+                    )
+
+    def open_groups(self) -> dict[str, dict[int, int]]:
+        """Return the saved offsets that are not set yet.
+
+        In a partition that is empty in the backup, a group that is there already stays where it is.
+        """
+        present = self._cluster.committed([*self._saved.groups], deadline())
+        if unread := sorted(self._saved.groups.keys() - present.keys()):
+            raise MessagingError(
+                f"no coordinator answers for {', '.join(unread)}. Run the same command again"
+            )
+
+        def is_open(group: str, number: int) -> bool:
+            if note := self._notes.get(number):
+                return not note.has_groups
+            saved = self._saved.logs.get(number)
+            return bool(
+                saved
+                and (saved.total or not self._saved.has_records or (self._name, number) not in present[group])
+            )
+
+        wanted = {
+            group: {number: at for number, at in offsets.items() if is_open(group, number)}
+            for group, offsets in self._saved.groups.items()
+        }
+        return {group: offsets for group, offsets in wanted.items() if offsets}
+
+    def offset_faults(self, *, is_same_topic: bool) -> Iterator[str]:
+        """Yield why saved offsets do not fit partitions that this run does not fill."""
+        wanted = sorted({pair for offsets in self.open_groups().values() for pair in offsets.items()})
+        with closing(LogReader(self._cluster)) as reader:
+            for number, offset in wanted:
+                name, saved = f"{self._name}-{number}", self._saved.logs[number]
+                if note := self._notes.get(number):
+                    if not (note.is_filled and self._is_own(number)):
+                        yield f"{name} is not restored in full from this backup: restore records, too"
+                elif saved.total or not self._saved.has_records:
+                    is_same = self._has_same_record(reader, number, offset)
+                    fits = is_same_topic if is_same is None else is_same
+                    if offset > self._marks[number].high or not fits:
+                        yield (
+                            f"{name} does not have its messages at the offsets of the backup, so groups "
+                            "could skip some. Restore records, too, or use `messaging group reset-offsets`"
+                        )
+
+    def _has_same_record(self, reader: LogReader, number: int, offset: int) -> bool | None:
+        """Compare the saved record before an offset with Kafka's; None if one of them is not there."""
+        before = self._saved.logs[number].last_batch(offset)
+        if before is None:
+            return None
+        records = [*before.records()]
+        saved = next((record for record in reversed(records) if record.offset < offset), records[0])
+        batch = self._batch_at(reader, number, saved.offset)
+        for live in batch.records() if batch else ():
+            if live.offset == saved.offset:
+                return (live.timestamp, live.key, live.value) == (saved.timestamp, saved.key, saved.value)
+        return None
+
+    def set_groups(self) -> None:
+        """Sets each group to the first message that it has not read."""
+        wanted = self.open_groups()
+        new = {
+            number: self._new_offsets(
+                number, {offsets[number] for offsets in wanted.values() if number in offsets}
+            )
+            for number in {number for offsets in wanted.values() for number in offsets}
+        }
+        for group, offsets in wanted.items():
+            # From before the first offset, a consumer may jump to the end.
+            at = {(self._name, n): max(new[n][old], self._marks[n].low) for n, old in offsets.items()}
+            groups.commit(self._cluster, group, at)
+            log.info("%s: %s offsets in %s", group, len(at), self._name)
+        self._write_notes(has_groups=True)
+
+    def _new_offsets(self, number: int, old: set[int]) -> Mapping[int, int]:
+        saved = self._saved.logs[number]
+        if note := self._notes.get(number):
+            return {offset: note.begun + count for offset, count in saved.counts_before(old).items()}
+        return {offset: offset if saved.total or not self._saved.has_records else 0 for offset in old}
+
+
+def _skipped(saved: SavedLog) -> str:
+    return str(zlib.crc32(repr(saved.damaged).encode())) if saved.damaged else ""

@@ -1,0 +1,277 @@
+"""A restore gives back each message once, moves no group past one, and touches only what it was asked for."""
+
+import os
+
+import pytest
+from confluent_kafka import TopicPartition
+
+from messaging.admin.alter import groups
+from messaging.admin.alter import topics as alter
+from messaging.admin.model import Topic
+from messaging.admin.timed_reads import Deadline
+from messaging.errors import MessagingError
+from messaging.kafka import cluster as nodes
+from messaging.operations.backup import quotas
+from messaging.operations.backup.archive import records, snapshot
+from messaging.operations.backup.contents import RESTORE_GROUP
+from messaging.operations.backup.log.writer import LogWriter
+from messaging.operations.backup.restore import notes
+from tests.support import harness
+from tests.support.backups import killed_after, rewritten
+
+pytestmark = pytest.mark.filterwarnings("ignore:(read|open)_text is deprecated")  # kafka-python's
+ALL = ("topics", "records", "offsets")
+
+
+@pytest.fixture
+def restore(platform):
+    def command(*words):
+        done = platform.command("messaging", "restore", *map(str, words), "--execute", check=False)
+        assert "Traceback" not in done.text
+        return done
+
+    return command
+
+
+def write(kafka, topic, numbers, partition=0, size=0):
+    values = [b"%d " % number + os.urandom(size) for number in numbers]
+    kafka.write(
+        topic, [{"value": value, "partition": partition} for value in values], {"batch.size": 100_000}
+    )
+
+
+def numbers(kafka, topic, partition=0):
+    return [int(value.partition(b" ")[0]) for _, _, value, _ in kafka.stored(topic, partition)]
+
+
+def trim(kafka, topic, offset, partition=0):
+    (future,) = kafka.admin.delete_records([TopicPartition(topic, partition, offset)]).values()
+    future.result(30)
+
+
+def offset_of(kafka, group, topic):
+    return kafka.cluster.committed([group], Deadline(20))[group].get((topic, 0))
+
+
+@pytest.fixture
+def half(kafka):
+    """A topic whose restore was killed in its first partition, before the last was begun; and its backup."""
+    topic = kafka.topic(partitions=6)
+    for partition in range(5):
+        write(kafka, topic, range(40), partition, size=10_000)
+    write(kafka, topic, range(10), 5)
+    groups.commit(kafka.cluster, topic, {(topic, 0): 1})
+    file = kafka.back_up(topic)
+    kafka.delete(topic)
+    with killed_after(4), pytest.raises(KeyboardInterrupt):
+        kafka.restore(file, parts=ALL)
+    assert 0 < len(numbers(kafka, topic)) < 40
+    assert not numbers(kafka, topic, 5)
+    return topic, file
+
+
+@pytest.mark.parametrize(("partition", "count"), [(0, 1), (0, 100), (5, 3), (5, 10)])
+def test_what_an_application_wrote_between_two_runs_is_not_taken_for_restored(kafka, half, partition, count):
+    topic, file = half
+    write(kafka, topic, range(1000, 1000 + count), partition)
+    before = numbers(kafka, topic, partition)
+
+    with pytest.raises(MessagingError, match=f"{topic}-{partition}"):
+        kafka.restore(file, parts=ALL)
+
+    assert numbers(kafka, topic, partition) == before
+    trim(kafka, topic, -1, partition)  # as the message advises
+    kafka.restore(file, parts=ALL)
+    assert [numbers(kafka, topic, number) for number in range(6)] == [[*range(40)]] * 5 + [[*range(10)]]
+
+
+def test_a_write_during_a_restore_ends_it(kafka, monkeypatch):
+    topic, append = kafka.topic(), LogWriter.write
+    write(kafka, topic, range(40), size=10_000)
+    file = kafka.back_up(topic)
+    kafka.delete(topic)
+    monkeypatch.setattr(LogWriter, "write", lambda *given: write(kafka, topic, [99]) or append(*given))
+
+    with pytest.raises(MessagingError, match="by others"):
+        kafka.restore(file)
+
+
+def test_a_trim_between_two_runs_is_named_and_no_group_is_left_before_the_start(kafka, half, restore):
+    topic, file = half
+    trim(kafka, topic, 2)
+
+    done = restore(file, "-t", topic)
+
+    assert done.code == 3
+    assert f"{topic}-0" in done.err.splitlines()[-1]
+    assert (numbers(kafka, topic), offset_of(kafka, topic, topic)) == ([*range(2, 40)], 2)
+
+
+def test_another_archive_does_not_continue_a_restore(kafka, half):
+    _, file = half
+    other = rewritten(file, snapshot.PLATFORM, lambda about: about | {"madeAt": about["madeAt"] + 1})
+
+    with pytest.raises(MessagingError, match="partly restored"):
+        kafka.restore(other)
+
+
+@pytest.mark.parametrize("is_of_earlier_release", [False, True])
+def test_the_restore_of_another_topic_leaves_an_interrupted_one_its_notes(kafka, half, is_of_earlier_release):
+    (topic, file), other = half, kafka.topic()
+    for partition, note in notes.read(kafka.cluster).items() if is_of_earlier_release else ():
+        groups.commit(kafka.cluster, RESTORE_GROUP, {partition: note.begun}, str(note.producer))
+    write(kafka, other, [1])
+    own = kafka.back_up(other)
+    kafka.delete(other)
+
+    kafka.restore(own, parts=ALL)
+    assert {name for name, _ in notes.read(kafka.cluster)} & {topic, other} == {topic}
+    kafka.restore(file, parts=ALL)
+
+    assert numbers(kafka, topic) == [*range(40)]
+    assert topic not in {name for name, _ in notes.read(kafka.cluster)}
+
+
+def test_a_filled_topic_has_its_groups_and_may_be_used_while_the_next_one_is_mended(kafka):
+    first, second = sorted(kafka.topic() for _ in range(2))
+    for topic in (first, second):
+        write(kafka, topic, range(5))
+        groups.commit(kafka.cluster, first, {(topic, 0): 2})
+    file = kafka.back_up(first, second)
+    kafka.delete(first, second)
+    with killed_after(2), pytest.raises(KeyboardInterrupt):
+        kafka.restore(file, parts=ALL)
+    assert offset_of(kafka, first, first) == 2
+    write(kafka, first, [5])
+    groups.commit(kafka.cluster, first, {(first, 0): 6})
+
+    kafka.restore(file, parts=ALL)
+
+    assert (numbers(kafka, first), numbers(kafka, second)) == ([*range(6)], [*range(5)])
+    assert (offset_of(kafka, first, first), offset_of(kafka, first, second)) == (6, 2)
+
+
+@pytest.fixture
+def trimmed(kafka):
+    """A topic that begins at 4, whose group has read up to 5; and its backup."""
+    topic = kafka.topic()
+    write(kafka, topic, range(10))
+    trim(kafka, topic, 4)
+    groups.commit(kafka.cluster, topic, {(topic, 0): 5})
+    return topic, kafka.back_up(topic)
+
+
+def test_offsets_alone_follow_the_restored_records_or_are_refused(kafka, trimmed):
+    topic, file = trimmed
+    kafka.delete(topic)
+    kafka.restore(file)
+
+    kafka.restore(file, parts=["offsets"])
+    assert offset_of(kafka, topic, topic) == 1
+
+    with pytest.raises(MessagingError, match=f"{topic}-0"):
+        kafka.restore(file, parts=["offsets"])
+    assert offset_of(kafka, topic, topic) == 1
+
+
+def test_offsets_alone_come_back_in_the_topic_that_was_saved(kafka, trimmed):
+    topic, file = trimmed
+    write(kafka, topic, [10])
+    groups.forget(kafka.cluster, topic)
+
+    kafka.restore(file, parts=["offsets"])
+
+    assert offset_of(kafka, topic, topic) == 5
+
+
+@pytest.mark.parametrize("own", [None, 3])
+def test_a_group_reads_what_has_come_into_a_topic_that_is_empty_in_the_backup(kafka, own):
+    topic = kafka.topic()
+    write(kafka, topic, range(7))
+    trim(kafka, topic, 7)
+    groups.commit(kafka.cluster, topic, {(topic, 0): 7})
+    file = kafka.back_up(topic)
+    kafka.delete(topic)
+    harness.wait_for(lambda: offset_of(kafka, topic, topic) is None, "the end of the old offset")
+    write(kafka, kafka.topic(name=topic), range(9))
+    if own:
+        groups.commit(kafka.cluster, topic, {(topic, 0): own})
+
+    kafka.restore(file, parts=ALL)
+
+    assert offset_of(kafka, topic, topic) == (own or 0)
+
+
+def test_a_compacted_topic_takes_its_old_records_without_a_key_and_keeps_its_settings(kafka):
+    topic, settings = kafka.topic(), {"cleanup.policy": "compact", "retention.ms": "1"}
+    write(kafka, topic, range(3))
+    nodes.configure(kafka.cluster.addresses(Deadline(20))[0], nodes.TOPIC, {topic: settings})
+    harness.wait_for(lambda: kafka.settings(topic) == settings, "the settings")
+    file = kafka.back_up(topic)
+    kafka.delete(topic)
+
+    kafka.restore(file)
+
+    assert (numbers(kafka, topic), kafka.settings(topic)) == ([0, 1, 2], settings)
+
+
+def test_a_record_comes_back_that_is_larger_than_its_topics_segments_have_become(kafka):
+    topic, settings = kafka.topic({"max.message.bytes": "3000000"}), {"segment.bytes": "1048576"}
+    kafka.write(topic, [{"value": os.urandom(2_000_000)}], {"message.max.bytes": 3_000_000})
+    alter.configure(kafka.admin, topic, settings)
+    harness.wait_for(lambda: "segment.bytes" in kafka.settings(topic), "the setting")
+    before, file = (kafka.stored(topic), kafka.settings(topic)), kafka.back_up(topic)
+    kafka.delete(topic)
+
+    kafka.restore(file)
+
+    assert (kafka.stored(topic), kafka.settings(topic)) == before
+
+
+def test_a_restore_beside_the_live_topic_leaves_it_its_groups_and_all_quotas(kafka, trimmed, restore):
+    topic, file = trimmed
+    entity, beside = {"client-id": topic}, f"{topic}-restored"
+    file = rewritten(
+        file, snapshot.QUOTAS, lambda _: [{"entity": entity, "limits": {"producer_byte_rate": 9.0}}]
+    )
+    kafka.names.append(beside)
+    write(kafka, topic, [10])
+    groups.commit(kafka.cluster, topic, {(topic, 0): 11})
+
+    assert restore(file, "-t", f"{topic}:{beside}").code == 0
+
+    assert (numbers(kafka, beside), numbers(kafka, topic)) == ([*range(4, 10)], [*range(4, 11)])
+    assert kafka.cluster.committed([topic], Deadline(20)) == {topic: {(topic, 0): 11}}
+    assert entity not in [quota["entity"] for quota in quotas.read(kafka.cluster)]
+
+
+def test_the_rest_of_a_damaged_archive_is_restored_on_request(kafka, restore, monkeypatch):
+    topic = kafka.topic()
+    for number in range(3):
+        kafka.write(topic, [{"value": b"%d " % number + b"marked-%d" % number * 30_000}])
+    groups.commit(kafka.cluster, topic, {(topic, 0): 2})
+    monkeypatch.setattr(records, "MEMBER_BYTES", 1)
+    monkeypatch.setattr("messaging.operations.backup.log.brokers.BYTES", 1024)
+    file = kafka.back_up(topic)
+    file.write_bytes(file.read_bytes().replace(b"marked-1", b"Marked-1", 1))
+    kafka.delete(topic)
+
+    assert "--skip-damaged" in restore(file, "-t", topic).err
+    done = restore(file, "-t", topic, "--skip-damaged")
+
+    assert done.code == 3
+    assert f"offsets 1 to 1 of {topic}-0" in done.err
+    assert (numbers(kafka, topic), offset_of(kafka, topic, topic)) == ([0, 2], 1)
+
+
+def test_a_partition_whose_leader_is_just_being_elected_is_in_the_archive(kafka, monkeypatch):
+    topic = kafka.topic(partitions=2)
+    write(kafka, topic, [1], partition=1)
+    with monkeypatch.context() as patch:
+        patch.setattr(Topic, "online_partitions", ((topic, 0),))
+        file = kafka.back_up(topic)
+    kafka.delete(topic)
+
+    kafka.restore(file)
+
+    assert numbers(kafka, topic, 1) == [1]
