@@ -1,6 +1,7 @@
 """Reads text files up to a size limit, and shortens values, lists and errors for messages."""
 
 import codecs
+import re
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import IO
@@ -14,6 +15,8 @@ MAX_GENERATED_BYTES = 256 * MIB
 """The size limit of files that Pulumi writes: states and the events of a preview."""
 SHOWN = 5
 LONGEST_SHOWN = 60
+_CONTROLS = re.compile(r"[\x00-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069]")
+"""Characters that steer a terminal, end a line, or reorder it."""
 
 
 class LimitError(MessagingError, ValueError):
@@ -61,6 +64,11 @@ def some(names: Sequence[str], *, shown: int = SHOWN) -> str:
 def counted(count: int, noun: str) -> str:
     """The number with its noun."""
     return f"{count} {noun}" if count == 1 else f"{count} {noun}s"
+
+
+def visible(text: str, *, keep: str = "") -> str:
+    """The text with escapes for its control characters, except those in `keep`."""
+    return _CONTROLS.sub(lambda it: it[0] if it[0] in keep else it[0].encode("unicode_escape").decode(), text)
 
 
 def shown(value: object) -> str:

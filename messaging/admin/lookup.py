@@ -1,14 +1,21 @@
 """Finds the topics, partitions, offsets and consumer groups that a user names."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
 
 from messaging.admin import groups
 from messaging.admin.alter.results import SECONDS
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.model import Offsets, PartitionId, Topic, Watermarks
 from messaging.admin.positions import Position
-from messaging.admin.timed_reads import Deadline
+from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.errors import CommandError, unknown
+from messaging.text import counted, some
+from messaging.waiting import until
+
+_ELECTION_SECONDS = 5.0
+"""A partition that is new, or whose leader changes, answers within this time."""
+_SHOWN = 50
 
 
 def deadline() -> Deadline:
@@ -34,14 +41,54 @@ def group(cluster: KafkaReader, name: str, *, new: bool = False) -> groups.Group
 
 def partitions(cluster: KafkaReader, name: str, numbers: str = "") -> list[PartitionId]:
     """Return the partitions of a topic that a list such as ``0,2`` names; all by default."""
-    online = {str(partition[1]): partition for partition in topic(cluster, name).online_partitions}
+    every = {str(partition[1]): partition for partition in topic(cluster, name).partition_ids}
     chosen = [number.strip() for number in numbers.split(",") if number.strip()]
-    if missing := [number for number in chosen if number not in online]:
-        raise CommandError(f"{name} has no partition {', '.join(missing)}. There are: {', '.join(online)}")
-    return [online[number] for number in chosen or online]
+    if missing := [number for number in chosen if number not in every]:
+        raise CommandError(f"{name} has no partition {', '.join(missing)}. There are: {', '.join(every)}")
+    return [every[number] for number in chosen or every]
 
 
-def offsets(cluster: KafkaReader, marks: Mapping[PartitionId, Watermarks], position: Position) -> Offsets:
+def reachable(cluster: KafkaReader, wanted: Sequence[PartitionId]) -> dict[PartitionId, Watermarks]:
+    """Return first and next offset of the partitions that answer; waits while one has no leader."""
+    found: dict[PartitionId, Watermarks] = {}
+
+    def has_all() -> bool:
+        with suppress(ReadError):
+            topics = cluster.metadata(deadline()).topics.values()
+            online = {partition for topic in topics for partition in topic.online_partitions} - found.keys()
+            found.update(cluster.watermarks([it for it in wanted if it in online], deadline()))
+        return all(partition in found for partition in wanted)
+
+    until(has_all, seconds=_ELECTION_SECONDS)
+    return {partition: found[partition] for partition in wanted if partition in found}
+
+
+def marks(cluster: KafkaReader, wanted: Sequence[PartitionId]) -> dict[PartitionId, Watermarks]:
+    """Return first and next offset of all these partitions, or raise an error that names the silent ones."""
+    found = reachable(cluster, wanted)
+    refuse_silent(partition for partition in wanted if partition not in found)
+    return found
+
+
+def refuse_silent(silent: Iterable[PartitionId]) -> None:
+    """Raise an error if there are partitions that did not answer: a result without them would be wrong."""
+    if names := [f"{name}-{number}" for name, number in sorted(set(silent))]:
+        raise CommandError(
+            f"no leader answers for {counted(len(names), 'partition')}: {some(names, shown=_SHOWN)}. "
+            "`messaging health` says why"
+        )
+
+
+def offsets(cluster: KafkaReader, found: Mapping[PartitionId, Watermarks], position: Position) -> Offsets:
     """Resolve a position to an offset in each partition."""
-    times = cluster.offsets_at(list(marks), position.number, deadline()) if position.base == "time" else {}
-    return {partition: position.offset(mark, times.get(partition)) for partition, mark in marks.items()}
+    times: Offsets = {}
+    if position.base == "time":
+        times = cluster.offsets_at(list(found), position.number, deadline())
+        # Kafka's client reports "no later message" and "no answer" alike.
+        if unsure := [
+            partition for partition, mark in found.items() if mark.count and partition not in times
+        ]:
+            times = {**times, **cluster.offsets_at(list(marks(cluster, unsure)), position.number, deadline())}
+    elif position.is_like_time and all(mark.high < position.number for mark in found.values()):
+        raise CommandError(f"no partition has the offset {position.number}. A time is @{position.number}")
+    return {partition: position.offset(mark, times.get(partition)) for partition, mark in found.items()}

@@ -53,6 +53,11 @@ class Topic:
         return sum(partition.leader is None for partition in self.partitions)
 
     @property
+    def partition_ids(self) -> tuple[PartitionId, ...]:
+        """All partitions, with or without a leader."""
+        return tuple((self.name, partition.id) for partition in self.partitions)
+
+    @property
     def online_partitions(self) -> tuple[PartitionId, ...]:
         """The partitions with a leader, which can answer requests for offsets."""
         return tuple(

@@ -5,18 +5,22 @@ from then on; ``FROM:TO`` is a range.
 """
 
 import re
+import time
 from contextlib import suppress
 from dataclasses import dataclass
-from datetime import UTC, datetime, timedelta
 
+from messaging import spellings
+from messaging.admin import formats
 from messaging.admin.model import Watermarks
 from messaging.errors import MessagingError
 
 GRAMMAR = "start, end, 42, +5, -5, @2026-01-31T12:00 (UTC), @-1h"
-_AGO = re.compile(r"-(\d{1,9})(s|m|h|d)")
-_SECONDS = {"s": 1, "m": 60, "h": 3600, "d": 86_400}
 _NUMBER = re.compile(r"[+-]?\d{1,18}")
-_MILLISECONDS = re.compile(r"\d{12,15}")
+_CLOCK = re.compile(r"@.{8,10}\D\d\d(:\d\d){1,2}(:|$)")
+"""A date with a time of day, whose colons do not separate two positions."""
+_YEARS_SECONDS = 15 * 365 * 86_400
+_SKEW_MS = 60_000
+"""Clocks of two machines may differ by this much."""
 
 
 class PositionError(MessagingError):
@@ -31,6 +35,12 @@ class Position:
     """``start``, ``end``, ``offset`` or ``time``."""
     number: int = 0
     """What is added to the base, the offset, or ms since 1970."""
+
+    @property
+    def is_like_time(self) -> bool:
+        """Whether it is an offset whose digits are a time of these years, too."""
+        when = spellings.moment(str(self.number)) if self.base == "offset" else None
+        return when is not None and abs(when / 1000 - time.time()) < _YEARS_SECONDS
 
     def offset(self, marks: Watermarks, from_time: int | None = None) -> int:
         """The offset in a partition, limited to existing ones; `from_time` is the first one at that time."""
@@ -60,22 +70,31 @@ def position(text: str) -> Position:
 
 def stretch(text: str) -> tuple[Position, Position]:
     """Parses a range; without an end, it goes to the end of the partition."""
-    for colon in (len(text), *(index for index, char in enumerate(text) if char == ":")):
+    first = clock.start(2) if (clock := _CLOCK.match(text)) else 0
+    for colon in (len(text), *(index for index, char in enumerate(text) if char == ":" and index >= first)):
         with suppress(PositionError):  # times contain colons, too
             return position(text[:colon] or "start"), position(text[colon + 1 :] or "end")
     return position(text), END  # reports the valid forms
 
 
 def moment(text: str) -> int:
-    """Parses a time into ms since 1970: a date (UTC by default), ``-1h`` for an hour ago, or the number."""
-    if _MILLISECONDS.fullmatch(text):
-        return int(text)
-    if ago := _AGO.fullmatch(text):
-        when = datetime.now(UTC) - timedelta(seconds=int(ago[1]) * _SECONDS[ago[2]])
-    else:
-        try:
-            when = datetime.fromisoformat(text)
-        except ValueError:
-            raise PositionError(f"{text!r} is no time. There are: 2026-01-31T12:00 (UTC), -1h") from None
-        when = when if when.tzinfo else when.replace(tzinfo=UTC)
-    return max(0, int(when.timestamp() * 1000))
+    """Parses a time into ms since 1970."""
+    if (when := spellings.moment(text)) is not None:
+        return when
+    meant = spellings.duration_meant(text.removeprefix("-").removesuffix(" ago"))
+    hint = f"Did you mean -{meant}? " if meant else ""
+    raise PositionError(f"{text!r} is no time. {hint}There are: 2026-01-31T12:00 (UTC), -1h, Unix time")
+
+
+def understood(text: str) -> str:
+    """Say how the time of a position is read, if it is one. A time in the future is refused."""
+    wanted = position(text)
+    if wanted.base != "time":
+        return ""
+    now = int(time.time() * 1000)
+    if wanted.number > now + _SKEW_MS:
+        raise PositionError(
+            f"nothing was changed: {text[1:]} is {formats.iso(wanted.number)}, which is in the future. It is "
+            f"{formats.iso(now)} now. A time without a zone is UTC: add yours, such as +01:00"
+        )
+    return f"{text[1:]} is {formats.iso(wanted.number)}"

@@ -65,7 +65,7 @@ def arguments(content: Any, codec: TopicCodec | None) -> dict[str, Any]:
         "key": _bytes(content, "key", codec),
         "value": _bytes(content, "value", codec),
         "headers": [(str(header["name"]), _bytes(header, "value", None)) for header in headers],
-        "timestamp": moment(str(content["timestamp"])) if content.get("timestamp") else 0,
+        "timestamp": _timestamp(str(content["timestamp"])) if content.get("timestamp") else 0,
     }
 
 
@@ -98,6 +98,11 @@ def indented(content: object, most: int) -> str:
 def parsed(text: str | bytes) -> Any:
     """Parses JSON without rounding numbers; raises a ValueError."""
     return load_json(text, parse_float=_number)
+
+
+def _timestamp(text: str) -> int:
+    """Kafka's own numbers are ms, even if their digits could be a date."""
+    return int(text) if re.fullmatch("[0-9]{12,15}", text) else moment(text)
 
 
 def _part(name: str, data: bytes | None, codec: TopicCodec | None, *, raw: bool) -> dict[str, Any]:

@@ -15,6 +15,7 @@ from messaging.cli.output import Follow, Form, Yes, note, options
 from messaging.errors import CommandError
 from messaging.operations import maintenance
 from messaging.operations.reclaim import find
+from messaging.spellings import seconds
 from messaging.stack import Stack
 from messaging.stack.containers import LogLine, StackContainers, unanswered
 from messaging.stack.state import Item, State
@@ -120,11 +121,11 @@ def logs(
     names: Annotated[
         list[str] | None, typer.Argument(metavar="[CONTAINER]...", help="Kafka's nodes if none is named.")
     ] = None,
-    since: Annotated[str, typer.Option(help="How far back, such as 30s, 10m, 2h or 1d.")] = "10m",
+    since: Annotated[str, typer.Option(help="How far back, such as 30s or 2h, or a time.")] = "10m",
     follow: Follow = False,
 ) -> None:
     """Show the logs of containers, merged by time. As JSON, each line is a document."""
-    start = moment(f"-{since}") // 1000
+    start = moment(since.removeprefix("@") if seconds(since) is None else f"-{since}") // 1000
     with _reachable(context.stack(ctx)) as containers:
         sources = containers.logs(names or (), since=start, follow=follow)
         width = max(map(len, sources), default=0)
@@ -134,7 +135,7 @@ def logs(
                 if options.output is Form.JSON:
                     typer.echo(json.dumps({"time": when, "container": name, "text": text}))
                 else:
-                    typer.echo(f"{when[:23]} {name:{width}} {text}")
+                    output.say(f"{when[:23]} {name:{width}} {text}")
 
         if not follow:
             show(heapq.merge(*sources.values()))

@@ -48,7 +48,7 @@ def show(
     with decoder(platform) as codec:
         for queue in queues.find(cluster, stream, error_class):
             output.note(f"{queue.name}:")
-            messages = consume.read(cluster, queue.online_partitions, codec, match, tail=most)
+            messages = consume.read(cluster, queue.partition_ids, codec, match, tail=most)
             if options.output is Form.TABLE:
                 for message in messages:
                     typer.echo(f"{text_of(message)}\n")

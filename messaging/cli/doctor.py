@@ -26,7 +26,7 @@ def doctor(ctx: typer.Context) -> None:
         findings = examine(context.stack(ctx), lambda: context.connect(ctx))
     if output.options.output is output.Form.TABLE:
         text = "\n".join(f"{one.cause}\n    {one.remedy}".rstrip() for one in findings)
-        typer.echo(text or "no problems found: clients can reach every broker and the Schema Registry")
+        output.say(text or "no problems found: clients can reach every broker and the Schema Registry")
     else:
         output.show([_row(finding) for finding in findings])
     raise typer.Exit(bool(findings))

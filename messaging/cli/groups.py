@@ -10,48 +10,55 @@ from messaging.admin.groups import GroupLag
 from messaging.admin.positions import GRAMMAR
 from messaging.cli import context, output
 from messaging.cli.output import Execute, Form, Internal, Watch, Yes, options
-from messaging.operations.groups import list_groups, plan_reset
+from messaging.errors import CommandError
+from messaging.operations.groups import chosen_groups, list_groups, plan_reset, refuse_incomplete
 
 app = output.verbs("group", "Consumer groups: their members, lag and offsets.")
 
 Name = Annotated[str, typer.Argument(help="The group.")]
+Names = Annotated[list[str] | None, typer.Argument(help="The groups, or patterns: 'shop-*'; all by default.")]
 
 
 @app.command("list")
 def list_(ctx: typer.Context, internal: Internal = False) -> None:
     """List groups with their lag."""
     _, cluster = context.connect(ctx)
-    output.show([_brief(group) for group in list_groups(cluster, internal=internal)])
+    lags = list_groups(cluster, internal=internal)
+    output.show([_brief(group) for group in lags])
+    refuse_incomplete(cluster, lags)
 
 
 @app.command()
-def describe(ctx: typer.Context, names: Annotated[list[str], typer.Argument(help="The groups.")]) -> None:
+def describe(ctx: typer.Context, names: Names = None) -> None:
     """Show a group's members, and its offsets and lag in each partition."""
     _, cluster = context.connect(ctx)
-    lags = [lookup.group(cluster, name) for name in names]
+    lags = chosen_groups(cluster, names or ())
     if options.output is not Form.TABLE:
         rows = [_brief(lag) | {"members": _members(lag), "partitions": _offsets(lag)} for lag in lags]
         output.show(rows)
-        return
-    for lag in lags:
-        output.show_below([_brief(lag)], _members(lag), _offsets(lag))
+    else:
+        for lag in lags:
+            output.show_below([_brief(lag)], _members(lag), _offsets(lag))
+    refuse_incomplete(cluster, lags)
 
 
 @app.command()
-def lag(
-    ctx: typer.Context,
-    names: Annotated[list[str] | None, typer.Argument(help="The groups; all by default.")] = None,
-    watch: Watch = None,
-) -> None:
+def lag(ctx: typer.Context, names: Names = None, watch: Watch = None) -> None:
     """Show consumer lag: each group's total, then by topic."""
     _, cluster = context.connect(ctx)
 
     def show_lag() -> None:
-        rows = []
-        for group in [lookup.group(cluster, name) for name in names] if names else list_groups(cluster):
+        rows, chosen = [], chosen_groups(cluster, names or ())
+        for group in chosen:
             lags = {"all": group.lag} | {topic: group.in_topic(topic).lag for topic in group.topics}
             rows += [{"group": group.group.id, "topic": topic, "lag": lag} for topic, lag in lags.items()]
         output.show(rows)
+        try:
+            refuse_incomplete(cluster, chosen)
+        except CommandError as error:
+            if not watch:
+                raise
+            output.note(str(error))
 
     output.repeat(show_lag, watch)
 
@@ -65,6 +72,7 @@ def reset_offsets(
     execute: Execute = False,
 ) -> None:
     """Set a group's offsets. The group must have no members."""
+    output.note_time(to)
     _, cluster = connection = context.connect(ctx)
     committed, offsets = plan_reset(cluster, name, to, topic or ())
     connection.admin_client()  # refuses a cluster that is not the stack's

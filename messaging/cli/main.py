@@ -12,7 +12,7 @@ import typer
 
 from host import context
 from messaging.cli.context import Target
-from messaging.cli.output import OUTPUT, PLATFORM_HELP, STACK, Commands, Form, note, options, show_json
+from messaging.cli.output import OUTPUT, PLATFORM_HELP, STACK, Commands, Form, note, options, say, show_json
 from messaging.errors import MessagingError
 
 
@@ -126,7 +126,7 @@ def main() -> None:
     try:
         app()
     except MessagingError as error:
-        typer.echo(f"error: {error}", err=True)
+        say(f"error: {error}", err=True)
         if options.output is Form.JSON:
             show_json({"error": str(error)})
         sys.exit(1)

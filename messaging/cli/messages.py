@@ -14,12 +14,13 @@ from messaging.admin.codec import TopicCodec
 from messaging.admin.positions import GRAMMAR
 from messaging.admin.record import line
 from messaging.cli import context
-from messaging.cli.output import Follow, Form, TopicName, note, options, show_result
+from messaging.cli.output import Follow, Form, PartitionNumbers, TopicName, note, options, show_result
 from messaging.errors import CommandError
 from messaging.operations.consume import Match, read, text_of
 from messaging.operations.produce.records import Outgoing
 from messaging.operations.produce.sending import TopicWriter
 from messaging.stack.connection import Platform
+from messaging.text import visible
 
 app = typer.Typer(add_completion=False)
 
@@ -37,9 +38,7 @@ def consume(
     ] = False,
     follow: Follow = False,
     most: Annotated[int, typer.Option("--max", "-n", min=0, help="Stop after N messages.")] = 0,
-    partition: Annotated[
-        str, typer.Option("--partition", "-p", help="Only these partitions, such as 0,2.")
-    ] = "",
+    partition: PartitionNumbers = "",
     group: Annotated[
         str, typer.Option("--group", "-g", help="Begin at the offsets of this consumer group.")
     ] = "",
@@ -104,7 +103,7 @@ def _line_of(message: Mapping[str, Any]) -> str:
         return position
     headers = (f"{header['name']}={text_of(header, 'value')}" for header in message.get("headers", ()))
     key, value = text_of(message, "key"), text_of(message, "value")
-    return "  ".join((position, message["timestamp"] or "-", key, value, *headers))
+    return visible("  ".join((position, message["timestamp"] or "-", key, value, *headers)))
 
 
 @app.command()
@@ -113,6 +112,9 @@ def produce(
     name: TopicName,
     value: Annotated[str | None, typer.Option("--value", "-v", help="The message, as JSON.")] = None,
     key: Annotated[str | None, typer.Option("--key", "-k", help="By default taken from the message.")] = None,
+    key_separator: Annotated[
+        str | None, typer.Option(help="Each line has its key in front of this text, such as : or \\t.")
+    ] = None,
     file: Annotated[Path | None, typer.Option(help="One message a line; standard input by default.")] = None,
     header: Annotated[list[str] | None, typer.Option("--header", "-H", help="A header, NAME=VALUE.")] = None,
     partition: Annotated[
@@ -132,13 +134,18 @@ def produce(
     """Write messages: JSON by the topic's schema, one a line. All in-sync replicas acknowledge each."""
     if subject and (raw or records):
         raise CommandError("--subject encodes JSON, so it cannot be used with --raw or --records")
+    if key_separator is not None and (key is not None or records or tombstone or not key_separator):
+        raise CommandError(
+            "--key-separator needs a text, and does not go with --key, --records or --tombstone"
+        )
     if tombstone and key is None:
         raise CommandError("nothing was written: a tombstone needs the key that it deletes, --key")
     platform, cluster = connection = context.connect(ctx)
     lookup.topic(cluster, name)
     connection.admin_client()  # refuses a cluster that is not the stack's
     with decoder(platform) as codec:
-        outgoing = Outgoing(name, codec, key=key, subject=subject, raw=raw)
+        separator = (key_separator or "").replace("\\t", "\t")
+        outgoing = Outgoing(name, codec, key=key, separator=separator, subject=subject, raw=raw)
         if not (records or tombstone):
             outgoing.refuse_plain_among_encoded(cluster)
         writer = TopicWriter(cluster, outgoing, partition, header or (), records=records)

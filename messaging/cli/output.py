@@ -19,9 +19,10 @@ from typing import Annotated, Any, ClassVar
 import typer
 from typer.core import TyperGroup, TyperOption
 
-from messaging.admin import formats
+from messaging.admin import formats, positions
 from messaging.cli import context
 from messaging.errors import MessagingError
+from messaging.text import visible
 
 
 class Form(StrEnum):
@@ -66,6 +67,7 @@ _EVERYWHERE = [
 Internal = Annotated[
     bool, typer.Option("--internal", "-i", help="Include internal ones of Kafka and its services.")
 ]
+PartitionNumbers = Annotated[str, typer.Option("--partition", "-p", help="Only these, such as 0,2.")]
 Yes = Annotated[bool, typer.Option("--yes", "-y", help="Do not ask.")]
 Watch = Annotated[float | None, typer.Option("--watch", "-w", min=0.2, help="Repeat every N seconds.")]
 Follow = Annotated[bool, typer.Option("--follow", "-f", help="Keep printing what arrives, until Ctrl-C.")]
@@ -134,7 +136,7 @@ def show(rows: Sequence[Mapping[str, Any]]) -> None:
         show_json(rows)
     elif options.output is Form.NAME:
         for row in rows:
-            typer.echo(str(next(iter(row.values()))))
+            typer.echo(visible(str(next(iter(row.values())))))
     elif rows:
         typer.echo("\n".join(_table(rows)))
 
@@ -144,7 +146,7 @@ def _table(rows: Sequence[Mapping[str, Any]]) -> Iterator[str]:
     columns = []
     for name in rows[0]:
         values = [row[name] for row in rows]
-        texts = [re.sub(r"(?=[A-Z])", " ", name).upper(), *(_cell(name, value) for value in values)]
+        texts = [re.sub(r"(?=[A-Z])", " ", name).upper(), *(visible(_cell(name, it)) for it in values)]
         align = str.rjust if all(isinstance(value, int | float | None) for value in values) else str.ljust
         width = max(map(len, texts))
         columns.append([align(text, width) for text in texts])
@@ -166,10 +168,21 @@ def show_below(*tables: Sequence[Mapping[str, Any]]) -> None:
         typer.echo("\n".join(_table(rows)) + "\n")
 
 
+def say(text: str, *, err: bool = False) -> None:
+    """Print lines for people. Names and messages in them cannot steer the terminal."""
+    typer.echo(visible(text, keep="\n\t"), err=err)
+
+
 def note(line: str) -> None:
     """Print a message for people to standard error."""
     if not options.quiet:
-        typer.echo(line, err=True)
+        say(line, err=True)
+
+
+def note_time(position: str) -> None:
+    """Say how a position is read, if it is a time. One in the future is refused."""
+    if text := positions.understood(position):
+        note(text)
 
 
 @contextmanager
@@ -203,8 +216,9 @@ def ask_for(name: str, loss: str, *, yes: bool) -> None:
         return
     if not sys.stdin.isatty():
         raise MessagingError(f"nothing was changed. {loss}. Without a terminal to ask on, agree with --yes")
-    typer.echo(f"{loss}.", err=True)
-    if typer.prompt(f"Type {name} to continue", default="", show_default=False, err=True).strip() != name:
+    say(f"{loss}.", err=True)
+    question = f"Type {visible(name)} to continue"
+    if typer.prompt(question, default="", show_default=False, err=True).strip() != visible(name):
         raise MessagingError("nothing was changed: that is not the name")
 
 
@@ -213,7 +227,7 @@ def show_result(text: str, **facts: object) -> None:
     if options.output is Form.JSON:
         show_json(facts)
     else:
-        typer.echo(text)
+        say(text)
 
 
 def each(
@@ -229,7 +243,7 @@ def each(
             continue
         succeeded.append(name)
         if options.output is not Form.JSON:
-            typer.echo(f"{verb or done} {name}")
+            say(f"{verb or done} {visible(name)}")
     if options.output is Form.JSON:
         show_json({done: succeeded, **members})
     if failures:

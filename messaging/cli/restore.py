@@ -69,7 +69,10 @@ def restore(
     if location is not None and not location.strip():
         raise CommandError("the location is empty: name a backup's file, s3://BUCKET/PREFIX or a folder")
     names = restoring.choice(chosen)
-    moment = None if at is None else positions.moment(at.removeprefix("@"))
+    moment = None
+    if at is not None:
+        moment = positions.moment(at.removeprefix("@"))
+        output.note_time(f"@{at.removeprefix('@')}")
     file = Path(location) if location and "://" not in location and not Path(location).is_dir() else None
     if file and (at or endpoint or region or authority):
         reason = "is a file, which has only one point in time" if file.exists() else "does not exist"

@@ -61,7 +61,8 @@ def describe(
     _, cluster = context.connect(ctx)
     rows: list[dict[str, Any]] = []
     estimated: list[str] = []
-    for description in topics.describe(cluster, names or ()):
+    descriptions = list(topics.describe(cluster, names or ()))
+    for description in descriptions:
         topic, is_exact = description.topic, description.exact_count is not None
         estimated += [] if is_exact else [topic.name]
         size = sum(description.sizes.values())
@@ -87,6 +88,7 @@ def describe(
         output.note(
             f"messages{which} are counted by offsets: there are fewer after compaction or transactions"
         )
+    lookup.refuse_silent(partition for description in descriptions for partition in description.silent)
 
 
 @app.command()
@@ -126,8 +128,11 @@ def delete(ctx: typer.Context, names: TopicNames, yes: Yes = False) -> None:
     chosen = [lookup.topic(cluster, name) for name in names]
     admin = connection.admin_client()
     for topic in chosen:
-        count = sum(mark.count for mark in cluster.watermarks(topic.online_partitions, deadline()).values())
+        marks = cluster.watermarks(topic.online_partitions, deadline())
+        count = sum(mark.count for mark in marks.values())
         loss = f"This deletes {topic.name} of {platform.name} with up to {count:,} messages"
+        if silent := [str(key[1]) for key in topic.partition_ids if key not in marks]:
+            loss += f", and all in the partitions that do not answer ({', '.join(silent)})"
         if topic.name in platform.topics:
             loss += ". It is in the catalogue: `messaging topic create-iot-topics` creates it again, empty"
         output.ask_for(topic.name, loss, yes=yes)
@@ -190,11 +195,13 @@ def trim(
     ctx: typer.Context,
     name: TopicName,
     before: Annotated[str, typer.Option(help="An offset, end, or a time such as @-7d.")],
+    partition: output.PartitionNumbers = "",
     yes: Yes = False,
 ) -> None:
     """Delete a topic's oldest messages."""
+    output.note_time(before)
     platform, cluster = connection = context.connect(ctx)
-    ends, lost = topics.plan_trim(cluster, name, before)
+    ends, lost = topics.plan_trim(cluster, name, before, partition)
     admin = connection.admin_client()
     if not lost:
         output.show_result(f"{name} has no messages before {before}", topic=name, deleted=0)

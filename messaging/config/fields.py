@@ -47,7 +47,15 @@ class Fields:
 
     def fault(self, key: str | None, problem: str) -> None:
         """Adds a fault of a key, or of the whole mapping if ``key`` is None."""
-        self._faults.append(Fault(self._path if key is None else (*self._path, key), problem))
+        fault = Fault(self._path if key is None else (*self._path, key), problem)
+        if key is not None or fault not in self._faults:  # a section may be opened twice
+            self._faults.append(fault)
+
+    def refuse(self, key: str, problem: str) -> None:
+        """Adds a fault if a key was given that belongs elsewhere."""
+        if key in self._values:
+            self._values = {name: value for name, value in self._values.items() if name != key}
+            self.fault(key, problem)
 
     def has(self, key: str) -> bool:
         """Whether a key that may be left out was given."""
@@ -68,10 +76,20 @@ class Fields:
         self._known.add(key)
         return Fields(self._values.get(key), self._faults, (*self._path, key), environment=self.environment)
 
-    def value(self, key: str, default: Any, parse: Callable[[Any], Any], allowed: str, instead: Any) -> Any:
+    def value(
+        self,
+        key: str,
+        default: Any,
+        parse: Callable[[Any], Any],
+        allowed: str,
+        instead: Any,
+        *,
+        example: Callable[[Any], Any] = lambda _: None,
+    ) -> Any:
         """Parse a key's value or default; ``parse`` returns None for what is not ``allowed``.
 
         A key without a default is required. If it is missing or invalid, reading continues with ``instead``.
+        ``example`` returns the right spelling of a refused value, if it knows one.
         """
         parsed_default = None if default is None else parse(default)
         fallback = parsed_default if parsed_default is not None else instead if default is None else default
@@ -81,8 +99,10 @@ class Fields:
         parsed = parse(given) if is_given else None
         if parsed is None:
             problem = f"is {shown(given) if is_given else 'missing'}. It must be {allowed}"
-            example = allowed.partition("such as ")[2].partition(" or ")[0] or fallback
-            self._faults.append(Fault((*self._path, key), problem, example))
+            right = example(given) if is_given else None
+            if right is None:
+                right = allowed.partition("such as ")[2].partition(" or ")[0] or fallback
+            self._faults.append(Fault((*self._path, key), problem, right))
         return fallback if parsed is None else parsed
 
     def plain(self, key: str) -> str:

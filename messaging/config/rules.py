@@ -6,10 +6,10 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from messaging import spellings
 from messaging.config.environments import LEVELS
 from messaging.config.fields import Fields
 
-DURATION_SECONDS = {"s": 1, "m": 60, "h": 3_600, "d": 86_400}
 _LARGEST = 2**63 - 1
 
 
@@ -103,50 +103,72 @@ def whole(least: int, most: int = _LARGEST) -> Rule:
 
 
 def _measured(
-    allowed: str, units: Mapping[str, int], least: int = 1, words: Mapping[str, int] | None = None
+    allowed: str,
+    pattern: str,
+    parse: Callable[[str], int | None],
+    meant: Callable[[str], str],
+    least: int = 1,
 ) -> Rule:
-    def parse(value: Any) -> int | None:
-        if words and str(value) in words:
-            return words[str(value)]
-        match = re.fullmatch(r"([1-9]\d{0,8})([a-z])", str(value), re.ASCII)
-        size = int(match[1]) * units.get(match[2], 0) if match else 0
-        return size if size >= least else None
+    def checked(value: Any) -> int | None:
+        amount = parse(str(value)) if re.fullmatch(pattern, str(value)) else None
+        return amount if amount == FOREVER or (amount or 0) >= least else None
 
-    measured = f"[1-9][0-9]{{0,8}}[{''.join(units)}]"
-    pattern = f"^({'|'.join((measured, *words))})$" if words else f"^{measured}$"
-    schema = {"type": "string", "pattern": pattern}
-    return scalar(allowed, parse, schema, least)
+    def read_key(fields: Fields, key: str, default: Any) -> Any:
+        def example(given: Any) -> Any:
+            # A number without a unit gets the default's.
+            spelled = meant(str(given)) or meant(f"{given}{str(default)[-1:]}")
+            return spelled if checked(spelled) else default or None
+
+        return fields.value(key, default, checked, allowed, least, example=example)
+
+    return Rule(allowed, read_key, {"type": "string", "pattern": f"^({pattern})$"})
 
 
 def size(least: int = 1) -> Rule:
     """A size in MiB, of at least ``least``."""
-    allowed = f"a size of at least {least}m" if least > 1 else "a size"
-    return _measured(f"{allowed}, such as 512m or 2g", {"m": 1, "g": 1024}, least)
+    allowed = f"a size{f' of at least {least}m' if least > 1 else ''}, such as 512m or 2g"
+    return _measured(allowed, f"(?!0){spellings.SIZE}", spellings.mebibytes, spellings.size_meant, least)
 
 
-DURATION = _measured("a duration, such as 30s or 7d", DURATION_SECONDS)
+_DURATION = f"(?!0){spellings.DURATION}"
+DURATION = _measured("a duration, such as 30s or 7d", _DURATION, spellings.seconds, spellings.duration_meant)
 """In seconds."""
 FOREVER = -1
 RETENTION = _measured(
-    "a duration or `forever`, such as 30s or 7d", DURATION_SECONDS, words={"forever": FOREVER}
+    "a duration or `forever`, such as 30s or 7d",
+    f"{_DURATION}|forever",
+    lambda text: FOREVER if text == "forever" else spellings.seconds(text),
+    spellings.duration_meant,
 )
 """In seconds, or :data:`FOREVER`."""
-TRUTH = scalar(
-    "true or false",
-    lambda value: {"true": True, "false": False}.get(str(value).lower()),
-    {"type": "boolean"},
-    False,
-)
 
 
+def _read_truth(fields: Fields, key: str, default: Any) -> Any:
+    def parse(value: Any) -> bool | None:
+        return {"true": True, "false": False}.get(str(value).lower())
+
+    def example(given: Any) -> bool | None:
+        return {"yes": True, "on": True, "1": True, "no": False, "off": False, "0": False}.get(
+            str(given).lower()
+        )
+
+    return fields.value(key, default, parse, TRUTH.allowed, False, example=example)
+
+
+TRUTH: Rule = Rule("true or false", _read_truth, {"type": "boolean"})
 SECRET = Rule("a secret", lambda fields, key, _: fields.secret(key), {"type": "string"})
 
 
-def section(*keys: Key) -> Rule:
-    """A mapping of known keys."""
-    return Rule(
-        "a mapping", lambda fields, key, _: read(fields.section(key), keys), object_schema(keys), keys
-    )
+def section(*keys: Key, elsewhere: Mapping[str, str] | None = None) -> Rule:
+    """A mapping of known keys. `elsewhere` has the right key for names that people look for here."""
+
+    def read_section(fields: Fields, key: str, _: Any) -> dict[str, Any]:
+        below = fields.section(key)
+        for name, right in (elsewhere or {}).items():
+            below.refuse(name, f"cannot be set here. Use the key {right} instead")
+        return read(below, keys)
+
+    return Rule("a mapping", read_section, object_schema(keys), keys)
 
 
 def each(rule: Rule, names: str = r"(?s).+", allowed: str = "name") -> Rule:

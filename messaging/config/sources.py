@@ -14,6 +14,7 @@ from messaging.config.fields import Fault, Fields
 from messaging.config.rules import Key, choice
 from messaging.config.site import LOCALHOST
 from messaging.documents import DocumentError, read_yaml_file
+from messaging.text import some
 
 SITE_FILE = ".site.yaml"
 """Defaults of this machine; written by ``make``, not in git."""
@@ -43,6 +44,9 @@ class Sources:
         for name in flat:
             command = f"pulumi config set --path 'messaging:{name}' VALUE"
             self.config.fault(name, f"is not known. To set one key inside: {command}")
+        for name in sorted(known.keys() - {key.path.partition(".")[0] for key in keys.KEYS}):
+            if inside := [key.path for key in keys.KEYS if key.path.endswith(f".{name}")]:
+                self.config.refuse(name, f"is not known. It belongs in a section: {some(inside)}")
 
     def is_secret(self, key: str) -> bool:
         """Whether a key's value is encrypted where it is stored."""

@@ -60,7 +60,7 @@ def read(
         records = scan(cluster.client, begin, end)
         return filter(match, (document(record, codec, raw=raw) for record in records))
 
-    marks = cluster.watermarks(partitions, lookup.deadline())
+    marks = lookup.marks(cluster, partitions)
     begin, end = (lookup.offsets(cluster, marks, position) for position in stretch(offset))
     if group:
         committed = lookup.group(cluster, group).committed

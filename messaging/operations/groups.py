@@ -9,6 +9,7 @@ from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline
 from messaging.admin.model import Offsets, PartitionId
 from messaging.admin.positions import Position, position
+from messaging.admin.topics import fits
 from messaging.errors import CommandError
 
 log = logging.getLogger(__name__)
@@ -22,6 +23,26 @@ def list_groups(cluster: KafkaReader, *, internal: bool = False) -> list[groups.
     for problem in listing.problems:
         log.info("not all groups could be read: %s", problem)
     return [row for row in listing.rows if internal or not row.internal]
+
+
+def chosen_groups(cluster: KafkaReader, names: Sequence[str]) -> list[groups.GroupLag]:
+    """Return the groups with these names, or that match them; all by default."""
+    every = list_groups(cluster) if not names or any("*" in name for name in names) else []
+    chosen = {
+        lag.group.id: lag
+        for name in names
+        for lag in [it for it in every if "*" in name and fits(it.group.id, name)]
+        or [lookup.group(cluster, name)]
+    }
+    return list(chosen.values()) if names else every
+
+
+def refuse_incomplete(cluster: KafkaReader, lags: Sequence[groups.GroupLag]) -> None:
+    """Raise an error if the lag of these groups lacks partitions that did not answer."""
+    topics = cluster.metadata(deadline()).topics.values()
+    existing = {partition for topic in topics for partition in topic.partition_ids}
+    silent = {(row.topic, row.partition) for lag in lags for row in lag.partitions if row.offsets is None}
+    lookup.refuse_silent(silent & existing)
 
 
 def plan_reset(
@@ -41,7 +62,7 @@ def plan_reset(
         partitions += lookup.partitions(cluster, topic, numbers)
     if not partitions:
         raise CommandError("nothing was changed: the group has no offsets yet, so name a --topic")
-    marks = cluster.watermarks(partitions, deadline())
+    marks = lookup.marks(cluster, partitions)
     offsets = lookup.offsets(cluster, marks, position(to))
     if to[:1] in ("+", "-"):  # relative to the committed offset
         for partition, mark in marks.items():

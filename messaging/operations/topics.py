@@ -35,8 +35,15 @@ class Description:
     """The number of messages, if they were read and counted."""
 
     @property
-    def messages(self) -> int:
-        """The exact number of messages, or else the number of offsets."""
+    def silent(self) -> list[PartitionId]:
+        """The partitions that did not answer."""
+        return [partition for partition in self.topic.partition_ids if partition not in self.marks]
+
+    @property
+    def messages(self) -> int | None:
+        """The exact number of messages, or else the number of offsets; None if a partition is silent."""
+        if self.silent:
+            return None
         by_offsets = sum(mark.count for mark in self.marks.values())
         return by_offsets if self.exact_count is None else self.exact_count
 
@@ -52,11 +59,11 @@ def describe(cluster: KafkaReader, names: Sequence[str]) -> Iterator[Description
     topics = [lookup.topic(cluster, name) for name in names] or [
         topic for topic in cluster.metadata(deadline()).topics.values() if not topic.internal
     ]
-    all_marks = cluster.watermarks([key for topic in topics for key in topic.online_partitions], deadline())
+    all_marks = lookup.reachable(cluster, [key for topic in topics for key in topic.partition_ids])
     all_sizes = _sizes(cluster)
     all_groups = groups.list_groups(cluster, deadline(), most=MAX_GROUPS).rows
     for topic in topics:
-        keys = [(topic.name, partition.id) for partition in topic.partitions]
+        keys = topic.partition_ids
         marks = {key: all_marks[key] for key in keys if key in all_marks}
         sizes = {key: all_sizes[key] for key in keys if key in all_sizes}
         is_small = sum(sizes.values()) <= _MAX_READ_BYTES * topic.replication
@@ -76,9 +83,9 @@ def count_dead_letters(cluster: KafkaReader, topics: Sequence[Topic]) -> dict[st
     return {name: messages_in(own, marks or {}) for name, own in queues.items()}
 
 
-def plan_trim(cluster: KafkaReader, name: str, before: str) -> tuple[Offsets, int]:
-    """Return the offsets at a position, and the number of messages before them."""
-    marks = cluster.watermarks(lookup.partitions(cluster, name), deadline())
+def plan_trim(cluster: KafkaReader, name: str, before: str, numbers: str = "") -> tuple[Offsets, int]:
+    """Return the offsets at a position, and the number of messages before them, in some partitions or all."""
+    marks = lookup.marks(cluster, lookup.partitions(cluster, name, numbers))
     ends = lookup.offsets(cluster, marks, position(before))
     return ends, sum(ends[partition] - mark.low for partition, mark in marks.items())
 

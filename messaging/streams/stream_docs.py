@@ -4,20 +4,25 @@ Pure: it returns texts by path. The command line writes and compares the files.
 """
 
 import json
+import re
 from collections.abc import Iterable, Iterator
 from typing import Any
 from urllib.parse import quote
 
 from messaging.avro import schema as avro
-from messaging.config.rules import DURATION_SECONDS, Key
+from messaging.config.rules import Key
 from messaging.registry.subject import Subject
+from messaging.spellings import DURATION_SECONDS, written
 from messaging.streams.catalogue_keys import CATALOGUE, json_schema
 from messaging.streams.model import Catalogue, Stream
+from messaging.text import visible
 
 FOLDER = "docs/streams"
 """The folder of the generated pages, which has no other files."""
 
 _GENERATED = "<!-- Generated from schemas/ by `messaging docs`. Change it there. -->\n\n"
+_MARKUP = re.compile(r"[\\`*<\[~$]|&(?=#?\w+;)|(?<![^\W_])_|_(?![^\W_])|^[#>+=-]")
+"""What Markdown would read as markup in a line of text."""
 
 
 def generate(catalogue: Catalogue) -> dict[str, str]:
@@ -39,6 +44,12 @@ def _table(head: str, rows: Iterable[Iterable[str]]) -> str:
     return "".join(f"| {line} |\n" for line in lines)
 
 
+def _text(text: str) -> str:
+    """A user's text on one line, which Markdown shows as it was written."""
+    escaped = _MARKUP.sub(r"\\\g<0>", visible(" ".join(text.split())))
+    return re.sub(r"^(\d+)([.)] )", r"\1\\\2", escaped)  # or it would begin a list
+
+
 def _streams_page(catalogue: Catalogue) -> str:
     about = (
         "All streams of the platform, with their fields. [How to change them](../streams.md). "
@@ -47,16 +58,17 @@ def _streams_page(catalogue: Catalogue) -> str:
     parts = [f"{_GENERATED}# Streams\n\n{about}\n"]
     parts += [_table("stream | owner | dev | prod", _sizes(catalogue.streams))] if catalogue.streams else []
     for stream in catalogue.streams:
-        parts += [f"## {stream.name}\n\n{stream.purpose}\n", *map(_schema, stream.subjects)]
+        parts += [f"## {_text(stream.name)}\n\n{_text(stream.purpose)}\n", *map(_schema, stream.subjects)]
     if catalogue.topics:
         parts += ["## Plain topics\n", _table("topic | owner | dev | prod", _sizes(catalogue.topics))]
-        parts += [_table("topic | purpose", ((topic.name, topic.purpose) for topic in catalogue.topics))]
+        purposes = ((_text(topic.name), _text(topic.purpose)) for topic in catalogue.topics)
+        parts += [_table("topic | purpose", purposes)]
     return "\n".join(parts)
 
 
 def _sizes(entries: Iterable[Stream]) -> Iterator[tuple[str, ...]]:
     for entry in entries:
-        yield entry.name, entry.owner, *(_size(entry, name) for name in ("dev", "prod"))
+        yield _text(entry.name), _text(entry.owner), *(_size(entry, name) for name in ("dev", "prod"))
 
 
 def _size(entry: Stream, environment: str) -> str:
@@ -74,12 +86,7 @@ def _size(entry: Stream, environment: str) -> str:
         return f"{partitions}, forever"
     if rest:
         return f"{partitions}, {kept}ms"
-    retention = next(
-        f"{seconds // length}{unit}"
-        for unit, length in reversed(DURATION_SECONDS.items())
-        if not seconds % length
-    )
-    return f"{partitions}, {retention}"
+    return f"{partitions}, {written(seconds, DURATION_SECONDS) or '0s'}"
 
 
 def _schema(subject: Subject) -> str:
@@ -88,11 +95,12 @@ def _schema(subject: Subject) -> str:
     for name, type_ in schema.types.items():
         short = "" if name == schema.name else f"{name.rpartition('.')[2]}."
         rows += [
-            (f"`{short}{field['name']}`", avro.describe(field["type"]), field.get("doc", ""))
+            (f"`{short}{field['name']}`", avro.describe(field["type"]), _text(field.get("doc", "")))
             for field in type_.get("fields", ())
         ]
         if "symbols" in type_:
-            rows.append((f"`{name.rpartition('.')[2]}`", ", ".join(type_["symbols"]), type_.get("doc", "")))
+            symbols, doc = _text(", ".join(type_["symbols"])), _text(type_.get("doc", ""))
+            rows.append((f"`{name.rpartition('.')[2]}`", symbols, doc))
     file = f"[{subject.compatibility}](../../schemas/{quote(subject.file)})"
     return f"`{subject.name}`, {file}:\n\n{_table('field | type | meaning', rows)}"
 

@@ -70,6 +70,47 @@ def test_every_command_of_its_manual_works_as_printed(platform, messaging):
     messaging("topic", "delete", "copies", "--yes")
 
 
+def test_a_trim_deletes_only_what_its_time_and_partitions_mean(messaging, topic):
+    messaging("topic", "alter", topic, "-p", "12")
+    for number in "01":
+        messaging("topic", "produce", topic, "-p", number, "-v", "today")
+    trim = ("topic", "trim", topic, "--yes", "--before")
+
+    messaging(*trim, "@20200101000000")
+    messaging(*trim, "20200101", fails=True)
+    messaging(*trim, f"@{int(time.time()) + 3000}", fails=True)
+    messaging(*trim, "end", "-p", "1")
+
+    assert messaging("topic", "consume", topic, "-o", "name").split() == ["0:0"]
+
+
+def test_lines_and_records_with_keys_are_encoded_or_refused(messaging, topic, tmp_path):
+    schema = {"type": "record", "name": "Order", "fields": [{"name": "id", "type": "string"}]}
+    (tmp_path / "order.avsc").write_text(json.dumps(schema))
+    messaging("schema", "register", topic, str(tmp_path / "order.avsc"))
+    produce = ("topic", "produce", topic, "-p", "0")
+
+    messaging(*produce, "--key-separator", ":", text='k1:{"id": "a"}\n')
+    messaging(*produce, "--records", text='{"key": "k2", "value": {"id": "b"}}\n')
+    messaging(*produce, "--key-separator", "=", text='{"id": "c"}\n', fails=True)
+    messaging(*produce, "--records", text='{"key": "k3", "value": {"n": 1}}\n', fails=True)
+
+    written = [(one["key"], one["value"], "valueSchema" in one) for one in records(messaging, topic)]
+    messaging("schema", "delete", topic, "--yes")
+    assert written == [("k1", {"id": "a"}, True), ("k2", {"id": "b"}, True)]
+
+
+def test_control_characters_do_not_reach_the_terminal(messaging, topic):
+    group = f"{topic}\r\x1b]0;title\x07"
+    messaging("topic", "produce", topic, "--key", "a\rb", "-v", "two\nlines \x1b]0;title\x07")
+    messaging("group", "reset-offsets", group, "--to", "start", "-t", topic, "--execute")
+
+    shown = [messaging("topic", "consume", topic), messaging("group", "describe", f"{topic}*", "-o", "name")]
+
+    messaging("group", "delete", group, "--yes")
+    assert [text.removesuffix("\n").isprintable() and "title" in text for text in shown] == [True, True]
+
+
 @pytest.mark.parametrize(
     ("changed", "told"),
     [

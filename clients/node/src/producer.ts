@@ -48,6 +48,8 @@ export class Producer {
    * all in-sync replicas have it. A key that is not given is taken from the value's fields of the same names.
    */
   send(topic: string, value: unknown, more: { key?: unknown; headers?: Headers } = {}): Promise<string> {
+    const mistake = notTopic(topic) ?? notOptions(more);
+    if (mistake) return Promise.reject(new TypeError(`${mistake}. Call send(topic, value, { key, headers })`));
     const carrier: Record<string, string> = {};
     this.#inject?.(carrier);
     let { key } = more;
@@ -62,6 +64,8 @@ export class Producer {
 
   /** Writes a message as it is. */
   sendBytes(topic: string, value: Buffer | null, key: Buffer | null = null, headers: Headers = {}): Promise<string> {
+    const mistake = notTopic(topic) ?? notBytes("value", value) ?? notBytes("key", key);
+    if (mistake) return Promise.reject(new TypeError(`${mistake}. Call sendBytes(topic, value, key, headers)`));
     const encoded = { value: copied(value), key: copied(key) };
     return this.#write(topic, headers, () => encoded);
   }
@@ -102,6 +106,28 @@ export class Producer {
     this.#last.set(topic, last);
     return (await handed).offset;
   }
+}
+
+function notTopic(topic: unknown): string | undefined {
+  return typeof topic === "string" ? undefined : `the topic must be a string, but is ${kindOf(topic)}`;
+}
+
+function notOptions(more: unknown): string | undefined {
+  if (kindOf(more) !== "an object") return `the third argument must be an object, but is ${kindOf(more)}`;
+  const unknown = Object.keys(more as object).filter((name) => name !== "key" && name !== "headers");
+  return unknown.length ? `there is no option ${unknown.join(", ")}` : undefined;
+}
+
+function notBytes(part: string, content: unknown): string | undefined {
+  const isBytes = content === null || content === undefined || content instanceof Uint8Array || typeof content === "string";
+  return isBytes ? undefined : `the ${part} must be a Buffer or null, but is ${kindOf(content)}`;
+}
+
+function kindOf(given: unknown): string {
+  if (given === null || given === undefined) return String(given);
+  if (given instanceof Uint8Array) return "a Buffer";
+  if (Array.isArray(given)) return "an array";
+  return typeof given === "object" ? "an object" : `a ${typeof given}`;
 }
 
 /** A message may wait for its turn, or be sent again, after the caller has filled its Buffer anew. */

@@ -10,7 +10,7 @@ const { library } = require("../dist/library");
 const { cluster, records } = require("./cluster");
 const { registry } = require("./registry");
 
-const TOPICS = ["awaited", "many", "refused", "fatal", "exact", "order", "unclosed", "kafkajs", "reused", "reused-later"];
+const TOPICS = ["awaited", "many", "refused", "fatal", "exact", "order", "unclosed", "kafkajs", "reused", "reused-later", "mistaken"];
 const KEY = Buffer.from("k");
 
 let kafka, schemas;
@@ -32,6 +32,24 @@ describe("a producer", { concurrency: true }, () => {
 
     assert.deepEqual(offsets, ["0", "1", "2"]);
     assert.deepEqual(await values("awaited"), ["a", "b", "c"]);
+  });
+
+  test("arguments that it does not understand are refused with the right call, and nothing is written", async () => {
+    const one = producer();
+    const calls = [
+      () => one.send("mistaken", {}, "k1"),
+      () => one.send("mistaken", {}, KEY),
+      () => one.send("mistaken", {}, { key: "k1", partition: 3 }),
+      () => one.send({ topic: "mistaken", messages: [{ value: "a" }] }),
+      () => one.sendBytes("mistaken", KEY, { key: KEY }),
+      () => one.sendBytes("mistaken", { a: 1 }),
+    ];
+
+    for (const call of calls) await assert.rejects(call, { name: "TypeError", message: /Call send(Bytes)?\(topic, value, / });
+    await one.sendBytes("mistaken", Buffer.from("right"), KEY);
+    await one.close();
+
+    assert.deepEqual(await values("mistaken"), ["right"]);
   });
 
   test("more messages at once than librdkafka takes are all written, in their order", async () => {

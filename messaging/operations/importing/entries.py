@@ -9,9 +9,10 @@ from dataclasses import dataclass
 from typing import Any
 
 from messaging.config.environments import LEVELS
-from messaging.config.rules import DURATION_SECONDS, FOREVER, RETENTION
+from messaging.config.rules import FOREVER, RETENTION
 from messaging.naming import THROTTLES
 from messaging.registry.subject import Subject
+from messaging.spellings import DURATION_SECONDS
 from messaging.streams import catalogue
 from messaging.streams.catalogue_keys import (
     ENVIRONMENTS,

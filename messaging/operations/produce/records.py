@@ -34,13 +34,14 @@ class Outgoing:
         codec: TopicCodec | None,
         *,
         key: str | None = None,
+        separator: str = "",
         subject: str = "",
         raw: bool = False,
     ) -> None:
         """Takes the command's options: `subject` has the values' schema, `raw` leaves bytes as they are."""
         self.topic = topic
         self._codec = codec
-        self._key = key
+        self._key, self._separator = key, separator
         self._subject = subject or f"{topic}-value"
         self.raw = raw
         self._warnings: set[str] = set()
@@ -52,15 +53,27 @@ class Outgoing:
     def typed(self, text: str | bytes | None) -> dict[str, Any]:
         """Return the message for JSON or plain text; None is a tombstone."""
         of_value = None if text is None else self._value_schema
-        message = self._with_key(message_of(text, self._key, of_value, self._key_schema))
+        key = self._key
+        if self._separator and text is not None:
+            key, separator, text = os.fsdecode(text).partition(self._separator)
+            if not separator:
+                raise CommandError(f"there is no {self._separator!r} between a key and a value")
+        message = self._with_key(message_of(text, key, of_value, self._key_schema))
         if message["key"] is None and self._key_schema:  # it takes null, which the clients encode, too
             message["key"] = self._key_schema.write_json(None)
         return message
 
     def saved(self, text: str | bytes) -> dict[str, Any]:
-        """Return the message for a line of `consume -o json` or of another tool, with the same bytes."""
+        """Return the message for a record.
+
+        A line of `consume -o json` or of another tool has an offset, and is copied with the same bytes.
+        Any other is encoded by the topic's schemas.
+        """
         codec = None if self.raw else self._codec
-        message = record.arguments(other_tools.document(_json(text), codec), codec)
+        content = _json(text)
+        message = record.arguments(other_tools.document(content, codec), codec)
+        if codec and not content.keys() & {"offset", "Offset"}:
+            message |= self._by_schemas(content)
         if message["key"] is None and self._key is not None:
             message["key"] = message_of(None, self._key, None, self._key_schema)["key"]
         for part in ("key", "value") if codec else ():
@@ -72,6 +85,22 @@ class Outgoing:
                         "written unchanged, and consumers may fail on it"
                     )
         return self._with_key(message)
+
+    def _by_schemas(self, content: dict[str, Any]) -> dict[str, Any]:
+        """Encode the key and value of a record that names neither their schemas nor their bytes."""
+        key, value = (
+            None if content.keys() & {f"{part}Schema", f"{part}Base64"} else content.get(part)
+            for part in ("key", "value")
+        )
+        parts = {}
+        if value is not None and (schema := self._value_schema):
+            text = value if isinstance(value, str) and schema.fields is not None else record.line(value)
+            has_key = self._key is not None or any(content.get(it) is not None for it in ("key", "keyBase64"))
+            made = message_of(text, None, schema, None if has_key else self._key_schema)
+            parts = {part: data for part, data in made.items() if data is not None}
+        if key is not None and (schema := self._key_schema):
+            parts["key"] = _key(key if isinstance(key, str) else record.line(key), schema)
+        return parts
 
     def refuse_plain_among_encoded(self, cluster: KafkaReader) -> None:
         """Raises a CommandError if values would be plain text in a topic whose messages have schemas.

@@ -76,7 +76,7 @@ class CompactedStream:
         self._client, self._stream, self._keys = client, stream, keys
         self._admin = AdminClient(client)
         self._position = self._ends(IsolationLevel.READ_COMMITTED)
-        records = scan(client, dict.fromkeys(stream.online_partitions, 0), self._position) if keys else ()
+        records = scan(client, dict.fromkeys(stream.partition_ids, 0), self._position) if keys else ()
         self._newest = NewestRecords(keys, records)
         self._own: set[tuple[int, int]] = set()
         """Partition and offset of replayed messages that `catch_up` has not passed."""
@@ -112,7 +112,7 @@ class CompactedStream:
 
     def _ends(self, isolation: IsolationLevel) -> dict[PartitionId, int]:
         try:
-            return ledger.ends(self._admin, self._stream.online_partitions, isolation)
+            return ledger.ends(self._admin, self._stream.partition_ids, isolation)
         except KafkaException as error:
             raise ReplayError(
                 f"cannot read the newest records of {self._stream.name}: {error_text(error)}. Try again"

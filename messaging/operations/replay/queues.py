@@ -32,12 +32,14 @@ def find(cluster: KafkaReader, name: str, error_class: str = "") -> list[Topic]:
 
 def summaries(cluster: KafkaReader, *, empty: bool) -> Iterator[dict[str, Any]]:
     """Yield each queue's number of messages, in all and in the last hour."""
+    topics = cluster.metadata(deadline()).topics.values()
+    lookup.marks(cluster, [at for it in topics if dead_letters.stream_of(it.name) for at in it.partition_ids])
     summary = dead_letters.summarize(cluster, deadline())
     an_hour_ago = int(time.time() * 1000) - _HOUR_MS
     for queue in (queue for stream in summary["streams"] for queue in stream["queues"]):
         if queue["exists"] and (empty or queue["messages"]):
             partitions = lookup.partitions(cluster, queue["name"])
-            marks = cluster.watermarks(partitions, deadline())
+            marks = lookup.marks(cluster, partitions)
             recent = cluster.offsets_at(partitions, an_hour_ago, deadline())
             last_hour = sum(marks[partition].high - first for partition, first in recent.items())
             row = {"queue": queue["name"], "class": queue["error_class"], "messages": queue["messages"]}
@@ -50,7 +52,7 @@ def read_ledger(
     cluster: KafkaReader, queue: Topic
 ) -> tuple[Mapping[PartitionId, Watermarks], ledger.QueueLedger]:
     """Return a queue's offsets, and which of its messages were replayed."""
-    marks = cluster.watermarks(queue.online_partitions, deadline())
+    marks = lookup.marks(cluster, queue.partition_ids)
     starts = {partition: mark.low for partition, mark in marks.items()}
     return marks, ledger.read(cluster, queue.name, starts)
 

@@ -5,7 +5,16 @@ import time
 import pytest
 
 from messaging.admin.model import Watermarks
-from messaging.admin.positions import END, START, Position, PositionError, moment, position, stretch
+from messaging.admin.positions import (
+    END,
+    START,
+    Position,
+    PositionError,
+    moment,
+    position,
+    stretch,
+    understood,
+)
 
 MARKS = Watermarks(low=100, high=200)
 
@@ -56,7 +65,14 @@ def test_so_long_ago_is_counted_from_now():
     assert moment("-2h") == pytest.approx((time.time() - 7200) * 1000, abs=5000)
 
 
-@pytest.mark.parametrize("text", ["begin", "@yesterday", "1.5", "--5", "a:b"])
+@pytest.mark.parametrize("text", ["begin", "@yesterday", "1.5", "--5", "a:b", "@2026-01-31T12:75"])
 def test_anything_else_is_refused_with_what_there_is(text):
     with pytest.raises(PositionError, match="There are"):
         stretch(text)
+
+
+def test_a_time_to_act_on_is_said_as_it_was_read_and_is_not_in_the_future():
+    assert "2020-01-01T00:00:00" in understood("@20200101000000")
+    assert understood("end") == ""
+    with pytest.raises(PositionError, match="future"):
+        understood(f"@{int(time.time()) + 3000}")

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from messaging.config.fields import Fault, Fields
-from messaging.config.rules import DURATION, size, text, whole
+from messaging.config.rules import DURATION, TRUTH, size, text, whole
 
 if TYPE_CHECKING:
     from messaging.config.rules import Rule
@@ -37,7 +37,7 @@ def test_durations_are_seconds(given: str, seconds: int) -> None:
     assert read(DURATION, {"key": given}) == (seconds, [])
 
 
-@pytest.mark.parametrize("value", ["", "7", "d", "-1d", "0d", "7 d", "1.5d", "7w", 7, True, None, ["7d"]])
+@pytest.mark.parametrize("value", ["", "7", "d", "-1d", "0d", "6M", "1.5d", "1y", 7, True, None, ["7d"]])
 def test_what_is_no_duration_is_quoted(value: object) -> None:
     _, (told,) = read(DURATION, {"key": value}, "7d")
 
@@ -54,3 +54,25 @@ def test_what_is_no_whole_number_in_range_is_refused_with_the_range(value: objec
     _, (told,) = read(whole(1, 9), {"key": value}, 3)
 
     assert "from 1 to 9" in told
+
+
+@pytest.mark.parametrize(
+    ("rule", "default", "given", "right"),
+    [
+        (DURATION, "14d", "1.5h", "90m"),
+        (DURATION, "14d", "6M", "186d"),
+        (DURATION, "14d", "6 months", "186d"),
+        (DURATION, "14d", 30, "30d"),
+        (DURATION, "14d", "forever", "14d"),
+        (size(), "512m", "1.5G", "1536m"),
+        (size(128), "512m", "64m", "512m"),
+        (TRUTH, False, "yes", True),
+        (TRUTH, True, "off", False),
+    ],
+)
+def test_a_refused_value_gets_its_own_right_spelling(rule, default, given, right):
+    faults = []
+
+    rule.read(Fields({"key": given}, faults), "key", default)
+
+    assert [fault.example for fault in faults] == [right]

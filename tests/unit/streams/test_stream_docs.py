@@ -4,9 +4,13 @@ from __future__ import annotations
 
 import io
 import json
+from dataclasses import replace
 from pathlib import Path
 
 import fastavro
+from hypothesis import given
+from hypothesis import strategies as st
+from markdown_it import MarkdownIt
 
 from messaging.avro import schema
 from messaging.streams import catalogue, stream_docs
@@ -33,7 +37,22 @@ def test_the_page_has_every_stream_with_its_owner_and_fields() -> None:
             assert f"`{subject.name}`" in page
             for field in subject.schema.types[subject.schema.name]["fields"]:
                 assert f"| `{field['name']}` |" in page
-                assert field["doc"] in page
+                assert field["doc"] in page.replace("\\", "")
+
+
+@given(st.lists(st.sampled_from([*"a1 \r\n<>/*_`#[]()!&;|\\-+.~=", "<b>", "&lt;"]), max_size=12).map("".join))
+def test_a_purpose_is_shown_as_it_was_written(text):
+    stream = replace(OURS.streams[0], purpose=f"{text}z", subjects=())
+    page = stream_docs.generate(replace(OURS, streams=(stream,), topics=()))[
+        f"{stream_docs.FOLDER}/README.md"
+    ]
+
+    *_, paragraph, end = MarkdownIt("gfm-like", {"linkify": False}).parse(page)
+
+    assert (end.type, end.level) == ("paragraph_close", 0)
+    assert [(part.type, part.content) for part in paragraph.children] == [
+        ("text", " ".join(f"{text}z".split()))
+    ]
 
 
 def test_asyncapi_has_every_stream_with_its_schema() -> None:
