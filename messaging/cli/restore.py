@@ -17,8 +17,12 @@ from messaging.operations.backup.archive.archive import Reader
 from messaging.operations.backup.contents import SKIP_DAMAGED
 from messaging.operations.backup.restore import points, restoring, source
 from messaging.operations.backup.store import DamagedError
+from messaging.registry.client import RegistryClient, RegistryError, UnreachableError
+from messaging.waiting import until
 
 app = typer.Typer(add_completion=False)
+
+_REGISTRY_SECONDS = 180.0
 
 
 @app.command()
@@ -48,6 +52,7 @@ def restore(
             autocompletion=output.known_topics,
         ),
     ] = None,
+    exclude: Annotated[list[str] | None, typer.Option(help="Leave out this topic. Can be repeated.")] = None,
     keep_old: Annotated[
         bool, typer.Option("--keep-old", help="Set retention.ms=-1 where records are older than it allows.")
     ] = False,
@@ -92,8 +97,18 @@ def restore(
                 opened.enter_context(closing(Reader(file, skips_damaged=skip_damaged)))
             )
         registry, admin = opened.enter_context(platform.registry_client()), connection.admin_client()
+        needs_schemas = not parts or parts - {"topics", "quotas"}
+        if registry and needs_schemas and platform.stack and not platform.is_existing:
+            _wait_for(registry)
         work = restoring.Restore(
-            content, cluster, admin, registry, parts=parts, chosen=chosen, keeps_old=keep_old
+            content,
+            cluster,
+            admin,
+            registry,
+            parts=parts,
+            chosen=chosen,
+            excluded=exclude or (),
+            keeps_old=keep_old,
         )
         try:
             steps = work.plan()
@@ -107,3 +122,19 @@ def restore(
     if lacks:
         typer.echo("\n".join(f"incomplete: {text}" for text in lacks), err=True)
         raise typer.Exit(INCOMPLETE)
+
+
+def _wait_for(registry: RegistryClient) -> None:
+    """A deployment without schemas ends before its registry answers."""
+
+    def answers() -> bool:
+        try:
+            registry.subjects()
+        except RegistryError as error:
+            return not isinstance(error, UnreachableError)
+        return True
+
+    def say_waiting(_: bool, waited: float) -> None:
+        output.note(f"waiting for the Schema Registry to answer ({waited:.0f} s)")
+
+    until(answers, seconds=_REGISTRY_SECONDS, progress=say_waiting)

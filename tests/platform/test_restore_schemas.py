@@ -209,9 +209,12 @@ def test_keys_of_an_unknown_partitioner_are_refused_and_can_be_restored_beside(k
 
     with pytest.raises(MessagingError, match=f"-t {old.name}:{beside}"):
         kafka.restore(file, registry, ALL)
-    assert old.name not in kafka.cluster.metadata(Deadline(20), fresh=True).topics
+    kafka.restore(file, registry, ("topics",), excluded=[old.name])
+    assert {old.name, old.queue} & kafka.cluster.metadata(Deadline(20), fresh=True).topics.keys() == {
+        old.queue
+    }
 
-    kafka.names.append(beside)
+    kafka.names += [beside, old.queue]
     subjects = registry.subjects()
     kafka.restore(file, registry, ALL, [f"{old.name}:{beside}"])
 

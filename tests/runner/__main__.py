@@ -46,7 +46,7 @@ def choose(parser: argparse.ArgumentParser, options: argparse.Namespace) -> list
     base = merge_base(options.changed)
     if not base:
         parser.error(
-            f"CHANGED={options.changed} is no commit that shares history with HEAD. Try CHANGED=main"
+            f"CHANGED={options.changed} is no commit that shares history with HEAD: name a branch or commit"
         )
     return [shard for shard in chosen if shard.is_changed(base)]
 

@@ -92,11 +92,11 @@ class Kafka:
             pause=0.05,
         )
 
-    def restore(self, file, registry=None, parts=("topics", "records"), chosen=()):
+    def restore(self, file, registry=None, parts=("topics", "records"), chosen=(), **more):
         remarks = []
         with closing(Reader(file)) as archive, progress(remarks.append):
             work = Restore(
-                of_archive(archive), self.cluster, self.admin, registry, parts=parts, chosen=chosen
+                of_archive(archive), self.cluster, self.admin, registry, parts=parts, chosen=chosen, **more
             )
             work.plan()
             work.execute()

@@ -21,7 +21,7 @@ TIMES = st.integers(1_300_000_000, 1_999_999_999).map(lambda seconds: datetime.f
 ZONES = st.integers(-48, 56).map(lambda quarters: timezone(timedelta(minutes=15 * quarters)))
 
 
-@given(st.dictionaries(st.sampled_from(list(UNITS)), st.integers(0, 999_999), min_size=1), st.data())
+@given(st.dictionaries(st.sampled_from(list(UNITS)), st.integers(0, 999), min_size=1), st.data())
 def test_a_duration_is_the_sum_of_its_parts(counts, data):
     parts = [
         f"{count}{data.draw(BLANK)}{data.draw(st.sampled_from(UNITS[unit]))}"

@@ -126,6 +126,8 @@ def explain(loss: Loss, stack: str, platform: str = "") -> str:
     accept = f"`{command('repair --accept-loss', stack, platform)}`"
     how = f"{accept} creates the topics again, empty, and registers the subjects"
     advice.append(f"{'Or accept' if advice else 'To accept'} the loss: {how}")
+    if loss.subjects:
+        advice.append("If a backup has the subjects, add --without-schemas: a restore then keeps their ids")
     return ". ".join(("; ".join(problems), *advice))
 
 

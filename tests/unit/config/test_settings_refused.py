@@ -32,7 +32,7 @@ def wrong_keys(told: str) -> list[str]:
         ({"cluster": "three"}, "cluster"),
         ({"cluster": "[1]"}, "cluster"),
         ({"cluster": f'{{"brokers": {"9" * 5000}}}'}, "cluster"),
-        ({"cluster": {"memory": "1 GB"}}, "cluster.memory"),
+        ({"cluster": {"memory": "1.5 GB"}}, "cluster.memory"),
         ({"cluster": {"heap": "900m"}}, "cluster.memory"),
         ({"cluster": {"settings": {"node.id": 4}}}, "cluster.settings.node.id"),
         ({"cluster": {"settings": {"Bad": 1}}}, "cluster.settings.Bad"),
@@ -116,6 +116,7 @@ def test_a_mistake_in_another_file_is_told_under_its_name(
         ({"clutser": "{}"}, "cluster?"),
         ({"cluster": {"broker": 3}}, "brokers?"),
         ({"site": "imagesource: local"}, "imageSource?"),
+        ({"brokers": 3}, "cluster.brokers"),
         ({"cluster.memory": "2g"}, "--path 'messaging:cluster.memory'"),
     ],
 )

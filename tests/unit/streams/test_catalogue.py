@@ -61,8 +61,9 @@ def test_a_setting_that_no_topic_could_use_is_told_with_what_it_takes(
         (changed("cleanup", value="keep"), ("readings.cleanup", "compact,delete")),
         (
             changed("settings", value={"cleanup.policy": "compact"}),
-            ("cleanup.policy", "not known", "max.message.bytes"),
+            ("cleanup.policy", "the key cleanup "),
         ),
+        (changed("settings", value={"colour": "red"}), ("colour", "not known", "max.message.bytes")),
         (changed("settings", value={"max.message.bytes": "much"}), ("max.message.bytes", "'much'")),
         (changed("quotas", value={"a b": {"produce": "1m"}}), ("quotas.a b", "no client id")),
         (changed("quotas", value={"a": {}}), ("quotas.a", "produce or consume")),

@@ -42,12 +42,13 @@ def test_the_page_has_every_stream_with_its_owner_and_fields() -> None:
 
 @given(st.lists(st.sampled_from([*"a1 \r\n<>/*_`#[]()!&;|\\-+.~=", "<b>", "&lt;"]), max_size=12).map("".join))
 def test_a_purpose_is_shown_as_it_was_written(text):
-    stream = replace(OURS.streams[0], purpose=f"{text}z", subjects=())
+    stream = replace(OURS.streams[0], purpose=f"{text}z")
     page = stream_docs.generate(replace(OURS, streams=(stream,), topics=()))[
         f"{stream_docs.FOLDER}/README.md"
     ]
 
-    *_, paragraph, end = MarkdownIt("gfm-like", {"linkify": False}).parse(page)
+    section = page.partition(f"## {stream.name}\n")[2]
+    _, paragraph, end, *_ = MarkdownIt("gfm-like", {"linkify": False}).parse(section)
 
     assert (end.type, end.level) == ("paragraph_close", 0)
     assert [(part.type, part.content) for part in paragraph.children] == [

@@ -85,6 +85,7 @@ class Restore:
         *,
         parts: Collection[str],
         chosen: Collection[str],
+        excluded: Collection[str] = (),
         keeps_old: bool = False,
     ) -> None:
         """Read the backup's `chosen` topics and `parts`; empty means all."""
@@ -98,8 +99,9 @@ class Restore:
             for topic in source.topics
             if topic.get("isData") or not is_internal(topic["name"])
         }
-        self._names = choice(chosen) or {name: name for name in self._every}
-        unknown = sorted({*self._names.values()} - self._every.keys())
+        names = choice(chosen) or {name: name for name in self._every}
+        self._names = {name: saved for name, saved in names.items() if saved not in excluded}
+        unknown = sorted({*names.values(), *excluded} - self._every.keys())
         if internal := [*filter(is_internal, unknown)]:
             raise MessagingError(f"{', '.join(internal)}: what services keep for themselves is not restored")
         if unknown:
@@ -277,7 +279,8 @@ class Restore:
         fault = (
             f"the keys of {name} get another schema id, so producers may choose other partitions for them, "
             "and neither murmur2 nor CRC32 chose the old ones. Restore into a registry without other "
-            f"schemas, or keep the partitions beside the topic: -t {name}:{name}-restored"
+            f"schemas. Or restore the rest with --exclude {name}, and then keep the partitions beside the "
+            f"topic: -t {name}:{name}-restored"
         )
         return [fault]
 

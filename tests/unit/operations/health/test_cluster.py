@@ -187,7 +187,7 @@ def test_a_cluster_with_all_that_the_stack_declares_is_healthy():
             ("orders", "returns"),
             {"subjects": frozenset({"orders-value"})},
             Status.DEGRADED,
-            "not created: 1 subject of the stack (returns-value). Run `pulumi up --stack prod`",
+            "run `messaging restore` first, so that they keep their ids. Run `pulumi up --stack prod`",
         ),
         (
             ("orders", "returns"),

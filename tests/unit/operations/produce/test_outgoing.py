@@ -139,11 +139,13 @@ def test_a_message_in_protobuf_is_copied_and_its_key_can_be_deleted(registry):
     assert Outgoing("t", TopicCodec(registry), key="k").typed(None) == {"key": b"k", "value": None}
 
 
-def test_a_plain_record_among_avro_messages_is_written_with_one_warning(registry, caplog):
+def test_a_copy_of_a_plain_record_among_avro_messages_is_written_with_one_warning(registry, caplog):
     registry.add("t-value", ORDER)
     outgoing = Outgoing("t", TopicCodec(registry))
 
-    assert [outgoing.saved('{"value": {"total": 1}}')["value"] for _ in range(2)] == [b'{"total":1}'] * 2
+    copy = '{"offset": 4, "value": {"total": 1}}'
+
+    assert [outgoing.saved(copy)["value"] for _ in range(2)] == [b'{"total":1}'] * 2
     assert len(caplog.records) == 1
 
 
