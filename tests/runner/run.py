@@ -14,6 +14,7 @@ from tests.runner.table import ROOT, Shard
 
 LOGS = ROOT / "build" / "tests"
 PASSED, FAILED, NOT_RUN = "passed", "FAILED", "NOT RUN"
+NODE_FILE_SECONDS = 240
 
 
 @dataclass
@@ -52,7 +53,9 @@ def run(shard: Shard, *, seeds: str = "", workers: int = 1, place: str = "0/1") 
     if missing and (is_strict or is_node):
         return Result(NOT_RUN if is_strict else PASSED, skips=[f"all tests: {why}" for why in missing])
     if is_node:
-        command = ["node", "--test", "--test-reporter=spec", "--test-reporter-destination=stdout"]
+        # A test that fails can leave a client open, and its file's process would then never end.
+        command = ["node", "--test", f"--test-timeout={NODE_FILE_SECONDS * 1000}"]
+        command += ["--test-reporter=spec", "--test-reporter-destination=stdout"]
         command += ["--test-reporter=junit", f"--test-reporter-destination={report}"]
         command += map(str, sorted((ROOT / shard.paths[0]).glob("*.test.js")))
     else:

@@ -1,8 +1,9 @@
 /** Three brokers of librdkafka's own, in a process that can stand still like brokers in an outage. */
-const { fork } = require("node:child_process");
+const { execFileSync, fork } = require("node:child_process");
 const { once } = require("node:events");
 
 const { library } = require("../dist/library");
+const { until } = require("./until");
 
 /** Brokers with these topics, of four partitions each. */
 exports.cluster = async (...topics) => {
@@ -10,7 +11,12 @@ exports.cluster = async (...topics) => {
   const [brokers] = await once(child, "message");
   return {
     brokers,
-    halt: () => child.kill("SIGSTOP"),
+    halt: () => {
+      child.kill("SIGSTOP");
+      // They answer until the signal has arrived.
+      const state = () => execFileSync("ps", ["-o", "stat=", "-p", child.pid], { encoding: "utf8" });
+      return until("brokers that stand still", () => state().includes("T"));
+    },
     goOn: () => child.kill("SIGCONT"),
     end: async () => {
       child.kill("SIGKILL");

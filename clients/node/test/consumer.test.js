@@ -165,13 +165,14 @@ describe("a consumer", { concurrency: true }, () => {
     });
   }
 
-  test("brokers that are away are waited for", async () => {
+  test("brokers that are away are waited for", async (context) => {
     const others = await cluster("away", ...queuesOf("away"));
+    context.after(others.end);
     const settings = { "bootstrap.servers": others.brokers };
     const writer = new Producer(...where(settings));
     await writer.send("away", READING, { key: "a" });
     await writer.close();
-    others.halt();
+    await others.halt();
     const one = consumer("away", undefined, { settings });
     const waiting = new Promise((resolve) => setTimeout(resolve, 500, "waits"));
 
@@ -180,7 +181,6 @@ describe("a consumer", { concurrency: true }, () => {
 
     await until("done after all", () => one.done.length === 1);
     await one.stop();
-    await others.end();
   });
 
   test("without dead letters a consumer ends with the handler's error", async () => {

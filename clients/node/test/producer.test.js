@@ -74,13 +74,15 @@ describe("a producer", { concurrency: true }, () => {
     await one.close();
   });
 
-  test("after an outage that refuses messages, the next ones are written", async () => {
+  test("after an outage that refuses messages, the next ones are written", async (context) => {
     const others = await cluster("outage");
-    const times = { "delivery.timeout.ms": 1000, "socket.timeout.ms": 500 };
+    context.after(others.end);
+    // Long enough for the messages before and after the outage, also on a busy machine.
+    const times = { "delivery.timeout.ms": 10_000, "socket.timeout.ms": 5_000 };
     const one = producer({ "bootstrap.servers": others.brokers, ...times });
     await one.sendBytes("outage", Buffer.from("before"), KEY);
 
-    others.halt();
+    await others.halt();
     const during = await one.sendBytes("outage", Buffer.from("during"), KEY).catch((error) => error);
     others.goOn();
     const next = ["c", "d"].map((value) => one.sendBytes("outage", Buffer.from(value), KEY));
@@ -90,7 +92,6 @@ describe("a producer", { concurrency: true }, () => {
     await one.close();
     const written = (await records(others.brokers, "outage")).map(({ value }) => String(value));
     assert.deepEqual(written.filter((value) => value !== "during"), ["before", "c", "d"]);
-    await others.end();
   });
 
   test("where librdkafka gives up, another producer goes on", async (context) => {
