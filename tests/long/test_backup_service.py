@@ -9,6 +9,7 @@ import time
 import uuid
 from contextlib import closing
 from pathlib import Path
+from unittest.mock import ANY
 from urllib.parse import urlsplit
 
 import pytest
@@ -65,8 +66,8 @@ def state_of(records):
     return {key: value for key, value in {each.key: each.value for each in records}.items() if value}
 
 
-def compact(site, topic, key):
-    """Waits until the log has no record with this key."""
+def compact(site, topic, key, value=ANY):
+    """Waits until the log has no record with this key and value."""
 
     def is_gone():
         site.write(topic, [(b"roll", b"the segment")])
@@ -75,7 +76,7 @@ def compact(site, topic, key):
             while at < end:
                 fetched = log.read((topic, 0), at)
                 some, at = fetched.committed(), fetched.following(at)
-                if any(record.key == key for batch in some for record in batch.records()):
+                if (key, value) in [(each.key, each.value) for batch in some for each in batch.records()]:
                     return False
         return True
 
@@ -219,6 +220,63 @@ def test_a_log_that_got_shorter_is_read_anew_even_if_it_has_grown_again(site, pl
     assert refused.code == 1
     platform.command(*restore, "--at", re.search(r"--at (@\S+)", refused.err)[1])
     assert len(platform.command("messaging", "topic", "consume", shorter).out.splitlines()) == 20
+
+
+@pytest.mark.parametrize("is_restarted", [False, True])
+def test_an_older_copy_of_the_volume_is_noticed_although_its_leader_epochs_repeat(
+    site, platform, tmp_path, is_restarted
+):
+    written = {"longer": (100, 130), "as-long": (100, 110), "compacted": (100, 130)}
+    topics = {name: site.topic(f"-{name}", COMPACTED if name == "compacted" else {}) for name in written}
+    whole, rounds, broker = site.topic("-whole"), site.start(), platform.container("kafka-dev")
+    copy, mounted = "/copy/data.tar", {"volumes": [f"{tmp_path}:/copy"], "user": "root"}
+
+    def write(topic, *numbers):
+        site.write(topic, [(value, value) for value in numbered(*numbers)], {"batch.num.messages": 5})
+
+    def while_stopped(script):
+        broker.stop()
+        image = broker.attrs["Config"]["Image"]
+        harness.run_once(image, ["-c", script], entrypoint="bash", volumes_from=[broker.id], **mounted)
+        broker.start()
+        watermarks(site.cluster, [(topic, 0) for topic in (*topics.values(), whole)])
+
+    for topic in (*topics.values(), whole):
+        write(topic, 0, 10)
+    while_stopped(f"tar cSf {copy} -C {DATA_FOLDER} .")
+    for topic in topics.values():
+        write(topic, 10, 20)
+    before = rounds.take().point
+    while_stopped(f"rm -r {DATA_FOLDER}/* && tar xf {copy} -C {DATA_FOLDER} && rm {copy}")
+    for name, numbers in written.items():
+        write(topics[name], *numbers)
+    after = (site.start() if is_restarted else rounds).take()
+
+    assert not after.problems
+    for name, topic in topics.items():
+        assert span_of(after.point, topic).epoch == span_of(before, topic).epoch
+        assert site.values(after.point, topic) == numbered(0, 10) + numbered(*written[name])
+        assert site.values(before, topic) == numbered(0, 20)
+    assert {gap.topic for gap in after.point.gaps} == {*topics.values()}
+    assert span_of(after.point, whole).folder == span_of(before, whole).folder
+    assert not site.damage()
+
+
+def test_a_last_batch_that_compaction_has_changed_is_no_loss(site):
+    lasts = {"removed": [(b"old", b"1")], "thinned": [(b"old", b"1"), (b"b", b"1")], "marked": [(b"c", None)]}
+    topics = {site.topic(f"-{name}", COMPACTED): last for name, last in lasts.items()}
+    for topic, last in topics.items():
+        site.write(topic, [(b"old", b"0"), (b"gone", b"0")])
+        site.write(topic, last)
+    before = site.start().take().point
+    for topic in topics:
+        site.write(topic, [(b"old", b"2"), (b"gone", b"2")])
+    for topic in topics:
+        compact(site, topic, b"gone", b"0")
+    after = site.start().take().point
+
+    assert not after.gaps
+    assert [span_of(after, topic).folder for topic in topics] == [span_of(before, t).folder for t in topics]
 
 
 def test_a_quota_leads_to_shorter_responses_and_the_round_completes(site):

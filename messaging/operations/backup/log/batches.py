@@ -31,6 +31,8 @@ _MANY = 1000
 _MOST = 512 * 1024
 """Bytes of records in an uncompressed batch, below the default limit of topics."""
 _ANY_SIZE = 1 << 31
+_DELETE_HORIZON = 0x40
+"""The attribute of a batch that compaction has given a time for the removal of its tombstones."""
 _FRAME = 64
 """Bytes that a codec puts around its blocks."""
 _XERIAL = b"\x82SNAPPY\x00"
@@ -49,6 +51,11 @@ class Batch:
     def has_gaps(self) -> bool:
         """Whether compaction removed records from it."""
         return bool(self.head.records_count != self.head.last_offset_delta + 1)
+
+    @property
+    def checksum(self) -> int | None:
+        """What all replicas have as its checksum; None once compaction has written it anew."""
+        return None if self.has_gaps or self.head.attributes & _DELETE_HORIZON else int(self.head.crc)
 
     def records(self) -> Iterator[Any]:
         """Its records, as kafka-python reads them."""

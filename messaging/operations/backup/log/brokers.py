@@ -176,9 +176,9 @@ class Brokers:
         return ends
 
     def fetch(
-        self, layout: Layout, leader: Address, positions: Mapping[PartitionId, Position]
+        self, layout: Layout, leader: Address, positions: Mapping[PartitionId, Position], most: int = BYTES
     ) -> dict[PartitionId, Fetched]:
-        """Read partitions of one leader, in their order, until the response is full.
+        """Read partitions of one leader, in their order, until the response has `most` bytes or one batch.
 
         The answer is empty while a quota holds it back.
         """
@@ -203,7 +203,7 @@ class Brokers:
         request = consumer.FetchRequest(
             max_wait_ms=0,
             min_bytes=1,
-            max_bytes=self._bytes,
+            max_bytes=min(most, self._bytes),
             isolation_level=_COMMITTED,
             topics=topics,
             version=_BY_ID if has_ids else _BY_ID - 1,
@@ -251,6 +251,10 @@ class Brokers:
             for partition in topic.partitions
             if not partition.error_code and partition.offset >= 0
         }
+
+    def connection(self, broker: Address) -> Connection | None:
+        """Return the connection on which a broker last answered. A restart of the broker changes it."""
+        return self._connections.get(broker)
 
     def ask(self, broker: Address, request: Any, response: Any) -> Any:
         """Return a broker's response. The request may reach it twice."""

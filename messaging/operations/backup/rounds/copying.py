@@ -5,13 +5,13 @@ import math
 import time
 from collections.abc import Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 
 from messaging.admin.model import PartitionId
 from messaging.admin.timed_reads import Deadline, ReadError
-from messaging.kafka.protocol import Address, NodeError
+from messaging.kafka.protocol import Address, Connection, NodeError
 from messaging.operations.backup.log import batches
-from messaging.operations.backup.log.brokers import NO_EPOCH, Brokers, Fetched, Layout
+from messaging.operations.backup.log.brokers import NO_EPOCH, Brokers, Fetched, Layout, Position
 from messaging.operations.backup.rounds import partition
 from messaging.operations.backup.rounds.partition import Copy, NewPiece
 from messaging.operations.backup.store import DamagedError, Piece, Store
@@ -32,13 +32,23 @@ _IN_REQUEST = 500
 """Partitions in one request."""
 
 
+@dataclass(slots=True)
+class Known:
+    """What need not be looked up again, by folder."""
+
+    clean: set[str] = field(default_factory=set)
+    """Those that have no pieces after their span."""
+    compared: dict[str, Connection | None] = field(default_factory=dict)
+    """The connection on which the leader was found to have the span's last batch."""
+
+
 class Copier:
     """Copies for the point with one number."""
 
-    def __init__(self, brokers: Brokers, store: Store, layout: Layout, number: int, clean: set[str]) -> None:
-        """`clean` has the folders that are known to have no pieces after their span; this adds to it."""
+    def __init__(self, brokers: Brokers, store: Store, layout: Layout, number: int, known: Known) -> None:
+        """It adds to what is `known`."""
         self._brokers, self._store, self._layout = brokers, store, layout
-        self._number, self._clean = number, clean
+        self._number, self._clean, self._compared = number, known.clean, known.compared
         self.records = self.bytes = 0
         """How much was written."""
 
@@ -75,11 +85,42 @@ class Copier:
                 yield leader, [waiting[key] for key in led[at : at + _IN_REQUEST]]
 
     def _fetch(self, leader: Address, copies: Sequence[Copy]) -> dict[PartitionId, Fetched]:
+        doubts = {}
         try:
-            answers = self._brokers.fetch(self._layout, leader, {copy.id: copy.position for copy in copies})
+            for copy in copies:
+                if doubt := self._compare(leader, copy):
+                    if doubt.error == _THROTTLED:
+                        return {each.id: doubt for each in copies}
+                    doubts[copy.id] = doubt
+            positions = {copy.id: copy.position for copy in copies if copy.id not in doubts}
+            answers = self._brokers.fetch(self._layout, leader, positions) if positions else {}
         except (NodeError, ReadError) as error:
             return {copy.id: Fetched(error=str(error)) for copy in copies}
-        return answers or {copy.id: Fetched(error=_THROTTLED) for copy in copies}
+        compared = {self._compared.get(copy.span.folder) for copy in copies if copy.id in positions}
+        if compared - {self._brokers.connection(leader)}:  # it may have restarted since
+            return doubts
+        return doubts | (answers or dict.fromkeys(positions, Fetched(error=_THROTTLED)))
+
+    def _compare(self, leader: Address, copy: Copy) -> Fetched | None:
+        """Return what speaks against continuing a span. A leader is asked once for each connection."""
+        folder, last, connection = copy.span.folder, copy.last, self._brokers.connection(leader)
+        if last and not (connection and self._compared.get(folder) is connection):
+            asked = {copy.id: Position(last.next - 1)}
+            found = self._brokers.fetch(self._layout, leader, asked, most=1).get(copy.id)
+            if found is None or found.error:
+                return found or Fetched(error=_THROTTLED)
+            if found.is_out_of_range:
+                ends = self._brokers.ends(self._layout, [copy.id]).get(copy.id)
+                if ends is None or ends.low < last.next:
+                    return found
+            elif found.stable < last.next:
+                return Fetched(
+                    error=f"its leader has not yet confirmed offset {last.next - 1}, which is saved"
+                )
+            elif found.stored and last.is_replaced_by(found.stored[0]):
+                return Fetched(has_diverged=True)
+        self._compared[folder] = self._brokers.connection(leader)
+        return None
 
     def _finish(self, writing: list[Future[Piece]]) -> None:
         while writing:
@@ -126,6 +167,7 @@ class Copier:
         was_new = copy.span.since == self._number
         copy.span = partition.begin(copy.span, self._number, copy.ends.low, int(time.time() * 1000))
         copy.is_confirmed = copy.is_blocked = False
+        self._compared.pop(copy.span.folder, None)
         if was_new or copy.tombstones_expired:  # what a killed round left there is no better
             self._store.objects.delete([piece.name for piece in self._store.stored(copy.span.folder)])
         else:
@@ -142,20 +184,19 @@ class Copier:
         chain, holes = cover(pieces, span.end, max((piece.next for piece in pieces), default=0))
         chain = [piece for piece in chain if not holes or piece.first < holes[0][0]]
         try:
-            epoch = self._last_epoch(chain, copy.position.epoch)
+            last = self._last_batch(chain)
         except DamagedError:
-            chain = []
+            chain, last = [], None
+        epoch = int(last.head.leader_epoch) if last else copy.position.epoch
         self._store.objects.delete([piece.name for piece in {*pieces} - {*chain}])
         for piece in chain:
             if not piece.size and piece.next <= copy.ends.low:  # it may stand for a gap
                 copy.note_gap(max(piece.first, span.end), piece.next)
                 epoch = NO_EPOCH if piece is chain[-1] else epoch
         if chain:
-            copy.advance(chain[-1].next, epoch)
+            copy.advance(chain[-1].next, epoch, last)
         self._clean.add(span.folder)
 
-    def _last_epoch(self, chain: Sequence[Piece], default: int) -> int:
-        for piece in reversed(chain):
-            if piece.size:
-                return max(int(batch.head.leader_epoch) for batch in batches.split(self._store.read(piece)))
-        return default
+    def _last_batch(self, chain: Sequence[Piece]) -> batches.Batch | None:
+        filled = [piece for piece in chain if piece.size]
+        return [*batches.split(self._store.read(filled[-1]))][-1] if filled else None

@@ -8,6 +8,32 @@ from messaging.operations.backup.log import batches
 from messaging.operations.backup.log.brokers import NO_EPOCH, Ends, Fetched, Position
 from messaging.operations.backup.store import Gap, Span
 
+_LAST = "last"
+
+
+class LastBatch(NamedTuple):
+    """The batch that was read last, by which a log that went back is noticed.
+
+    Leader epochs do not always show it: they repeat if the controllers went back, too.
+    """
+
+    first: int
+    next: int
+    checksum: int | None
+
+    @classmethod
+    def of(cls, batch: batches.Batch) -> "LastBatch":
+        """Return what is noted of a batch."""
+        return cls(batch.head.base_offset, batch.head.next_offset, batch.checksum)
+
+    def is_replaced_by(self, batch: batches.Batch) -> bool:
+        """Return whether the batch that Kafka returns for this one's last offset is another."""
+        found = LastBatch.of(batch)
+        if found.first >= self.next:  # compaction has removed it
+            return False
+        checksums = {self.checksum, found.checksum} - {None}
+        return (found.first, found.next) != (self.first, self.next) or len(checksums) > 1
+
 
 class NewPiece(NamedTuple):
     """The arguments of `Store.add_piece`."""
@@ -53,6 +79,12 @@ class Copy:
         return Position(self.span.end, self.span.epoch)
 
     @property
+    def last(self) -> LastBatch | None:
+        """The batch that was read last, unless Kafka has deleted it or an earlier release read it."""
+        noted = LastBatch(*self.span.notes.get(_LAST, (0, 0, None)))
+        return noted if noted.next > self.ends.low else None
+
+    @property
     def is_done(self) -> bool:
         """Whether it has all that this round is to copy."""
         return self.is_confirmed and self.span.end >= self.target
@@ -87,7 +119,7 @@ class Copy:
             records = sum(_count(batch, first) for batch in kept)
             data = b"".join(batch.data for batch in kept)
             piece = NewPiece(self.span.folder, first, last.next_offset, records, data)
-            self.advance(last.next_offset, last.leader_epoch)
+            self.advance(last.next_offset, last.leader_epoch, stored[-1])
         self.is_blocked = fetched.stable <= self.span.end < self.target
         return piece
 
@@ -104,9 +136,10 @@ class Copy:
             first = self.gaps.pop().first
         self.gaps.append(Gap(*self.id, first, following))
 
-    def advance(self, end: int, epoch: int) -> None:
+    def advance(self, end: int, epoch: int, last: batches.Batch | None = None) -> None:
         """Move the span's end behind a batch of this leader epoch."""
-        self.span = replace(self.span, end=end, epoch=epoch)
+        notes = {**self.span.notes, _LAST: [*LastBatch.of(last)]} if last else self.span.notes
+        self.span = replace(self.span, end=end, epoch=epoch, notes=notes)
 
 
 def begin(like: Span, number: int, start: int, now: int) -> Span:

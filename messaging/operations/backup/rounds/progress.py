@@ -80,7 +80,8 @@ class Replays:
     def __init__(self, brokers: Brokers) -> None:
         """Does not read yet."""
         self._brokers = brokers
-        self._id: UUID | None = None
+        self._source: object = None
+        """The topic's id and the connection to its leader: after a restart, the log may have gone back."""
         self._position = Position(0)
         self._records: dict[bytes | None, dict[str, Any]] = {}
 
@@ -107,14 +108,15 @@ class Replays:
         return [[queue, number, *summary] for number, summary in sorted(ledgers.items())]
 
     def _follow(self, layout: Layout) -> None:
-        if layout.ids.get(ledger.TOPIC) != self._id:
-            self._id, self._position, self._records = layout.ids.get(ledger.TOPIC), Position(0), {}
         if ledger.TOPIC not in layout.topics:
+            self._source, self._records = None, {}
             return
         ends = self._brokers.ends(layout, [_LEDGER]).get(_LEDGER)
         if ends is None:
             raise NodeError(f"{ledger.TOPIC} has no leader")
         (leader,) = layout.by_leader([_LEDGER])
+        if (source := (layout.ids[ledger.TOPIC], self._brokers.connection(leader))) != self._source:
+            self._source, self._position, self._records = source, Position(0), {}
         self._position = max(self._position, Position(ends.low))
         while True:
             fetched = self._brokers.fetch(layout, leader, {_LEDGER: self._position}).get(_LEDGER)

@@ -8,7 +8,7 @@ from messaging.admin import formats
 from messaging.admin.model import PartitionId
 from messaging.operations.backup.log.brokers import Brokers, Ends, Layout, TopicSettings
 from messaging.operations.backup.rounds import partition
-from messaging.operations.backup.rounds.copying import LEADER_SECONDS, Copier
+from messaging.operations.backup.rounds.copying import LEADER_SECONDS, Copier, Known
 from messaging.operations.backup.rounds.partition import Copy
 from messaging.operations.backup.store import Damage, Gap, Point, Span, Store
 from messaging.operations.backup.store.layout import topic_id
@@ -41,13 +41,13 @@ class Records:
     def __init__(self, brokers: Brokers, store: Store, *, every: float, keep: float) -> None:
         """`every` and `keep` are in seconds."""
         self._brokers, self._store, self._every, self._keep = brokers, store, every, keep
-        self._clean: set[str] = set()
+        self._known = Known()
         self._marks: dict[str, list[tuple[int, int]]] = {}
         """By folder, the time and the end offset of the rounds that it has not caught up with."""
 
     def forget(self) -> None:
         """Look at the store again: a round has failed, and may have left pieces."""
-        self._clean.clear()
+        self._known = Known()
 
     def ends(self, layout: Layout, topics: Sequence[str]) -> dict[PartitionId, Ends]:
         """Return the offsets of the topics' partitions; waits a little for those that change their leader."""
@@ -88,7 +88,7 @@ class Records:
                 span=partition.continued(span, ends[key].low), ends=ends[key], tombstones_expired=has_expired
             )
 
-        copier = Copier(self._brokers, self._store, layout, number, self._clean)
+        copier = Copier(self._brokers, self._store, layout, number, self._known)
         copies = {key: copy_of(span) for key, span in before.items() if key in ends}
         copier.run([*copies.values()])
         copied = Copied(gaps=[gap for copy in copies.values() for gap in copy.gaps])
@@ -120,7 +120,8 @@ class Records:
                 )
                 copied.gaps.append(Gap(*key, span.start, span.end, reason))
         folders = {span.folder for span in (*copied.spans, *copied.pending)}
-        self._clean &= folders
+        self._known.clean &= folders
+        self._known.compared = {key: each for key, each in self._known.compared.items() if key in folders}
         self._marks = {folder: marks for folder, marks in self._marks.items() if marks and folder in folders}
         copied.records, copied.bytes = copier.records, copier.bytes
         return copied
@@ -140,7 +141,8 @@ class Records:
         if not copy.is_done:
             copied.unfinished[key] = copy.error or ("" if copy.is_blocked else _NO_LEADER)
             if copy.span.since != before.since and not copy.is_blocked:
-                self._clean.discard(before.folder)
+                self._known.clean.discard(before.folder)
+                self._known.compared.pop(before.folder, None)
                 return before  # half of a new folder is less than the old one
         span = copy.span
         copied.has_moved |= span.end != before.end
