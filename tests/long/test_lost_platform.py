@@ -27,6 +27,7 @@ from messaging.admin.timed_reads import Deadline
 from messaging.operations.backup.log.reader import watermarks
 from messaging.operations.backup.store import Location, Store
 from messaging.registry import wire
+from messaging.security import credentials
 from messaging.stack import Stack
 from tests.platform import letters
 from tests.support import backends, cluster, harness
@@ -85,6 +86,7 @@ class Site:
         return done.text
 
     def connect(self):
+        credentials._of_node.cache_clear()  # the new platform's broker has the old name
         with pytest.MonkeyPatch.context() as patch:
             for name, value in self.workspace.variables().items():
                 patch.setenv(name, value)

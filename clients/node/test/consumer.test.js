@@ -75,6 +75,7 @@ describe("a consumer", { concurrency: true }, () => {
     const queue = "letters.dlq.validation_error";
 
     const letter = await until("a dead letter", async () => (await records(kafka.brokers, queue))[0]);
+    await until("the other message done", () => one.done.length === 1);
     await one.stop();
 
     const original = (await records(kafka.brokers, "letters")).find(({ key }) => String(key) === KEYS[1]);
@@ -160,7 +161,7 @@ describe("a consumer", { concurrency: true }, () => {
       await until("a message at hand", () => said.includes("begun"));
       process.kill(signal);
 
-      assert.deepEqual(await once(process, "exit"), [0, null]);
+      assert.deepEqual(await once(process, "close"), [0, null]);
       assert.match(said, /^begun\ndone\n$/);
     });
   }
