@@ -15,6 +15,7 @@ from components.runtime.options import component_options
 from components.stream import Stream
 from messaging import tokens
 from messaging.naming import SERVICE_RULE
+from messaging.security.client_files import with_files
 from messaging.streams import rights
 from messaging.streams.arguments import unknown_arguments
 from messaging.text import shown
@@ -85,7 +86,7 @@ class Client(pulumi.ComponentResource):
         """
         return self._variables.apply(
             lambda values: [
-                {"file": path, "content": content} for path, content in client.with_files(values)[1].items()
+                {"file": path, "content": content} for path, content in with_files(values)[1].items()
             ]
         )
 
@@ -122,7 +123,7 @@ def _known(values: dict[str, str]) -> pulumi.Output[dict[str, str]]:
 
 
 def _envs(values: Mapping[str, str], takes_uploads: bool) -> list[str]:
-    chosen = client.with_files(values)[0] if takes_uploads else values
+    chosen = with_files(values)[0] if takes_uploads else values
     return [f"{name}={value}" for name, value in chosen.items()]
 
 

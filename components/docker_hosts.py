@@ -23,9 +23,9 @@ from components.runtime.options import own_providers
 from messaging import own_image, tokens
 from messaging.config.keys import LOCAL
 from messaging.config.security import PLAIN
-from messaging.docker_engine import ssh_options
+from messaging.engine.docker_engine import ssh_options
+from messaging.engine.stack_engine import is_elsewhere
 from messaging.naming import NAMES, NETWORK
-from messaging.stack_engine import is_elsewhere
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -7,6 +7,7 @@ from typing import Any
 import pulumi
 import pulumi_kafka as kafka
 
+from components import earlier
 from components.dynamic.catalogue import REGISTRY_MUST_ANSWER, CatalogueCheck
 from components.dynamic.provider import PREVIEWING
 from components.dynamic.subject import Subject, wanted_inputs
@@ -96,6 +97,12 @@ class EventStream(pulumi.ComponentResource):
             )
             for topic in args.topics
         ]
+        for resource, topic in zip(topics, args.topics, strict=True):
+            earlier.warn_of_topic(
+                resource,
+                topic.name,
+                {key: value for key, value in topic.config.items() if key not in target.without},
+            )
         for quota in args.stream.quotas:
             kafka.Quota(
                 # A quota under a new name would be erased with the old one.

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Self
 
 import pulumi
 
-from components import platform_arguments, scaling
+from components import earlier, platform_arguments, scaling
 from components.access import Rights, Users
 from components.backup import Backup
 from components.canary import Canary
@@ -120,6 +120,7 @@ class KafkaPlatform(pulumi.ComponentResource):
         prefix: str,
         parent: pulumi.Resource | None,
     ) -> None:
+        settings = earlier.with_brokers(settings)
         self.settings, self.catalogue, self.services = settings, catalogue, tuple(services)
         self.prefix, self._parent_of_parts = prefix, parent
         self.cluster: KafkaCluster | ExistingCluster
@@ -131,6 +132,7 @@ class KafkaPlatform(pulumi.ComponentResource):
             self._exports = self._existing_cluster(settings.existing)
         else:
             self._exports = self._own_cluster()
+        earlier.warn_of_containers(self.plan, prefix)
         self._exports = unknown.hide(self._exports) if parent else self._exports
         # No output comes from a container, or replacing that container would delete what uses the output.
         ready = self.cluster.ready if isinstance(self.cluster, KafkaCluster) else self.cluster.identity
@@ -249,7 +251,8 @@ class KafkaPlatform(pulumi.ComponentResource):
             )
             logins = [*files, *self.users.service_acls]
         registry_args = hosts.service(SCHEMA_REGISTRY, *logins, *cluster.started)
-        registries = SchemaRegistry(f"{prefix}schema-registry", registry_args, hosts.options).containers
+        registry = SchemaRegistry(f"{prefix}schema-registry", registry_args, hosts.options, [cluster.ready])
+        registries = registry.containers
         # The UI starts after the brokers, which need the CPU while they start.
         KafkaUI(f"{prefix}kafka-ui", hosts.service(UI, *logins, cluster.ready), hosts.options)
         # Monitoring starts last, or it would alert about containers that do not exist yet.
@@ -271,7 +274,7 @@ class KafkaPlatform(pulumi.ComponentResource):
             prefix=prefix,
         )
         make_streams(catalogue, plan.streams, self.target, parent)
-        return plan.outputs | (certificates.exports if certificates else {})
+        return plan.outputs | client.network_outputs(plan) | (certificates.exports if certificates else {})
 
     def _backup(self, hosts: DockerHosts, *depends_on: pulumi.Resource) -> None:
         """Declares the continuous backup, if the platform has one."""

@@ -39,12 +39,12 @@ def check_mapping(name: str, args: object) -> None:
         raise pulumi.RunError(f"{title(name)}: the arguments must be a mapping, such as {example}")
 
 
-def read(name: str, args: Mapping[str, Any], problems: Iterable[str] = ()) -> Arguments:
+def read(name: str, args: Mapping[str, Any], earlier: Iterable[Fault] = ()) -> Arguments:
     """Returns plain arguments with their defaults, or raises a ``SettingsError`` with all faults.
 
-    ``problems`` were found before. Each begins with the name of its argument.
+    ``earlier`` are the faults that were found before.
     """
-    faults = [Fault((path,), problem) for path, _, problem in (text.partition(" ") for text in problems)]
+    faults = [*earlier]
     values = {"instance": name} | arguments.to_keys(args, faults)
     given = {key.path: values.pop(key.path) for key in arguments.OWN_KEYS if key.path in values}
     own = rules.read(Fields(given, faults), arguments.OWN_KEYS)

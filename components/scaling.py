@@ -35,8 +35,8 @@ def drain(
     parent: pulumi.Resource | None,
     after: Sequence[pulumi.Resource],
 ) -> BrokerDrain | None:
-    """Declares the removal of brokers beyond the number. A single broker's cluster cannot change it."""
-    if len(topology.brokers) == 1:
+    """Declares the removal of brokers beyond the number. None if there has always been just one."""
+    if len(topology.brokers) == 1 and not settings.had_several_brokers:
         return None
     options = pulumi.ResourceOptions(parent=parent, depends_on=after)
     return BrokerDrain(f"{name}-drain", _inputs(settings, topology) | {LAST_CHANGE: None}, options)
@@ -79,7 +79,7 @@ def kept_volumes(name: str, settings: Settings, topology: Topology, parent: pulu
     """Declares the resource with which the volumes of brokers that may leave are destroyed."""
     protect = settings.level.protect_data
     inputs = {
-        "prefix": topology.brokers[0].name.removesuffix("1"),
+        "prefix": settings.owner.name(f"kafka{settings.level.suffix}-"),
         "firstBroker": 1 + sum(not topology.may_leave(node) for node in topology.brokers),
         "engines": [host.engine for host in settings.hosts],
         "labels": settings.owner.labels(DATA),

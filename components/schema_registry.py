@@ -1,5 +1,7 @@
 """SchemaRegistry: stores the schemas of messages in a Kafka topic."""
 
+from collections.abc import Sequence
+
 import pulumi
 import pulumi_docker as docker
 
@@ -15,7 +17,14 @@ class SchemaRegistry(pulumi.ComponentResource):
     containers: list[docker.Container]
     """Subjects depend on these. A registry answers some seconds after its container starts."""
 
-    def __init__(self, name: str, args: ServiceArgs, opts: pulumi.ResourceOptions | None = None) -> None:
+    def __init__(
+        self,
+        name: str,
+        args: ServiceArgs,
+        opts: pulumi.ResourceOptions | None = None,
+        kafka_ready: Sequence[pulumi.Resource] = (),
+    ) -> None:
+        """An update ends only when each registry answers. The time for that counts from ``kafka_ready``."""
         opts = component_options("SchemaRegistry", name, opts, engine=args.settings.host.engine)
         super().__init__(tokens.SCHEMA_REGISTRY, name, None, opts)
         blueprints = args.service.containers
@@ -25,10 +34,7 @@ class SchemaRegistry(pulumi.ComponentResource):
             logical = f"{name}-container" if number == 1 else f"{name}-{number}-container"
             registry = args.container(logical, blueprint, parent=self, depends_on=before)
             self.containers.append(registry)
-            if number < len(blueprints):
-                inputs = blueprint.reference | {"containerId": registry.id}
-                healthy = ContainerHealthy(
-                    f"{name}-{number}-healthy", inputs, pulumi.ResourceOptions(parent=self)
-                )
-                before = [*args.depends_on, healthy]
+            inputs = blueprint.reference | {"containerId": registry.id}
+            options = pulumi.ResourceOptions(parent=self, depends_on=kafka_ready)
+            before = [*args.depends_on, ContainerHealthy(f"{name}-{number}-healthy", inputs, options)]
         self.register_outputs({"url": args.url})

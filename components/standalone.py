@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pulumi
 
+from components import earlier
 from components.container import ServiceArgs
 from components.event_stream import EventStreamArgs, Target
 from components.kafka_cluster import KafkaCluster, KafkaClusterArgs
@@ -119,4 +120,4 @@ class Standalone:
         )
         level = replace(config.level, suffix="", protect_data=self.protect_data)
         config = replace(config, cluster=replace(config.cluster, level=level))
-        return platform.plan(config, model.Catalogue(streams=streams))
+        return platform.plan(earlier.with_brokers(config), model.Catalogue(streams=streams))

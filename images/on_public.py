@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 from images import daemon, downloads
 from images.catalogue import CHECKOUT, LABEL
 from messaging import own_image
-from messaging.docker_engine import EngineError, first_error, has_image, pull_if_missing
+from messaging.engine.docker_engine import EngineError, first_error, has_image, pull_if_missing
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -17,7 +17,7 @@ from messaging import imports  # noqa: E402
 
 FOLDER = "iot_platform_messaging_client"
 """In site-packages, where the platform's package has the same modules: no file may belong to both."""
-DOCKER = "messaging.docker_engine"
+DOCKER = "messaging.engine.docker_engine"
 """Only the platform's own programs take their certificates from containers."""
 
 

@@ -18,9 +18,9 @@ import pulumi
 from components.dynamic import store_probe
 from components.dynamic.provider import PREVIEWING, DynamicResource, EmptyProvider, notify_once
 from messaging.config.hosts import is_loopback
-from messaging.docker_engine import EngineError, address_of, connected, has_image
+from messaging.engine.docker_engine import EngineError, address_of, connected, has_image
+from messaging.engine.stack_engine import is_elsewhere
 from messaging.report import retention
-from messaging.stack_engine import is_elsewhere
 
 if TYPE_CHECKING:
     import docker

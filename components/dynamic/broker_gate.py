@@ -29,7 +29,7 @@ from components.dynamic.provider import (
 )
 from components.dynamic.restart_reasons import reasons
 from messaging.config import site
-from messaging.docker_engine import EngineError, NoAnswerError
+from messaging.engine.docker_engine import EngineError, NoAnswerError
 from messaging.kafka import cluster, observe, roll
 from messaging.kafka.cluster import View
 from messaging.kafka.findings import Finding
@@ -259,7 +259,7 @@ def _refusal(
 ) -> str:
     """Say why a node was not restarted: the nodes at fault with their cures, then what follows from that."""
     at_fault = {finding.subject for finding in findings}
-    effects = [reason for reason in verdict.reasons if reason.partition(" ")[0] not in at_fault]
+    effects = [reason for reason in verdict.reasons if verdict.nodes.get(reason) not in at_fault]
     if findings and len(effects) > SHOWN_EFFECTS:
         effects[SHOWN_EFFECTS:] = ["and more: `messaging health` shows all"]
     refused = f"{name} and the nodes after it were not restarted: that would interrupt clients now"

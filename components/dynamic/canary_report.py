@@ -8,7 +8,7 @@ import time
 from collections.abc import Mapping
 from typing import Any
 
-from messaging.docker_engine import EngineError, connected
+from messaging.engine.docker_engine import EngineError, connected
 from messaging.services.settings_file import PORT
 from messaging.text import counted
 

@@ -60,6 +60,10 @@ def _losses(olds: Mapping[str, Any], news: Mapping[str, Any]) -> list[str]:
     place, consent = "the catalogue", "the list `deleted` in schemas/streams.yaml"
     if PLATFORM in news:
         place, consent = "the program", f"the argument `deleted` of {news[PLATFORM]}"
+    for name, its in before.items():
+        gone = [topic for topic in (name, *its) if name not in after or topic not in (name, *after[name])]
+        if gone and (name in deleted or {*gone} <= deleted):
+            notify(f"deleting {', '.join(gone)} with all messages, as {consent} allows")
     streams = [
         f"the {'stream' if before[name] else 'topic'} {name} is no longer in {place}, and would be "
         f"removed with all its messages. Put it back; or to keep it outside of this stack, run `messaging "

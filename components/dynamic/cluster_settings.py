@@ -154,7 +154,7 @@ def _unapplied(live: Mapping[str, str], wanted: Mapping[str, str]) -> dict[str, 
 
 def _report_by_hand(owner: str, actual: Mapping[str, str], declared: Mapping[str, str]) -> None:
     """Print each live value that an update takes back."""
-    shorter = retention.OF_BROKERS if retention.brokers_keep_less(actual, declared) else ()
+    shorter = retention.shortened_of_brokers(actual, declared)
     for name in sorted({*actual, *declared}):
         now, wanted = (values.get(name, by_hand.DEFAULT) for values in (actual, declared))
         if now != wanted:
@@ -164,14 +164,10 @@ def _report_by_hand(owner: str, actual: Mapping[str, str], declared: Mapping[str
 
 def _report_changes(before: Mapping[str, str], after: Mapping[str, str]) -> None:
     """Print the changes, with a separate line for those that shorten retention."""
-    shorter = retention.OF_BROKERS if retention.brokers_keep_less(before, after) else ()
-    listed = changes(before, after)
-    destructive = [change for change in listed if change.partition(" ")[0] in shorter]
-    for kind, lines in (
-        (retention.LESS, destructive),
-        ("dynamic: ", [change for change in listed if change not in destructive]),
-    ):
-        if lines:
+    shorter = retention.shortened_of_brokers(before, after)
+    for kind, names in ((retention.LESS, shorter), ("dynamic: ", {*before, *after} - {*shorter})):
+        olds, news = ({name: side[name] for name in side if name in names} for side in (before, after))
+        if lines := changes(olds, news):
             notify(f"{kind}{', '.join(lines)} while the brokers run")
 
 

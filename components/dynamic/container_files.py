@@ -4,7 +4,7 @@ from typing import Any
 
 from components.dynamic.haproxy import packed
 from components.dynamic.provider import DynamicResource, EmptyProvider
-from messaging.docker_engine import connected
+from messaging.engine.docker_engine import connected
 
 
 class ContainerFilesProvider(EmptyProvider):

@@ -15,8 +15,8 @@ from pulumi.runtime.rpc import UNKNOWN
 
 from components.dynamic import preflight_facts
 from components.dynamic.provider import DynamicResource, EmptyProvider, Refusal, without_traceback
-from messaging import stack_engine
-from messaging.stack_engine import Finding, StackEngine
+from messaging.engine import stack_engine
+from messaging.engine.stack_engine import Finding, StackEngine
 
 
 class EngineGuardProvider(EmptyProvider):

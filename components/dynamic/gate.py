@@ -99,13 +99,6 @@ def _create_topics(topics: Sequence[str], brokers: Sequence[Address]) -> None:
         notify(f"warning: the Schema Registry creates its topics itself, which takes longer: {error}")
 
 
-def _summary(problems: Problems) -> str:
-    """Return the problems, without lists of partitions that change at every look."""
-    return "; ".join(
-        text.partition(",")[0] if text.startswith("partitions ") else text for text in problems.pending
-    )
-
-
 def wait_until_complete(
     ask: Callable[[], Problems],
     containers: Sequence[str],
@@ -120,7 +113,9 @@ def wait_until_complete(
         times=TIMES_IN_A_ROW if len(containers) > 1 else 1,
         pause=PAUSE_SECONDS,
         give_up=lambda now, waited: waited > timeout + (GRACE_SECONDS if now.blocking else 0),
-        progress=lambda now, waited: notify_waiting("for the Kafka cluster", waited, _summary(now)),
+        progress=lambda now, waited: notify_waiting(
+            "for the Kafka cluster", waited, now.summary or "; ".join(now.pending)
+        ),
         every=PROGRESS_SECONDS,
     )
     if problems.blocking:

@@ -14,7 +14,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from components.dynamic.provider import DynamicResource, EmptyProvider, Refusal
-from messaging.docker_engine import EngineError, connected, read_file
+from messaging.engine.docker_engine import EngineError, connected, read_file
 from messaging.waiting import until
 
 if TYPE_CHECKING:

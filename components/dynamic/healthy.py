@@ -1,13 +1,13 @@
-"""ContainerHealthy: waits until a container is healthy, before the next of its kind is created or replaced.
+"""ContainerHealthy: waits until a container is healthy, before the next of its kind or the update's end.
 
-So two never stop together, and never race to create what they share.
+So two never stop together, never race to create what they share, and commands after an update find them.
 """
 
 from typing import Any
 
 from components.dynamic.advice import docker
 from components.dynamic.provider import DynamicResource, EmptyProvider, Refusal, notify_waiting
-from messaging.docker_engine import EngineError, connected, health
+from messaging.engine.docker_engine import EngineError, connected, health
 from messaging.waiting import until
 
 READY_SECONDS = 180.0
@@ -29,8 +29,8 @@ class ContainerHealthyProvider(EmptyProvider):
         )
         if state != "healthy":
             raise Refusal(
-                f"{name} is {state} {READY_SECONDS:.0f} s after its start, so the next container of its kind "
-                f"was not replaced. Its log says why: {docker(news['dockerHost'])} logs {name} --tail 50. "
+                f"{name} is {state} {READY_SECONDS:.0f} s after its start, so the update stops here. "
+                f"Its log says why: {docker(news['dockerHost'])} logs {name} --tail 50. "
                 "Then run `pulumi up` again"
             )
 

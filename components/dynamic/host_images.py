@@ -5,7 +5,7 @@ from typing import Any
 
 from components.dynamic import preflight_facts
 from components.dynamic.provider import PREVIEWING, DynamicResource, EmptyProvider, notify
-from messaging.docker_engine import EngineError, connected, copy_images, has_image
+from messaging.engine.docker_engine import EngineError, connected, copy_images, has_image
 
 PROGRESS_SECONDS = 30
 _MB = 1_000_000

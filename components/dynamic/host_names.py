@@ -4,7 +4,7 @@ from typing import Any
 
 from components.dynamic.provider import DynamicResource, EmptyProvider
 from components.dynamic.secret_files import write
-from messaging.docker_engine import connected
+from messaging.engine.docker_engine import connected
 
 
 class HostNamesProvider(EmptyProvider):

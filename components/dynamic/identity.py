@@ -10,7 +10,7 @@ from typing import Any
 
 from components.dynamic.provider import DynamicResource, EmptyProvider, notify
 from messaging.config.security import PLAIN, STEPS
-from messaging.docker_engine import EngineError, connected
+from messaging.engine.docker_engine import EngineError, connected
 from messaging.kafka.release import older
 
 RETAINED, TO_RETAIN = "retained", "toRetain"
@@ -49,7 +49,7 @@ class ClusterIdentity(DynamicResource, provider=ClusterIdentityProvider):
 
 def _volumes_to_retain(olds: Mapping[str, Any], news: Mapping[str, Any]) -> dict[str, str]:
     """Return the volumes of leaving brokers that Pulumi would delete, or refuse to, by the old state."""
-    if "spread" in olds or len(news["brokers"]) == 1:
+    if "spread" in olds:
         return {}
     return {
         broker: volume
@@ -133,7 +133,7 @@ def _another_cluster(olds: Mapping[str, Any], news: Mapping[str, Any]) -> Iterat
     ]:
         yield (
             f"{', '.join(changed)}: its volume is named after it, so it would start with an empty one. "
-            "A single broker's name has no number: keep one broker, or several"
+            "Put messaging:environment and messaging:cluster.brokers back"
         )
     old, new = olds["imageSource"], news["imageSource"]
     if old != new:

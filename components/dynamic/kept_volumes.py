@@ -8,7 +8,7 @@ which is protected in their place, deletes them.
 from typing import Any
 
 from components.dynamic.provider import DynamicResource, EmptyProvider, notify, without_traceback
-from messaging.docker_engine import NoAnswerError, connected
+from messaging.engine.docker_engine import NoAnswerError, connected
 from messaging.naming import data_volume
 from messaging.ports import MOST_BROKERS
 

@@ -29,11 +29,11 @@ from components.dynamic.provider import (
 )
 from components.plan import host_requirements
 from components.plan.host_requirements import HostFacts
-from messaging import stack_engine
 from messaging.config import site
-from messaging.docker_engine import WITHOUT_REGISTRY, EngineError, NoAnswerError
+from messaging.engine import stack_engine
+from messaging.engine.docker_engine import WITHOUT_REGISTRY, EngineError, NoAnswerError
+from messaging.engine.stack_engine import Finding, StackEngine
 from messaging.kafka import protocol
-from messaging.stack_engine import Finding, StackEngine
 
 CHECKED_WITH = "checkedWith"
 """An input of the other hosts: the host whose preflight checks them."""

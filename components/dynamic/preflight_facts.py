@@ -12,8 +12,8 @@ from typing import Any
 from components.dynamic import preflight_probe
 from components.dynamic.provider import notify
 from components.plan.host_requirements import HostFacts, Port, ports
-from messaging.docker_engine import EngineError, address_of, connected, has_image, pull_if_missing
-from messaging.stack_engine import is_elsewhere
+from messaging.engine.docker_engine import EngineError, address_of, connected, has_image, pull_if_missing
+from messaging.engine.stack_engine import is_elsewhere
 
 _MIB = 1024 * 1024
 

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from components.plan.host_requirements import Port
-from messaging.docker_engine import connected
+from messaging.engine.docker_engine import connected
 
 if TYPE_CHECKING:
     from docker import APIClient

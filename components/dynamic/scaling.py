@@ -25,7 +25,7 @@ from components.dynamic.provider import (
 )
 from components.dynamic.topics import LOOK_SECONDS
 from messaging.admin.formats import size
-from messaging.docker_engine import EngineError, connected
+from messaging.engine.docker_engine import EngineError, connected
 from messaging.errors import MessagingError
 from messaging.kafka import cluster, observe
 from messaging.kafka.availability import NO_LEADER

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 from components.dynamic.haproxy import packed, reload
 from components.dynamic.provider import DynamicResource, EmptyProvider, Refusal, notify
 from components.plan.listeners import CLIENTS_FILE
-from messaging.docker_engine import connected, pull_if_missing
+from messaging.engine.docker_engine import connected, pull_if_missing
 from messaging.kafka import cluster
 from messaging.kafka.protocol import Address
 from messaging.security.credentials import Login

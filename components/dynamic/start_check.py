@@ -9,7 +9,7 @@ import re
 from collections.abc import Collection, Mapping
 
 from messaging.config.broker_settings import refusal
-from messaging.docker_engine import EngineError, connected, has_image, pull_if_missing
+from messaging.engine.docker_engine import EngineError, connected, has_image, pull_if_missing
 from messaging.errors import MessagingError
 
 ANSWER_SECONDS = 60

@@ -8,17 +8,6 @@ from components.plan.platform import Platform
 from messaging.config.existing_cluster import ExistingCluster
 from messaging.config.security import SCRAM
 
-FOLDER = "/etc/kafka-client"
-_FILES = {
-    "KAFKA_SSL_CA_PEM": ("KAFKA_SSL_CA_LOCATION", "ca.pem"),
-    "KAFKA_SSL_CERTIFICATE_PEM": ("KAFKA_SSL_CERTIFICATE_LOCATION", "certificate.pem"),
-    "KAFKA_SSL_KEY_PEM": ("KAFKA_SSL_KEY_LOCATION", "key.pem"),
-    "KAFKA_SASL_PASSWORD": ("KAFKA_SASL_PASSWORD_FILE", "password"),
-    "SCHEMA_REGISTRY_SSL_CA_PEM": ("SCHEMA_REGISTRY_SSL_CA_LOCATION", "registry-ca.pem"),
-    "SCHEMA_REGISTRY_BASIC_AUTH_USER_INFO": ("SCHEMA_REGISTRY_BASIC_AUTH_USER_INFO_FILE", "registry-login"),
-}
-"""The variables that can be files, each with the variable that names the file, and the file."""
-
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Connection:
@@ -46,6 +35,16 @@ def inside(plan: Platform) -> Connection:
         brokers = plan.topology.lasting_brokers
         servers = ",".join(f"{node.name}:{listeners.CLIENT_PORT + offset}" for node in brokers)
     return _own(plan, servers, schema_registry.address(settings, settings.host))
+
+
+def network_outputs(plan: Platform) -> dict[str, str]:
+    """Returns the stack's outputs for applications in containers."""
+    connection = inside(plan)
+    return {
+        "network": plan.topology.network,
+        "networkBootstrapServers": connection.servers,
+        "networkSchemaRegistryUrl": connection.registry,
+    }
 
 
 def outside(plan: Platform) -> Connection:
@@ -93,13 +92,3 @@ def variables(connection: Connection, trust: str, login: Mapping[str, str]) -> d
         and "{username}:{password}".format(**login),
     }
     return {name: value for name, value in values.items() if value}
-
-
-def with_files(values: Mapping[str, str]) -> tuple[dict[str, str], dict[str, str]]:
-    """Moves passwords, keys and certificates into files. Returns the variables, and the files by path."""
-    kept = {name: value for name, value in values.items() if name not in _FILES}
-    paths = {name: f"{FOLDER}/{file}" for name, (_, file) in _FILES.items() if name in values}
-    return (
-        kept | {_FILES[name][0]: path for name, path in paths.items()},
-        {path: values[name] for name, path in paths.items()},
-    )

@@ -12,8 +12,8 @@ from components.plan.platform import Platform
 from messaging import ports as numbers
 from messaging.config.hosts import Host
 from messaging.config.keys import LOCAL
+from messaging.engine.stack_engine import Finding, StackEngine, is_elsewhere, is_given_up
 from messaging.naming import LOAD_BALANCER, Owner, data_volume
-from messaging.stack_engine import Finding, StackEngine, is_elsewhere, is_given_up
 
 Claim = Mapping[str, Any]
 
@@ -236,7 +236,7 @@ def _names(wanted: Claim, held: Claim | None, facts: HostFacts) -> Iterator[str]
     ours = []
     for kind, name, labels in _named(wanted, facts):
         if _owner(wanted).owns(labels):
-            ours.append(f"{kind} {name}")
+            ours.append((kind, name))
             continue
         remove = "docker rm -f" if kind == "container" else f"docker {kind} rm"
         yield (
@@ -245,9 +245,10 @@ def _names(wanted: Claim, held: Claim | None, facts: HostFacts) -> Iterator[str]
             "messaging:instance NAME`"
         )
     if ours and held is None:
-        data = " VOLUMES=yes`, which takes the data with them" if "volume " in " ".join(ours) else "`"
+        data = " VOLUMES=yes`, which takes the data with them" if "volume" in dict(ours) else "`"
+        listed = ", ".join(f"{kind} {name}" for kind, name in ours)
         yield (
-            f"{', '.join(ours)} already exist, but this stack's state does not know them: another "
+            f"{listed} already exist, but this stack's state does not know them: another "
             "checkout created them, or the state was lost. Choose other names for this stack: "
             "`pulumi config set messaging:instance NAME`. Or restore the state, or remove them: "
             f"`make reclaim STACK={stack}{data}"

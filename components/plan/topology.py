@@ -18,7 +18,7 @@ from messaging.naming import numbered
 FIRST_CONTROLLER_ID = 101
 """The ``node.id`` of the first dedicated controller. The gap leaves room for more brokers."""
 _FEWEST_DURABLE, _FEWEST = 3, 2
-"""Production needs three replicas. Elsewhere, a single broker has another name, so two must stay."""
+"""Production needs three replicas. Elsewhere, services know two brokers, so that either may be down."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -56,16 +56,17 @@ class Topology:
     spread: str = PLAIN
     """The step of the transition to listeners between hosts. It has the same steps as security."""
     fewest_brokers: int = _FEWEST_DURABLE
-    """A cluster with several brokers never shrinks below this number."""
+    """How many brokers the services bootstrap from. Only development may have fewer."""
 
     @property
     def lasting_brokers(self) -> tuple[Node, ...]:
-        """The brokers that stay whatever their number becomes. Services bootstrap from these."""
+        """The brokers that stay as long as there are several. Services bootstrap from these."""
         return self.brokers[: self.fewest_brokers]
 
     def may_leave(self, node: Node) -> bool:
         """Returns whether a lower number of brokers can remove a node."""
-        return not node.is_controller and node not in self.lasting_brokers
+        staying = self.lasting_brokers if self.fewest_brokers == _FEWEST_DURABLE else self.brokers[:1]
+        return not node.is_controller and node not in staying
 
     @property
     def brokers(self) -> tuple[Node, ...]:
@@ -145,7 +146,10 @@ def _brokers(settings: Settings) -> Iterator[Node]:
     """Yields the brokers. The first ones are also controllers, so adding brokers keeps the quorum."""
     level, offset, proxied = settings.level, settings.port_offset, is_proxied(settings)
     voters = 0 if settings.cluster.dedicated else level.controllers
-    names = numbered("kafka", level.brokers, level.suffix)
+    names = [*numbered("kafka", level.brokers, level.suffix)]
+    for count in (1, 2):
+        if settings.owner.name(first := numbered("kafka", count, level.suffix)[0]) == settings.first_broker:
+            names[0] = first
     for number, (name, address) in enumerate(zip(names, settings.cluster.addresses, strict=True), start=1):
         yield Node(
             id=number,

@@ -7,8 +7,9 @@ import pulumi
 
 from components.dynamic.provider import has_stand_in
 from components.runtime.sdk_tuning import is_mocked
-from messaging import engine_ping, tokens
-from messaging.docker_engine import address_of
+from messaging import tokens
+from messaging.engine import engine_ping
+from messaging.engine.docker_engine import address_of
 
 _PING_SECONDS = 15
 

@@ -14,6 +14,7 @@ from pulumi.runtime.sync_await import _sync_await
 
 from components.dynamic.provider import STAND_IN_NETWORK, STAND_IN_TEXT, has_stand_in, stand_ins
 from messaging import tokens
+from messaging.config.fields import Fault
 from messaging.config.hosts import is_loopback
 
 _Path = tuple[str, ...]
@@ -49,8 +50,7 @@ class Resolved:
     """A platform's arguments without Outputs."""
 
     values: dict[str, Any] = field(default_factory=dict)
-    faults: list[str] = field(default_factory=list)
-    """Each begins with the name of its argument."""
+    faults: list[Fault] = field(default_factory=list)
     unknown: list[str] = field(default_factory=list)
     """The arguments that have a stand-in."""
     sources: list[pulumi.Resource] = field(default_factory=list)
@@ -121,17 +121,21 @@ def _wait_for(output: pulumi.Output[Any], path: _Path, resolved: Resolved) -> An
     """Returns an Output's value or its stand-in, and records its sources and faults."""
     name = ".".join(path)
     address, secret = _stand_in(_ADDRESSES, path), _stand_in(_SECRETS, path)
+
+    def refuse(problem: str) -> None:
+        resolved.faults.append(Fault((name,), problem))
+
     if not (address or secret or name == _KEY):
-        resolved.faults.append(
-            f"{name} is an Output, but must be a plain value: it decides what a preview shows. Only "
+        refuse(
+            "is an Output, but must be a plain value: it decides what a preview shows. Only "
             "addresses, Docker engines and passwords can be Outputs"
         )
         return None
     stand_in = (address or secret).format(_numbers.setdefault(output, len(_numbers) % 254 + 1))
     resolved.sources += _sync_await(output.resources())
     if address and _sync_await(output.is_secret()):
-        resolved.faults.append(
-            f"{name} is a secret, but addresses appear in containers' settings and in the state. If it need "
+        refuse(
+            "is a secret, but addresses appear in containers' settings and in the state. If it need "
             "not be secret, pass pulumi.Output.unsecret(...)"
         )
     elif _sync_await(output.is_known()):
@@ -139,7 +143,7 @@ def _wait_for(output: pulumi.Output[Any], path: _Path, resolved: Resolved) -> An
     elif stand_in and pulumi.runtime.is_dry_run():
         resolved.unknown.append(name)
     else:
-        resolved.faults.append(f"{name} is not known yet. First create the resource that it comes from")
+        refuse("is not known yet. First create the resource that it comes from")
     return stand_in
 
 
@@ -152,7 +156,7 @@ def _stand_in(patterns: Mapping[str, str], path: _Path) -> str:
     return ""
 
 
-def _first_host_faults(args: Mapping[str, Any]) -> Iterator[str]:
+def _first_host_faults(args: Mapping[str, Any]) -> Iterator[Fault]:
     """Yields a fault if a preview could not tell the first host, on which the names of resources depend."""
     docker, hosts = args.get("docker"), args.get("hosts")
     if not (isinstance(docker, Mapping) and isinstance(hosts, Mapping) and hosts):
@@ -160,7 +164,8 @@ def _first_host_faults(args: Mapping[str, Any]) -> Iterator[str]:
     first = docker.get("host")
     engines = [host.get("docker") for host in hosts.values() if isinstance(host, Mapping)]
     if first is not None and outputs_in([first, *engines]) and first not in engines:
-        yield "docker.host must be the same object as the first host's docker: Outputs cannot be compared"
+        problem = "must be the same object as the first host's docker: Outputs cannot be compared"
+        yield Fault(("docker.host",), problem)
 
 
 def _unknown() -> pulumi.Output[Any]:

@@ -20,6 +20,7 @@ from messaging.admin.scan import scan
 from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.kafka.protocol import Address, Answer, Connection, NodeError, first, load
 from messaging.security.credentials import Credentials
+from messaging.text import some
 
 CALL_SECONDS = 2.5
 METADATA_SECONDS = 1.0
@@ -27,6 +28,7 @@ SLACK_SECONDS = 0.2
 OPTIONAL_SECONDS = 1.0
 """How long a page waits for what it can do without."""
 _LIST_OFFSETS, _WITH_MAX_TIMESTAMP = 2, 7
+_OFFSETS = "__consumer_offsets"
 _TAIL = 20
 """Offsets at the end of a partition that are read for its latest timestamp."""
 
@@ -122,6 +124,10 @@ class KafkaReader:
         """Return all consumer groups without their members, and what could not be read."""
         listing = _answer(self._ask("list_consumer_groups", deadline), deadline)
         problems = sorted({_failure(error) for error in listing.errors or ()})
+        # No broker answers for the groups of a partition without a leader, and none reports them as missing.
+        if (store := self.metadata(deadline).topics.get(_OFFSETS)) and store.offline:
+            silent = [f"{_OFFSETS}-{each.id}" for each in store.partitions if each.leader is None]
+            problems.append(f"no leader answers for {some(silent)}, so groups may be missing")
         if problems and not listing.valid:
             raise ReadError(problems[0])
         states = {group.group_id: group.state.name.lower() for group in listing.valid or ()}

@@ -1,5 +1,6 @@
 """Finds the topics, partitions, offsets and consumer groups that a user names."""
 
+import itertools
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 
@@ -33,8 +34,9 @@ def topic(cluster: KafkaReader, name: str) -> Topic:
 
 def group(cluster: KafkaReader, name: str, *, new: bool = False) -> groups.GroupLag:
     """Return a consumer group with its lag. It must exist, unless it may be `new`."""
-    names = [group.id for group in cluster.groups(deadline())[0]]
-    if name not in names and not new:
+    listed, problems = cluster.groups(deadline())
+    if name not in (names := [group.id for group in listed]) and not new:
+        refuse_unread(problems)
         raise unknown("group", name, names)
     return groups.lag_of(cluster, name, deadline())
 
@@ -48,18 +50,21 @@ def partitions(cluster: KafkaReader, name: str, numbers: str = "") -> list[Parti
     return [every[number] for number in chosen or every]
 
 
-def reachable(cluster: KafkaReader, wanted: Sequence[PartitionId]) -> dict[PartitionId, Watermarks]:
+def reachable(
+    cluster: KafkaReader, wanted: Sequence[PartitionId], seconds: float = _ELECTION_SECONDS
+) -> dict[PartitionId, Watermarks]:
     """Return first and next offset of the partitions that answer; waits while one has no leader."""
     found: dict[PartitionId, Watermarks] = {}
+    attempts = itertools.count()
 
     def has_all() -> bool:
         with suppress(ReadError):
-            topics = cluster.metadata(deadline()).topics.values()
+            topics = cluster.metadata(deadline(), fresh=next(attempts) > 0).topics.values()
             online = {partition for topic in topics for partition in topic.online_partitions} - found.keys()
             found.update(cluster.watermarks([it for it in wanted if it in online], deadline()))
         return all(partition in found for partition in wanted)
 
-    until(has_all, seconds=_ELECTION_SECONDS)
+    until(has_all, seconds=seconds)
     return {partition: found[partition] for partition in wanted if partition in found}
 
 
@@ -77,6 +82,12 @@ def refuse_silent(silent: Iterable[PartitionId]) -> None:
             f"no leader answers for {counted(len(names), 'partition')}: {some(names, shown=_SHOWN)}. "
             "`messaging health` says why"
         )
+
+
+def refuse_unread(problems: Sequence[str]) -> None:
+    """Raise an error if groups could not be read: a result without them would be wrong."""
+    if problems:
+        raise CommandError(f"not all groups can be read: {'; '.join(problems)}. `messaging health` says why")
 
 
 def offsets(cluster: KafkaReader, found: Mapping[PartitionId, Watermarks], position: Position) -> Offsets:

@@ -64,7 +64,8 @@ def read(
     """Return the messages of a `query`, the latest first for ``newest``, otherwise the earliest.
 
     ``limit`` is the number of messages read from each partition at most, ``unread`` has partitions without an
-    answer, and ``searched`` the progress of a search for texts.
+    answer, and ``searched`` the progress of a search for texts. ``earlier`` and ``later`` are the `rest` of
+    the neighbouring pages, in the modes ``newest`` and ``earliest``; None where there are no messages.
     """
     topic = find(cluster, name, deadline)
     partitions = [partition for partition in topic.partitions if query.partition in (None, partition.id)]
@@ -73,7 +74,8 @@ def read(
     partition_ids = [
         partition_id for partition_id in topic.online_partitions if query.partition in (None, partition_id[1])
     ]
-    marks = _range(cluster, partition_ids, query, deadline)
+    whole = cluster.watermarks(partition_ids, deadline)
+    marks = _range(cluster, whole, query, deadline)
     share = max(1, min(query.limit, MAX_MESSAGES // max(1, len(marks))))
     text = min(MAX_TEXT, MAX_PAGE_TEXT // (share * max(1, len(marks))))
     # without a registry, the wire format has no meaning
@@ -104,18 +106,36 @@ def read(
         "stopped_by": "time" if late else None,
         "searched": searched,
         "unread": [partition.id for partition in partitions if (topic.name, partition.id) not in marks],
+        **_neighbours(
+            messages, {key: mark.high if is_newest else mark.low for key, mark in marks.items()}, whole
+        ),
     }
 
 
+def _neighbours(
+    messages: Sequence[_Shown], begun: Offsets, whole: Mapping[PartitionId, Watermarks]
+) -> dict[str, str | None]:
+    """Return where the pages before and after continue in each partition, which was read from `begun`."""
+    firsts, ends = dict(begun), dict(begun)
+    for message in messages:
+        key = message["topic"], message["partition"]
+        firsts[key], ends[key] = min(firsts[key], message["offset"]), max(ends[key], message["offset"] + 1)
+
+    def rest(offsets: Offsets, limit: str) -> str | None:
+        has_more = any(offset != getattr(whole[key], limit) for key, offset in offsets.items())
+        return ",".join(f"{number}:{at}" for (_, number), at in offsets.items()) if has_more else None
+
+    return {"earlier": rest(firsts, "low"), "later": rest(ends, "high")}
+
+
 def _range(
-    cluster: KafkaReader, partitions: Sequence[PartitionId], query: Query, deadline: Deadline
+    cluster: KafkaReader, marks: Mapping[PartitionId, Watermarks], query: Query, deadline: Deadline
 ) -> dict[PartitionId, Watermarks]:
     """Return first and last offset of the query in each partition."""
 
     def at(time: int | None) -> Offsets | None:
-        return None if time is None else cluster.offsets_at(partitions, time, deadline)
+        return None if time is None else cluster.offsets_at([*marks], time, deadline)
 
-    marks = cluster.watermarks(partitions, deadline)
     begin, end = at(query.since), at(query.until)
     ranges = {}
     for partition, mark in marks.items():

@@ -73,7 +73,7 @@ def status(
             *([("gap", str(gap)) for gap in report.gaps] or [("gaps", "none")]),
             *(("damage", text) for text in damage),
         ]
-        typer.echo("\n".join(f"{name:<16}{text}" for name, text in lines))
+        output.say("\n".join(f"{name:<16}{text}" for name, text in lines))
     if damage or report.gaps or unsaved:
         raise typer.Exit(DAMAGED if damage else HAS_GAPS)
 

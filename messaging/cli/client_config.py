@@ -14,14 +14,19 @@ app = typer.Typer(add_completion=False)
 def client_config(
     ctx: typer.Context,
     client: Annotated[
-        Literal["env", "python", "java", "nodejs", "kcat", "kafka-tools"],
+        Literal["env", "compose", "python", "java", "nodejs", "kcat", "kafka-tools"],
         typer.Option(
             "--for",
-            help="The application's library, env for environment variables, or kafka-tools for commands "
-            "that run Kafka's own tools in a broker's container.",
+            help="The application's library, env for environment variables, compose for a Compose file, "
+            "or kafka-tools for commands that run Kafka's own tools in a broker's container.",
         ),
     ] = "python",
     user: Annotated[str, typer.Option(help="The user to log in as, if the brokers require a login.")] = "",
+    *,
+    in_network: Annotated[
+        bool, typer.Option("--in-network", help="Addresses for a container in the platform's Docker network.")
+    ] = False,
+    service: Annotated[str, typer.Option(help="With --for compose: the service that connects.")] = "app",
 ) -> None:
     """Print a client's settings for a stack, ready to be pasted or saved.
 
@@ -30,11 +35,15 @@ def client_config(
     platform = context.platform(ctx)
     stack = context.stack(ctx) if platform.stack else None
     config = settings.for_application(platform, stack, user)
+    if in_network or client == "compose":
+        config = settings.in_network(config, platform, stack)
     if client == "kafka-tools":
         typer.echo("\n".join(settings.tool_commands(platform, stack, config, user)))
         return
-    text = formats.FORMATS[client](config)
+    text = formats.compose(config, service) if client == "compose" else formats.FORMATS[client](config)
     typer.echo(text)
+    if config.network and client != "compose":
+        output.note(f"these addresses work in a container with: docker run --network {config.network}")
     if config.group and client == "env":
         output.note(formats.group_rule(config))
     if platform.is_existing and "YOUR-" in text:

@@ -51,7 +51,7 @@ def show(
             messages = consume.read(cluster, queue.partition_ids, codec, match, tail=most)
             if options.output is Form.TABLE:
                 for message in messages:
-                    typer.echo(f"{text_of(message)}\n")
+                    output.say(f"{text_of(message)}\n")
             else:
                 print_messages(messages, codec)
 

@@ -22,6 +22,9 @@ ADDRESSES = {
     "loadBalancerUrl": "Load balancer",
     "brokers": "Brokers",
     "jmx": "JMX",
+    "network": "Docker network",
+    "networkBootstrapServers": "  Kafka",
+    "networkSchemaRegistryUrl": "  Registry",
 }
 """Outputs of the program that are addresses, with their labels."""
 
@@ -45,6 +48,8 @@ def endpoints(ctx: typer.Context) -> None:
         "see what is in one": f"{messaging} topic consume {topics[0]} {target}",
         "see whether all is well": f"{messaging} health {target}",
     }
+    if "network" in addresses:
+        commands["connect a container"] = f"{messaging} client-config --for compose {target}"
     # Only behind a load balancer do web pages ask for a login.
     if state.outputs.keys() >= {"operatorPassword", "loadBalancerUrl"}:
         if stack.component and "operatorPassword" not in outputs_in(stack.all_resources):

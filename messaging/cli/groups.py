@@ -23,23 +23,23 @@ Names = Annotated[list[str] | None, typer.Argument(help="The groups, or patterns
 def list_(ctx: typer.Context, internal: Internal = False) -> None:
     """List groups with their lag."""
     _, cluster = context.connect(ctx)
-    lags = list_groups(cluster, internal=internal)
-    output.show([_brief(group) for group in lags])
-    refuse_incomplete(cluster, lags)
+    listed = list_groups(cluster, internal=internal)
+    output.show([_brief(group) for group in listed.lags])
+    refuse_incomplete(cluster, listed)
 
 
 @app.command()
 def describe(ctx: typer.Context, names: Names = None) -> None:
     """Show a group's members, and its offsets and lag in each partition."""
     _, cluster = context.connect(ctx)
-    lags = chosen_groups(cluster, names or ())
+    listed = chosen_groups(cluster, names or ())
     if options.output is not Form.TABLE:
-        rows = [_brief(lag) | {"members": _members(lag), "partitions": _offsets(lag)} for lag in lags]
+        rows = [_brief(lag) | {"members": _members(lag), "partitions": _offsets(lag)} for lag in listed.lags]
         output.show(rows)
     else:
-        for lag in lags:
+        for lag in listed.lags:
             output.show_below([_brief(lag)], _members(lag), _offsets(lag))
-    refuse_incomplete(cluster, lags)
+    refuse_incomplete(cluster, listed)
 
 
 @app.command()
@@ -49,7 +49,7 @@ def lag(ctx: typer.Context, names: Names = None, watch: Watch = None) -> None:
 
     def show_lag() -> None:
         rows, chosen = [], chosen_groups(cluster, names or ())
-        for group in chosen:
+        for group in chosen.lags:
             lags = {"all": group.lag} | {topic: group.in_topic(topic).lag for topic in group.topics}
             rows += [{"group": group.group.id, "topic": topic, "lag": lag} for topic, lag in lags.items()]
         output.show(rows)

@@ -12,7 +12,7 @@ from messaging.report import assemble, markdown
 from messaging.report.changes import Caution
 from messaging.report.drift import Outcome, outcome
 from messaging.report.redact import Redactor
-from messaging.stack_files import file_name
+from messaging.workspace.stack_files import file_name
 
 BLOCKED, DRIFTED = 1, 7
 """Exit codes: the change is blocked; the stack has drifted (Pulumi's own code)."""

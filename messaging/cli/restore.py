@@ -17,12 +17,8 @@ from messaging.operations.backup.archive.archive import Reader
 from messaging.operations.backup.contents import SKIP_DAMAGED
 from messaging.operations.backup.restore import points, restoring, source
 from messaging.operations.backup.store import DamagedError
-from messaging.registry.client import RegistryClient, RegistryError, UnreachableError
-from messaging.waiting import until
 
 app = typer.Typer(add_completion=False)
-
-_REGISTRY_SECONDS = 180.0
 
 
 @app.command()
@@ -97,9 +93,6 @@ def restore(
                 opened.enter_context(closing(Reader(file, skips_damaged=skip_damaged)))
             )
         registry, admin = opened.enter_context(platform.registry_client()), connection.admin_client()
-        needs_schemas = not parts or parts - {"topics", "quotas"}
-        if registry and needs_schemas and platform.stack and not platform.is_existing:
-            _wait_for(registry)
         work = restoring.Restore(
             content,
             cluster,
@@ -120,21 +113,5 @@ def restore(
             raise CommandError(f"{error}. {SKIP_DAMAGED}") from None
     output.show_steps(steps, execute=execute, none="all of it is there")
     if lacks:
-        typer.echo("\n".join(f"incomplete: {text}" for text in lacks), err=True)
+        output.say("\n".join(f"incomplete: {text}" for text in lacks), err=True)
         raise typer.Exit(INCOMPLETE)
-
-
-def _wait_for(registry: RegistryClient) -> None:
-    """A deployment without schemas ends before its registry answers."""
-
-    def answers() -> bool:
-        try:
-            registry.subjects()
-        except RegistryError as error:
-            return not isinstance(error, UnreachableError)
-        return True
-
-    def say_waiting(_: bool, waited: float) -> None:
-        output.note(f"waiting for the Schema Registry to answer ({waited:.0f} s)")
-
-    until(answers, seconds=_REGISTRY_SECONDS, progress=say_waiting)

@@ -36,7 +36,7 @@ def check() -> None:
     if missing:
         raise CommandError(f"no version in git yet: {', '.join(missing)}. Run: messaging schema record")
     if options.output is not Form.JSON:
-        typer.echo(f"{len(files.subjects)} subjects are compatible with their versions, and recorded")
+        output.say(f"{len(files.subjects)} subjects are compatible with their versions, and recorded")
 
 
 @app.command()
@@ -56,7 +56,7 @@ def docs(
     if check_only and (outdated or obsolete):
         raise CommandError(f"out of date: {', '.join(outdated + obsolete)}. Run: messaging docs")
     for line in [f"wrote {name}" for name in outdated] + [f"removed {name}" for name in obsolete]:
-        typer.echo(line)
+        output.say(line)
 
 
 @app.command("list")
@@ -90,7 +90,7 @@ def get(
             schema = registry.by_id(number)
     if schema is None:
         raise CommandError(f"no schema has the id {number}")
-    typer.echo(pretty(schema.text))
+    output.say(pretty(schema.text))
 
 
 @app.command()
@@ -131,7 +131,7 @@ def diff(
     with _subject(ctx, name) as (registry, subject):
         comparison = detail(registry, subject, new, old)
     versions = f"version {comparison['against']} to {comparison['shown']['version']}"
-    typer.echo(
+    output.say(
         "\n".join([versions, *comparison["changes"]]) if comparison["against"] else "there is one version"
     )
 

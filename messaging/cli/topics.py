@@ -14,6 +14,7 @@ from messaging.cli import context, output
 from messaging.cli.output import DryRun, Form, Internal, TopicName, TopicNames, Yes, options
 from messaging.errors import CommandError
 from messaging.operations import topics
+from messaging.report import retention
 from messaging.stack import declared
 from messaging.stack.connection import Connection, Platform
 
@@ -43,10 +44,11 @@ def list_(
         output.show([_brief(topic) for topic in shown])
         return
     listed = shown if every else dead_letters.without_queues(shown)
-    counts = topics.count_dead_letters(cluster, listed)
+    counts, silent = topics.count_dead_letters(cluster, listed)
     output.show([_brief(topic) | {"deadLetters": counts[topic.name]} for topic in listed])
     if not listed:
         output.note(f"no topic matches {pattern}" if pattern else "there are no topics yet")
+    lookup.refuse_silent(silent)
 
 
 @app.command()
@@ -266,7 +268,11 @@ def _configure(connection: Connection, name: str, changes: Mapping[str, str | No
     """Change settings of a topic, and return a line for each."""
     if not changes:
         return []
+    before = {entry.name: entry.value for entry in connection.cluster.topic_config(name, deadline())}
     alter_topics.configure(connection.admin_client(), name, changes)
+    after = {key: value for key, value in {**before, **changes}.items() if value is not None}
+    if loss := retention.of_topic(name, before, after):
+        output.note(loss)
     if name in connection.platform.topics:
         output.note("change the catalogue, too, or an update after `pulumi refresh` reverts it")
     return [f"{name}: {key} {'is the default' if value is None else value}" for key, value in changes.items()]

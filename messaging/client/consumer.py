@@ -93,6 +93,10 @@ class Consumer:
         Raises:
             SettingsError: with everything that is wrong.
         """
+        if not (isinstance(group, str) and callable(handle)):
+            raise TypeError(
+                "group must be a str, and handle a function. Call Consumer(topics, group, handle)"
+            )
         self._topics = [topics] if isinstance(topics, str) else list(topics)
         kafka, registry = settings.complete(kafka, registry)
         patterns = [topic for topic in self._topics if topic.startswith("^")]

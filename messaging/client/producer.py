@@ -12,7 +12,7 @@ from collections.abc import Callable, Mapping, Sequence
 from copy import deepcopy
 from functools import partial
 from types import TracebackType
-from typing import Any, Self, TypeAlias
+from typing import Any, Never, Self, TypeAlias
 
 from messaging.client import settings
 from messaging.client.codec import Codec
@@ -30,6 +30,8 @@ PAUSE_SECONDS = 1.0
 """Pause between requests to a registry that does not answer."""
 _Encoded: TypeAlias = "tuple[bytes | None, bytes | None, Headers]"
 """Value, key and headers."""
+_Headers: TypeAlias = Sequence[tuple[str, bytes | None]] | Mapping[str, bytes | None]
+_BYTES = (bytes, bytearray, memoryview, str, type(None))
 
 
 class Producer:
@@ -74,9 +76,10 @@ class Producer:
         self,
         topic: str,
         value: Any,
-        *,
+        *misplaced: Never,
         key: Any = None,
-        headers: Sequence[tuple[str, bytes | None]] = (),
+        headers: _Headers = (),
+        **unknown: Never,
     ) -> Delivery:
         """Writes a message by the newest schema of its stream; None writes a tombstone.
 
@@ -89,11 +92,14 @@ class Producer:
             InvalidMessage: value or key do not fit the schema; the message names the field.
             SettingsError: there is no such schema, or this producer cannot write any more.
             RegistryError: the schema cannot be fetched.
+            TypeError: an argument is not understood; the message has the right call.
         """
+        if misplaced or unknown or not isinstance(topic, str):
+            raise _mistake("send(topic, value, key=..., headers=...)", topic, misplaced, unknown)
         self._check()
         carrier: dict[str, str] = {}
         self._inject(carrier)
-        all_headers = [*headers, *((name, text.encode()) for name, text in carrier.items())]
+        all_headers = [*_pairs(headers), *((name, text.encode()) for name, text in carrier.items())]
         if self._codec.knows(topic) or not in_event_loop():
             return self._write(topic, self._encode(topic, value, key, all_headers))
         # the caller may change the value before it is encoded
@@ -104,11 +110,14 @@ class Producer:
         topic: str,
         value: bytes | None,
         key: bytes | None = None,
-        headers: Sequence[tuple[str, bytes | None]] = (),
+        headers: _Headers = (),
+        **unknown: Never,
     ) -> Delivery:
         """Writes bytes as they are. Like `send`, it may block, except in an event loop."""
+        if unknown or not (isinstance(topic, str) and isinstance(value, _BYTES) and isinstance(key, _BYTES)):
+            raise _mistake("send_bytes(topic, value, key, headers)", topic, (), unknown)
         self._check()
-        return self._write(topic, (value, key, list(headers)))
+        return self._write(topic, (value, key, _pairs(headers)))
 
     def close(self) -> None:
         """Waits until each message is delivered or refused. Ends at Ctrl-C or `delivery.timeout.ms`.
@@ -217,3 +226,19 @@ class Producer:
                     raise
                 log.warning("waiting for the schema of %s: %s", topic, error)
             time.sleep(PAUSE_SECONDS)
+
+
+def _pairs(headers: _Headers) -> Headers:
+    return list(headers.items() if isinstance(headers, Mapping) else headers)
+
+
+def _mistake(
+    call: str, topic: object, misplaced: Sequence[object], unknown: Mapping[str, object]
+) -> TypeError:
+    if not isinstance(topic, str):
+        problem = f"the topic must be a str, but is a {type(topic).__name__}"
+    elif unknown:
+        problem = f"there is no argument {', '.join(unknown)}"
+    else:
+        problem = "key and headers are given by name" if misplaced else "value and key must be bytes or None"
+    return TypeError(f"{problem}. Call {call}")

@@ -8,9 +8,9 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from messaging.config import keys
+from messaging.config import keys, rules
 from messaging.config.fields import Fault, Fields
-from messaging.config.rules import Key, text, texts
+from messaging.config.rules import Key, texts
 from messaging.naming import SERVICE_RULE, TOPIC_RULE
 
 OWN_KEYS = (
@@ -19,7 +19,7 @@ OWN_KEYS = (
         texts("short lower-case names", SERVICE_RULE.pattern),
         "the applications that get a login, besides those that the catalogue names",
     ),
-    Key("catalogue", text("a folder, such as schemas"), "a folder with streams.yaml and its schemas"),
+    Key("catalogue", rules.path("a folder", example="schemas"), "a folder with streams.yaml and its schemas"),
     Key(
         "deleted",
         texts("names of streams, topics or dead letter queues", TOPIC_RULE.pattern),

@@ -25,6 +25,10 @@ class Fault:
     """What was given and what is allowed, as the rest of a sentence that begins with the key's name."""
     example: Any = None
     """A value that would be right, if one can be named."""
+    is_missing: bool = False
+    """Whether the key is required, and was not given."""
+    is_useless: bool = False
+    """Whether the key is in a section that has no valid key in this environment."""
 
 
 class Fields:
@@ -89,7 +93,7 @@ class Fields:
         """Parse a key's value or default; ``parse`` returns None for what is not ``allowed``.
 
         A key without a default is required. If it is missing or invalid, reading continues with ``instead``.
-        ``example`` returns the right spelling of a refused value, if it knows one.
+        ``example`` returns a right value in place of a refused one, if it knows one.
         """
         parsed_default = None if default is None else parse(default)
         fallback = parsed_default if parsed_default is not None else instead if default is None else default
@@ -99,10 +103,9 @@ class Fields:
         parsed = parse(given) if is_given else None
         if parsed is None:
             problem = f"is {shown(given) if is_given else 'missing'}. It must be {allowed}"
-            right = example(given) if is_given else None
-            if right is None:
-                right = allowed.partition("such as ")[2].partition(" or ")[0] or fallback
-            self._faults.append(Fault((*self._path, key), problem, right))
+            right = example(given)
+            path = (*self._path, key)
+            self._faults.append(Fault(path, problem, fallback if right is None else right, not is_given))
         return fallback if parsed is None else parsed
 
     def plain(self, key: str) -> str:
@@ -132,4 +135,5 @@ class Fields:
             close = get_close_matches(key[:LONGEST_SHOWN], self._known, n=1)
             meant = f"Did you mean {close[0]}? " if close else ""
             valid = ", ".join(sorted(self._known)) or "nothing"
-            self.fault(key, f"is not known. {meant}Valid here: {valid}")
+            problem = f"is not known. {meant}Valid here: {valid}"
+            self._faults.append(Fault((*self._path, key), problem, is_useless=not self._known))

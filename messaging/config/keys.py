@@ -6,7 +6,7 @@ Validation and the table in docs/configuration.md are derived from it. Checks ac
 
 from messaging.config import rules
 from messaging.config.environments import LEVELS
-from messaging.config.rules import DURATION, SECRET, TRUTH, Key, Rule, choice, size, text, texts, whole
+from messaging.config.rules import DURATION, SECRET, TRUTH, Key, Rule, choice, path, size, text, texts, whole
 from messaging.naming import INSTANCE_RULE
 
 COMBINED, DEDICATED = "combined", "dedicated"
@@ -29,29 +29,33 @@ _OCTET = r"(25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)"
 _IPV4 = rf"{_OCTET}(\.{_OCTET}){{3}}"
 _LABEL = r"[A-Za-z0-9]([A-Za-z0-9-]{0,61}[A-Za-z0-9])?"
 HOST = text(
-    "a host name or address, such as kafka.example.org",
+    "a host name or address",
     # A name of 253 characters is the longest that DNS has; one that ends in a number is an address. Kafka
     # advertises no 0.0.0.0.
     rf"(?=.{{1,253}}\Z)(?!0\.0\.0\.0\Z)({_IPV4}|({_LABEL}\.)*(?!\d+\Z){_LABEL})",
+    example="kafka.example.org",
 )
 IMAGE = text(
-    "an image with a fixed tag or digest, such as example/kafka:4.1.2",
+    "an image with a fixed tag or digest",
     r"(?!.*:latest$)[a-z0-9][a-z0-9._/:-]*[a-z0-9](:[\w][\w.-]*(@sha256:[0-9a-f]{64})?|@sha256:[0-9a-f]{64})",
+    example="example/kafka:4.1.2",
 )
 _PORT = r"(6553[0-5]|655[0-2]\d|65[0-4]\d\d|6[0-4]\d{3}|[1-5]\d{4}|[1-9]\d{0,3})"
 _MACHINE = r"(\w[\w.-]*|\[[\da-fA-F:]+\])"
 _BROKER = rf" *(\w+://)?{_MACHINE}:{_PORT} *"
 _ENGINE = text(
-    "ssh://USER@HOST, tcp://HOST:PORT or a socket, such as unix:///var/run/docker.sock",
+    "ssh://USER@HOST, tcp://HOST:PORT or a socket",
     rf"unix:///\S+|npipe://\S+|(tcp|https?)://{_MACHINE}:{_PORT}(/\S*)?"
     rf"|ssh://([^\s:@/-][^\s:@/]*@)?{_MACHINE}(:{_PORT})?(/[\w./-]*)?",
+    example="unix:///var/run/docker.sock",
 )
 _STORE = text(
-    "s3://BUCKET/PREFIX or an absolute folder, such as s3://acme-kafka/prod",
+    "s3://BUCKET/PREFIX or an absolute folder",
     # Docker separates the parts of a mount with colons.
     r"(?!.*/\.\.?(/|$))(s3://[A-Za-z0-9][\w.-]{1,254}(/[\w.=+@-]+)*|(/[^/:\x00-\x1f]+)+)/?",
+    example="s3://acme-kafka/prod",
 )
-_ADDRESS = text("an address, such as on-call@example.org", r"[^\s@<>,]+@[\w.-]+")
+_ADDRESS = text("an address", r"[^\s@<>,]+@[\w.-]+", example="on-call@example.org")
 
 
 BUILT_TOGETHER = ("prometheus", "alertmanager", "nodeExporter")
@@ -62,7 +66,7 @@ ROLES = ("kafka", "schemaRegistry", "kafkaUi", "console", SERVICES, "loadBalance
 # fmt: off
 KEYS = (  # a table reads better than a call a key over five lines
     Key("environment", choice(*LEVELS), "the kind of platform; it decides all defaults", None),
-    Key("instance", text("a short lower-case word, such as team-a", INSTANCE_RULE.pattern),
+    Key("instance", text("a short lower-case word", INSTANCE_RULE.pattern, example="team-a"),
         "prefix of the names of all containers, networks and volumes"),
     Key("portOffset", whole(0, 50_000), "added to every published port", 0),
     Key("images.source", choice(LOCAL, REGISTRY),
@@ -72,14 +76,14 @@ KEYS = (  # a table reads better than a call a key over five lines
         follows="the pinned one"),
     Key("listeners.advertisedHost", HOST, "the address at which clients outside the Docker network reach it",
         follows="`localhost`"),
-    Key("listeners.bindAddress", text("an address of the host, such as 0.0.0.0", _IPV4),
+    Key("listeners.bindAddress", text("an address of the host", _IPV4, example="0.0.0.0"),  # noqa: S104
         "the host's address on which all ports are published", "127.0.0.1",
         follows="`127.0.0.1`; on several hosts each one's own address"),
     Key("listeners.transition", choice("prepare", "switch", "done"),
         "how far the [move from one host to several](hosts.md#from-one-host-to-three) has got", "done"),
     Key("hosts.N.docker", _ENGINE, "the Docker engine of host N, where [several](hosts.md) run the platform",
         None),
-    Key("hosts.N.address", text("an IPv4 address, such as 10.0.0.1", _IPV4),
+    Key("hosts.N.address", text("an IPv4 address", _IPV4, example="10.0.0.1"),
         "the address at which clients and other hosts reach it", follows="the one in `docker`"),
     Key("cluster.brokers", whole(1, 30), "number of brokers", level="brokers"),
     Key("cluster.moveReplicas", TRUTH,
@@ -111,35 +115,35 @@ KEYS = (  # a table reads better than a call a key over five lines
         "broker N's port, before the offset", 0, follows="9092 and on"),
     Key("cluster.nodes.N.jmxPort", whole(1024, HIGHEST_PORT),
         "its JMX port, before the offset", 0, follows="9101 and on"),
-    Key("cluster.nodes.N.host", text("a host of messaging:hosts, such as a", _WORD),
+    Key("cluster.nodes.N.host", text("a host of messaging:hosts", _WORD, example="a"),
         "the host of broker N", follows="the hosts in turn"),
-    Key("cluster.nodes.N.rack", text("a word, such as rack-1", r"[A-Za-z0-9][A-Za-z0-9._-]*"),
+    Key("cluster.nodes.N.rack", text("a word", r"[A-Za-z0-9][A-Za-z0-9._-]*", example="rack-1"),
         "the rack of broker N: its failure domain", follows="its host, or in prod `rack-N`"),
     Key("cluster.controllerNodes.heap", _JAVA_HEAP, "Java heap of separate controllers", "512m"),
     Key("cluster.controllerNodes.memory", _SIZE, "memory limit of their containers", "1g"),
     Key("kafka.brokers",
-        text("host:port, several with commas, such as b-1.example.org:9096,b-2.example.org:9096",
-             rf"{_BROKER}(,{_BROKER})*(, *)?"),
+        text("host:port, several with commas",
+             rf"{_BROKER}(,{_BROKER})*(, *)?", example="b-1.example.org:9096,b-2.example.org:9096"),
         "bootstrap servers of an [existing cluster](existing-kafka.md); the stack then has no brokers"),
     Key("kafka.clusterId", text("an id", r"[\w-]+"), "the only cluster that the stack may change",
         follows="dev: the one found first; prod: required"),
     Key("kafka.login", choice(*LOGINS), "how the platform logs in to that cluster", NO_LOGIN),
     Key("kafka.user", text("a name"), "the user name or API key"),
     Key("kafka.encrypted", TRUTH, "whether its listener uses TLS", True),
-    Key("kafka.authority", text("a file, such as certificates/kafka-ca.pem"),
+    Key("kafka.authority", path("a file", example="certificates/kafka-ca.pem"),
         "the certificate authority of its brokers", follows="the system's"),
-    Key("kafka.certificate", text("a file, such as certificates/platform.pem"),
+    Key("kafka.certificate", path("a file", example="certificates/platform.pem"),
         "the client certificate for the login `certificate`"),
     Key("kafka.adopt", texts("topics' names", r"[\w.-]{1,249}"),
         "topics of the catalogue that exist already and are taken over"),
     Key("kafka.without", texts("topic settings", r"[a-z]+(\.[a-z]+)+"),
         "topic settings that the service controls or ignores; they are never sent"),
     Key("kafka.rights", TRUTH, "whether `access` in the catalogue becomes ACLs there", False),
-    Key("kafka.principals.N", text("a principal, such as User:sa-123", r"[A-Za-z]+:\S+"),
+    Key("kafka.principals.N", text("a principal", r"[A-Za-z]+:\S+", example="User:sa-123"),
         "the principal of user N: a service, or `kafka.user`", follows="`User:N`"),
     Key("kafkaPassword", SECRET, "the password of `kafka.user`, or the API key's secret"),
     Key("kafkaKey", SECRET, "the private key of `kafka.certificate`, as PEM"),
-    Key("rollFirst", text("a Kafka node, such as kafka-1", r"[a-z][a-z0-9-]*[a-z0-9]"),
+    Key("rollFirst", text("a Kafka node", r"[a-z][a-z0-9-]*[a-z0-9]", example="kafka-1"),
         "the node to restart first, if the change repairs it"),
     Key("loadBalancer.mode", choice(BOOTSTRAP, PROXY),
         "which traffic [passes through it](production.md#the-load-balancer)",
@@ -151,15 +155,15 @@ KEYS = (  # a table reads better than a call a key over five lines
     Key("schemaRegistry.heap", _JAVA_HEAP, "Java heap of each Schema Registry", "256m"),
     Key("schemaRegistry.memory", _SIZE, "memory limit of its container", "512m"),
     Key("schemaRegistry.url",
-        text("an address, such as https://registry.example.org/api", r"https?://[^\s/@]+(/\S*)?"),
+        text("an address", r"https?://[^\s/@]+(/\S*)?", example="https://registry.example.org/api"),
         "another registry for the schemas: Confluent's, Karapace's or Apicurio's"),
     Key("schemaRegistry.user", text("a name"), "the user who logs in there"),
-    Key("schemaRegistry.authority", text("a file, such as certificates/registry-ca.pem"),
+    Key("schemaRegistry.authority", path("a file", example="certificates/registry-ca.pem"),
         "the certificate authority of that registry, if the system does not trust it"),
     Key("schemaRegistryPassword", SECRET, "that user's password"),
     Key("ui.product", choice(KAFKA_UI, CONSOLE), "which web page runs",
         follows="`console` with local images; none with `kafka.brokers`"),
-    Key("ui.host", text("a host of messaging:hosts, such as a", _WORD),
+    Key("ui.host", text("a host of messaging:hosts", _WORD, example="a"),
         "the host on which the web page and monitoring run", follows="the first host"),
     Key("ui.memory", size(64), "memory limit of its container", 0, follows="`512m`, of the console `128m`"),
     Key("monitoring.enabled", TRUTH, "whether [monitoring](monitoring.md) runs",
@@ -175,7 +179,7 @@ KEYS = (  # a table reads better than a call a key over five lines
     Key("monitoring.receivers.N.to", _ADDRESS, "the recipient of an `email` receiver"),
     Key("monitoring.receivers.N.from", _ADDRESS, "its sender"),
     Key("monitoring.receivers.N.server",
-        text("HOST:PORT, such as mail.example.org:587", rf"[\w.-]+:{_PORT}"),
+        text("HOST:PORT", rf"[\w.-]+:{_PORT}", example="mail.example.org:587"),
         "the mail server, which must support TLS"),
     Key("monitoring.receivers.N.user", text("a name"), "the user who logs in there"),
     Key("receiverSecrets.N", SECRET, "receiver N's address, key or password"),
@@ -183,18 +187,18 @@ KEYS = (  # a table reads better than a call a key over five lines
         "the store of the [continuous backup](backup.md): a bucket, or a folder of the host",
         follows="no backup"),
     Key("backup.endpoint",
-        text("an address, such as https://s3.example.org", rf"https?://{_MACHINE}(:{_PORT})?/?"),
+        text("an address", rf"https?://{_MACHINE}(:{_PORT})?/?", example="https://s3.example.org"),
         "the S3 server, as the containers reach it", follows="Amazon's"),
-    Key("backup.region", text("a region, such as eu-central-1", r"[\w-]+"), "the bucket's region",
+    Key("backup.region", text("a region", r"[\w-]+", example="eu-central-1"), "the bucket's region",
         follows="`us-east-1`"),
-    Key("backup.authority", text("a file, such as certificates/s3-ca.pem"),
+    Key("backup.authority", path("a file", example="certificates/s3-ca.pem"),
         "the certificate authority of that server", follows="the system's"),
     Key("backup.accessKey", text("the id of an access key", r"[!-~]+"), "the access key for the bucket"),
     Key("backup.every", DURATION, "time between two points of the backup, at least `5s`", "1m"),
     Key("backup.keep", DURATION, "how far back a restore can go", "14d"),
     Key("backup.behind", DURATION, "age of the backup that raises an alert", 0,
         follows="`10m`, or three times `every`"),
-    Key("backup.host", text("a host of messaging:hosts, such as a", _WORD),
+    Key("backup.host", text("a host of messaging:hosts", _WORD, example="a"),
         "the host on which the backup service runs", follows="the first host"),
     Key("backup.memory", size(128), "memory limit of its container", "384m"),
     Key("backupSecret", SECRET, "the secret of `backup.accessKey`"),
@@ -206,19 +210,19 @@ KEYS = (  # a table reads better than a call a key over five lines
         "how far the [change to this profile](security.md#on-a-running-cluster) has got", "done"),
     Key("security.authorities", texts("short lower-case words", _WORD),
         "certificate authorities: the first signs, all are trusted", follows="`first`"),
-    Key("security.certificate", text("a file, such as certificates/kafka.pem"),
+    Key("security.certificate", path("a file", example="certificates/kafka.pem"),
         "the key and the certificates that applications see", follows="generated ones"),
-    Key("security.authority", text("a file, such as certificates/authority.pem"),
+    Key("security.authority", path("a file", example="certificates/authority.pem"),
         "the authority that has signed it"),
-    Key("security.users.N.as", text("a service of the catalogue, such as sensor-gateway", _WORD),
+    Key("security.users.N.as", text("a service of the catalogue", _WORD, example="sensor-gateway"),
         "the service whose rights user N has", follows="its own name's"),
     Key("security.users.N.password", SECRET, "password of user N", follows="a generated one"),
     Key("docker.host", _ENGINE, "the Docker engine; a stack cannot move to another one",
         follows="`DOCKER_HOST`, the Docker context's, or the local socket"),
     Key("docker.freeDisk", _SIZE, "free disk space that a new volume needs", {"dev": "2g", "prod": "10g"}),
-    Key("overrides.N.reason", text("why this one change is right, such as the stream holds no data yet"),
+    Key("overrides.N.reason", text("why this one change is right", example="the stream holds no data yet"),
         "allows [one refused change](policies.md#one-destructive-change), N as the message names it", None),
-    Key("overrides.N.approvedBy", text("a name, such as Ada Lovelace"), "who approved it", None),
+    Key("overrides.N.approvedBy", text("a name", example="Ada Lovelace"), "who approved it", None),
 )
 # fmt: on
 

@@ -51,10 +51,7 @@ _TABLE = re.compile(r"(?<=\| --- \| --- \| --- \| --- \|\n)(\| .*\n)+")
 
 def page(text: str) -> str:
     """Return the page with its table of keys regenerated."""
-    rows = [
-        f"| `{key.path}` | {key.rule.allowed.partition(', such as')[0]} | {_default(key)} | {key.means} |\n"
-        for key in KEYS
-    ]
+    rows = [f"| `{key.path}` | {key.rule.kind} | {_default(key)} | {key.means} |\n" for key in KEYS]
     return _TABLE.sub(lambda _: "".join(rows), text, count=1)
 
 
@@ -110,7 +107,7 @@ def _type(key: Key, path: tuple[str, ...]) -> str:
     elif schema is SECRET.schema or ".".join(path) in _ADDRESSES:
         kind = "Input[str]"
     else:
-        kind = "str | Path" if rule.allowed.startswith(("a file", "a folder")) else _TYPES[schema["type"]]
+        kind = "str | Path" if rule.is_path else _TYPES[schema["type"]]
     if rule.is_named:
         kind = f"Mapping[{'int | str' if path == ('cluster', 'nodes') else 'str'}, {kind}]"
     return f"Required[{kind}]" if key.default is None else f"{kind} | None"

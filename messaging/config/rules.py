@@ -17,8 +17,8 @@ _LARGEST = 2**63 - 1
 class Rule:
     """The values that a key accepts."""
 
-    allowed: str
-    """In words, with an example behind ``, such as``."""
+    kind: str
+    """What it accepts, in words."""
     read: Callable[[Fields, str, Any], Any]
     """Reads a key, given its default, and records a fault if the value is invalid."""
     schema: Mapping[str, Any]
@@ -26,6 +26,13 @@ class Rule:
     """Of a mapping: its keys, or those of everything in it."""
     is_named: bool = False
     """Whether it is a mapping of names that the writer chooses."""
+    example: str = ""
+    is_path: bool = False
+
+    @property
+    def allowed(self) -> str:
+        """What it accepts, with its example."""
+        return f"{self.kind}, such as {self.example}" if self.example else self.kind
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,21 +58,32 @@ class Key:
         return self.default.get(environment) if isinstance(self.default, Mapping) else self.default
 
 
-def scalar(allowed: str, parse: Callable[[Any], Any], schema: Mapping[str, Any], instead: Any) -> Rule:
+def scalar(
+    kind: str, parse: Callable[[Any], Any], schema: Mapping[str, Any], instead: Any, example: str = ""
+) -> Rule:
     """A single value; reading continues with ``instead`` if there is neither value nor default."""
-    return Rule(
-        allowed, lambda fields, key, default: fields.value(key, default, parse, allowed, instead), schema
-    )
+
+    def read_key(fields: Fields, key: str, default: Any) -> Any:
+        shown = [example] if example and schema.get("type") == "array" else example or None
+        return fields.value(key, default, parse, rule.allowed, instead, example=lambda _: shown)
+
+    rule = Rule(kind, read_key, schema, example=example)
+    return rule
 
 
-def text(allowed: str, rule: str = "") -> Rule:
-    """A string that matches a pattern, which ``allowed`` describes."""
+def text(kind: str, rule: str = "", *, example: str = "") -> Rule:
+    """A string that matches a pattern, which ``kind`` describes."""
     pattern = re.compile(rule or r"(?s).*\S.*", re.ASCII)
     schema = {"type": "string", "pattern": f"^({rule})$" if rule else r"\S"}
-    return scalar(allowed, lambda value: value if _fits(pattern, value) else None, schema, "")
+    return scalar(kind, lambda value: value if _fits(pattern, value) else None, schema, "", example)
 
 
-def texts(allowed: str, rule: str) -> Rule:
+def path(kind: str, *, example: str) -> Rule:
+    """A file or a folder."""
+    return replace(text(kind, example=example), is_path=True)
+
+
+def texts(kind: str, rule: str, *, example: str = "") -> Rule:
     """A list of texts, each once."""
     pattern = re.compile(rule, re.ASCII)
 
@@ -76,7 +94,7 @@ def texts(allowed: str, rule: str) -> Rule:
 
     items = {"type": "string", "pattern": f"^({rule})$"}
     schema = {"type": "array", "items": items, "uniqueItems": True}
-    return scalar(f"a list of {allowed}, each once", parse, schema, ())
+    return scalar(f"a list of {kind}, each once", parse, schema, (), example)
 
 
 def _fits(pattern: re.Pattern[str], value: object) -> bool:
@@ -103,10 +121,12 @@ def whole(least: int, most: int = _LARGEST) -> Rule:
 
 
 def _measured(
-    allowed: str,
+    kind: str,
+    examples: tuple[str, str],
     pattern: str,
     parse: Callable[[str], int | None],
     meant: Callable[[str], str],
+    *,
     least: int = 1,
 ) -> Rule:
     def checked(value: Any) -> int | None:
@@ -117,25 +137,36 @@ def _measured(
         def example(given: Any) -> Any:
             # A number without a unit gets the default's.
             spelled = meant(str(given)) or meant(f"{given}{str(default)[-1:]}")
-            return spelled if checked(spelled) else default or None
+            return spelled if checked(spelled) else default or examples[0]
 
-        return fields.value(key, default, checked, allowed, least, example=example)
+        return fields.value(key, default, checked, rule.allowed, least, example=example)
 
-    return Rule(allowed, read_key, {"type": "string", "pattern": f"^({pattern})$"})
+    rule = Rule(
+        kind, read_key, {"type": "string", "pattern": f"^({pattern})$"}, example=" or ".join(examples)
+    )
+    return rule
 
 
 def size(least: int = 1) -> Rule:
     """A size in MiB, of at least ``least``."""
-    allowed = f"a size{f' of at least {least}m' if least > 1 else ''}, such as 512m or 2g"
-    return _measured(allowed, f"(?!0){spellings.SIZE}", spellings.mebibytes, spellings.size_meant, least)
+    allowed = f"a size{f' of at least {least}m' if least > 1 else ''}"
+    return _measured(
+        allowed,
+        ("512m", "2g"),
+        f"(?!0){spellings.SIZE}",
+        spellings.mebibytes,
+        spellings.size_meant,
+        least=least,
+    )
 
 
 _DURATION = f"(?!0){spellings.DURATION}"
-DURATION = _measured("a duration, such as 30s or 7d", _DURATION, spellings.seconds, spellings.duration_meant)
+DURATION = _measured("a duration", ("30s", "7d"), _DURATION, spellings.seconds, spellings.duration_meant)
 """In seconds."""
 FOREVER = -1
 RETENTION = _measured(
-    "a duration or `forever`, such as 30s or 7d",
+    "a duration or `forever`",
+    ("30s", "7d"),
     f"{_DURATION}|forever",
     lambda text: FOREVER if text == "forever" else spellings.seconds(text),
     spellings.duration_meant,

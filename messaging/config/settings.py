@@ -139,6 +139,9 @@ class Settings:
     """Where pages and monitoring run; None for the first host."""
     from_site: Mapping[str, str] = field(default_factory=dict)
     """Values that a production stack takes from the site file, by key."""
+    first_broker: str = ""
+    """The name under which broker 1 is deployed. It stays whatever the number of brokers becomes."""
+    had_several_brokers: bool = False
 
     @property
     def hosts(self) -> tuple[Host, ...]:

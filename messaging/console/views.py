@@ -221,7 +221,7 @@ def _query() -> Query:
 
 
 def _rest() -> dict[int, int] | None:
-    """The rest of an earlier search: offsets by partition, such as ``0:17,1:25``."""
+    """Where a search or a page continues: offsets by partition, such as ``0:17,1:25``."""
     text = request.args.get("rest", "").strip()
     if text and not re.fullmatch(r"\d{1,9}:\d{1,18}(,\d{1,9}:\d{1,18})*", text, re.ASCII):
         abort(400, f"rest is {text[:40]!r}; it has partitions and offsets, such as 0:17,1:25")

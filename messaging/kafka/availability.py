@@ -165,6 +165,8 @@ class Problems:
     """Problems that the cluster solves by itself; it serves less until then."""
     permanent: tuple[str, ...] = ()
     """Problems that waiting does not solve."""
+    summary: str = ""
+    """The pending ones without their lists of partitions, which change at every look."""
 
     @property
     def pending(self) -> tuple[str, ...]:
@@ -184,10 +186,12 @@ def unserved(partitions: Iterable[Partition], *, brokers: Collection[int]) -> Pr
         elif partition.is_under_min:
             enough = here >= min(partition.min_in_sync, len(partition.replicas))
             (below if enough else lost).append(partition.name)
+    pending = {"partitions without a leader": leaderless, "partitions below their min.insync.replicas": below}
     return Problems(
         blocking=_named(leaderless, "without a leader, so that nobody can read or write them"),
         temporary=_named(below, "below their min.insync.replicas, so that acks=all is refused"),
         permanent=_named(lost, "not served, with replicas on brokers that this stack does not have"),
+        summary="; ".join(text for text, names in pending.items() if names),
     )
 
 

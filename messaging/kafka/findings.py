@@ -5,9 +5,6 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, Self
 
-TOO_LATE = "no answer within"
-"""How the reason begins if the deadline ended a question."""
-
 
 class Status(enum.IntEnum):
     """The severity of a finding."""

@@ -7,11 +7,10 @@ from typing import Protocol
 from messaging.kafka import availability
 from messaging.kafka.availability import NO_LEADER, Quorum
 from messaging.kafka.cluster import View
-from messaging.kafka.findings import TOO_LATE, Finding, Status, command
+from messaging.kafka.findings import Finding, Status, command
 from messaging.kafka.roll import MISSING, Container, Fact, Probe
 
 _KILLED = 137
-_NOT_LISTENING = ("closed the connection", "Connection refused")
 
 
 class DeclaredNode(Protocol):
@@ -157,10 +156,7 @@ def _kind(node: DeclaredNode, fact: Fact, view: View | None, quorum: Quorum | No
     if not is_out and not is_silent:
         return "behind" if is_behind else ""
     # A node listens only after it has recovered its logs, and a restart would begin that again.
-    is_closed = (probe is Probe.FAILS and not node.broker) or (
-        isinstance(fact.view, str) and any(words in fact.view for words in _NOT_LISTENING)
-    )
-    is_late = isinstance(fact.view, str) and fact.view.startswith(TOO_LATE)
+    is_closed, is_late = (probe is Probe.FAILS and not node.broker) or fact.is_closed, fact.is_late
     first_match = (
         (container is None, "unknown"),
         (container is not None and container.health == "starting" and probe is not Probe.ANSWERS, "starting"),

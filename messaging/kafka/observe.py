@@ -8,16 +8,16 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
-from messaging.docker_engine import EngineError, address_of, connected
+from messaging.engine.docker_engine import EngineError, address_of, connected
 from messaging.kafka import cluster
-from messaging.kafka.availability import Quorum
 from messaging.kafka.cluster import View
-from messaging.kafka.protocol import Address, NodeError
+from messaging.kafka.protocol import Address, NodeError, NotListeningError
 from messaging.kafka.roll import MISSING, Container, Fact
 from messaging.naming import BUILT_FROM_LABEL
 from messaging.security.credentials import Login
 
 _NANO = 10**9
+_NO_LISTENER = "it has no listener for clients"
 _ADVERTISED = re.compile(r"(EXTERNAL|CLIENT|OPERATOR)://([^:,]+):(\d+)")
 
 
@@ -35,29 +35,28 @@ def facts(
     with ThreadPoolExecutor(max(len(addresses), 1)) as pool:
         responses = pool.map(lambda candidates: _ask(candidates, cluster_id), addresses.values())
         answers = dict(zip(addresses, responses, strict=True))
-    unasked = (None, "it has no listener for clients", "it has no listener for clients")
-    facts = {}
-    for name in names:
-        address, view, quorum = answers.get(name, unasked)
-        state = containers[name] if containers else None
-        facts[name] = Fact(container=state, view=view, quorum=quorum, address=address)
-    return facts
+    unasked = Fact(container=None, view=_NO_LISTENER, quorum=_NO_LISTENER)
+    return {
+        name: replace(answers.get(name, unasked), container=containers[name] if containers else None)
+        for name in names
+    }
 
 
-def _ask(candidates: Sequence[Address], cluster_id: str) -> tuple[Address | None, View | str, Quorum | str]:
-    reasons = []
+def _ask(candidates: Sequence[Address], cluster_id: str) -> Fact:
+    errors = []
     for address in candidates:
         try:
             view = cluster.look(address, cluster_id=cluster_id)
         except NodeError as error:
-            reasons.append(str(error))
+            errors.append(error)
             continue
         try:
-            return address, view, cluster.quorum(address)
+            return Fact(container=None, view=view, quorum=cluster.quorum(address), address=address)
         except NodeError as error:
-            return address, view, str(error)
-    reason = "; ".join(reasons) or "another node uses its declared address"
-    return None, reason, reason
+            return Fact(container=None, view=view, quorum=str(error), address=address)
+    reason = "; ".join(map(str, errors)) or "another node uses its declared address"
+    is_closed = any(isinstance(error, NotListeningError) for error in errors)
+    return Fact(container=None, view=reason, quorum=reason, is_closed=is_closed)
 
 
 def candidate_addresses(

@@ -35,7 +35,11 @@ class NodeError(MessagingError):
     """A node did not answer a request; the message names the node and the reason."""
 
 
-class ClosedError(NodeError):
+class NotListeningError(NodeError):
+    """Nothing listens at a node's address, as while the node starts."""
+
+
+class ClosedError(NotListeningError):
     """A node closed the connection instead of answering."""
 
 
@@ -248,7 +252,8 @@ class Connection:
         except ssl.SSLError as error:
             raise _refused_handshake(self._address, error) from None
         except OSError as error:
-            raise NodeError(f"{self._address} does not answer: {error.strerror or error}") from None
+            kind = NotListeningError if isinstance(error, ConnectionRefusedError) else NodeError
+            raise kind(f"{self._address} does not answer: {error.strerror or error}") from None
 
 
 def _refused_handshake(address: Address, error: ssl.SSLError) -> NodeError:

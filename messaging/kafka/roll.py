@@ -4,6 +4,7 @@ import enum
 import math
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
+from typing import NamedTuple
 
 from messaging.kafka import availability
 from messaging.kafka.availability import Quorum
@@ -91,6 +92,10 @@ class Fact:
     quorum: Quorum | str
     """The quorum as the node sees it, or why it does not answer."""
     address: Address | None = None
+    is_closed: bool = False
+    """Whether it has no view because nothing listens at its address."""
+    is_late: bool = False
+    """Whether it has none because the time for all questions ran out, which proves no fault."""
 
     @property
     def answers(self) -> bool:
@@ -110,6 +115,8 @@ class Verdict:
     passes: bool
     reasons: tuple[str, ...] = ()
     """Why not, or what the operator should know."""
+    nodes: Mapping[str, str] = field(default_factory=dict)
+    """For each reason that is about one node, that node's name."""
     summary: str = ""
     """The main reason in a few words, which stay the same while that reason lasts."""
     hopeless: bool = False
@@ -118,6 +125,17 @@ class Verdict:
     """What the operator can do besides curing the nodes at fault."""
     progress: tuple[int, ...] = ()
     """Numbers that fall while the cluster recovers."""
+
+
+class _Obstacle(NamedTuple):
+    """Why another node cannot be counted on."""
+
+    node: str
+    state: str
+    detail: str = ""
+
+    def __str__(self) -> str:
+        return f"{self.node} {self.state}{self.detail}"
 
 
 def decide(target: Node, nodes: Sequence[Node], facts: Mapping[str, Fact], *, behind: int = 0) -> Verdict:
@@ -153,24 +171,24 @@ def _safe(target: Node, nodes: Sequence[Node], facts: Mapping[str, Fact], behind
     # If Docker does not answer, the quorum shows whether a controller runs.
     down = [(node, fact) for node, fact in others if not fact.runs and (node.broker or fact.container)]
     stuck = [
-        f"{node.name} is {'paused' if fact.container.state == 'paused' else 'off its Docker network'}"
+        _Obstacle(node.name, "is paused" if fact.container.state == "paused" else "is off its Docker network")
         for node, fact in others
         if fact.container and (fact.container.state == "paused" or fact.container.is_off_network)
     ]
     not_back = stuck + [
-        f"{node.name} is {fact.container.state if fact.container else f'silent: {fact.view}'}"
+        _Obstacle(node.name, f"is {fact.container.state if fact.container else f'silent: {fact.view}'}")
         for node, fact in down
         if fact.container is None or node.is_built(fact.container)
     ]
     # They are starting, recovering their logs, or broken.
     silent = [
-        f"{node.name} runs but is not ready: {fact.view}"
+        _Obstacle(node.name, "runs but is not ready", f": {fact.view}")
         for node, fact in others
         if node.broker and fact.runs and not fact.answers
-        if not any(reason.startswith(f"{node.name} ") for reason in stuck)
+        if all(obstacle.node != node.name for obstacle in stuck)
     ]
     unknown = [
-        f"{node.name} has not joined the cluster yet, according to {', '.join(unaware)}"
+        _Obstacle(node.name, "has not joined the cluster yet", f", according to {', '.join(unaware)}")
         for node, fact in others
         if node.broker
         and fact.answers
@@ -180,7 +198,8 @@ def _safe(target: Node, nodes: Sequence[Node], facts: Mapping[str, Fact], behind
     in_danger: dict[str, str] = {}
     for view in views.values():
         in_danger = availability.obstacles(view.partitions, target.id) | in_danger
-    reasons = [*not_back, *silent, *unknown, *quorums, *list(in_danger.values())[:SHOWN]]
+    obstacles = [*not_back, *silent, *unknown]
+    reasons = [*map(str, obstacles), *quorums, *list(in_danger.values())[:SHOWN]]
     if len(in_danger) > SHOWN:
         reasons.append(f"so are {len(in_danger) - SHOWN} partitions more")
     if not views:
@@ -189,9 +208,7 @@ def _safe(target: Node, nodes: Sequence[Node], facts: Mapping[str, Fact], behind
     if not reasons:
         return Verdict(passes=True, reasons=_interrupted(target, views.values()), progress=progress)
     summaries = [
-        *not_back,
-        *(reason.partition(":")[0] for reason in silent),
-        *(reason.partition(",")[0] for reason in unknown),
+        *(f"{obstacle.node} {obstacle.state}" for obstacle in obstacles),
         *(["the other controllers have not caught up"] if quorums else []),
         *(["replicas on other brokers are not in sync yet"] if in_danger else []),
     ]
@@ -199,6 +216,7 @@ def _safe(target: Node, nodes: Sequence[Node], facts: Mapping[str, Fact], behind
     return Verdict(
         passes=False,
         reasons=tuple(reasons),
+        nodes={str(obstacle): obstacle.node for obstacle in obstacles},
         summary=next(iter(summaries), reasons[0]),
         hopeless=(stays or bool(stuck)) and not silent,
         advice=_advice(down),

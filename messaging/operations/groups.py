@@ -1,7 +1,7 @@
 """Lists consumer groups, and plans new offsets for one."""
 
-import logging
 from collections.abc import Sequence
+from typing import NamedTuple
 
 from messaging.admin import groups, lookup
 from messaging.admin.alter.groups import IDLE
@@ -12,37 +12,42 @@ from messaging.admin.positions import Position, position
 from messaging.admin.topics import fits
 from messaging.errors import CommandError
 
-log = logging.getLogger(__name__)
-
 MAX_GROUPS = 10_000
 
 
-def list_groups(cluster: KafkaReader, *, internal: bool = False) -> list[groups.GroupLag]:
+class Listed(NamedTuple):
+    """Groups with their lag, and why others may be missing."""
+
+    lags: list[groups.GroupLag]
+    problems: list[str]
+
+
+def list_groups(cluster: KafkaReader, *, internal: bool = False) -> Listed:
     """Return all consumer groups with their lag."""
     listing = groups.list_groups(cluster, deadline(), most=MAX_GROUPS)
-    for problem in listing.problems:
-        log.info("not all groups could be read: %s", problem)
-    return [row for row in listing.rows if internal or not row.internal]
+    more = [f"there are {listing.more:,} more than {MAX_GROUPS:,}, so name them"] if listing.more else []
+    return Listed([row for row in listing.rows if internal or not row.internal], [*listing.problems, *more])
 
 
-def chosen_groups(cluster: KafkaReader, names: Sequence[str]) -> list[groups.GroupLag]:
+def chosen_groups(cluster: KafkaReader, names: Sequence[str]) -> Listed:
     """Return the groups with these names, or that match them; all by default."""
-    every = list_groups(cluster) if not names or any("*" in name for name in names) else []
+    every = list_groups(cluster) if not names or any("*" in name for name in names) else Listed([], [])
     chosen = {
         lag.group.id: lag
         for name in names
-        for lag in [it for it in every if "*" in name and fits(it.group.id, name)]
+        for lag in [it for it in every.lags if "*" in name and fits(it.group.id, name)]
         or [lookup.group(cluster, name)]
     }
-    return list(chosen.values()) if names else every
+    return every._replace(lags=[*chosen.values()]) if names else every
 
 
-def refuse_incomplete(cluster: KafkaReader, lags: Sequence[groups.GroupLag]) -> None:
-    """Raise an error if the lag of these groups lacks partitions that did not answer."""
+def refuse_incomplete(cluster: KafkaReader, listed: Listed) -> None:
+    """Raise an error if groups are missing, or their lag lacks partitions that did not answer."""
     topics = cluster.metadata(deadline()).topics.values()
     existing = {partition for topic in topics for partition in topic.partition_ids}
-    silent = {(row.topic, row.partition) for lag in lags for row in lag.partitions if row.offsets is None}
-    lookup.refuse_silent(silent & existing)
+    rows = (row for lag in listed.lags for row in lag.partitions)
+    lookup.refuse_silent({(row.topic, row.partition) for row in rows if row.offsets is None} & existing)
+    lookup.refuse_unread(listed.problems)
 
 
 def plan_reset(

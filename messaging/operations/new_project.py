@@ -8,8 +8,8 @@ from pathlib import Path
 
 import messaging
 from messaging.errors import CommandError
-from messaging.stack_files import PROJECT_FILE
 from messaging.streams import catalogue, schema_history, stream_docs
+from messaging.workspace.stack_files import PROJECT_FILE
 
 FILES = Path(messaging.__file__).with_name("project")
 """The files of a new project."""

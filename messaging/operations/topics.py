@@ -11,7 +11,6 @@ from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline
 from messaging.admin.model import Offsets, PartitionId, Topic, Watermarks
 from messaging.admin.positions import position
-from messaging.admin.timed_reads import attempt
 from messaging.admin.topics import messages_in
 from messaging.kafka.cluster import log_sizes
 from messaging.kafka.protocol import NodeError
@@ -72,15 +71,16 @@ def describe(cluster: KafkaReader, names: Sequence[str]) -> Iterator[Description
         yield Description(topic=topic, marks=marks, sizes=sizes, groups=readers, exact_count=count)
 
 
-def count_dead_letters(cluster: KafkaReader, topics: Sequence[Topic]) -> dict[str, int | None]:
-    """Count the dead letters of each topic; None if it has no queues, or they do not answer."""
+def count_dead_letters(
+    cluster: KafkaReader, topics: Sequence[Topic]
+) -> tuple[dict[str, int | None], list[PartitionId]]:
+    """Count the dead letters of each topic, None without queues; also return the silent partitions."""
     existing = cluster.metadata(deadline()).topics
     queues = {topic.name: dead_letters.queues_of(topic.name, existing) for topic in topics}
-    partitions = sorted({key for own in queues.values() for queue in own for key in queue.online_partitions})
-    marks, problem = attempt(lambda: cluster.watermarks(partitions, deadline()))
-    if problem:
-        log.info("dead letters could not be counted: %s", problem)
-    return {name: messages_in(own, marks or {}) for name, own in queues.items()}
+    partitions = sorted({key for own in queues.values() for queue in own for key in queue.partition_ids})
+    marks = lookup.reachable(cluster, partitions)
+    counts = {name: messages_in(own, marks) for name, own in queues.items()}
+    return counts, [key for key in partitions if key not in marks]
 
 
 def plan_trim(cluster: KafkaReader, name: str, before: str, numbers: str = "") -> tuple[Offsets, int]:

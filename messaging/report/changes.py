@@ -7,7 +7,7 @@ from typing import Any, Self
 
 from messaging import tokens
 from messaging.documents import load_json
-from messaging.engine_ping import STAND_IN
+from messaging.engine.engine_ping import STAND_IN
 from messaging.report import retention
 from messaging.report.preview import (
     CREATE,
@@ -41,7 +41,7 @@ class Kind(StrEnum):
 
     DESTROY = "destroy", "is deleted with its data"
     ELSEWHERE = "elsewhere", "is looked for on another Docker engine"
-    SHORTEN = "shorter retention", "deletes messages that would have been kept"
+    SHORTEN = "shorter retention", "deletes data that would have been kept"
     ROLLING = "rolling restart", "Kafka nodes, one after another"
     REPLACE = "replace", "is unavailable for a moment"
     DYNAMIC = "dynamic", "takes effect while everything runs"
@@ -73,7 +73,11 @@ def changes(steps: Iterable[Step], messages: Sequence[Message] = ()) -> list[Cha
     reverting them deletes messages.
     """
     lines = [
-        line for message in messages for line in message.text.splitlines() if line.startswith(retention.LESS)
+        line
+        for message in messages
+        if message.severity != "warning"  # the program's, about values that the steps have
+        for line in message.text.splitlines()
+        if line.startswith(retention.LESS)
     ]
     of_backup = [line for line in lines if line.startswith(retention.LESS_OF_BACKUP)]
     of_brokers = [line for line in lines if line not in of_backup]
@@ -84,6 +88,8 @@ def changes(steps: Iterable[Step], messages: Sequence[Message] = ()) -> list[Cha
             before, after = (inputs.get("keepSeconds", 0) for inputs in (step.old, step.new))
             is_shorter = after < before and step.old.get("to") == step.new.get("to")
             grave = of_backup or ([retention.shorter_keep(before, after)] if is_shorter else [])
+        if (step.type, step.operation) == (tokens.CONTAINER, REPLACE):
+            grave = [text] if (text := retention.of_container(step.old, step.new)) else []
         if grave:
             changes.append(Change(kind=Kind.SHORTEN, step=step, warning="; ".join(dict.fromkeys(grave))))
         elif step.operation not in {SAME, REFRESH}:
@@ -116,9 +122,9 @@ def classify(step: Step) -> Kind:
 
 def _keeps_less(step: Step) -> bool:
     if step.type == tokens.TOPIC:
-        return retention.keeps_less(step.old.get("config") or {}, step.new.get("config") or {})
+        return bool(retention.shortened(step.old.get("config") or {}, step.new.get("config") or {}))
     old, new = step.old.get("settings") or {}, step.new.get("settings") or {}
-    return step.type == tokens.CLUSTER_SETTINGS and retention.brokers_keep_less(old, new)
+    return step.type == tokens.CLUSTER_SETTINGS and bool(retention.shortened_of_brokers(old, new))
 
 
 def _moves(step: Step) -> bool:

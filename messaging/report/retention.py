@@ -1,9 +1,10 @@
-"""Whether topics keep messages for a shorter time than before, which deletes some. Pure.
+"""Which changes keep messages, offsets, metrics or backups for a shorter time, and so delete some. Pure.
 
 How many messages that would delete depends on their age and number, which only a broker knows.
 """
 
 import math
+import re
 import time
 from collections.abc import Mapping
 from typing import Any
@@ -17,25 +18,61 @@ LESS_OF_BACKUP = f"{LESS}backup.keep "
 _POLICY = "cleanup.policy"
 _LIMITS = {"retention.ms": 604_800_000.0, "retention.bytes": math.inf}
 """Settings that limit retention, with Kafka's defaults."""
+_COMPACTION_LIMITS = {"delete.retention.ms": 86_400_000.0, "min.compaction.lag.ms": 0.0}
+"""The same for tombstones and for replaced values."""
+_REMOTE = "remote.storage.enable"
 OF_BROKERS = {
-    "log.cleanup.policy": _POLICY,
-    "log.retention.bytes": "retention.bytes",
-    "log.retention.ms": "retention.ms",
+    _POLICY: "log.cleanup.policy",
+    **{name: f"log.{name}" for name in _LIMITS},
+    **{name: f"log.cleaner.{name}" for name in _COMPACTION_LIMITS},
 }
 """The brokers' settings for topics that do not have their own."""
+_OF_CONTAINERS = (
+    ("monitoring.retention", r"--storage\.tsdb\.retention\.time=(\d+)s", 0, "older metrics"),
+    ("monitoring.disk", r"--storage\.tsdb\.retention\.size=(\d+)MB", 0, "the oldest metrics beyond it"),
+    ("offsets.retention.minutes", r"KAFKA_OFFSETS_RETENTION_MINUTES=(\d+)", 10_080, "idle groups' offsets"),
+)
+"""Each key with its pattern in a container's command or variables, its default, and what it limits."""
 
 
-def keeps_less(before: Mapping[str, Any], after: Mapping[str, Any]) -> bool:
-    """Whether a change of a topic's settings deletes messages that would have stayed."""
+def shortened(before: Mapping[str, Any], after: Mapping[str, Any], *, are_all: bool = False) -> list[str]:
+    """Return the settings of a topic, or of all topics, whose change deletes what would have stayed."""
     had, has = _policies(before), _policies(after)
-    is_less = any(_limit(after, name) < _limit(before, name) for name in _LIMITS)
-    return bool(has - had) or ("delete" in has and is_less)
+    limits = (_LIMITS if "delete" in has else {}) | (
+        _COMPACTION_LIMITS if are_all or "compact" in has else {}
+    )
+    names = [name for name in limits if _limit(after, name) < _limit(before, name)]
+    is_remote = [str(side.get(_REMOTE)).lower() == "true" for side in (before, after)]
+    return [*[_POLICY] * bool(has - had), *names, *[_REMOTE] * (is_remote == [True, False])]
 
 
-def brokers_keep_less(before: Mapping[str, Any], after: Mapping[str, Any]) -> bool:
+def shortened_of_brokers(before: Mapping[str, Any], after: Mapping[str, Any]) -> list[str]:
     """The same for the brokers' common settings."""
-    sides = ({name: side[its] for its, name in OF_BROKERS.items() if its in side} for side in (before, after))
-    return keeps_less(*sides)
+    sides = (
+        {name: side[its] for name, its in OF_BROKERS.items() if its in side} for side in (before, after)
+    )
+    return [OF_BROKERS[name] for name in shortened(*sides, are_all=True)]
+
+
+def of_topic(topic: str, before: Mapping[str, Any], after: Mapping[str, Any]) -> str:
+    """Say which new settings of a topic delete messages; empty if none does."""
+    changes = [f"{name} {_shown(name, before)} -> {_shown(name, after)}" for name in shortened(before, after)]
+    return f"{LESS}{', '.join(changes)} deletes messages of {topic}" if changes else ""
+
+
+def of_container(before: Mapping[str, Any], after: Mapping[str, Any]) -> str:
+    """The same for the inputs of Prometheus's container, or of a broker's."""
+    texts = [
+        " ".join(map(str, [*(side.get("command") or ()), *(side.get("envs") or ())]))
+        for side in (before, after)
+    ]
+    changes = []
+    for key, pattern, default, limited in _OF_CONTAINERS:
+        old, new = (int(found[1]) if (found := re.search(pattern, text)) else default for text in texts)
+        if new < old:
+            shown = {"monitoring.retention": _duration, "monitoring.disk": "{}m".format}.get(key, str)
+            changes.append(f"{key} {shown(old)} -> {shown(new)} deletes {limited}")
+    return f"{LESS}{'; '.join(changes)}" if changes else ""
 
 
 def shorter_keep(before: float, after: float, newest: float | None = None) -> str:
@@ -52,6 +89,13 @@ def _duration(seconds: float) -> str:
     return next(counted(int(seconds) // length, unit) for unit, length in units if not int(seconds) % length)
 
 
+def _shown(name: str, settings: Mapping[str, Any]) -> str:
+    text = str(settings.get(name, "default"))
+    if name.endswith(".ms") and re.fullmatch(r"[1-9]\d*000", text):
+        return _duration(int(text) // 1000)
+    return "unlimited" if text == "-1" else text
+
+
 def _policies(settings: Mapping[str, Any]) -> set[str]:
     return {word.strip() for word in str(settings.get(_POLICY, "delete")).split(",")}
 
@@ -59,7 +103,7 @@ def _policies(settings: Mapping[str, Any]) -> set[str]:
 def _limit(settings: Mapping[str, Any], name: str) -> float:
     text = settings.get(name)
     if text is None:
-        return _LIMITS[name]
+        return (_LIMITS | _COMPACTION_LIMITS)[name]
     try:
         value = float(text)
     except (TypeError, ValueError):

@@ -12,10 +12,10 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-from messaging import stack_files
 from messaging.documents import read_yaml_strings
 from messaging.report.changes import differences
 from messaging.text import LimitError, read_bytes, read_text
+from messaging.workspace import stack_files
 
 EXCEPTIONS = "policies/exceptions.json"
 """Its changes are allowed: the report lists exceptions."""

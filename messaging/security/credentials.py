@@ -205,7 +205,7 @@ def _of_node(login: Login) -> Credentials:
 
 def _read(login: Login) -> Credentials:
     # Imported here: the client package and the console's image do not have this module.
-    from messaging.docker_engine import EngineError, connected, read_file
+    from messaging.engine.docker_engine import EngineError, connected, read_file
 
     try:
         with connected(login.docker_host) as client:

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from messaging import naming
-from messaging.docker_engine import health
+from messaging.engine.docker_engine import health
 from messaging.errors import CommandError
 from messaging.kafka import cluster, observe
 from messaging.kafka.cluster import View

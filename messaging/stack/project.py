@@ -11,8 +11,8 @@ from messaging.documents import DocumentError, read_yaml_file
 from messaging.errors import CommandError
 from messaging.naming import Owner
 from messaging.stack import pulumi_cli
-from messaging.stack_files import PROJECT_FILE, configuration, file_name, short_name
 from messaging.text import read_text
+from messaging.workspace.stack_files import PROJECT_FILE, configuration, file_name, short_name
 
 
 class StackFiles:

@@ -11,14 +11,14 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from messaging import tokens
-from messaging.backends import CLOUD, FOLDER, folder_of
 from messaging.errors import CommandError
 from messaging.naming import ROLE_LABEL
 from messaging.stack import platforms, pulumi_cli
 from messaging.stack.declared import NOTHING, Declared
 from messaging.stack.declared import read as read_declared
 from messaging.stack.state_file import outputs_in
-from messaging.stack_files import short_name
+from messaging.workspace.backends import CLOUD, FOLDER, folder_of
+from messaging.workspace.stack_files import short_name
 
 _KINDS = {tokens.CONTAINER: "container", tokens.NETWORK: "network", tokens.VOLUME: "volume"}
 

@@ -7,11 +7,12 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from messaging import backends, tokens
+from messaging import tokens
 from messaging.documents import read_yaml_file
 from messaging.errors import CommandError
-from messaging.stack_files import PROJECT_FILE
 from messaging.text import MAX_GENERATED_BYTES, read_bytes
+from messaging.workspace import backends
+from messaging.workspace.stack_files import PROJECT_FILE
 
 _SECRET_MARK = "4dabf18193072939515e22adb298388d"  # noqa: S105 - the key that marks a secret in a state
 

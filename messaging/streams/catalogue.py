@@ -113,9 +113,7 @@ class Reader:
         faults: list[Fault] = []
         values = read(Fields(document, faults), CATALOGUE)
         for fault in faults:
-            is_value = (
-                fault.path[:1] + fault.path[2:] == ("streams", "value") and "missing" not in fault.problem
-            )
+            is_value = fault.path[:1] + fault.path[2:] == ("streams", "value") and not fault.is_missing
             self._fault(fault.path, f"{fault.problem}{_ONLY_AVRO if is_value else ''}")
         self._invalid_paths = {fault.path for fault in faults}
         return values

@@ -90,15 +90,15 @@ _SETTINGS = {
 Their values are checked here, because a broker would refuse them only after everything else was created.
 """
 
-_FILE_HINT = "an .avsc file in the same folder, such as sensor-data.avsc"
+_FILE_HINT = "an .avsc file in the same folder"
 _NAME_HINT = f"It must be up to {LONGEST_TOPIC} of a-z, A-Z, 0-9, `.`, `_` and -"
 SETTING_NAMES = frozenset(_SETTINGS)
 INHERITABLE = ("cleanup.policy", "compression.type", "min.insync.replicas", "retention.ms")
 """Settings that the program sets for every topic, unless its entry leaves them to the cluster."""
 _LEVEL = choice(*LEVELS)
-_SERVICES = texts("services' names, such as sensor-gateway", SERVICE_RULE.pattern)
+_SERVICES = texts("services' names", SERVICE_RULE.pattern, example="sensor-gateway")
 OWNER_RULE = r"[a-z][a-z0-9-]*"
-_OWNER = Key("owner", text("a team's name, such as telemetry", OWNER_RULE), "the team to ask", None)
+_OWNER = Key("owner", text("a team's name", OWNER_RULE, example="telemetry"), "the team to ask", None)
 
 # fmt: off
 _SIZE = section(  # a table is easier to read than one call over five lines for each key
@@ -137,9 +137,11 @@ _PRODUCE = Key("produce", _SERVICES, "who writes to it", "")
 _STREAM = (
     _OWNER,
     Key("purpose", text("one sentence"), "what it is for", None),
-    Key("key", text(f"{_FILE_HINT}, or the word {STRING_KEY}", f"{STRING_KEY}|{SCHEMA_FILE.pattern}"),
+    Key("key", text(f"{_FILE_HINT}, or the word {STRING_KEY}", f"{STRING_KEY}|{SCHEMA_FILE.pattern}",
+                    example="sensor-data-key.avsc"),
         f"the schema of keys, or `{STRING_KEY}` for UTF-8 text without a schema", None),
-    Key("value", text(_FILE_HINT, SCHEMA_FILE.pattern), "the schema of values", None),
+    Key("value", text(_FILE_HINT, SCHEMA_FILE.pattern, example="sensor-data.avsc"),
+        "the schema of values", None),
     Key("compatibility", _LEVEL, "how versions of the value's schema must be compatible", None),
     Key("keyCompatibility", _LEVEL, "the same for the key's schema", "FULL"),
     Key("volume", choice("low", "high"),

@@ -113,7 +113,7 @@ def _rows(keys: tuple[Key, ...], path: str, first_paths: dict[int, str]) -> Iter
         first = first_paths.setdefault(id(key), f"{path}{key.path}")
         is_explained = first != f"{path}{key.path}" and key.rule.keys
         means = f"as `{first}`" if is_explained else key.means
-        yield f"`{path}{key.path}`", key.rule.allowed.partition(", such as")[0], default, means
+        yield f"`{path}{key.path}`", key.rule.kind, default, means
         if not is_explained:
             yield from _rows(
                 key.rule.keys, f"{path}{key.path}.{'N.' if key.rule.is_named else ''}", first_paths

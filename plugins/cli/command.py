@@ -12,10 +12,10 @@ from pathlib import Path
 from typing import NoReturn
 
 from host import context
-from messaging import backends
 from messaging.documents import read_yaml_strings
-from messaging.stack_files import PROJECT_FILE, configuration, file_name, short_name
 from messaging.text import LimitError
+from messaging.workspace import backends
+from messaging.workspace.stack_files import PROJECT_FILE, configuration, file_name, short_name
 from plugins.cli import engine, find, passphrase, provide
 from plugins.cli.request import read
 from plugins.cli.routing import Router

@@ -12,9 +12,10 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from messaging import stack_engine, tokens
+from messaging import tokens
+from messaging.engine import stack_engine
+from messaging.engine.stack_engine import StackEngine
 from messaging.stack import platforms
-from messaging.stack_engine import StackEngine
 from plugins.cli import find, request
 
 _DROPPING = frozenset({"destroy", "down", "dn", "refresh"})

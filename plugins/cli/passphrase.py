@@ -7,8 +7,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from messaging.backends import CLOUD
 from messaging.text import read_bytes
+from messaging.workspace.backends import CLOUD
 from plugins.cli import find
 
 _PASSPHRASE, _PASSPHRASE_FILE = "PULUMI_CONFIG_PASSPHRASE", "PULUMI_CONFIG_PASSPHRASE_FILE"

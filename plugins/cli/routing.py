@@ -8,11 +8,11 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from messaging import backends
-from messaging.backends import Backends
 from messaging.documents import read_yaml_strings
 from messaging.report.redact import Redactor
-from messaging.stack_files import PROJECT_FILE, short_name
+from messaging.workspace import backends
+from messaging.workspace.backends import Backends
+from messaging.workspace.stack_files import PROJECT_FILE, short_name
 from plugins.cli import find
 from plugins.cli.request import Request
 

@@ -6,7 +6,7 @@
 import io
 from typing import Any
 
-from messaging.docker_engine import first_error
+from messaging.engine.docker_engine import first_error
 from plugins.docker.connection import Conflict, DockerResource, Missing, Refused, find_leftover
 from plugins.docker.container_form import create_body, for_podman, limits, outputs
 from plugins.provider.resource import Call, ProviderError, Unfinished

@@ -1,7 +1,7 @@
 """The resources of the docker plugin."""
 
 from host import context
-from messaging import engine_ping
+from messaging.engine import engine_ping
 from plugins.docker.connection import Connection
 from plugins.docker.container import Container
 from plugins.docker.network_volume import Network, Volume

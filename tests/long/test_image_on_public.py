@@ -15,7 +15,7 @@ from images.build import CACHE
 from images.catalogue import IMAGES
 from images.steps import Log
 from messaging import own_image
-from messaging.docker_engine import EngineError, connected, pull_if_missing
+from messaging.engine.docker_engine import EngineError, connected, pull_if_missing
 from tests.support import harness
 from tests.support.machines import images_in_use
 

@@ -4,7 +4,7 @@ import uuid
 
 import pytest
 
-from messaging.docker_engine import health
+from messaging.engine.docker_engine import health
 from tests.support import harness
 
 HOUR = 3600 * 10**9

@@ -10,7 +10,7 @@ from dataclasses import replace
 
 import pytest
 
-from messaging import engine_ping
+from messaging.engine import engine_ping
 from tests.support import harness
 
 pytestmark = harness.needs("git", "make")

@@ -85,6 +85,8 @@ def half(made, tmp_path_factory):
         (f"group lag {NAME}", NAME),
         ("group describe half-*", NAME),
         ("group list", NAME),
+        ("topic list", QUEUE),
+        (f"import {NAME} --owner shop", NAME),
         ("dlq list", QUEUE),
         (f"dlq show {NAME}", QUEUE),
         (f"dlq purge {NAME} --yes", QUEUE),

@@ -11,7 +11,13 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from messaging.docker_engine import WITHOUT_REGISTRY, EngineError, connected, copy_images, pull_if_missing
+from messaging.engine.docker_engine import (
+    WITHOUT_REGISTRY,
+    EngineError,
+    connected,
+    copy_images,
+    pull_if_missing,
+)
 from plugins.docker.connection import Connection
 from plugins.docker.container import Container
 from plugins.provider.resource import ProviderError

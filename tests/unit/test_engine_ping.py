@@ -2,7 +2,7 @@
 
 import pytest
 
-from messaging import docker_engine, engine_ping
+from messaging.engine import docker_engine, engine_ping
 from plugins.docker.package import DockerPackage
 from plugins.provider.resource import ProviderError
 

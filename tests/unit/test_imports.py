@@ -40,7 +40,7 @@ REGISTRY = (
     "RegistryClient('http://localhost:1')",
 )
 ENGINE = (
-    "from messaging.docker_engine import EngineError, connected",
+    "from messaging.engine.docker_engine import EngineError, connected",
     """try:
         with connected("unix:///nowhere"):
             pass

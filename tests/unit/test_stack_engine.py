@@ -8,9 +8,9 @@ import pytest
 
 from components.dynamic.engine_guard import EngineGuardProvider
 from components.dynamic.provider import Refusal
-from messaging import stack_engine
+from messaging.engine import stack_engine
+from messaging.engine.stack_engine import Finding, StackEngine
 from messaging.naming import Owner
-from messaging.stack_engine import Finding, StackEngine
 from plugins.cli.engine import engines_in
 
 ENGINE = StackEngine(owner=Owner(project="messaging", stack="prod", instance=""), id="one", network_id="net")
@@ -70,7 +70,7 @@ def test_an_empty_clone_with_the_same_id_is_another_engine(monkeypatch):
         containers=lambda **_: [],
         volumes=lambda _: {"Volumes": []},
     )
-    for module in ("messaging.stack_engine", "components.dynamic.preflight_facts"):
+    for module in ("messaging.engine.stack_engine", "components.dynamic.preflight_facts"):
         monkeypatch.setattr(f"{module}.connected", lambda _: nullcontext(client))
     claim = {"project": "messaging", "stack": "prod", "instance": "", "engine": "one"}
     guard = (

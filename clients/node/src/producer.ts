@@ -3,6 +3,7 @@
 import type { Kafka } from "kafkajs";
 
 import { Codec, type Encoded } from "./codec";
+import { notBytes, notOptions, notText } from "./mistakes";
 import type { RegistrySettings } from "./registry";
 import { type Connection, connection, ofProducer, type RegistryAddress } from "./settings";
 import { type Header, type Headers, listed, type Outgoing, type Settings } from "./transport";
@@ -32,6 +33,8 @@ export class Producer {
       inject?: (carrier: Record<string, string>) => void;
     } = {},
   ) {
+    const mistake = notOptions("second", options, ["schemaRegistry", "inject"]);
+    if (mistake) throw new TypeError(`${mistake}. Call new Producer(kafka, { schemaRegistry, inject })`);
     this.#inject = options.inject;
     const parts = ({ kafka: settings, registry, log }: Connection): Parts => ({
       codec: new Codec(registry),
@@ -48,7 +51,7 @@ export class Producer {
    * all in-sync replicas have it. A key that is not given is taken from the value's fields of the same names.
    */
   send(topic: string, value: unknown, more: { key?: unknown; headers?: Headers } = {}): Promise<string> {
-    const mistake = notTopic(topic) ?? notOptions(more);
+    const mistake = notText("topic", topic) ?? notOptions("third", more, ["key", "headers"]);
     if (mistake) return Promise.reject(new TypeError(`${mistake}. Call send(topic, value, { key, headers })`));
     const carrier: Record<string, string> = {};
     this.#inject?.(carrier);
@@ -64,7 +67,7 @@ export class Producer {
 
   /** Writes a message as it is. */
   sendBytes(topic: string, value: Buffer | null, key: Buffer | null = null, headers: Headers = {}): Promise<string> {
-    const mistake = notTopic(topic) ?? notBytes("value", value) ?? notBytes("key", key);
+    const mistake = notText("topic", topic) ?? notBytes("value", value) ?? notBytes("key", key);
     if (mistake) return Promise.reject(new TypeError(`${mistake}. Call sendBytes(topic, value, key, headers)`));
     const encoded = { value: copied(value), key: copied(key) };
     return this.#write(topic, headers, () => encoded);
@@ -106,28 +109,6 @@ export class Producer {
     this.#last.set(topic, last);
     return (await handed).offset;
   }
-}
-
-function notTopic(topic: unknown): string | undefined {
-  return typeof topic === "string" ? undefined : `the topic must be a string, but is ${kindOf(topic)}`;
-}
-
-function notOptions(more: unknown): string | undefined {
-  if (kindOf(more) !== "an object") return `the third argument must be an object, but is ${kindOf(more)}`;
-  const unknown = Object.keys(more as object).filter((name) => name !== "key" && name !== "headers");
-  return unknown.length ? `there is no option ${unknown.join(", ")}` : undefined;
-}
-
-function notBytes(part: string, content: unknown): string | undefined {
-  const isBytes = content === null || content === undefined || content instanceof Uint8Array || typeof content === "string";
-  return isBytes ? undefined : `the ${part} must be a Buffer or null, but is ${kindOf(content)}`;
-}
-
-function kindOf(given: unknown): string {
-  if (given === null || given === undefined) return String(given);
-  if (given instanceof Uint8Array) return "a Buffer";
-  if (Array.isArray(given)) return "an array";
-  return typeof given === "object" ? "an object" : `a ${typeof given}`;
 }
 
 /** A message may wait for its turn, or be sent again, after the caller has filled its Buffer anew. */

@@ -7,6 +7,7 @@ import { Codec } from "./codec";
 import { RegistryError, SettingsError } from "./errors";
 import { ofConsumer as translated } from "./kafkajs";
 import { queuesOf, streamOf } from "./letters";
+import { notFunction, notOptions, notText } from "./mistakes";
 import { type Event, type Handler, Processor } from "./processor";
 import { LibrdkafkaReader } from "./reader";
 import type { RegistrySettings } from "./registry";
@@ -43,6 +44,18 @@ export interface Options {
 
 type Known = Required<Omit<Options, "consumer" | "schemaRegistry" | "watch">> & Options;
 
+const DEFAULTS: Known = {
+  enableDLQ: true,
+  enableRetries: true,
+  enableCircuitBreaker: true,
+  service: "",
+  attempts: 5,
+  breaker: 5,
+  tombstones: false,
+  logicalTypes: false,
+};
+const OPTIONS = [...Object.keys(DEFAULTS), "schemaRegistry", "consumer", "watch"];
+
 export class ErrorHandlingService {
   readonly #options: Known;
   #connection!: Connection | Promise<Connection>;
@@ -55,17 +68,9 @@ export class ErrorHandlingService {
    * to the development platform.
    */
   constructor(kafka?: Kafka | Settings, options: Options = {}) {
-    this.#options = {
-      enableDLQ: true,
-      enableRetries: true,
-      enableCircuitBreaker: true,
-      service: "",
-      attempts: 5,
-      breaker: 5,
-      tombstones: false,
-      logicalTypes: false,
-      ...options,
-    };
+    const mistake = notOptions("second", options, OPTIONS);
+    if (mistake) throw new TypeError(`${mistake}. Call new ErrorHandlingService(kafka, { ${OPTIONS.join(", ")} })`);
+    this.#options = { ...DEFAULTS, ...options };
     const { attempts, breaker, enableCircuitBreaker } = this.#options;
     const wrong = [
       ...faultsOf(() => check(kafka)),
@@ -82,6 +87,9 @@ export class ErrorHandlingService {
   /** Calls `handle` with each message until `stop`, SIGTERM or SIGINT. */
   async consume(topics: string | string[], groupId: string, handle: Handler): Promise<void> {
     const names = [topics].flat();
+    const mistakes = [...names.map((name) => notText("topic", name)), notText("groupId", groupId), notFunction("handler", handle)];
+    const mistake = mistakes.find(Boolean);
+    if (mistake) throw new TypeError(`${mistake}. Call consume(topics, groupId, handle)`);
     const { kafka, registry, log } = await this.#connection;
     const { enableDLQ, enableRetries, attempts, service, tombstones, logicalTypes, consumer = {}, watch } = this.#options;
     const codec = new Codec(registry, undefined, logicalTypes, this.#stopped.signal);

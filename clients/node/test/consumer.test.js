@@ -210,6 +210,17 @@ describe("a consumer", { concurrency: true }, () => {
     await assert.rejects(consumer("queueless").ended, /queueless\.dlq.*deadLetters\.queues.*enableDLQ/);
   });
 
+  test("arguments that it does not understand are refused with the right call", async () => {
+    const [settings, options] = where();
+    const service = new ErrorHandlingService(settings, options);
+
+    assert.throws(() => new ErrorHandlingService(settings, { enableDlq: false }), /no option enableDlq.*enableDLQ/);
+    assert.throws(() => new Producer(settings, { host: schemas.host }), /no option host.*schemaRegistry/);
+    for (const given of [["order", () => undefined], [{ topic: "order" }, "group", () => undefined], ["order", "group", {}]]) {
+      await assert.rejects(service.consume(...given), { name: "TypeError", message: /Call consume\(topics, groupId, handle\)/ });
+    }
+  });
+
   test("a topic that is not there is named with what to do", async () => {
     const { ended } = consumer(["order", "odrer"]);
 

@@ -5,7 +5,10 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+import yaml
+
 from messaging.client_timeouts import FETCH_BYTES, REQUEST, TIMEOUTS
+from messaging.security import client_files
 from messaging.security.client_settings import CONNECTION
 from messaging.security.java_settings import escaped, java
 
@@ -39,6 +42,8 @@ class ClientConfig:
     registry: Registry
     group: str = ""
     """The consumer group that the user's ACLs allow; empty if no ACL names one."""
+    network: str = ""
+    """The Docker network in which the addresses are valid; empty if they are not those of one."""
 
     @property
     def kafka(self) -> dict[str, Setting]:
@@ -52,7 +57,7 @@ class ClientConfig:
         return timeouts | {"fetch.max.bytes": FETCH_BYTES} if timeouts else {}
 
 
-def _env(config: ClientConfig) -> str:
+def _variables(config: ClientConfig) -> dict[str, str]:
     registry = config.registry
     values = {
         f"KAFKA_{name.replace('.', '_').upper()}": str(config.settings.get(name, "")).strip()
@@ -61,6 +66,28 @@ def _env(config: ClientConfig) -> str:
     values["SCHEMA_REGISTRY_URL"] = registry.url
     values["SCHEMA_REGISTRY_BASIC_AUTH_USER_INFO"] = registry.user_info
     values["SCHEMA_REGISTRY_SSL_CA_PEM"] = registry.trust.strip()
+    return values
+
+
+def compose(config: ClientConfig, service: str) -> str:
+    """Return a file that Compose merges with the application's own. Secrets become files in the container."""
+    values, files = client_files.with_files({name: text for name, text in _variables(config).items() if text})
+    names = {path: f"{service}-kafka-{path.rpartition('/')[2]}" for path in files}
+    own: dict[str, Any] = {"environment": values}
+    document: dict[str, Any] = {"services": {service: own}}
+    if config.network:
+        own["networks"] = ["default", "messaging"]
+        document["networks"] = {"messaging": {"name": config.network, "external": True}}
+    if files:
+        own["configs"] = [{"source": name, "target": path} for path, name in names.items()]
+        document["configs"] = {names[path]: {"content": text} for path, text in files.items()}
+    # Compose would take a dollar sign for the beginning of a variable.
+    text = yaml.safe_dump(document, sort_keys=False).replace("$", "$$")
+    return "\n".join([*_comment(config), text.rstrip()])
+
+
+def _env(config: ClientConfig) -> str:
+    values = _variables(config)
     # The same shell may have variables of another stack, which the clients would read, too.
     others = " ".join(name for name, value in values.items() if not value)
     exports = [f"export {name}={_quoted(value)}" for name, value in values.items() if value]

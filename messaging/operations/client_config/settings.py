@@ -1,6 +1,7 @@
 """Works out the addresses, login and producer settings of an application."""
 
 from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import replace
 
 from messaging import tokens
 from messaging.client_timeouts import TIMEOUTS
@@ -10,7 +11,7 @@ from messaging.operations.client_config.formats import ClientConfig, Registry, S
 from messaging.security.credentials import Credentials, TokenAccount
 from messaging.stack import Stack
 from messaging.stack.connection import Platform, registry_trust
-from messaging.stack_files import short_name
+from messaging.workspace.stack_files import short_name
 
 _PRODUCER: Mapping[str, Mapping[str, Setting]] = {
     "dev": {"acks": "1", "retries": 3, "enable.idempotence": False},
@@ -54,6 +55,24 @@ def for_application(platform: Platform, stack: Stack | None, user: str) -> Clien
         url = outputs.get("schemaRegistryUrls") or outputs.get("schemaRegistryUrl", platform.registry)
         registry = _own_registry(settings, str(url))
     return ClientConfig(settings=settings, registry=registry, group=readable(acls_of(stack, user), "Group"))
+
+
+def in_network(config: ClientConfig, platform: Platform, stack: Stack | None) -> ClientConfig:
+    """Return the settings for a container. A cluster that others run has the same addresses everywhere."""
+    if stack is None or platform.is_existing:
+        return config
+    outputs = stack.outputs
+    if "network" not in outputs:
+        raise CommandError(
+            f"an earlier release has deployed the stack {stack.name}, and did not record the addresses for "
+            f"containers. Run `pulumi up --stack {stack.name}` first"
+        )
+    return replace(
+        config,
+        settings={**config.settings, "bootstrap.servers": outputs["networkBootstrapServers"]},
+        registry=replace(config.registry, url=outputs["networkSchemaRegistryUrl"]),
+        network=outputs["network"],
+    )
 
 
 def acls_of(stack: Stack, user: str) -> list[Mapping[str, str]]:

@@ -16,7 +16,7 @@ _DURABILITY = frozenset(
         "producer.id.expiration.ms",
         "transaction.partition.verification.enable",
         "unclean.leader.election.enable",
-        *retention.OF_BROKERS,
+        *retention.OF_BROKERS.values(),
     }
 )
 """Settings that decide whether an acknowledged message stays. Others count only if the stack sets them."""

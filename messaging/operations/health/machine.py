@@ -3,7 +3,7 @@
 import re
 from collections.abc import Callable, Iterator
 
-from messaging.docker_engine import EngineError
+from messaging.engine.docker_engine import EngineError
 from messaging.errors import MessagingError
 from messaging.kafka.findings import Finding, Status
 from messaging.naming import PROJECT_LABEL

@@ -10,7 +10,6 @@ import docker
 import requests
 
 from messaging.errors import MessagingError
-from messaging.kafka.findings import TOO_LATE
 
 Answer_co = TypeVar("Answer_co", covariant=True)
 Default = TypeVar("Default")
@@ -53,7 +52,7 @@ class Question(Generic[Answer_co]):
 
     def __init__(self, deadline: Deadline, call: Callable[[], Answer_co]) -> None:
         self._deadline = deadline
-        self._answer: Answer_co | NoAnswer = NoAnswer(f"{TOO_LATE} {deadline.seconds:.0f} s")
+        self._answer: Answer_co | NoAnswer = NoAnswer(f"no answer within {deadline.seconds:.0f} s")
         # A daemon: unlike with a thread pool, the process ends without waiting for what hangs.
         self._thread = threading.Thread(target=self._run, args=[call], daemon=True)
         self._thread.start()

@@ -9,7 +9,7 @@ from messaging.admin import lookup
 from messaging.errors import CommandError
 from messaging.kafka import cluster, observe, protocol
 from messaging.kafka.node_findings import newest
-from messaging.kafka.protocol import Address
+from messaging.kafka.protocol import Address, NotListeningError
 from messaging.kafka.roll import MISSING, Container, Fact
 from messaging.naming import BACKUP, BROKER
 from messaging.operations.health import backup, checks, hosts
@@ -219,14 +219,18 @@ class Survey:
 
         views = {name: self._ask(look, address) for name, address in addresses.items()}
         quorums = {name: self._ask(cluster.quorum, address) for name, address in addresses.items()}
-        seen = [question.answer() for question in views.values()]
-        self._is_late = bool(seen) and all(isinstance(view, NoAnswer) and view.is_late for view in seen)
+        silent = {name: why for name in views if isinstance(why := views[name].answer(), NoAnswer)}
+        late = {name for name, why in silent.items() if why.is_late}
+        closed = {name for name, why in silent.items() if isinstance(why.error, NotListeningError)}
+        self._is_late = bool(views) and late == views.keys()
         return {
             node.name: Fact(
                 container=None,
                 view=_or_reason(views.get(node.name)),
                 quorum=_or_reason(quorums.get(node.name)),
                 address=addresses.get(node.name),
+                is_closed=node.name in closed,
+                is_late=node.name in late,
             )
             for node in nodes
         }

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Iterator
 
+from messaging.admin import lookup
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline
 from messaging.admin.model import Record, Topic
@@ -15,9 +16,7 @@ _IDS = 2**31
 
 def newest_records(cluster: KafkaReader, topics: Iterable[Topic]) -> dict[str, Record]:
     """Return the newest message with a value, by topic."""
-    marks = cluster.watermarks(
-        [partition for topic in topics for partition in topic.online_partitions], deadline()
-    )
+    marks = lookup.marks(cluster, [partition for topic in topics for partition in topic.partition_ids])
     ends = {partition: mark.high for partition, mark in marks.items() if mark.count}
     # the last offset of a transaction is no message
     begins = {partition: max(marks[partition].low, end - 2) for partition, end in ends.items()}

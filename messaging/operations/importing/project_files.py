@@ -12,10 +12,10 @@ from messaging.errors import CommandError, MessagingError
 from messaging.operations.importing import catalogue_text
 from messaging.operations.importing.topics import Import
 from messaging.stack import Stack, project, pulumi_cli
-from messaging.stack_files import file_name, short_name
 from messaging.streams import catalogue, schema_history
 from messaging.streams.model import Catalogue
 from messaging.text import text_of
+from messaging.workspace.stack_files import file_name, short_name
 
 ADOPT = "messaging:kafka.adopt"
 _NO_TEXT = re.compile(r"true|false|0|[-1-9]\d*")

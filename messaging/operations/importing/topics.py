@@ -51,6 +51,8 @@ class Import:
     """The types that are only referenced: the stack does not manage their subjects."""
     remarks: dict[str, str] = field(default_factory=dict)
     """Remarks about topics, by name."""
+    lost_schemas: set[str] = field(default_factory=set)
+    """Topics whose subjects cannot be taken over."""
 
     def remark(self, topic: str, text: str) -> None:
         """Adds to the remarks about a topic."""
@@ -128,6 +130,7 @@ def find(
         except UnfitError as error:
             pair = None
             plan.remark(name, f"{_NO_SCHEMA}: {error}")
+            plan.lost_schemas.add(name)
         if pair:
             streams[name.lower()] = name
             plan.streams[name] = stream_entry(entry, *pair)
@@ -155,7 +158,7 @@ def _remark_on_messages(
 ) -> None:
     """Looks at the newest message of each stream, and of each plain topic that has no subjects."""
     registry = schemas.registry
-    names = {*plan.streams, *(name for name in plan.topics if _NO_SCHEMA not in plan.remarks.get(name, ""))}
+    names = {*plan.streams, *plan.topics} - plan.lost_schemas
     for name, record in newest_records(cluster, [topic for topic in chosen if topic.name in names]).items():
         if name in plan.streams:
             for remark in stream_remarks(

@@ -3,14 +3,14 @@
 from collections.abc import Collection, Iterable, Sequence
 from contextlib import suppress
 
-from messaging import stack_engine
+from messaging.engine import stack_engine
+from messaging.engine.stack_engine import Finding, StackEngine
 from messaging.errors import CommandError
 from messaging.kafka import cluster
 from messaging.kafka.availability import NO_LEADER
 from messaging.kafka.protocol import NodeError
 from messaging.stack.containers import HEALTHY_SECONDS, StackContainers
 from messaging.stack.state import Item, KnownHost, State
-from messaging.stack_engine import Finding, StackEngine
 from messaging.waiting import until
 
 

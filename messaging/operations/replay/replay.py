@@ -18,7 +18,7 @@ from messaging.admin import dead_letters, lookup
 from messaging.admin.alter import groups, topic_setting
 from messaging.admin.cluster import KafkaReader, error_text
 from messaging.admin.codec import TopicCodec
-from messaging.admin.lookup import deadline
+from messaging.admin.lookup import deadline, refuse_unread
 from messaging.admin.model import Record, Topic
 from messaging.admin.record import document
 from messaging.admin.scan import scan
@@ -245,7 +245,9 @@ def _is_compacted(cluster: KafkaReader, stream: str) -> bool:
 
 def _readers(cluster: KafkaReader, stream: str) -> list[str]:
     """Return the consumer groups that read a stream."""
-    names = [group.id for group in cluster.groups(deadline())[0]]
+    listed, problems = cluster.groups(deadline())
+    refuse_unread(problems)
+    names = [group.id for group in listed]
     committed = cluster.committed(names, deadline())
     if silent := sorted(set(names) - committed.keys()):
         raise CommandError(

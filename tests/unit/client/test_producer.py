@@ -277,3 +277,21 @@ def test_it_waits_for_a_registry_that_does_not_answer(broker, schemas, caplog):
     threading.Timer(0.5, schemas.instead.clear).start()
     with Producer(broker.kafka, {"url": schemas.url}) as producer:
         assert producer.send("sensor-data", READING).result(10) >= 0
+
+
+@pytest.mark.parametrize(
+    "call",
+    [
+        lambda producer, topic: producer.send(topic, READING, "k1"),
+        lambda producer, topic: producer.send(topic, READING, partition=3),
+        lambda producer, topic: producer.send(READING, topic),
+        lambda producer, topic: producer.send_bytes(topic, READING),
+        lambda producer, topic: producer.send_bytes(topic, b"1", on_delivery=print),
+    ],
+)
+def test_arguments_that_are_not_understood_are_refused_with_the_right_call(broker, topic, call):
+    with Producer(broker.kafka) as producer:
+        with pytest.raises(TypeError, match=r"Call send(_bytes)?\(topic, value, key"):
+            call(producer, topic)
+
+        assert producer.send_bytes(topic, b"right", headers={"as": b"a mapping"}).result() == 0

@@ -174,3 +174,28 @@ def test_headers_are_shown_up_to_a_number_and_never_by_a_schema(kafka, registry)
     assert (len(message["headers"]), message["more_headers"]) == (MAX_HEADERS, 5)
     assert message["headers"][0]["value"].format == "hex"
     assert registry.requests == []
+
+
+@pytest.mark.parametrize(("begin", "way"), [("newest", "earlier"), ("earliest", "later")])
+def test_pages_lead_through_all_partitions_and_show_each_message_once(kafka, query, begin, way):
+    written = [(partition, offset) for partition, count in enumerate((23, 0, 4)) for offset in range(count)]
+    kafka.add_topic("t", 3)
+    for partition, _ in written:
+        kafka.add_record("t", b"v", partition=partition)
+    seen, rest = [], ""
+
+    while rest is not None:
+        page = messages.read(kafka, None, "t", query(mode=begin, limit=5, rest=rest), Deadline())
+        seen += [(one["partition"], one["offset"]) for one in page["messages"]]
+        rest = page[way]
+        assert page["messages"]
+
+    assert sorted(seen) == written
+
+
+def test_a_page_past_the_end_leads_back(kafka, query):
+    fill(kafka, 20)
+    empty = messages.read(kafka, None, "t", query(mode="offset", offset=20), Deadline())
+
+    assert (empty["messages"], empty["later"]) == ([], None)
+    assert offsets(kafka, query(limit=2, rest=empty["earlier"])) == [19, 18]

@@ -15,7 +15,7 @@ import pytest
 from host import context
 from host.__main__ import main
 from host.daemon import Daemon
-from messaging.docker_engine import EngineError, NoAnswerError, connected
+from messaging.engine.docker_engine import EngineError, NoAnswerError, connected
 
 ROOT = Path(__file__).resolve().parents[3]
 SOCKET = "unix:///nowhere/docker.sock"

@@ -14,7 +14,7 @@ import pytest
 from host import context, tunnel
 from host.errors import HostError, UnreachableError
 from host.tunnel import Tunnel
-from messaging.docker_engine import EngineError, NoAnswerError, connected
+from messaging.engine.docker_engine import EngineError, NoAnswerError, connected
 from plugins.docker.connection import Connection
 from plugins.provider.resource import ProviderError
 from tests.fakes import docker_api
@@ -22,7 +22,7 @@ from tests.support import harness, ssh
 
 ASK = """
 import sys
-from messaging.docker_engine import connected
+from messaging.engine.docker_engine import connected
 with connected() as client:
     sys.stdout.write(client.version()["ApiVersion"])
 """

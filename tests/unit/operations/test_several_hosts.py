@@ -9,7 +9,7 @@ import pytest
 from typer.testing import CliRunner
 
 from messaging.cli import main
-from messaging.docker_engine import NoAnswerError
+from messaging.engine.docker_engine import NoAnswerError
 from messaging.errors import CommandError, MessagingError
 from messaging.kafka import cluster
 from messaging.kafka.availability import Quorum

@@ -67,6 +67,10 @@ COMPACT = {"cleanup.policy": "compact"}
         ({"retention.ms": "2592000000"}, {}, True),
         ({}, {"retention.bytes": "1"}, True),
         ({"cleanup.policy": "delete"}, COMPACT, True),
+        (COMPACT, COMPACT | {"delete.retention.ms": "1000"}, True),
+        ({}, {"delete.retention.ms": "1000"}, False),
+        (COMPACT | {"min.compaction.lag.ms": "1000"}, COMPACT, True),
+        ({"remote.storage.enable": "true"}, {"remote.storage.enable": "false"}, True),
         (COMPACT | {"retention.ms": "2"}, COMPACT | {"retention.ms": "1"}, False),
     ],
 )
@@ -79,6 +83,30 @@ def test_a_topic_that_keeps_less_is_no_harmless_change(before, after, *, shorter
 def test_brokers_that_keep_less_of_each_topic_are_no_harmless_change(size, kind):
     one = step("update", SETTINGS, old={"settings": {}}, new={"settings": {"log.retention.bytes": size}})
     assert changes.classify(one) is kind
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "values"),
+    [
+        (
+            {"command": ["--storage.tsdb.retention.time=172800s"]},
+            {"command": ["--storage.tsdb.retention.time=360s"]},
+            "2 days -> 6 minutes",
+        ),
+        (
+            {"command": ["--storage.tsdb.retention.size=2048MB"]},
+            {"command": ["--storage.tsdb.retention.size=512MB"]},
+            "2048m -> 512m",
+        ),
+        ({"envs": []}, {"envs": ["KAFKA_OFFSETS_RETENTION_MINUTES=60"]}, "10080 -> 60"),
+    ],
+)
+def test_a_container_that_keeps_less_is_named_with_both_values(before, after, values):
+    (less,) = changes.changes([step("replace", tokens.CONTAINER, old=before, new=after)])
+    (more,) = changes.changes([step("replace", tokens.CONTAINER, old=after, new=before)])
+
+    assert (less.kind, more.kind) == (Kind.SHORTEN, Kind.REPLACE)
+    assert values in less.warning
 
 
 def test_the_gravest_changes_come_first_and_what_stays_is_left_out():

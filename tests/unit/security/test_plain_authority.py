@@ -7,7 +7,7 @@ import subprocess
 import pytest
 import requests
 
-from messaging.docker_engine import EngineError, connected
+from messaging.engine.docker_engine import EngineError, connected
 from messaging.security.credentials import Credentials
 from messaging.security.http import session
 from tests.fakes import docker_api

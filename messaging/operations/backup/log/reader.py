@@ -1,12 +1,11 @@
 """Reads one partition at a time, and waits for leaders and quotas."""
 
 from collections.abc import Sequence
-from contextlib import suppress
-from operator import not_
 
+from messaging.admin import lookup
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.model import PartitionId, Watermarks
-from messaging.admin.timed_reads import Deadline, ReadError
+from messaging.admin.timed_reads import ReadError
 from messaging.kafka.protocol import CLIENT_ID, NodeError
 from messaging.operations.backup.log.brokers import Brokers, Fetched, Layout, Position
 from messaging.waiting import until
@@ -24,15 +23,8 @@ class GoneError(NodeError):
 
 def watermarks(cluster: KafkaReader, partitions: Sequence[PartitionId]) -> dict[PartitionId, Watermarks]:
     """Return first and next offset of all these partitions; waits while one has no leader."""
-    marks: dict[PartitionId, Watermarks] = {}
-
-    def read_missing() -> list[str]:
-        with suppress(ReadError):
-            unread = [partition for partition in partitions if partition not in marks]
-            marks.update(cluster.watermarks(unread, Deadline(ANSWER_SECONDS)))
-        return [f"{topic}-{number}" for topic, number in partitions if (topic, number) not in marks]
-
-    if missing := until(read_missing, seconds=RETRY_SECONDS, done=not_):
+    marks = lookup.reachable(cluster, partitions, RETRY_SECONDS)
+    if missing := [f"{topic}-{number}" for topic, number in partitions if (topic, number) not in marks]:
         raise NodeError(f"no leader answers for {', '.join(missing)}. Run the same command again")
     return marks
 

@@ -4,7 +4,7 @@ import pytest
 
 from components.dynamic import broker_gate, canary_report, start_check
 from components.dynamic.provider import Refusal
-from messaging.docker_engine import NoAnswerError
+from messaging.engine.docker_engine import NoAnswerError
 from messaging.kafka import cluster, observe
 from messaging.kafka.findings import Finding
 from messaging.kafka.protocol import NodeError

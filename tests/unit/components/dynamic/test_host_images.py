@@ -6,7 +6,7 @@ import pytest
 
 from components.dynamic import host_images, preflight_facts
 from components.dynamic.host_images import HostImagesProvider
-from messaging.docker_engine import NoAnswerError
+from messaging.engine.docker_engine import NoAnswerError
 
 THERE = "ssh://ops@10.0.0.1"
 INPUTS = {"dockerHost": THERE, "images": ["i/kafka:1", "i/registry:1"], "previewing": True}

@@ -6,7 +6,7 @@ import pytest
 
 from components.dynamic import identity
 from components.dynamic.identity import ClusterIdentityProvider, refusals
-from messaging.docker_engine import NoAnswerError
+from messaging.engine.docker_engine import NoAnswerError
 
 FACTS = {
     "clusterId": "one",

@@ -9,7 +9,7 @@ from components.dynamic import preflight_facts, preflight_probe
 from components.dynamic.preflight import CHECKED_WITH, PreflightProvider
 from components.plan import platform
 from components.plan.host_requirements import HostFacts, Port, claim
-from messaging.docker_engine import EngineError, NoAnswerError
+from messaging.engine.docker_engine import EngineError, NoAnswerError
 from messaging.streams.model import Catalogue
 from tests.unit.configured import SITE
 

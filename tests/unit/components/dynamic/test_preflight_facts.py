@@ -9,7 +9,7 @@ import pytest
 from components.dynamic import preflight_facts, preflight_probe
 from components.plan import platform
 from components.plan.host_requirements import Port, claim
-from messaging.docker_engine import EngineError
+from messaging.engine.docker_engine import EngineError
 from messaging.streams.model import Catalogue
 from tests.fakes import docker_api
 

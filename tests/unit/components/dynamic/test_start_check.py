@@ -9,7 +9,7 @@ import docker.errors
 import pytest
 
 from components.dynamic import start_check
-from messaging.docker_engine import EngineError
+from messaging.engine.docker_engine import EngineError
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

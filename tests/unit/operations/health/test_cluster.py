@@ -216,9 +216,12 @@ WITHOUT_3 = replace(
 )
 
 
-def third(*, seen="timed out", quorum="timed out", **container):
+def third(*, seen="timed out", quorum="timed out", is_closed=False, **container):
     return Fact(
-        container=Container(**{"state": "running", "built_from": "h"} | container), view=seen, quorum=quorum
+        container=Container(**{"state": "running", "built_from": "h"} | container),
+        view=seen,
+        quorum=quorum,
+        is_closed=is_closed,
     )
 
 
@@ -235,7 +238,7 @@ def third(*, seen="timed out", quorum="timed out", **container):
         (third(seen=view(1, 2, 3)), "cut-off", REPAIR),
         (third(health="starting", probe=Probe.FAILS), "starting", ""),
         (third(health="starting", probe=Probe.FAILS, restarts=7), "crashed", ""),
-        (third(seen="it closed the connection", health="unhealthy", probe=Probe.FAILS), "starting", ""),
+        (third(is_closed=True, health="unhealthy", probe=Probe.FAILS), "starting", ""),
         (replace(third(), container=None), "unknown", ""),
     ],
 )

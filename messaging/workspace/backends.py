@@ -13,8 +13,8 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import unquote
 
-from messaging.stack_files import short_name
 from messaging.text import read_bytes
+from messaging.workspace.stack_files import short_name
 
 FOLDER = "file://"
 CLOUD = ("https://", "http://")

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from enum import Enum, auto
 from typing import Any, Self
 
-from messaging.docker_engine import EngineError, address_of, connected
+from messaging.engine.docker_engine import EngineError, address_of, connected
 from messaging.naming import Owner
 
 LOST = "MESSAGING_LOST_ENGINE"

@@ -1,0 +1,27 @@
+/** Arguments that are not understood. Each function says what is wrong, or returns nothing. */
+
+export function notText(name: string, given: unknown): string | undefined {
+  return typeof given === "string" ? undefined : `the ${name} must be a string, but is ${kindOf(given)}`;
+}
+
+export function notOptions(place: string, given: unknown, known: readonly string[]): string | undefined {
+  if (kindOf(given) !== "an object") return `the ${place} argument must be an object, but is ${kindOf(given)}`;
+  const unknown = Object.keys(given as object).filter((name) => !known.includes(name));
+  return unknown.length ? `there is no option ${unknown.join(", ")}` : undefined;
+}
+
+export function notBytes(part: string, content: unknown): string | undefined {
+  const isBytes = content === null || content === undefined || content instanceof Uint8Array || typeof content === "string";
+  return isBytes ? undefined : `the ${part} must be a Buffer or null, but is ${kindOf(content)}`;
+}
+
+export function notFunction(name: string, given: unknown): string | undefined {
+  return typeof given === "function" ? undefined : `the ${name} must be a function, but is ${kindOf(given)}`;
+}
+
+function kindOf(given: unknown): string {
+  if (given === null || given === undefined) return String(given);
+  if (given instanceof Uint8Array) return "a Buffer";
+  if (Array.isArray(given)) return "an array";
+  return typeof given === "object" ? "an object" : `a ${typeof given}`;
+}

@@ -1,0 +1,48 @@
+"""Compares a plan with what is deployed: keeps the first broker's name, and warns of what is deleted."""
+
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any
+
+import pulumi
+
+from components.plan.platform import Platform
+from components.runtime import deployed
+from messaging import tokens
+from messaging.config.settings import Settings
+from messaging.naming import MONITORING
+from messaging.report import retention
+
+
+def with_brokers(settings: Settings) -> Settings:
+    """Returns the settings with what the number of brokers has been. Production has always had several."""
+    if settings.level.durable:
+        return settings
+    cluster_id = settings.owner.cluster_id()
+    identity, drain = (
+        next((each for each in deployed.all_of(kind) if each.get("clusterId") == cluster_id), {})
+        for kind in (tokens.CLUSTER_IDENTITY, tokens.BROKER_DRAIN)
+    )
+    brokers = identity.get("brokers", {})
+    return replace(
+        settings, first_broker=brokers.get("1", ""), had_several_brokers=bool(drain) or len(brokers) > 1
+    )
+
+
+def warn_of_topic(topic: pulumi.Resource, name: str, config: Mapping[str, Any]) -> None:
+    """Says which of a topic's new settings delete messages."""
+    before = deployed.outputs(tokens.TOPIC, topic.pulumi_resource_name)
+    if before.get("name") == name and (text := retention.of_topic(name, before.get("config") or {}, config)):
+        pulumi.log.warn(text, topic)
+
+
+def warn_of_containers(plan: Platform, prefix: str) -> None:
+    """Says which changes of the containers delete metrics, or the offsets of groups."""
+    before = {each.get("name"): each for each in deployed.all_of(tokens.CONTAINER)}
+    for blueprint in (*plan.nodes[-1:], *plan.containers_of(MONITORING)):
+        after = {"command": blueprint.command, "envs": map("=".join, blueprint.environment.items())}
+        if blueprint.name in before and (text := retention.of_container(before[blueprint.name], after)):
+            pulumi.log.warn(text)
+    name = f"{prefix}{MONITORING}"
+    if MONITORING not in plan.services and deployed.has(tokens.MONITORING, name):
+        pulumi.log.warn(f"{retention.LESS}monitoring.enabled true -> false deletes all metrics and silences")

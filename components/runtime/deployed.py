@@ -1,0 +1,51 @@
+"""What the stack's state had when the program began, for decisions that no resource's check can make."""
+
+from collections.abc import Iterator
+from contextlib import suppress
+from functools import lru_cache
+from typing import Any
+
+import grpc
+import pulumi
+from google.protobuf import json_format
+from pulumi.runtime import settings
+from pulumi.runtime.proto import resource_pb2
+
+from components.runtime.sdk_tuning import is_mocked
+
+_READ = "pulumi:pulumi:readStackResourceOutputs"
+"""A function of the engine itself."""
+_NO_ORGANIZATION = "organization"
+
+
+def outputs(kind: str, name: str) -> dict[str, Any]:
+    """Returns the outputs of the resource with this type and logical name; empty if there is none."""
+    found = _resources(pulumi.runtime.get_root_resource()).get((kind, name))
+    return json_format.MessageToDict(found) if found else {}
+
+
+def has(kind: str, name: str) -> bool:
+    """Returns whether there is a resource with this type and logical name."""
+    return (kind, name) in _resources(pulumi.runtime.get_root_resource())
+
+
+def all_of(kind: str) -> Iterator[dict[str, Any]]:
+    """Yields the outputs of each resource of a type."""
+    return (outputs(*key) for key in _resources(pulumi.runtime.get_root_resource()) if key[0] == kind)
+
+
+@lru_cache(maxsize=1)
+def _resources(_run: object) -> dict[tuple[str, str], Any]:
+    """Asks once for each run. Without an answer nothing seems deployed, and the providers' checks refuse."""
+    monitor: Any = settings.get_monitor()
+    if monitor is None or is_mocked():
+        return {}
+    stack, organization = pulumi.get_stack(), pulumi.get_organization()
+    request = resource_pb2.ResourceInvokeRequest(tok=_READ)
+    is_plain = organization == _NO_ORGANIZATION
+    request.args["stackName"] = stack if is_plain else f"{organization}/{pulumi.get_project()}/{stack}"
+    # The SDK's `invoke` would convert every value, and run the event loop in the middle of the program.
+    with suppress(grpc.RpcError, ValueError, KeyError):
+        listed = getattr(monitor.Invoke(request), "return")["outputs"]
+        return {(each["type"], urn.split("::", 3)[3]): each["outputs"] for urn, each in listed.items()}
+    return {}

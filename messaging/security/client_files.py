@@ -1,0 +1,24 @@
+"""The files in which a container gets passwords, keys and certificates: `docker inspect` shows variables."""
+
+from collections.abc import Mapping
+
+FOLDER = "/etc/kafka-client"
+_FILES = {
+    "KAFKA_SSL_CA_PEM": ("KAFKA_SSL_CA_LOCATION", "ca.pem"),
+    "KAFKA_SSL_CERTIFICATE_PEM": ("KAFKA_SSL_CERTIFICATE_LOCATION", "certificate.pem"),
+    "KAFKA_SSL_KEY_PEM": ("KAFKA_SSL_KEY_LOCATION", "key.pem"),
+    "KAFKA_SASL_PASSWORD": ("KAFKA_SASL_PASSWORD_FILE", "password"),
+    "SCHEMA_REGISTRY_SSL_CA_PEM": ("SCHEMA_REGISTRY_SSL_CA_LOCATION", "registry-ca.pem"),
+    "SCHEMA_REGISTRY_BASIC_AUTH_USER_INFO": ("SCHEMA_REGISTRY_BASIC_AUTH_USER_INFO_FILE", "registry-login"),
+}
+"""The variables that can be files, each with the variable that names the file, and the file."""
+
+
+def with_files(values: Mapping[str, str]) -> tuple[dict[str, str], dict[str, str]]:
+    """Moves passwords, keys and certificates into files. Returns the variables, and the files by path."""
+    kept = {name: value for name, value in values.items() if name not in _FILES}
+    paths = {name: f"{FOLDER}/{file}" for name, (_, file) in _FILES.items() if name in values}
+    return (
+        kept | {_FILES[name][0]: path for name, path in paths.items()},
+        {path: values[name] for name, path in paths.items()},
+    )
