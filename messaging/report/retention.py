@@ -48,9 +48,7 @@ def shortened(before: Mapping[str, Any], after: Mapping[str, Any], *, are_all: b
 
 def shortened_of_brokers(before: Mapping[str, Any], after: Mapping[str, Any]) -> list[str]:
     """The same for the brokers' common settings."""
-    sides = (
-        {name: side[its] for name, its in OF_BROKERS.items() if its in side} for side in (before, after)
-    )
+    sides = ({name: side[its] for name, its in OF_BROKERS.items() if its in side} for side in (before, after))
     return [OF_BROKERS[name] for name in shortened(*sides, are_all=True)]
 
 

@@ -42,7 +42,7 @@ def _changed(
             continue
         cure, advice = answers.command("repair"), ""
         reverted = {name: value for name, value in {**live, key: wanted}.items() if value is not None}
-        if key in retention.OF_BROKERS and retention.brokers_keep_less(live, reverted):
+        if key in retention.shortened_of_brokers(live, reverted):
             cure = ""
             advice = (
                 "Reverting it would delete messages. To keep it, declare it in messaging:cluster.settings"

@@ -294,4 +294,6 @@ def test_arguments_that_are_not_understood_are_refused_with_the_right_call(broke
         with pytest.raises(TypeError, match=r"Call send(_bytes)?\(topic, value, key"):
             call(producer, topic)
 
-        assert producer.send_bytes(topic, b"right", headers={"as": b"a mapping"}).result() == 0
+        offset = producer.send_bytes(topic, b"right", headers={"as": b"a mapping"}).result()
+
+    assert {*broker.values(topic, offset + 1)} == {b"right"}

@@ -112,7 +112,14 @@ def test_nothing_touches_a_node_before_the_clusters_identity_was_checked(program
 def test_the_outputs_are_few_and_named_as_pulumi_names_them(program):
     outputs = program.outputs["messaging-dev"]
 
-    assert set(outputs) == {"bootstrapServers", "schemaRegistryUrl", "uiUrl", "jmx", "clusterId", "topics"}
+    assert set(outputs) == {
+        "bootstrapServers",
+        "schemaRegistryUrl",
+        "uiUrl",
+        "jmx",
+        "clusterId",
+        "topics",
+    } | {"network", "networkBootstrapServers", "networkSchemaRegistryUrl"}
     assert outputs["bootstrapServers"] == "localhost:9092"
     assert outputs["schemaRegistryUrl"] == "http://localhost:8081"
     assert outputs["uiUrl"] == "http://localhost:8080"

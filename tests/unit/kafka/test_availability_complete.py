@@ -86,7 +86,8 @@ def test_a_partition_below_its_minimum_is_hoped_for_where_enough_brokers_have_it
     found = lack(partition(isr=(1,)), partition("b", of=(1, 2, 9), isr=(1,)))
 
     assert found == Problems(
-        temporary=("partitions below their min.insync.replicas, so that acks=all is refused: a-0, b-0",)
+        temporary=("partitions below their min.insync.replicas, so that acks=all is refused: a-0, b-0",),
+        summary="partitions below their min.insync.replicas",
     )
 
 
