@@ -13,6 +13,7 @@ from messaging.operations.backup.log.brokers import Brokers, Ends, Layout
 from messaging.operations.backup.rounds.records import Records
 from messaging.operations.backup.store import Location, Point, Store, verify
 
+OUT_OF_RANGE = 1
 LAYOUT = Layout(
     cluster_id="c",
     brokers={1: Address(host="127.0.0.1", port=1)},
@@ -42,6 +43,8 @@ class Leader(Brokers):
         answer = topic.PartitionData(partition_index=0, last_stable_offset=len(self.log), records=b"")
         if epoch >= 0 and (end := sum(each <= epoch for each, _ in self.log)) < offset:
             answer.diverging_epoch = topic.PartitionData.EpochEndOffset(epoch=epoch, end_offset=end)
+        elif offset > len(self.log):
+            answer.error_code = OUT_OF_RANGE
         else:
             answer.records = b"".join(batch(at, *self.log[at]) for at in range(offset, len(self.log)))
         whole = FetchResponse(responses=[topic(topic="t", partitions=[answer])], version=request.version)
@@ -74,7 +77,10 @@ def text(store, point):
 
 @pytest.mark.parametrize("has_point", [False, True])
 @pytest.mark.parametrize("is_killed", [False, True])
-@pytest.mark.parametrize("later", [("a",), ("ab", "XYZ"), ("abc", "X"), ("", "VWXYZ"), ("abcd", "e")])
+@pytest.mark.parametrize(
+    "later",
+    [("a",), ("abc",), ("ab", "XYZ"), ("abc", "X"), ("", "VWXYZ"), ("abcd", "e"), ("abXY",), ("abXYZ",)],
+)
 def test_a_point_has_the_log_as_it_is_whatever_was_lost(tmp_path, later, is_killed, has_point):
     store = Store.open(Location(str(tmp_path)))
     if has_point:

@@ -105,22 +105,21 @@ class Copier:
         """Return what speaks against continuing a span. A leader is asked once for each connection."""
         folder, last, connection = copy.span.folder, copy.last, self._brokers.connection(leader)
         if last and not (connection and self._compared.get(folder) is connection):
-            asked = {copy.id: Position(last.next - 1)}
-            found = self._brokers.fetch(self._layout, leader, asked, most=1).get(copy.id)
-            if found is None or found.error:
-                return found or Fetched(error=_THROTTLED)
-            if found.is_out_of_range:
-                ends = self._brokers.ends(self._layout, [copy.id]).get(copy.id)
-                if ends is None or ends.low < last.next:
-                    return found
-            elif found.stable < last.next:
-                return Fetched(
-                    error=f"its leader has not yet confirmed offset {last.next - 1}, which is saved"
-                )
-            elif found.stored and last.is_replaced_by(found.stored[0]):
+            found = self._one_batch(leader, copy, Position(last.next - 1))
+            if found.error:
+                return found
+            if found.stable < last.next:  # the log is shorter, or its leader has only just begun
+                end = self._one_batch(leader, copy, copy.position)
+                unconfirmed = Fetched(error=f"its leader does not confirm offset {last.next - 1} yet")
+                return end if end.is_out_of_range or end.has_diverged else unconfirmed
+            if found.stored and last.is_replaced_by(found.stored[0]):
                 return Fetched(has_diverged=True)
         self._compared[folder] = self._brokers.connection(leader)
         return None
+
+    def _one_batch(self, leader: Address, copy: Copy, position: Position) -> Fetched:
+        answers = self._brokers.fetch(self._layout, leader, {copy.id: position}, most=1)
+        return answers.get(copy.id, Fetched(error=_THROTTLED))
 
     def _finish(self, writing: list[Future[Piece]]) -> None:
         while writing:

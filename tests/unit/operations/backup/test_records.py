@@ -60,7 +60,9 @@ def test_a_continued_backup_remembers_that_it_must_read_further(tmp_path, monkey
 
 def test_a_partition_that_does_not_answer_is_not_left_out(monkeypatch):
     monkeypatch.setattr(reader, "RETRY_SECONDS", 0)
-    cluster = SimpleNamespace(watermarks=lambda *_: {("t", 0): None})
+    topics = {"t": SimpleNamespace(online_partitions=[("t", 0), ("t", 1)])}
+    metadata = SimpleNamespace(topics=topics)
+    cluster = SimpleNamespace(watermarks=lambda *_: {("t", 0): None}, metadata=lambda *_, **__: metadata)
 
     with pytest.raises(NodeError, match="t-1"):
         reader.watermarks(cluster, [("t", 0), ("t", 1)])
