@@ -5,7 +5,7 @@ from typing import Annotated
 
 import typer
 
-from messaging.cli import context, output
+from messaging.cli import amounts, context, output
 from messaging.cli.output import Form, options
 from messaging.errors import CommandError
 from messaging.operations.backup.archive import snapshot
@@ -37,7 +37,10 @@ def create(
     records: Annotated[bool, typer.Option("--records", help="Include the messages.")] = False,
     topic: Topics = None,
     wait: Annotated[
-        int, typer.Option(min=0, metavar="SECONDS", help="How long to wait for open transactions.")
+        float,
+        typer.Option(
+            parser=amounts.seconds(0), metavar="DURATION", help="How long to wait for open transactions."
+        ),
     ] = WAIT_SECONDS,
 ) -> None:
     """Back up a running platform. To continue an interrupted backup, run the same command again.

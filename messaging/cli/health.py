@@ -5,7 +5,7 @@ from typing import Annotated
 
 import typer
 
-from messaging.cli import STARTED, context, output
+from messaging.cli import STARTED, amounts, context, output
 from messaging.kafka.findings import Status
 from messaging.operations import upgrade
 from messaging.operations.health.diagnosis import diagnose
@@ -17,7 +17,10 @@ ANSWER_SECONDS = 8.0
 Timeout = Annotated[
     float,
     typer.Option(
-        min=1, help="Seconds after which what has not answered is unknown.", envvar="MESSAGING_HEALTH_TIMEOUT"
+        parser=amounts.seconds(1),
+        metavar="DURATION",
+        help="The time after which what has not answered is unknown.",
+        envvar="MESSAGING_HEALTH_TIMEOUT",
     ),
 ]
 

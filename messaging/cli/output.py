@@ -20,7 +20,7 @@ import typer
 from typer.core import TyperGroup, TyperOption
 
 from messaging.admin import formats, positions
-from messaging.cli import context
+from messaging.cli import amounts, context
 from messaging.errors import MessagingError
 from messaging.text import visible
 
@@ -69,7 +69,10 @@ Internal = Annotated[
 ]
 PartitionNumbers = Annotated[str, typer.Option("--partition", "-p", help="Only these, such as 0,2.")]
 Yes = Annotated[bool, typer.Option("--yes", "-y", help="Do not ask.")]
-Watch = Annotated[float | None, typer.Option("--watch", "-w", min=0.2, help="Repeat every N seconds.")]
+Watch = Annotated[
+    float | None,
+    typer.Option("--watch", "-w", parser=amounts.seconds(0.2), metavar="DURATION", help="Repeat this often."),
+]
 Follow = Annotated[bool, typer.Option("--follow", "-f", help="Keep printing what arrives, until Ctrl-C.")]
 DryRun = Annotated[bool, typer.Option("--dry-run", help="Only print what it would do.")]
 Execute = Annotated[

@@ -4,7 +4,7 @@ from typing import Annotated
 
 import typer
 
-from messaging.cli import context, output
+from messaging.cli import amounts, context, output
 from messaging.cli.output import Execute, note
 from messaging.operations.rebalance.moves import Goal, broker_ids, carry_out, plan
 from messaging.stack import platforms
@@ -22,7 +22,14 @@ def rebalance(
     copies: Annotated[
         int | None, typer.Option(min=1, help="Give each topic at least this many replicas.")
     ] = None,
-    throttle: Annotated[int, typer.Option(min=1, help="MB a second that each broker copies at most.")] = 50,
+    throttle: Annotated[
+        int,
+        typer.Option(
+            parser=amounts.size,
+            metavar="SIZE",
+            help="How much each broker copies in a second at most: MB, or a size.",
+        ),
+    ] = 50,
     execute: Execute = False,
 ) -> None:
     """Spread replicas and leaders evenly over the brokers. Run it again to continue where it was interrupted.
@@ -43,7 +50,7 @@ def rebalance(
             if stack.component and len(platforms.names(stack.all_resources)) > 1
             else "",
         )
-    moves = carry_out(nodes, goal, rate=throttle * 1_000_000) if execute else plan(nodes, goal)
+    moves = carry_out(nodes, goal, rate=throttle) if execute else plan(nodes, goal)
     if copies and moves:
         note(f"set `cluster.replicationFactor`, or a stream's `replicas`, to {copies}, too")
     lines = [f"{move.name}: {[*move.before]} -> {[*move.after]}" for move in moves]

@@ -54,6 +54,7 @@ STEPS = {
 """How often each step comes in one round."""
 PADDING = 10_000
 KILLED = 130
+ALL = "topics,schemas,records,offsets"
 
 
 def run(platform, folder, *, seed, steps, rounds=1):
@@ -268,7 +269,7 @@ class History:
         """The Schema Registry is lost, too. The new one may have given the saved ids to other schemas."""
         self.delete_and_restore(others=self._chance.randrange(4))
 
-    def _restore(self, backup, *words, only="topics,schemas,records,offsets", may_fail=False):
+    def _restore(self, backup, *words, only=ALL, may_fail=False):
         return self._kafka.command(
             "restore", *backup, "--only", only, "--execute", *words, may_fail=may_fail
         )[0]
@@ -278,8 +279,10 @@ class History:
         code = KILLED
         while code == KILLED:
             with killed_after(self._chance.randint(2, 4)):
-                code = self._restore(backup, may_fail=True)
-        assert code == 0
+                code, *said = self._kafka.command(
+                    "restore", *backup, "--only", ALL, "--execute", may_fail=True
+                )
+        assert code == 0, said
 
     def _restore_with_a_writer(self, backup):
         """An application writes after a kill, to a stream that is not begun. Its topics are then deleted."""

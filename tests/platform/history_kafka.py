@@ -158,10 +158,10 @@ class Kafka:
         where = ["--brokers", self.settings["bootstrap.servers"], "--registry", self.registry]
         try:
             done = CliRunner().invoke(app, [*where, "-o", "json", *map(str, words)], catch_exceptions=False)
-        except MessagingError:
+        except MessagingError as error:
             if not may_fail:
                 raise
-            return 1, None
+            return 1, str(error)
         finally:
             vars(options).update(before)
         assert may_fail or not done.exit_code, done.output

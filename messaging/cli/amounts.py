@@ -1,0 +1,36 @@
+"""Reads options that take a plain number, or a duration or size as a stack's file has them."""
+
+import re
+from collections.abc import Callable
+
+import typer
+
+from messaging import spellings
+from messaging.text import shown
+
+
+def seconds(least: float) -> Callable[[object], float]:
+    """Return the parser of a duration of at least so many seconds."""
+
+    def parse(given: object) -> float:
+        text = str(given)
+        amount = (
+            float(text) if re.fullmatch(r"\d{1,9}\.?\d*|\.\d+", text, re.ASCII) else spellings.seconds(text)
+        )
+        if amount is None or amount < least:
+            example = spellings.duration_meant(text) if amount is None else ""
+            allowed = f"a number of seconds from {least:g} on, or a duration such as {example or '30s'}"
+            raise typer.BadParameter(f"{shown(text)} is not {allowed}")
+        return amount
+
+    return parse
+
+
+def size(given: object) -> int:
+    """Read a number of megabytes, or a size, as bytes."""
+    text = str(given)
+    for spelled, unit in ((text, 2**20), (f"{text}m", 10**6)):
+        if amount := spellings.mebibytes(spelled):
+            return amount * unit
+    example = spellings.size_meant(text) or "50m"
+    raise typer.BadParameter(f"{shown(text)} is not a number of megabytes, or a size such as {example}")
