@@ -22,7 +22,7 @@ QUEUE = f"{NAME}.dlq"
 
 @contextmanager
 def second_broker(platform):
-    first, name = platform.container("kafka"), platform.name("second")
+    first, name = platform.container("kafka-dev"), platform.name("second")
     with socket.create_server(("127.0.0.1", 0)) as free:
         port = free.getsockname()[1]
     pairs = (line.split("=", 1) for line in first.attrs["Config"]["Env"])
@@ -46,7 +46,7 @@ def second_broker(platform):
     finally:
         container.remove(force=True, v=True)
         unregister = ("kafka-cluster", "unregister", "--id", str(SECOND))
-        platform.execute("kafka", *unregister, "--bootstrap-server", "localhost:9092")
+        platform.execute("kafka-dev", *unregister, "--bootstrap-server", "localhost:9092")
 
 
 @pytest.fixture(scope="module")
