@@ -1,8 +1,7 @@
 """Compares a plan with what is deployed: keeps the first broker's name, and warns of what is deleted."""
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import replace
-from typing import Any
 
 import pulumi
 
@@ -12,6 +11,7 @@ from messaging import tokens
 from messaging.config.settings import Settings
 from messaging.naming import MONITORING
 from messaging.report import retention
+from messaging.streams.model import Topic
 
 
 def with_brokers(settings: Settings) -> Settings:
@@ -29,11 +29,24 @@ def with_brokers(settings: Settings) -> Settings:
     )
 
 
-def warn_of_topic(topic: pulumi.Resource, name: str, config: Mapping[str, Any]) -> None:
+def brokers_settings(settings: Settings, prefix: str) -> tuple[Mapping[str, str], Mapping[str, str]]:
+    """Returns the brokers' settings, from which topics inherit, as deployed and as planned."""
+    before = deployed.outputs(tokens.CLUSTER_SETTINGS, f"{prefix}kafka-settings").get("settings", {})
+    return before, settings.cluster.kafka_settings
+
+
+def warn_of_topic(
+    resource: pulumi.Resource,
+    topic: Topic,
+    brokers: tuple[Mapping[str, str], Mapping[str, str]] | None,
+    ignored: Collection[str],
+) -> None:
     """Says which of a topic's new settings delete messages."""
-    before = deployed.outputs(tokens.TOPIC, topic.pulumi_resource_name)
-    if before.get("name") == name and (text := retention.of_topic(name, before.get("config") or {}, config)):
-        pulumi.log.warn(text, topic)
+    known = deployed.outputs(tokens.TOPIC, resource.pulumi_resource_name)
+    sides = (known.get("config") or {}, topic.config)
+    before, after = ({name: side[name] for name in side if name not in ignored} for side in sides)
+    if known.get("name") == topic.name and (text := retention.of_topic(topic.name, before, after, brokers)):
+        pulumi.log.warn(text, resource)
 
 
 def warn_of_containers(plan: Platform, prefix: str) -> None:

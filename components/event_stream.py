@@ -41,6 +41,8 @@ class Target:
     """Topic settings that the cluster controls. Their changes are ignored."""
     prefix: str = ""
     """Starts the logical names of topics and subjects, so that two clusters can have the same stream."""
+    brokers: tuple[Mapping[str, str], Mapping[str, str]] | None = None
+    """The brokers' settings as deployed and as planned; None if somebody else sets them."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -98,11 +100,7 @@ class EventStream(pulumi.ComponentResource):
             for topic in args.topics
         ]
         for resource, topic in zip(topics, args.topics, strict=True):
-            earlier.warn_of_topic(
-                resource,
-                topic.name,
-                {key: value for key, value in topic.config.items() if key not in target.without},
-            )
+            earlier.warn_of_topic(resource, topic, target.brokers, target.without)
         for quota in args.stream.quotas:
             kafka.Quota(
                 # A quota under a new name would be erased with the old one.

@@ -272,6 +272,7 @@ class KafkaPlatform(pulumi.ComponentResource):
             depends_on=[*registries, *balancers],
             protect_data=settings.level.protect_data,
             prefix=prefix,
+            brokers=earlier.brokers_settings(settings, prefix),
         )
         make_streams(catalogue, plan.streams, self.target, parent)
         return plan.outputs | client.network_outputs(plan) | (certificates.exports if certificates else {})

@@ -4,6 +4,7 @@ docs/configuration.md lists the limits.
 """
 
 import json
+import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from functools import cache
@@ -35,11 +36,11 @@ def _yaml_loader() -> Any:
     loader: Any = type("Loader", (getattr(yaml, "CSafeLoader", yaml.SafeLoader),), {})
 
     def whole_number(self: Any, node: Any) -> Any:
-        # The time for a number such as 1:2:3 grows with the square of its length.
         if len(node.value) > _MAX_NUMBER_LENGTH:
             problem = f"a number is longer than the limit of {_MAX_NUMBER_LENGTH} characters"
             raise DocumentLimitError(f"{_position(node.start_mark)}{problem}")
-        return self.construct_yaml_int(node)
+        # YAML 1.1 reads 010 as 8, and 24:00 as 1440.
+        return node.value if re.match(r"[-+]?0[\d_]|.*:", node.value) else self.construct_yaml_int(node)
 
     loader.add_constructor("tag:yaml.org,2002:int", whole_number)
     return loader

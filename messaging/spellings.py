@@ -65,6 +65,13 @@ def size_meant(text: str) -> str:
     return written(_amount(text.strip(), _SIZE_UNITS | {"[Tt]i?[Bb]?": 1024 * 1024}) or 0, SIZE_MIB)
 
 
+def for_kafka(setting: str, text: str) -> str:
+    """Spell a duration or a size as the number that one of Kafka's settings takes; empty if it is none."""
+    if setting.endswith(".ms") and (duration := seconds(text)):
+        return str(duration * 1000)
+    return str(size * 2**20) if setting.endswith(".bytes") and (size := mebibytes(text)) else ""
+
+
 def written(amount: int, units: Mapping[str, int]) -> str:
     """Write an amount in the largest unit that divides it; empty for 0."""
     unit = next(unit for unit in reversed(list(units)) if not amount % units[unit])

@@ -1,10 +1,12 @@
 """``messaging topic``: lists, describes, creates, changes and deletes topics."""
 
+import sys
 from collections.abc import Iterable, Mapping
 from typing import Annotated, Any
 
 import typer
 
+from messaging import spellings
 from messaging.admin import dead_letters, lookup
 from messaging.admin.alter import topics as alter_topics
 from messaging.admin.lookup import deadline
@@ -16,7 +18,7 @@ from messaging.errors import CommandError
 from messaging.operations import topics
 from messaging.report import retention
 from messaging.stack import declared
-from messaging.stack.connection import Connection, Platform
+from messaging.stack.connection import Connection
 
 app = output.verbs(
     "topic", "Topics and their messages.", consume="messages", produce="messages", release="release"
@@ -91,6 +93,7 @@ def describe(
             f"messages{which} are counted by offsets: there are fewer after compaction or transactions"
         )
     lookup.refuse_silent(partition for description in descriptions for partition in description.silent)
+    lookup.refuse_unread(descriptions[0].unread if descriptions else ())
 
 
 @app.command()
@@ -159,7 +162,7 @@ def alter(
     before = len(topic.partitions)
     changes = _assignments(config)
     admin = connection.admin_client()
-    _confirm_change(platform, name, yes=yes)
+    _confirm_change(connection, name, changes, yes=yes)
     if partitions is not None:
         alter_topics.add_partitions(admin, topic, partitions)
         output.note("new messages of a key may go to another partition than the old ones")
@@ -180,11 +183,11 @@ def config_(
     yes: Yes = False,
 ) -> None:
     """Show a topic's settings, or change them."""
-    platform, cluster = connection = context.connect(ctx)
+    _, cluster = connection = context.connect(ctx)
     lookup.topic(cluster, name)
     if change or unset:
         changes = _assignments(change) | dict.fromkeys(unset or ())
-        _confirm_change(platform, name, yes=yes)
+        _confirm_change(connection, name, changes, yes=yes)
         output.show_result("\n".join(_configure(connection, name, changes)), topic=name, settings=changes)
         return
     entries = cluster.topic_config(name, deadline())
@@ -261,25 +264,31 @@ def _assignments(texts: Iterable[str] | None) -> dict[str, str]:
     pairs = [text.partition("=") for text in texts or ()]
     if invalid := [name for name, equals, _ in pairs if not equals]:
         raise CommandError(f"{', '.join(invalid)}: no setting. Such as: retention.ms=3600000")
-    return {name.strip(): value.strip() for name, _, value in pairs}
+    return {
+        name.strip(): spellings.for_kafka(name.strip(), value.strip()) or value.strip()
+        for name, _, value in pairs
+    }
 
 
 def _configure(connection: Connection, name: str, changes: Mapping[str, str | None]) -> list[str]:
     """Change settings of a topic, and return a line for each."""
     if not changes:
         return []
-    before = {entry.name: entry.value for entry in connection.cluster.topic_config(name, deadline())}
     alter_topics.configure(connection.admin_client(), name, changes)
-    after = {key: value for key, value in {**before, **changes}.items() if value is not None}
-    if loss := retention.of_topic(name, before, after):
-        output.note(loss)
     if name in connection.platform.topics:
         output.note("change the catalogue, too, or an update after `pulumi refresh` reverts it")
     return [f"{name}: {key} {'is the default' if value is None else value}" for key, value in changes.items()]
 
 
-def _confirm_change(platform: Platform, topic: str, *, yes: bool) -> None:
-    """Ask before changing a topic that the stack has not created, in a cluster with other users."""
+def _confirm_change(
+    connection: Connection, topic: str, changes: Mapping[str, str | None], *, yes: bool
+) -> None:
+    """Ask before changing a topic that the stack has not created; at a terminal, also before a deletion."""
+    platform, cluster = connection
+    before = {entry.name: entry.value for entry in cluster.topic_config(topic, deadline())} if changes else {}
+    after = {key: value for key, value in {**before, **changes}.items() if value is not None}
+    if loss := retention.of_topic(topic, before, after, None):
+        output.note(loss)
     if not platform.stack:
         warning = f"This changes {topic} in {platform.name}, which no stack of this project has created"
         output.ask_for(topic, warning, yes=yes)
@@ -287,3 +296,5 @@ def _confirm_change(platform: Platform, topic: str, *, yes: bool) -> None:
         output.ask_for(
             topic, f"This changes {topic}, which the stack {platform.stack.name} has not made", yes=yes
         )
+    elif loss and sys.stdin and sys.stdin.isatty():
+        output.ask_for(topic, f"This deletes messages of {topic} in {platform.name}", yes=yes)

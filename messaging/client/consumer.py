@@ -93,10 +93,17 @@ class Consumer:
         Raises:
             SettingsError: with everything that is wrong.
         """
-        if not (isinstance(group, str) and callable(handle)):
-            raise TypeError(
-                "group must be a str, and handle a function. Call Consumer(topics, group, handle)"
-            )
+        is_right = {
+            "group must be a str": isinstance(group, str),
+            "handle must be a function of one argument, the message": _takes_one(handle),
+            "watch must be a function of one argument, the event": _takes_one(watch),
+            "attempts and breaker must be numbers": isinstance(attempts, int) and isinstance(breaker, int),
+            "tombstones and dead_letters must be True or False": {tombstones, dead_letters}
+            <= {True, False, None},
+            "outages must be a tuple of exception classes": all(isinstance(kind, type) for kind in outages),
+        }
+        if wrong := [rule for rule, holds in is_right.items() if not holds]:
+            raise TypeError(f"{'; '.join(wrong)}. Call Consumer(topics, group, handle, ...)")
         self._topics = [topics] if isinstance(topics, str) else list(topics)
         kafka, registry = settings.complete(kafka, registry)
         patterns = [topic for topic in self._topics if topic.startswith("^")]
@@ -385,3 +392,14 @@ def _raise_or_log(error: Any) -> None:
     if error.fatal() or error.code() in _FATAL_ERRORS:
         raise KafkaException(error)
     log.warning("Kafka: %s", error.str())
+
+
+def _takes_one(function: Any) -> bool:
+    """Whether it can be called with one argument. If not, every message would become a dead letter."""
+    try:
+        inspect.signature(function, follow_wrapped=False).bind(None)
+    except ValueError:  # some built-in functions do not tell
+        return True
+    except TypeError:
+        return False
+    return True

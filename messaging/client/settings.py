@@ -67,6 +67,12 @@ _OF_CONSUMERS = {
 _OF_REGISTRY = {"url", "basic.auth.user.info", *_TEXTS, *_FILES}
 
 
+def _refuse_address(name: str, given: object, example: Mapping[str, Any]) -> None:
+    if isinstance(given, str):
+        right = dict.fromkeys(example, "...")
+        raise TypeError(f"{name} must be a dict of settings, not an address. Pass {name}={right}")
+
+
 def complete(
     kafka: Mapping[str, Any] | None, registry: Mapping[str, str] | None
 ) -> tuple[dict[str, Any], dict[str, str]]:
@@ -74,6 +80,8 @@ def complete(
 
     Ignores the environment's settings for a cluster or registry whose address the program gives.
     """
+    _refuse_address("kafka", kafka, KAFKA)
+    _refuse_address("registry", registry, REGISTRY)
     kafka, registry = dict(kafka or {}), dict(registry or {})
     if "bootstrap.servers" not in kafka:
         kafka = {**KAFKA, **_environment(_KAFKA_VARIABLES), **kafka}

@@ -4,6 +4,7 @@ import math
 import re
 from contextlib import suppress
 
+from messaging import spellings
 from messaging.text import shown
 
 DYNAMIC = frozenset(
@@ -53,6 +54,14 @@ _OWNED = {
 }
 
 
+_OF_TOPICS = {
+    "flush.messages": "log.flush.interval.messages",
+    "flush.ms": "log.flush.interval.ms",
+    "max.message.bytes": "message.max.bytes",
+    "min.cleanable.dirty.ratio": "log.cleaner.min.cleanable.ratio",
+    "segment.ms": "log.roll.ms",
+}
+"""The brokers' names of those topic settings that do not just get a prefix."""
 _MIB = 1024 * 1024
 LEAST = {
     name: (least, why)
@@ -88,21 +97,25 @@ WHERE_DURABLE = {"offsets.retention.minutes", "producer.id.expiration.ms"}
 
 def refusal(name: str) -> str | None:
     """Return why a stack may not change a setting; None if it may."""
+    if own := _OF_TOPICS.get(name) or next(iter({f"log.{name}", f"log.cleaner.{name}"} & DYNAMIC), ""):
+        return f"it is a topic's setting, and the brokers call it {own}"
     return next((reason for reason, rule in _OWNED.items() if re.fullmatch(rule, name)), None)
 
 
 def fault(name: str, value: str, *, durable: bool) -> str | None:
     """Return why a value is unsafe for this platform; None if it is safe."""
+    if number := spellings.for_kafka(name, value):
+        return f"is {shown(value)}, but Kafka takes a number. Write it as {number}"
     if name == "log.cleaner.enable" and value.lower() != "true":
         return f"is {value}: compacted topics would grow for ever"
     if name not in LEAST or (name in WHERE_DURABLE and not durable):
         return None
     least, why = LEAST[name]
     # max.connections.per.ip.overrides is a list of address:number.
-    for number in (_number(part.rpartition(":")[2]) for part in value.split(",")):
-        if number is None:
+    for amount in (_number(part.rpartition(":")[2]) for part in value.split(",")):
+        if amount is None:
             return f"is {shown(value)}. It must be a number"
-        if number < least:
+        if amount < least:
             return f"is {value}: {why}. At least {least} here"
     return None
 

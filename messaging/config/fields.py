@@ -88,12 +88,13 @@ class Fields:
         allowed: str,
         instead: Any,
         *,
-        example: Callable[[Any], Any] = lambda _: None,
+        example: Any = None,
+        meant: Callable[[str], Any] = lambda _: "",
     ) -> Any:
         """Parse a key's value or default; ``parse`` returns None for what is not ``allowed``.
 
         A key without a default is required. If it is missing or invalid, reading continues with ``instead``.
-        ``example`` returns a right value in place of a refused one, if it knows one.
+        ``meant`` spells a refused value rightly, if it can. Otherwise ``example`` is offered, or the default.
         """
         parsed_default = None if default is None else parse(default)
         fallback = parsed_default if parsed_default is not None else instead if default is None else default
@@ -103,9 +104,11 @@ class Fields:
         parsed = parse(given) if is_given else None
         if parsed is None:
             problem = f"is {shown(given) if is_given else 'missing'}. It must be {allowed}"
-            right = example(given)
-            path = (*self._path, key)
-            self._faults.append(Fault(path, problem, fallback if right is None else right, not is_given))
+            if is_given and (right := meant(str(given))) != "":
+                problem += f". Write it as {str(right).lower()}"
+            else:
+                right = fallback if example is None else example
+            self._faults.append(Fault((*self._path, key), problem, right, not is_given))
         return fallback if parsed is None else parsed
 
     def plain(self, key: str) -> str:

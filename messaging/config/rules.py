@@ -4,6 +4,7 @@ import itertools
 import re
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
+from functools import partial
 from typing import Any
 
 from messaging import spellings
@@ -65,7 +66,8 @@ def scalar(
 
     def read_key(fields: Fields, key: str, default: Any) -> Any:
         shown = [example] if example and schema.get("type") == "array" else example or None
-        return fields.value(key, default, parse, rule.allowed, instead, example=lambda _: shown)
+        meant = partial(spellings.for_kafka, key)
+        return fields.value(key, default, parse, rule.allowed, instead, example=shown, meant=meant)
 
     rule = Rule(kind, read_key, schema, example=example)
     return rule
@@ -134,12 +136,12 @@ def _measured(
         return amount if amount == FOREVER or (amount or 0) >= least else None
 
     def read_key(fields: Fields, key: str, default: Any) -> Any:
-        def example(given: Any) -> Any:
-            # A number without a unit gets the default's.
-            spelled = meant(str(given)) or meant(f"{given}{str(default)[-1:]}")
-            return spelled if checked(spelled) else default or examples[0]
+        def spelled(given: str) -> str:
+            return right if checked(right := meant(given)) else ""
 
-        return fields.value(key, default, checked, rule.allowed, least, example=example)
+        # Any other amount than the one that was meant could delete data, so none is offered in its place.
+        example = "" if fields.has(key) else examples[0]
+        return fields.value(key, default, checked, rule.allowed, least, example=example, meant=spelled)
 
     rule = Rule(
         kind, read_key, {"type": "string", "pattern": f"^({pattern})$"}, example=" or ".join(examples)
@@ -178,12 +180,11 @@ def _read_truth(fields: Fields, key: str, default: Any) -> Any:
     def parse(value: Any) -> bool | None:
         return {"true": True, "false": False}.get(str(value).lower())
 
-    def example(given: Any) -> bool | None:
-        return {"yes": True, "on": True, "1": True, "no": False, "off": False, "0": False}.get(
-            str(given).lower()
-        )
+    def meant(given: str) -> bool | str:
+        words = {"yes": True, "on": True, "1": True, "no": False, "off": False, "0": False}
+        return words.get(given.lower(), "")
 
-    return fields.value(key, default, parse, TRUTH.allowed, False, example=example)
+    return fields.value(key, default, parse, TRUTH.allowed, False, meant=meant)
 
 
 TRUTH: Rule = Rule("true or false", _read_truth, {"type": "boolean"})

@@ -11,6 +11,7 @@ from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline
 from messaging.admin.model import Offsets, PartitionId, Topic, Watermarks
 from messaging.admin.positions import position
+from messaging.admin.timed_reads import attempt
 from messaging.admin.topics import messages_in
 from messaging.kafka.cluster import log_sizes
 from messaging.kafka.protocol import NodeError
@@ -32,6 +33,8 @@ class Description:
     groups: Sequence[groups.GroupLag]
     exact_count: int | None
     """The number of messages, if they were read and counted."""
+    unread: Sequence[str] = ()
+    """Why groups may be missing."""
 
     @property
     def silent(self) -> list[PartitionId]:
@@ -60,7 +63,8 @@ def describe(cluster: KafkaReader, names: Sequence[str]) -> Iterator[Description
     ]
     all_marks = lookup.reachable(cluster, [key for topic in topics for key in topic.partition_ids])
     all_sizes = _sizes(cluster)
-    all_groups = groups.list_groups(cluster, deadline(), most=MAX_GROUPS).rows
+    listing, problem = attempt(lambda: groups.list_groups(cluster, deadline(), most=MAX_GROUPS))
+    all_groups, unread = (listing.rows, listing.problems) if listing else ((), [str(problem)])
     for topic in topics:
         keys = topic.partition_ids
         marks = {key: all_marks[key] for key in keys if key in all_marks}
@@ -68,7 +72,9 @@ def describe(cluster: KafkaReader, names: Sequence[str]) -> Iterator[Description
         is_small = sum(sizes.values()) <= _MAX_READ_BYTES * topic.replication
         readers = [group.in_topic(topic.name) for group in all_groups if topic.name in group.topics]
         count = _count(cluster, marks) if names and is_small else None
-        yield Description(topic=topic, marks=marks, sizes=sizes, groups=readers, exact_count=count)
+        yield Description(
+            topic=topic, marks=marks, sizes=sizes, groups=readers, exact_count=count, unread=unread
+        )
 
 
 def count_dead_letters(

@@ -81,7 +81,8 @@ def changes(steps: Iterable[Step], messages: Sequence[Message] = ()) -> list[Cha
     ]
     of_backup = [line for line in lines if line.startswith(retention.LESS_OF_BACKUP)]
     of_brokers = [line for line in lines if line not in of_backup]
-    changes = []
+    changes, steps = [], [*steps]
+    clusters = [step for step in steps if step.type == tokens.CLUSTER_SETTINGS]
     for step in steps:
         grave = of_brokers if (step.type, step.operation) == (tokens.CLUSTER_SETTINGS, UPDATE) else []
         if step.type == tokens.BACKUP_STORE and step.operation in {SAME, UPDATE}:
@@ -90,6 +91,8 @@ def changes(steps: Iterable[Step], messages: Sequence[Message] = ()) -> list[Cha
             grave = of_backup or ([retention.shorter_keep(before, after)] if is_shorter else [])
         if (step.type, step.operation) == (tokens.CONTAINER, REPLACE):
             grave = [text] if (text := retention.of_container(step.old, step.new)) else []
+        if (step.type, step.operation) == (tokens.TOPIC, UPDATE):
+            grave = [text] if (text := _of_topic(step, clusters)) else []
         if grave:
             changes.append(Change(kind=Kind.SHORTEN, step=step, warning="; ".join(dict.fromkeys(grave))))
         elif step.operation not in {SAME, REFRESH}:
@@ -120,9 +123,16 @@ def classify(step: Step) -> Kind:
     return Kind.CHECK if is_auxiliary and not is_live else Kind.DYNAMIC
 
 
+def _of_topic(step: Step, clusters: Sequence[Step]) -> str:
+    """Say what a topic's update deletes. The names of a platform's resources have the same prefix."""
+    own = [each for each in clusters if step.name.startswith(each.name.removesuffix("kafka-settings"))]
+    cluster = max(own, key=lambda each: len(each.name), default=None)
+    brokers = (cluster.old.get("settings") or {}, cluster.new.get("settings") or {}) if cluster else None
+    before, after = (inputs.get("config") or {} for inputs in (step.old, step.new))
+    return retention.of_topic(step.new.get("name", step.name), before, after, brokers)
+
+
 def _keeps_less(step: Step) -> bool:
-    if step.type == tokens.TOPIC:
-        return bool(retention.shortened(step.old.get("config") or {}, step.new.get("config") or {}))
     old, new = step.old.get("settings") or {}, step.new.get("settings") or {}
     return step.type == tokens.CLUSTER_SETTINGS and bool(retention.shortened_of_brokers(old, new))
 
@@ -146,6 +156,8 @@ def between(base: Preview, branch: Preview) -> list[Step]:
             steps.append(step)
         elif before[urn].new != step.new:
             steps.append(_changed(before[urn], step))
+        elif step.type == tokens.CLUSTER_SETTINGS:  # topics inherit from it
+            steps.append(replace(step, operation=SAME, old=step.new))
     return steps
 
 

@@ -15,12 +15,11 @@ LESS = "shorter retention: "
 """The beginning of a provider's message about such a change, which the values of a step may not show."""
 LESS_OF_BACKUP = f"{LESS}backup.keep "
 
-_POLICY = "cleanup.policy"
-_LIMITS = {"retention.ms": 604_800_000.0, "retention.bytes": math.inf}
+_POLICY, _REMOTE = "cleanup.policy", "remote.storage.enable"
+_LIMITS = {"retention.ms": "604800000", "retention.bytes": "-1"}
 """Settings that limit retention, with Kafka's defaults."""
-_COMPACTION_LIMITS = {"delete.retention.ms": 86_400_000.0, "min.compaction.lag.ms": 0.0}
+_COMPACTION_LIMITS = {"delete.retention.ms": "86400000", "min.compaction.lag.ms": "0"}
 """The same for tombstones and for replaced values."""
-_REMOTE = "remote.storage.enable"
 OF_BROKERS = {
     _POLICY: "log.cleanup.policy",
     **{name: f"log.{name}" for name in _LIMITS},
@@ -35,27 +34,52 @@ _OF_CONTAINERS = (
 """Each key with its pattern in a container's command or variables, its default, and what it limits."""
 
 
-def shortened(before: Mapping[str, Any], after: Mapping[str, Any], *, are_all: bool = False) -> list[str]:
-    """Return the settings of a topic, or of all topics, whose change deletes what would have stayed."""
-    had, has = _policies(before), _policies(after)
-    limits = (_LIMITS if "delete" in has else {}) | (
-        _COMPACTION_LIMITS if are_all or "compact" in has else {}
-    )
-    names = [name for name in limits if _limit(after, name) < _limit(before, name)]
+Settings = Mapping[str, Any]
+
+
+def shortened(before: Settings, after: Settings, brokers: tuple[Settings, Settings] | None) -> list[str]:
+    """Return the settings of a topic whose change deletes what would have stayed.
+
+    `brokers` are their settings before and after. Without them, an inherited value may be any.
+    """
+    changed = {name for name in {*before, *after} if before.get(name) != after.get(name)}
+    return [name for name in _less(*_in_force(before, after, brokers)) if name in changed]
+
+
+def shortened_of_brokers(before: Settings, after: Settings) -> list[str]:
+    """The same for the brokers' common settings."""
+    return [OF_BROKERS[name] for name in _less(*_in_force({}, {}, (before, after)), are_all=True)]
+
+
+def of_topic(topic: str, before: Settings, after: Settings, brokers: tuple[Settings, Settings] | None) -> str:
+    """Say which new settings of a topic delete messages; empty if none does."""
+    old, new = _in_force(before, after, brokers)
+    names = shortened(before, after, brokers)
+    changes = ", ".join(f"{name} {_shown(name, old)} -> {_shown(name, new)}" for name in names)
+    verb = "deletes" if {*names} - {_REMOTE} <= old.keys() & new.keys() else "may delete"
+    return f"{LESS}{changes} {verb} messages of {topic}" if names else ""
+
+
+def _in_force(before: Settings, after: Settings, brokers: tuple[Settings, Settings] | None) -> list[Settings]:
+    if brokers is None:
+        return [before, after]
+    defaults = {_POLICY: "delete", **_LIMITS, **_COMPACTION_LIMITS}
+    return [
+        {**{name: common.get(OF_BROKERS[name], value) for name, value in defaults.items()}, **own}
+        for own, common in zip((before, after), brokers, strict=True)
+    ]
+
+
+def _less(before: Settings, after: Settings, *, are_all: bool = False) -> list[str]:
+    """Return the settings that keep less. One that is missing on one side has the worst value there."""
+    had, has = _policies(before.get(_POLICY, "")), _policies(after.get(_POLICY, "compact,delete"))
+    limits = [
+        *(_LIMITS if "delete" in has else ()),
+        *(_COMPACTION_LIMITS if are_all or "compact" in has else ()),
+    ]
+    names = [name for name in limits if _limit(after.get(name, 0)) < _limit(before.get(name, -1))]
     is_remote = [str(side.get(_REMOTE)).lower() == "true" for side in (before, after)]
     return [*[_POLICY] * bool(has - had), *names, *[_REMOTE] * (is_remote == [True, False])]
-
-
-def shortened_of_brokers(before: Mapping[str, Any], after: Mapping[str, Any]) -> list[str]:
-    """The same for the brokers' common settings."""
-    sides = ({name: side[its] for name, its in OF_BROKERS.items() if its in side} for side in (before, after))
-    return [OF_BROKERS[name] for name in shortened(*sides, are_all=True)]
-
-
-def of_topic(topic: str, before: Mapping[str, Any], after: Mapping[str, Any]) -> str:
-    """Say which new settings of a topic delete messages; empty if none does."""
-    changes = [f"{name} {_shown(name, before)} -> {_shown(name, after)}" for name in shortened(before, after)]
-    return f"{LESS}{', '.join(changes)} deletes messages of {topic}" if changes else ""
 
 
 def of_container(before: Mapping[str, Any], after: Mapping[str, Any]) -> str:
@@ -88,22 +112,19 @@ def _duration(seconds: float) -> str:
 
 
 def _shown(name: str, settings: Mapping[str, Any]) -> str:
-    text = str(settings.get(name, "default"))
+    text = str(settings.get(name, "the cluster's default"))
     if name.endswith(".ms") and re.fullmatch(r"[1-9]\d*000", text):
         return _duration(int(text) // 1000)
     return "unlimited" if text == "-1" else text
 
 
-def _policies(settings: Mapping[str, Any]) -> set[str]:
-    return {word.strip() for word in str(settings.get(_POLICY, "delete")).split(",")}
+def _policies(text: object) -> set[str]:
+    return {word.strip() for word in str(text).split(",")}
 
 
-def _limit(settings: Mapping[str, Any], name: str) -> float:
-    text = settings.get(name)
-    if text is None:
-        return (_LIMITS | _COMPACTION_LIMITS)[name]
+def _limit(text: Any) -> float:
     try:
         value = float(text)
-    except (TypeError, ValueError):
+    except (TypeError, ValueError):  # not known in this preview
         return -math.inf
     return math.inf if value == -1 else value

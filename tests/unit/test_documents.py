@@ -35,3 +35,8 @@ def test_what_could_not_be_written_again_is_refused(value: str) -> None:
 @pytest.mark.parametrize("text", [r'"\ud83d\ude00"', '"\U0001f600"'])
 def test_a_whole_character_is_read_however_it_is_written(text: str) -> None:
     assert read_json(f'{{"a": {text}}}') == {"a": "\U0001f600"}
+
+
+@pytest.mark.parametrize("text", ["010", "007", "24:00:00", "-1:30"])
+def test_digits_are_not_read_as_octal_or_as_base_sixty(text):
+    assert read_yaml_with_lines(f"a: {text}\nb: 0\nc: 10")[0] == {"a": text, "b": 0, "c": 10}

@@ -127,3 +127,10 @@ export function ofConsumer(config: Omit<ConsumerConfig, "groupId">): Settings {
   };
   return Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== undefined && value !== null));
 }
+
+/** All that kafkajs's consumers take. */
+export const CONSUMER_OPTIONS: (keyof ConsumerConfig)[] = [
+  ...(["groupId", "partitionAssigners", "metadataMaxAge", "sessionTimeout", "rebalanceTimeout", "heartbeatInterval"] as const),
+  ...(["maxBytesPerPartition", "minBytes", "maxBytes", "maxWaitTimeInMs", "retry", "allowAutoTopicCreation"] as const),
+  ...(["maxInFlightRequests", "readUncommitted", "rackId"] as const),
+];

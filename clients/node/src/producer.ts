@@ -3,7 +3,7 @@
 import type { Kafka } from "kafkajs";
 
 import { Codec, type Encoded } from "./codec";
-import { notBytes, notOptions, notText } from "./mistakes";
+import { notBytes, notHeaders, notOptions, notText, tooMany } from "./mistakes";
 import type { RegistrySettings } from "./registry";
 import { type Connection, connection, ofProducer, type RegistryAddress } from "./settings";
 import { type Header, type Headers, listed, type Outgoing, type Settings } from "./transport";
@@ -33,7 +33,7 @@ export class Producer {
       inject?: (carrier: Record<string, string>) => void;
     } = {},
   ) {
-    const mistake = notOptions("second", options, ["schemaRegistry", "inject"]);
+    const mistake = notOptions("the second argument", options, ["schemaRegistry", "inject"]);
     if (mistake) throw new TypeError(`${mistake}. Call new Producer(kafka, { schemaRegistry, inject })`);
     this.#inject = options.inject;
     const parts = ({ kafka: settings, registry, log }: Connection): Parts => ({
@@ -50,8 +50,9 @@ export class Producer {
    * Writes a message by the newest schema of its stream; null says that the key is gone. Resolves to its offset once
    * all in-sync replicas have it. A key that is not given is taken from the value's fields of the same names.
    */
-  send(topic: string, value: unknown, more: { key?: unknown; headers?: Headers } = {}): Promise<string> {
-    const mistake = notText("topic", topic) ?? notOptions("third", more, ["key", "headers"]);
+  send(topic: string, value: unknown, more: { key?: unknown; headers?: Headers } = {}, ...rest: never[]): Promise<string> {
+    const mistake =
+      notText("topic", topic) ?? notOptions("the third argument", more, ["key", "headers"]) ?? notHeaders(more.headers) ?? tooMany(rest);
     if (mistake) return Promise.reject(new TypeError(`${mistake}. Call send(topic, value, { key, headers })`));
     const carrier: Record<string, string> = {};
     this.#inject?.(carrier);
@@ -66,8 +67,8 @@ export class Producer {
   }
 
   /** Writes a message as it is. */
-  sendBytes(topic: string, value: Buffer | null, key: Buffer | null = null, headers: Headers = {}): Promise<string> {
-    const mistake = notText("topic", topic) ?? notBytes("value", value) ?? notBytes("key", key);
+  sendBytes(topic: string, value: Buffer | null, key: Buffer | null = null, headers: Headers = {}, ...rest: never[]): Promise<string> {
+    const mistake = notText("topic", topic) ?? notBytes("value", value) ?? notBytes("key", key) ?? notHeaders(headers) ?? tooMany(rest);
     if (mistake) return Promise.reject(new TypeError(`${mistake}. Call sendBytes(topic, value, key, headers)`));
     const encoded = { value: copied(value), key: copied(key) };
     return this.#write(topic, headers, () => encoded);

@@ -5,9 +5,9 @@ import type { ConsumerConfig, Kafka } from "kafkajs";
 import { Breaker } from "./breaker";
 import { Codec } from "./codec";
 import { RegistryError, SettingsError } from "./errors";
-import { ofConsumer as translated } from "./kafkajs";
+import { CONSUMER_OPTIONS, ofConsumer as translated } from "./kafkajs";
 import { queuesOf, streamOf } from "./letters";
-import { notFunction, notOptions, notText } from "./mistakes";
+import { notFunction, notLike, notOptions, notText, tooMany } from "./mistakes";
 import { type Event, type Handler, Processor } from "./processor";
 import { LibrdkafkaReader } from "./reader";
 import type { RegistrySettings } from "./registry";
@@ -68,7 +68,10 @@ export class ErrorHandlingService {
    * to the development platform.
    */
   constructor(kafka?: Kafka | Settings, options: Options = {}) {
-    const mistake = notOptions("second", options, OPTIONS);
+    const mistake =
+      notOptions("the second argument", options, OPTIONS) ??
+      notLike(options, DEFAULTS) ??
+      notOptions("the option consumer", options.consumer ?? {}, CONSUMER_OPTIONS);
     if (mistake) throw new TypeError(`${mistake}. Call new ErrorHandlingService(kafka, { ${OPTIONS.join(", ")} })`);
     this.#options = { ...DEFAULTS, ...options };
     const { attempts, breaker, enableCircuitBreaker } = this.#options;
@@ -85,10 +88,10 @@ export class ErrorHandlingService {
   }
 
   /** Calls `handle` with each message until `stop`, SIGTERM or SIGINT. */
-  async consume(topics: string | string[], groupId: string, handle: Handler): Promise<void> {
+  async consume(topics: string | string[], groupId: string, handle: Handler, ...rest: never[]): Promise<void> {
     const names = [topics].flat();
     const mistakes = [...names.map((name) => notText("topic", name)), notText("groupId", groupId), notFunction("handler", handle)];
-    const mistake = mistakes.find(Boolean);
+    const mistake = mistakes.find(Boolean) ?? tooMany(rest);
     if (mistake) throw new TypeError(`${mistake}. Call consume(topics, groupId, handle)`);
     const { kafka, registry, log } = await this.#connection;
     const { enableDLQ, enableRetries, attempts, service, tombstones, logicalTypes, consumer = {}, watch } = this.#options;

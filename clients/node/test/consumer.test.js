@@ -42,7 +42,8 @@ const send = (topic, numbers, settings) =>
 /** A consumer that notes what it has done. */
 function consumer(topic, handle = () => undefined, options = {}) {
   const [settings, registries] = where(options.settings);
-  const service = new ErrorHandlingService(settings, { watch: () => undefined, ...registries, ...options });
+  const { settings: _, ...own } = options;
+  const service = new ErrorHandlingService(settings, { watch: () => undefined, ...registries, ...own });
   const done = [];
   const ended = service.consume(topic, [topic].flat()[0], async (message) => {
     await handle(message);
@@ -215,6 +216,9 @@ describe("a consumer", { concurrency: true }, () => {
     const service = new ErrorHandlingService(settings, options);
 
     assert.throws(() => new ErrorHandlingService(settings, { enableDlq: false }), /no option enableDlq.*enableDLQ/);
+    assert.throws(() => new ErrorHandlingService(settings, { enableDLQ: "false" }), /enableDLQ must be a boolean/);
+    assert.throws(() => new ErrorHandlingService(settings, { consumer: { sesionTimeout: 1 } }), /no option sesionTimeout/);
+    await assert.rejects(service.consume("order", "group", () => undefined, { fromBeginning: false }), /too many/);
     assert.throws(() => new Producer(settings, { host: schemas.host }), /no option host.*schemaRegistry/);
     for (const given of [["order", () => undefined], [{ topic: "order" }, "group", () => undefined], ["order", "group", {}]]) {
       await assert.rejects(service.consume(...given), { name: "TypeError", message: /Call consume\(topics, groupId, handle\)/ });

@@ -43,6 +43,12 @@ describe("a producer", { concurrency: true }, () => {
       () => one.send({ topic: "mistaken", messages: [{ value: "a" }] }),
       () => one.sendBytes("mistaken", KEY, { key: KEY }),
       () => one.sendBytes("mistaken", { a: 1 }),
+      () => one.send("mistaken", {}, new Map([["key", "k"]])),
+      () => one.send("mistaken", {}, {}, { a: "b" }),
+      ...[new Map([["a", "b"]]), { a: 1 }, { a: [{}] }, [["a", "b"]], "a=b"].flatMap((headers) => [
+        () => one.send("mistaken", {}, { headers }),
+        () => one.sendBytes("mistaken", KEY, KEY, headers),
+      ]),
     ];
 
     for (const call of calls) await assert.rejects(call, { name: "TypeError", message: /Call send(Bytes)?\(topic, value, / });

@@ -15,7 +15,7 @@ from messaging.operations.health.questions import NoAnswer
 from messaging.operations.health.survey import Survey
 from messaging.stack import Stack
 from messaging.stack.connection import Connection
-from messaging.text import counted
+from messaging.text import counted, visible
 
 PATIENT_SECONDS = 20.0
 """For commands that would rather wait than call something unknown."""
@@ -44,7 +44,8 @@ class Diagnosis:
         if isinstance(answers.lag, NoAnswer):
             yield "consumer lag: unknown"
         elif answers.lag:
-            yield f"consumer lag: {', '.join(f'{name} {lag:,}' for name, lag in answers.lag.items())}"
+            lags = (f"{visible(name)} {lag:,}" for name, lag in answers.lag.items())
+            yield f"consumer lag: {', '.join(lags)}"
         if answers.expiry:
             days, holder = answers.expiry
             yield f"certificates: the next to expire is that of {holder}, in {days} days"

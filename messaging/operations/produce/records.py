@@ -58,6 +58,11 @@ class Outgoing:
             key, separator, text = os.fsdecode(text).partition(self._separator)
             if not separator:
                 raise CommandError(f"there is no {self._separator!r} between a key and a value")
+            if key.startswith('{"') and not _is_json(key):
+                raise CommandError(
+                    f"the first {self._separator!r} is inside JSON, not behind a key. If the line has a key, "
+                    "choose another separator, such as \\t"
+                )
         message = self._with_key(message_of(text, key, of_value, self._key_schema))
         if message["key"] is None and self._key_schema:  # it takes null, which the clients encode, too
             message["key"] = self._key_schema.write_json(None)
@@ -80,9 +85,10 @@ class Outgoing:
             if message[part] is not None and not id_of(message[part]):
                 version = self._key_version if part == "key" else self._value_version
                 if version:
-                    self._warn(
-                        f"the {part}s of {self.topic} have a schema, but a record's {part} has none. It is "
-                        "written unchanged, and consumers may fail on it"
+                    raise CommandError(
+                        f"the {part}s of {self.topic} have a schema, but this record's {part} has none, so "
+                        "consumers could not read it. To have it encoded, give it as JSON, without an "
+                        "offset. To write it as it is, add --raw"
                     )
         return self._with_key(message)
 
@@ -248,6 +254,13 @@ def _key(text: str, schema: Schema) -> bytes:
         except WireError as error:
             problems.append(error)
     raise problems[-1]
+
+
+def _is_json(text: str) -> bool:
+    with suppress(CommandError):
+        _json(text)
+        return True
+    return False
 
 
 def _json(text: str | bytes) -> Any:

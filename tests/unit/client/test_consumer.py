@@ -223,3 +223,22 @@ def test_without_any_queue_a_consumer_says_so_or_ends_with_the_error(broker, sch
         with pytest.raises(InvalidMessage, match="colder"):
             run(dead_letters=False)
     assert given == [0, 0], "the message is not passed over"
+
+
+@pytest.mark.parametrize(
+    "mistake",
+    [
+        {"handle": lambda key, value: (key, value)},
+        {"handle": "print"},
+        {"group": print},
+        {"watch": 1},
+        {"attempts": "3"},
+        {"dead_letters": "false"},
+        {"outages": "x"},
+        {"kafka": "localhost:9092"},
+    ],
+    ids=lambda mistake: next(iter(mistake)),
+)
+def test_an_argument_that_is_not_understood_is_named(mistake):
+    with pytest.raises(TypeError, match=next(iter(mistake))):
+        Consumer(**{"topics": "orders", "group": "billing", "handle": print} | mistake)

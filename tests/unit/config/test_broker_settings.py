@@ -86,3 +86,19 @@ def test_a_value_with_which_no_platform_works_is_refused(name: str, right: str, 
 
 def test_what_only_kafka_knows_is_left_to_kafka() -> None:
     assert fault("queued.max.requests", "many", durable=True) is None
+
+
+@pytest.mark.parametrize(
+    ("name", "own"), [("retention.ms", "log.retention.ms"), ("max.message.bytes", "message.max.bytes")]
+)
+def test_a_topics_setting_is_refused_with_the_brokers_name(name, own):
+    assert own in refusal(name)
+
+
+@pytest.mark.parametrize(
+    ("name", "given", "number"),
+    [("log.retention.ms", "2w", "1209600000"), ("log.retention.bytes", "1g", "1073741824")],
+)
+def test_an_amount_with_a_unit_is_refused_with_its_number(name, given, number):
+    assert fault(name, given, durable=False).endswith(number)
+    assert fault(name, number, durable=False) is None

@@ -62,15 +62,15 @@ def test_what_is_no_whole_number_in_range_is_refused_with_the_range(value: objec
         (DURATION, "14d", "1.5h", "90m"),
         (DURATION, "14d", "6M", "186d"),
         (DURATION, "14d", "6 months", "186d"),
-        (DURATION, "14d", 30, "30d"),
-        (DURATION, "14d", "forever", "14d"),
+        (DURATION, "14d", 30, ""),
+        (DURATION, "14d", "forever", ""),
         (size(), "512m", "1.5G", "1536m"),
-        (size(128), "512m", "64m", "512m"),
+        (size(128), "512m", "64m", ""),
         (TRUTH, False, "yes", True),
         (TRUTH, True, "off", False),
     ],
 )
-def test_a_refused_value_gets_its_own_right_spelling(rule, default, given, right):
+def test_a_refused_value_gets_its_own_right_spelling_or_none(rule, default, given, right):
     faults = []
 
     rule.read(Fields({"key": given}, faults), "key", default)

@@ -76,7 +76,40 @@ COMPACT = {"cleanup.policy": "compact"}
 )
 def test_a_topic_that_keeps_less_is_no_harmless_change(before, after, *, shorter):
     one = step("update", tokens.TOPIC, old={"config": before}, new={"config": after})
-    assert changes.classify(one) is (Kind.SHORTEN if shorter else Kind.DYNAMIC)
+    (found,) = changes.changes([one, brokers_with({})])
+    assert found.kind is (Kind.SHORTEN if shorter else Kind.DYNAMIC)
+
+
+def brokers_with(settings):
+    inputs = {"settings": settings}
+    return step("same", SETTINGS, f"{PREFIX}{SETTINGS}::kafka-settings", old=inputs, new=inputs)
+
+
+@pytest.mark.parametrize(
+    ("brokers", "before", "after", "values"),
+    [
+        ({"log.retention.ms": "3600000"}, {"retention.ms": "604800000"}, {}, "7 days -> 1 hour deletes"),
+        ({"log.retention.ms": "-1"}, {"retention.ms": "2592000000"}, {}, ""),
+        ({"log.retention.ms": "-1"}, {}, {"retention.ms": "2592000000"}, "unlimited -> 30 days"),
+        (
+            {"log.cleaner.delete.retention.ms": "864000000"},
+            COMPACT,
+            COMPACT | {"delete.retention.ms": "172800000"},
+            "10 days -> 2 days",
+        ),
+        (None, {"retention.ms": "1000"}, {}, "may delete"),
+        (None, {"segment.ms": "20000"}, {"segment.ms": "10000"}, ""),
+    ],
+)
+def test_an_inherited_value_is_the_brokers_and_may_be_any_on_a_cluster_of_others(
+    brokers, before, after, values
+):
+    one = step("update", tokens.TOPIC, old={"config": before}, new={"config": after})
+
+    (found,) = changes.changes([one] if brokers is None else [one, brokers_with(brokers)])
+
+    assert found.kind is (Kind.SHORTEN if values else Kind.DYNAMIC)
+    assert values in found.warning
 
 
 @pytest.mark.parametrize(("size", "kind"), [("1", Kind.SHORTEN), ("-1", Kind.DYNAMIC)])

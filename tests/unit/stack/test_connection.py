@@ -139,9 +139,9 @@ def test_a_broker_that_is_still_starting_is_waited_for(deployed, listener):
 
 
 def test_a_topic_that_the_stack_has_not_created_changes_only_after_a_confirmation(stack):
-    existing = replace(platform(), topics=("orders",))
+    existing = replace(platform(), topics=("orders",)), None
 
-    _confirm_change(existing, "orders", yes=False)
-    _confirm_change(existing, "payments", yes=True)
+    _confirm_change(existing, "orders", {}, yes=False)
+    _confirm_change(existing, "payments", {}, yes=True)
     with pytest.raises(MessagingError, match="--yes"):
-        _confirm_change(existing, "payments", yes=False)
+        _confirm_change(existing, "payments", {}, yes=False)

@@ -136,7 +136,7 @@ def test_a_stream_has_any_name_that_kafka_allows(folder: Path, name: str) -> Non
     assert (stream.name, stream.subjects[0].name) == (name, f"{name}-value")
 
 
-@pytest.mark.parametrize("name", ["007", "on", "null", "1_000", "1.10"])
+@pytest.mark.parametrize("name", ["0x1F", "on", "null", "1_000", "1.10"])
 def test_a_name_that_yaml_would_change_needs_quotes(folder: Path, name: str) -> None:
     text = yaml.safe_dump({"streams": {"NAME": ENTRY}})
     (folder / catalogue.FILE).write_text(text.replace("NAME", name))

@@ -139,14 +139,21 @@ def test_a_message_in_protobuf_is_copied_and_its_key_can_be_deleted(registry):
     assert Outgoing("t", TopicCodec(registry), key="k").typed(None) == {"key": b"k", "value": None}
 
 
-def test_a_copy_of_a_plain_record_among_avro_messages_is_written_with_one_warning(registry, caplog):
+def test_a_copy_of_a_plain_record_among_avro_messages_is_only_written_raw(registry):
     registry.add("t-value", ORDER)
-    outgoing = Outgoing("t", TopicCodec(registry))
+    copy = {"offset": 4, "value": {"total": 1}}
 
-    copy = '{"offset": 4, "value": {"total": 1}}'
+    with pytest.raises(MessagingError, match="--raw"):
+        copied(registry, copy)
+    assert copied(registry, copy, raw=True) == (None, b'{"total":1}')
 
-    assert [outgoing.saved(copy)["value"] for _ in range(2)] == [b'{"total":1}'] * 2
-    assert len(caplog.records) == 1
+
+def test_a_separator_inside_json_starts_no_value():
+    outgoing = Outgoing("t", None, separator=":")
+
+    with pytest.raises(MessagingError, match="separator"):
+        outgoing.typed('{"id": "a"}')
+    assert outgoing.typed('k:{"id": "a"}')["key"] == b"k"
 
 
 def holding(*values):
