@@ -3,14 +3,14 @@
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
-from typing import Any, Required, TypedDict
+from typing import Any, Required, TypedDict, Unpack, overload
 
 import pulumi
 
 from components.access import acl, own_rules
 from components.declarations import Declarations, Platform, after, declarations_of, refusal
 from components.plan import client
-from components.runtime import program_end, unknown
+from components.runtime import calls, program_end, unknown
 from components.runtime.options import component_options
 from components.stream import Stream
 from messaging import tokens
@@ -45,7 +45,20 @@ class Client(pulumi.ComponentResource):
     external_envs: pulumi.Output[dict[str, str]]
     """The variables by name, for an application outside that network. A secret, with password or key."""
 
-    def __init__(self, name: str, args: ClientArgs, opts: pulumi.ResourceOptions | None = None) -> None:
+    @overload
+    def __init__(self, name: str, args: ClientArgs, opts: pulumi.ResourceOptions | None = None) -> None: ...
+
+    @overload
+    def __init__(
+        self, label: str, /, opts: pulumi.ResourceOptions | None = None, **keywords: Unpack[ClientArgs]
+    ) -> None: ...
+
+    def __init__(  # type: ignore[misc]
+        self, label: str | None = None, /, args: Any = None, opts: Any = None, **keywords: Any
+    ) -> None:
+        # As a keyword, `name` is an argument. It is the component's name only if there is no other.
+        name = str(keywords.pop("name", "")) if label is None else label
+        args, opts = calls.arguments(f"Client {name!r}", args, opts, keywords)
         declarations = declarations_of("Client", name, args)
         service = args.get("name") or name
         given: Mapping[str, Any] = args

@@ -13,7 +13,7 @@ from components.dynamic.subject import Subject, wanted_inputs
 from components.event_stream import Target, has_fewer_queues, queue_classes
 from components.plan import teams as team_plan
 from components.plan.client import Connection
-from components.runtime import program_end
+from components.runtime import program_end, sdk
 from messaging.errors import MessagingError
 from messaging.registry.subject import Subject as DeclaredSubject
 from messaging.streams import model, topics
@@ -206,7 +206,7 @@ def declarations_of(kind: str, name: str, args: object) -> Declarations:
     """Returns those of the platform in a component's arguments. Raises if nothing can be declared there."""
     if not isinstance(args, Mapping):
         raise refusal(kind, name, ["its arguments must be a dict, such as {'platform': kafka, ...}"])
-    if program_end.is_inside_apply():
+    if sdk.is_inside_apply():
         reason = (
             "it is declared inside `apply`, which a preview may skip: the preview would show its deletion, "
             "and no check would see it. Declare it outside, with plain values"

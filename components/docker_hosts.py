@@ -18,7 +18,7 @@ from components.dynamic.provider import FROM_SITE, PREVIEWING, TO_BUILD
 from components.plan import hosts_file
 from components.plan.blueprint import label_list
 from components.plan.host_requirements import claim, images
-from components.runtime import absent_engine, program_end, sdk_tuning
+from components.runtime import absent_engine, program_end, sdk
 from components.runtime.options import own_providers
 from messaging import own_image, tokens
 from messaging.config.keys import LOCAL
@@ -34,6 +34,9 @@ if TYPE_CHECKING:
     from components.plan.platform import Platform
     from components.plan.topology import Topology
     from messaging.config.hosts import Host
+
+_declared: list[pulumi.CustomResource] = []
+"""The resources of a stack that is one platform."""
 
 
 class DockerHost(pulumi.ComponentResource):
@@ -125,9 +128,20 @@ def _without_docker_host() -> Iterator[None]:
             os.environ["DOCKER_HOST"] = address
 
 
+def guard_whole_stack() -> None:
+    """Records all resources that are declared from now on, for the engine guard."""
+
+    def record(args: pulumi.ResourceTransformationArgs) -> None:
+        if isinstance(args.resource, pulumi.CustomResource):
+            _declared.append(args.resource)
+
+    _declared.clear()
+    pulumi.runtime.register_stack_transformation(record)
+
+
 async def _all_but_guards() -> list[pulumi.Resource]:
     """Returns the stack's resources. As a coroutine, it runs after the program has declared them all."""
-    return [resource for resource in sdk_tuning.declared if not isinstance(resource, EngineGuard)]
+    return [resource for resource in _declared if not isinstance(resource, EngineGuard)]
 
 
 def _preflight_inputs(plan: Platform, host: Host) -> dict[str, Any]:
@@ -199,7 +213,7 @@ class DockerHosts:
             pulumi.ResourceOptions(parent=first, depends_on=pulumi.Output.from_input(guarded)),
         )
         # A resource that depends on a component waits for all its children, and the guard may wait for it.
-        first._childResources.discard(guard)  # noqa: SLF001 - the SDK has no option for it
+        sdk.disown(first, guard)
 
     def _guard_if_on_a_host(self, args: pulumi.ResourceTransformationArgs) -> None:
         """Records a resource of the program that uses one of the hosts' providers."""

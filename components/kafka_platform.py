@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any, Self
+from typing import TYPE_CHECKING, Any, Self, Unpack, overload
 
 import pulumi
 
@@ -27,7 +27,7 @@ from components.monitoring import Monitoring
 from components.plan import backup as backup_plan
 from components.plan import client, existing_cluster, platform, topology
 from components.plan.haproxy_config import Config
-from components.runtime import policy_check, program_end, unknown
+from components.runtime import calls, policy_check, program_end, unknown
 from components.runtime.options import component_options, is_protected
 from components.schema_registry import SchemaRegistry
 from messaging import tokens
@@ -59,9 +59,18 @@ class KafkaPlatform(pulumi.ComponentResource):
     network: pulumi.Output[str]
     """The name of the Docker network. Empty if the platform has no containers."""
 
+    @overload
     def __init__(
         self, name: str, args: KafkaPlatformArgs, opts: pulumi.ResourceOptions | None = None
-    ) -> None:
+    ) -> None: ...
+
+    @overload
+    def __init__(
+        self, name: str, opts: pulumi.ResourceOptions | None = None, **keywords: Unpack[KafkaPlatformArgs]
+    ) -> None: ...
+
+    def __init__(self, name: str, args: Any = None, opts: Any = None, **keywords: Any) -> None:  # type: ignore[misc]
+        args, opts = calls.arguments(f"KafkaPlatform {name!r}", args, opts, keywords)
         platform_arguments.check_mapping(name, args)
         given = unknown.resolve(args)
         checked = platform_arguments.read(name, given.values, given.faults)

@@ -15,6 +15,7 @@ from messaging.config import arguments, rules, settings, site
 from messaging.config.fields import Fault, Fields
 from messaging.config.sources import ArgumentSources
 from messaging.errors import MessagingError
+from messaging.naming import INSTANCE_RULE
 from messaging.security.own_users import reserved
 from messaging.streams import catalogue
 from messaging.streams.model import Catalogue
@@ -46,6 +47,12 @@ def read(name: str, args: Mapping[str, Any], earlier: Iterable[Fault] = ()) -> A
     """
     faults = [*earlier]
     values = {"instance": name} | arguments.to_keys(args, faults)
+    if args.get("instance") is None and not INSTANCE_RULE.fullmatch(name):
+        problem = (
+            "is missing, and the component's name cannot stand in for it. It starts the containers' host "
+            "names, so give a lower-case word of up to 20 characters, such as shop"
+        )
+        faults.append(Fault(("instance",), problem))
     given = {key.path: values.pop(key.path) for key in arguments.OWN_KEYS if key.path in values}
     own = rules.read(Fields(given, faults), arguments.OWN_KEYS)
     faults += (Fault(("services", user), why) for user in own["services"] if (why := reserved(user)))

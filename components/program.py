@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING
 
 import pulumi
 
+from components import docker_hosts
 from components.kafka_platform import KafkaPlatform
-from components.runtime import policy_check, sdk_tuning
+from components.runtime import policy_check, sdk
 from messaging.config.settings import load as load_settings
 from messaging.errors import MessagingError
 from messaging.streams.catalogue import load as load_catalogue
@@ -22,7 +23,8 @@ def deploy(project: Path) -> None:
     """Declares the platform of a project folder, from its ``schemas/``, stack file and ``.site.yaml``."""
     # Python's own handler would show a traceback when the engine ends the program of a failed deployment.
     signal.signal(signal.SIGINT, signal.SIG_DFL)
-    sdk_tuning.tune()
+    sdk.tune()
+    docker_hosts.guard_whole_stack()
     try:
         settings = load_settings(project)
         catalogue = load_catalogue(project / "schemas")
@@ -30,6 +32,6 @@ def deploy(project: Path) -> None:
         outputs = KafkaPlatform.as_stack(settings, catalogue).exports()
     except (pulumi.RunError, MessagingError) as error:
         pulumi.log.error(str(error))
-        sys.exit(policy_check.ERROR_WAS_SHOWN)
+        sys.exit(sdk.ERROR_WAS_SHOWN)
     for name, value in outputs.items():
         pulumi.export(name, value)

@@ -6,8 +6,6 @@ from typing import Any
 
 import pulumi
 import pulumi_kafka as kafka
-from pulumi.runtime.settings import SETTINGS
-from pulumi.runtime.sync_await import _sync_await
 
 from components.declarations import Applications, Declarations, refusal
 from components.dynamic.existing import login_inputs
@@ -16,7 +14,7 @@ from components.event_stream import Target
 from components.existing_cluster import provider_login
 from components.plan import teams as team_plan
 from components.plan.client import Connection
-from components.runtime import policy_check, unknown
+from components.runtime import policy_check, sdk, unknown
 from components.runtime.options import component_options, is_protected
 from messaging import tokens
 from messaging.config.settings import RegistryAccess
@@ -157,11 +155,9 @@ def _wait_for(access: pulumi.Input[Any]) -> Mapping[str, Any]:
     """Returns what ``team()`` exported, or stand-ins in a preview that does not know it yet."""
     output = pulumi.Output.from_input(access)
     try:
-        is_known, value = _sync_await(output.is_known()), _sync_await(output.future())
+        is_known, value = sdk.wait_for(output.is_known()), sdk.wait_for(output.future())
     except KeyError as error:
-        # The SDK would raise the same error again when the program ends, in place of this message.
-        failed = [task for task in SETTINGS.outputs if task.done() and task.exception() is error]
-        SETTINGS.outputs.difference_update(failed)
+        sdk.forget_failure(error)
         raise MessagingError(
             f"the platform's stack has no output {error}. Export kafka.team(…) there under this name, and "
             "run `pulumi up` there first"

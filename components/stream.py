@@ -2,14 +2,14 @@
 
 from collections.abc import Mapping, Sequence
 from os import PathLike
-from typing import Literal, Required, TypedDict
+from typing import Any, Literal, Required, TypedDict, Unpack, overload
 
 import pulumi
 
 from components.declarations import Platform, after, declarations_of, refusal
 from components.dynamic.stream_check import StreamCheck
 from components.event_stream import EventStream, EventStreamArgs
-from components.runtime import unknown
+from components.runtime import calls, unknown
 from messaging.streams import overruled
 from messaging.streams.arguments import read_stream, reworded
 
@@ -97,7 +97,20 @@ class Stream(EventStream):
     """The topic's name, once topics and schemas exist."""
     dead_letter_topics: pulumi.Output[list[str]]
 
-    def __init__(self, name: str, args: StreamArgs, opts: pulumi.ResourceOptions | None = None) -> None:
+    @overload
+    def __init__(self, name: str, args: StreamArgs, opts: pulumi.ResourceOptions | None = None) -> None: ...
+
+    @overload
+    def __init__(
+        self, label: str, /, opts: pulumi.ResourceOptions | None = None, **keywords: Unpack[StreamArgs]
+    ) -> None: ...
+
+    def __init__(  # type: ignore[misc]
+        self, label: str | None = None, /, args: Any = None, opts: Any = None, **keywords: Any
+    ) -> None:
+        # As a keyword, `name` is an argument. It is the component's name only if there is no other.
+        name = str(keywords.pop("name", "")) if label is None else label
+        args, opts = calls.arguments(f"Stream {name!r}", args, opts, keywords)
         self.declarations = declarations = declarations_of("Stream", name, args)
         if outputs := unknown.outputs_in(args):
             reason = "is an Output. It must be a plain value, so that a preview can check it"

@@ -17,7 +17,7 @@ from components.kafka_cluster import KafkaCluster
 from components.plan import haproxy_teams
 from components.plan import teams as team_plan
 from components.plan.platform import Platform, promises
-from components.runtime import program_end, unknown
+from components.runtime import sdk, unknown
 from messaging import tokens
 from messaging.config.security import SCRAM
 from messaging.security import team_access, teams
@@ -97,7 +97,7 @@ def declare_team(
     """Declares a team of a platform, or raises with all reasons why the platform cannot have it."""
     faults = list(team_plan.faults(team, plan.settings, certificates.logins if certificates else ()))
     faults += team_plan.taken(team, declarations.names) if isinstance(team, str) else ()
-    if program_end.is_inside_apply():
+    if sdk.is_inside_apply():
         faults.append("it is called inside `apply`, which a preview may skip. Call it outside")
     if faults or certificates is None or not isinstance(cluster, KafkaCluster):
         raise refusal(f"{declarations.label}, team", team if isinstance(team, str) else "?", faults)

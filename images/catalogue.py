@@ -119,7 +119,7 @@ _BASE = Image(role="base", version=SUITE, title="Debian with the site's certific
 _JAVA = Image(role="java", version="21", title="Java runtime", parent=_BASE)
 _KAFKA = Image(
     role="kafka",
-    version="4.1.2",
+    version="4.4.0",
     title="Apache Kafka broker and controller",
     parent=_JAVA,
     site_key="kafka",

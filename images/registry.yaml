@@ -1,6 +1,6 @@
 # The public images that the drop-ins stand for, pinned. The only place where they are named.
 # Console, backup and canary are the project's own: `pulumi up` builds their image on `python`.
-kafka: confluentinc/cp-kafka:8.1.2
+kafka: confluentinc/cp-kafka:8.4.1
 schemaRegistry: confluentinc/cp-schema-registry:8.1.2
 kafkaUi: ghcr.io/kafbat/kafka-ui:v1.4.2
 loadBalancer: haproxy:3.0.25

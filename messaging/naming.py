@@ -8,7 +8,7 @@ import base64
 import hashlib
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 LABEL_PREFIX = "com.iotplatform.messaging"
 PROJECT_LABEL = f"{LABEL_PREFIX}.project"
@@ -59,6 +59,8 @@ class Owner:
     stack: str
     instance: str
     """Prefix of every name; empty for a host's first instance."""
+    container_labels: Mapping[str, str] = field(default_factory=dict, compare=False)
+    """The user's own labels for all containers."""
 
     def name(self, base: str) -> str:
         """The name of this owner's container, network or volume."""

@@ -36,6 +36,7 @@ from messaging.kafka.findings import Finding
 from messaging.kafka.leadership import LeaderRebalance
 from messaging.kafka.node_findings import judge_nodes
 from messaging.kafka.protocol import Address, NodeError, first
+from messaging.kafka.release import kafka_release, older
 from messaging.text import some
 from messaging.waiting import until
 
@@ -73,6 +74,8 @@ class BrokerGateProvider(EmptyProvider):
         before = olds.get("settings", {})
         if olds and (changed := reasons(before, news["settings"])):
             (notify if previewing else show_status)(f"restarting {news['node']}: {some(changed)}")
+        if olds and not news["previous"]:
+            _report_new_release(before.get("image", ""), news["settings"]["image"])
         yield from _unknown_hosts(olds, news)
         # A new node shows by itself whether it starts. One broker and one controller stand for all others.
         own = _own(news)
@@ -156,6 +159,16 @@ class BrokerGate(DynamicResource, provider=BrokerGateProvider):
     ``wanted``, the hash of what its container is built from. ``previous`` is the id of the container that is
     replaced before this one. ``settings`` lets a preview show what changes.
     """
+
+
+def _report_new_release(old: str, new: str) -> None:
+    """Say that the nodes get a later Kafka. The cluster's identity refuses an earlier one."""
+    before, after = kafka_release(old), kafka_release(new)
+    if older(before, after):
+        notify(
+            f"upgrading Kafka {before} -> {after}, one node after another: see docs/runbooks.md#upgrade. To "
+            f"stay on {before}, set messaging:images.kafka (with KafkaPlatform: images.kafka) to {old}"
+        )
 
 
 def _difference(running: roll.Container, node: roll.Node, wanted: Mapping[str, str], last_reason: str) -> str:

@@ -20,12 +20,12 @@ export KAFKA_HEAP_OPTS=-Xmx128m KAFKA_JVM_PERFORMANCE_OPTS='-XX:+UseSerialGC -XX
 [ -z "$LIST_NAMES" ] || kafka-run-class kafka.server.KafkaConfig > /tmp/names 2> /dev/null &
 ( . /etc/confluent/docker/configure && kafka-storage info --config /etc/kafka/kafka.properties ) 2>&1
 wait
-[ -z "$LIST_NAMES" ] || sed -n 's/.* id="brokerconfigs_\([^"]*\)".*/setting \1/p' /tmp/names
+[ -z "$LIST_NAMES" ] || cat /tmp/names
 """
 _FAULT = re.compile(r'^Exception in thread "main" [\w.$]+: (?:requirement failed: )?(.+)', re.MULTILINE)
 _READ = re.compile(r"^Found ", re.MULTILINE)
 """Kafka prints this about its folders after it has accepted all settings."""
-_LISTED = re.compile(r"^setting (\S+)", re.MULTILINE)
+_LISTED = re.compile(r' id="brokerconfigs_([^"]+)"')
 _TYPO_SIMILARITY = 0.955
 """A typo is at least this similar to the right name; two real settings never are."""
 

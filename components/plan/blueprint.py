@@ -135,7 +135,7 @@ def arguments(blueprint: Blueprint, owner: Owner) -> dict[str, Any]:
         "read_only": True if blueprint.is_confined and blueprint.scratch else None,
         "tmpfs": dict.fromkeys(blueprint.scratch, _SCRATCH) if blueprint.is_confined else {},
     }
-    labels = owner.labels(blueprint.role)
+    labels = {**owner.container_labels, **owner.labels(blueprint.role)}
     if blueprint.host.suffix:
         # This label replaces a container that moves to another host. The first host has none, so a platform
         # that gets more hosts keeps its containers.

@@ -174,12 +174,14 @@ def listener_properties(node: Node, cluster: Topology) -> dict[str, str]:
     controllers = [listener.name for listener in all_listeners if listener.of_controllers]
     if SWITCH in (security.step, cluster.spread):
         controllers.reverse()
+    if not node.is_broker and security.step == DONE:  # bash cannot speak TLS, and not every image has openssl
+        controllers += [listener.name for listener in all_listeners if listener.port == HEALTH_PORT]
     properties = {
         "controller.listener.names": ",".join(controllers),
         "listeners": ",".join(
             f"{listener.name}://{listener.host}:{listener.port}"
             for listener in all_listeners
-            if (node.is_controller if listener.of_controllers else node.is_broker)
+            if (node.is_controller if listener.name in controllers else node.is_broker)
         ),
         "listener.security.protocol.map": ",".join(
             f"{listener.name}:{listener.protocol}" for listener in all_listeners

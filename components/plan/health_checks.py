@@ -18,16 +18,6 @@ def kafka(port: int) -> tuple[str, ...]:
     return "CMD", "bash", "-c", script
 
 
-def kafka_tls(port: int, certificate: str) -> tuple[str, ...]:
-    """Checks a listener that requires a client certificate. The file also contains the key."""
-    client = f"openssl s_client -quiet -connect 127.0.0.1:{port} -cert {certificate} -key {certificate}"
-    script = (
-        f'[ "$({{ {_REQUEST}; sleep .3; }} | timeout 1 {client} 2>/dev/null | '
-        "head -c 10 | tail -c 6 | od -An -tx1 | tr -d ' \\n')\" = 000000010000 ]"
-    )
-    return "CMD", "bash", "-c", script
-
-
 def http(port: int, path: str) -> tuple[str, ...]:
     """Checks with bash alone that a page answers with status 200."""
     request = rf"GET {path} HTTP/1.0\r\nHost: localhost\r\n\r\n"

@@ -9,7 +9,6 @@ from messaging.config.security import DONE, PLAIN
 from messaging.config.settings import Settings
 from messaging.naming import BROKER, CONTROLLER, data_volume
 from messaging.security import own_users
-from messaging.security.credentials import FOLDER, OWN_FILE
 
 
 def blueprint(node: Node, cluster: Topology, settings: Settings) -> Blueprint:
@@ -56,11 +55,8 @@ def blueprint(node: Node, cluster: Topology, settings: Settings) -> Blueprint:
 
 def _health(node: Node, cluster: Topology) -> tuple[str, ...]:
     security = cluster.security
+    if security.step == DONE or (node.is_broker and security.is_on):
+        return health_checks.kafka(listeners.HEALTH_PORT)
     if node.is_broker:
-        if security.is_on:
-            return health_checks.kafka(listeners.HEALTH_PORT)
         return health_checks.kafka(node.peer_port or listeners.INTERNAL_PORT)
-    port = node.voter_port or listeners.CONTROLLER_PORT
-    if security.step == DONE:
-        return health_checks.kafka_tls(port + listeners.SECURE, f"{FOLDER}/{OWN_FILE}")
-    return health_checks.kafka(port)
+    return health_checks.kafka(node.voter_port or listeners.CONTROLLER_PORT)

@@ -11,7 +11,7 @@ from google.protobuf import json_format
 from pulumi.runtime import settings
 from pulumi.runtime.proto import resource_pb2
 
-from components.runtime.sdk_tuning import is_mocked
+from components.runtime.sdk import is_mocked
 
 _READ = "pulumi:pulumi:readStackResourceOutputs"
 """A function of the engine itself."""

@@ -5,11 +5,11 @@ levels, and shows it each resource before the engine gets it, and the whole stac
 exceptions and a project's own policies are the same with every CLI.
 """
 
-import atexit
 import os
 import subprocess
 import sys
 import threading
+import weakref
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from pathlib import Path
@@ -21,17 +21,16 @@ from google.protobuf import empty_pb2, json_format
 from pulumi.runtime import settings
 from pulumi.runtime.proto import analyzer_pb2, analyzer_pb2_grpc
 
-from components.runtime.sdk_tuning import is_mocked
+from components.runtime import sdk
 from messaging import tokens
 from messaging.config.settings import Settings
 from messaging.documents import load_json
 from messaging.stack import state_file
 from messaging.text import read_text
 
-ERROR_WAS_SHOWN = 32
-"""The exit code that tells Pulumi's language host that the error was already printed."""
 _LOADED = "PULUMI_OPTION_POLICY_PACK"
 """The CLI's option as a variable, which the program inherits. The flag itself cannot be seen from here."""
+_COPY_THE_PACK = 'For exceptions and advisory policies, see docs/policies.md, "In a program of your own"'
 _LEVELS = {
     "advisory": analyzer_pb2.ADVISORY,
     "mandatory": analyzer_pb2.MANDATORY,
@@ -50,7 +49,7 @@ runpy.run_path("__main__.py", run_name="__main__")
 def enforce(project: Path, stack: Settings) -> None:
     """Lets mandatory policies stop a run on production. Call it before the first resource is declared."""
     folder, loaded = project / "policies", os.environ.get(_LOADED)
-    if not stack.level.durable or is_mocked() or (loaded and Path(loaded).resolve() == folder.resolve()):
+    if not stack.level.durable or sdk.is_mocked() or (loaded and Path(loaded).resolve() == folder.resolve()):
         return
     if not (folder / "PulumiPolicy.yaml").is_file():
         pulumi.log.warn(
@@ -67,7 +66,7 @@ def enforce_platform(name: str, environment: str) -> None:
     Call it before the component is registered. Only that platform, its streams and the containers on its
     provider are checked, so a development platform fits in the same program.
     """
-    if environment == "dev" or is_mocked():
+    if environment == "dev" or sdk.is_mocked():
         return
     if os.environ.get("PULUMI_CONFIG_PASSPHRASE") == "":
         pulumi.log.warn(
@@ -109,7 +108,10 @@ def _install(folder: Path, environment: str, shown: str, platforms: set[str] | N
         ) from None
     pack.Configure(configured)
     command = f"pulumi preview --policy-pack {shown} --policy-pack-config {shown}/{levels.name}"
-    settings.SETTINGS.monitor = _CheckingMonitor(settings.get_monitor(), pack, command, platforms)
+    # The packaged pack does not name the program's virtual environment, so only the program can start it.
+    is_own = platforms is None or folder.parent == state_file.find_project().resolve()
+    advice = f"`{command}` shows more" if is_own else _COPY_THE_PACK
+    sdk.replace_monitor(_CheckingMonitor(settings.get_monitor(), pack, advice, platforms))
 
 
 def _start(folder: Path) -> Any:
@@ -117,13 +119,20 @@ def _start(folder: Path) -> Any:
     process = subprocess.Popen(
         [sys.executable, "-u", "-c", _START], cwd=folder, stdin=subprocess.PIPE, stdout=subprocess.PIPE
     )
-    atexit.register(process.kill)
     port = process.stdout.readline().strip() if process.stdout else b""
     if not port.isdigit():
         raise pulumi.RunError(f"the policy pack in {folder} did not start: correct the error that it printed")
     options = [("grpc.max_receive_message_length", -1), ("grpc.enable_http_proxy", 0)]
     channel = grpc.insecure_channel(f"127.0.0.1:{int(port)}", options)
-    return analyzer_pb2_grpc.AnalyzerStub(channel)
+    pack = analyzer_pb2_grpc.AnalyzerStub(channel)
+    pack.end = weakref.finalize(pack, _end, process)  # type: ignore[attr-defined]
+    return pack
+
+
+def _end(process: subprocess.Popen[bytes]) -> None:
+    """Ends a pack. A process that runs its programs inline outlives many of them."""
+    with process:
+        process.kill()
 
 
 def _configuration(info: Any, entries: Mapping[str, Any]) -> Any:
@@ -151,14 +160,14 @@ class _CheckingMonitor:
     A preview continues after a violation, to report all of them. An update stops before the resource.
     """
 
-    def __init__(self, monitor: Any, pack: Any, command: str, platforms: set[str] | None = None) -> None:
+    def __init__(self, monitor: Any, pack: Any, advice: str, platforms: set[str] | None = None) -> None:
         self.platforms = platforms
         """The names of the platforms to check; None for the whole stack."""
         self._checked: set[str] = set()
-        self._monitor, self._pack, self._command = monitor, pack, command
+        self._monitor, self._pack, self._advice = monitor, pack, advice
         self._is_preview = pulumi.runtime.is_dry_run()
         self._urn_start = f"urn:pulumi:{pulumi.get_stack()}::{pulumi.get_project()}::"
-        self._ending = threading.Lock()
+        self._is_inline, self._ending, self._ended_for = sdk.is_inline(), threading.Lock(), ""
         self._resources: list[Any] = []
         self._violations: dict[str, None] = {}
 
@@ -167,6 +176,8 @@ class _CheckingMonitor:
 
     def RegisterResource(self, request: Any) -> Any:  # noqa: N802 - the protocol's name
         """Checks a resource, and passes it on."""
+        if self._ended_for:
+            self._end(self._ended_for)
         parent_type = request.parent.split("::")[2] if request.parent else ""
         types = request.type if parent_type in {"", tokens.STACK} else f"{parent_type}${request.type}"
         urn, provider = f"{self._urn_start}{types}::{request.name}", request.provider.rpartition("::")[0]
@@ -214,6 +225,7 @@ class _CheckingMonitor:
         whole = analyzer_pb2.AnalyzeStackRequest(resources=self._checked_resources())
         self._analyze(self._pack.AnalyzeStack, whole, "the stack")
         self._stop_if_violated()
+        self._pack.end()
         return self._monitor.SignalAndWaitForShutdown(request)
 
     def _checked_resources(self) -> list[Any]:
@@ -238,21 +250,19 @@ class _CheckingMonitor:
         try:
             self._violations |= dict.fromkeys(_mandatory(method(request).diagnostics, name))
         except grpc.RpcError as error:
-            self._end(f"the policy pack failed on {name}: {error.details()}. `{self._command}` shows more")
+            self._end(f"the policy pack failed on {name}: {error.details()}. {self._advice}")
         if not self._is_preview:
             self._stop_if_violated()
 
     def _stop_if_violated(self) -> None:
         if self._violations:
-            advice = f"`{self._command}` also shows the advisory ones."
-            self._end("\n".join(["mandatory policies are violated:", *self._violations, advice]))
+            self._end("\n".join(["mandatory policies are violated:", *self._violations, f"{self._advice}."]))
 
     def _end(self, reason: str) -> NoReturn:
-        """Ends the program from one of the SDK's threads, where an exception would become a traceback."""
-        with self._ending:  # never released: if several threads fail, only the first reports
-            pulumi.log.error(reason)
-            atexit._run_exitfuncs()  # noqa: SLF001 - what os._exit leaves out
-            os._exit(ERROR_WAS_SHOWN)
+        with self._ending:  # if several threads fail, the first one's reason counts
+            self._ended_for = self._ended_for or reason
+            self._pack.end()
+            sdk.stop(self._ended_for, inline=self._is_inline)
 
 
 def _mandatory(diagnostics: Iterable[Any], name: str) -> Iterable[str]:

@@ -1,22 +1,17 @@
 """Refuses transforms and transformations that change a Kafka node's container or volume.
 
 A gate compares the running container with the planned one. It would not see a later change, so all brokers
-would be replaced without waiting for their replicas. Each check here must run after the user's functions,
-for which the SDK has only private names.
+would be replaced without waiting for their replicas. Each check here runs after the user's functions.
 """
 
-import asyncio
-import atexit
-import os
 import re
 from collections.abc import Mapping
 from typing import Any
 
 import pulumi
 from google.protobuf.struct_pb2 import Value
-from pulumi.runtime._callbacks import _CallbackServicer
 
-from components.runtime.policy_check import ERROR_WAS_SHOWN
+from components.runtime import sdk
 from messaging import tokens
 from messaging.naming import ROLE_LABEL
 
@@ -32,9 +27,10 @@ class NodeWatch:
         self._role, self._cluster = role, cluster.pulumi_resource_name
         self._gate: pulumi.Resource | None = None
         self._declared: dict[tuple[str, str], dict[str, Any]] = {}
-        node._transformations = [self._record, *node._transformations, self._check]  # noqa: SLF001
+        self._is_inline = sdk.is_inline()
+        sdk.surround_transformations(node, self._record, self._check)
         # Once the cluster is registered, the transforms of all its ancestors are known.
-        cluster.urn.apply(lambda _: self._follow_transforms())
+        cluster.urn.apply(lambda _: sdk.follow_transforms(self._check_transformed))
 
     def _record(self, args: pulumi.ResourceTransformationArgs) -> None:
         if args.type_ == tokens.BROKER_GATE:
@@ -50,14 +46,6 @@ class NodeWatch:
         if refusal := self._refusal("transformation", args, has_gate=has_gate):
             raise pulumi.RunError(refusal)
 
-    def _follow_transforms(self) -> None:
-        """Adds a check as the stack's last transform, if the program has any. The engine runs those last."""
-        # Each task that registers a transform may have started a server of its own.
-        for server in _CallbackServicer._servicers:  # noqa: SLF001
-            if server._transforms and server._loop is asyncio.get_running_loop():  # noqa: SLF001
-                server.register_stack_transform(self._check_transformed)
-                return
-
     async def _check_transformed(self, args: pulumi.ResourceTransformArgs) -> None:
         if (args.type_, args.name) not in self._declared or not self._gate:
             return
@@ -65,10 +53,7 @@ class NodeWatch:
         urns = [await resource.urn.future() for resource in waits_for]
         has_gate = args.type_ == tokens.VOLUME or await self._gate.urn.future() in urns
         if refusal := self._refusal("transform", args, has_gate=has_gate):
-            # An exception would come back from the engine as a traceback. Unanswered, it registers nothing.
-            pulumi.log.error(refusal)
-            atexit._run_exitfuncs()  # noqa: SLF001 - what os._exit leaves out
-            os._exit(ERROR_WAS_SHOWN)
+            sdk.stop(refusal, inline=self._is_inline)
 
     def _refusal(
         self,
@@ -92,9 +77,10 @@ class NodeWatch:
             )
         return (
             f"{start}. That would restart Kafka nodes without waiting for in-sync replicas. Skip containers "
-            f"with the label {ROLE_LABEL}={self._role} in it, and change nodes through the cluster's settings"
-            ". If the running nodes already have this change, skipping them replaces them, too: then change "
-            "the cluster's heap by 1m in the same update, so that each node waits for the one before it"
+            f"with the label {ROLE_LABEL}={self._role} in it, and change nodes through the platform's "
+            "arguments, such as docker.labels. If the running nodes already have this change, skipping them "
+            "replaces them, too: then change the cluster's heap by 1m in the same update, so that each node "
+            "waits for the one before it"
         )
 
 

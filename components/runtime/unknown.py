@@ -10,9 +10,9 @@ from dataclasses import dataclass, field
 from typing import Any
 
 import pulumi
-from pulumi.runtime.sync_await import _sync_await
 
 from components.dynamic.provider import STAND_IN_NETWORK, STAND_IN_TEXT, has_stand_in, stand_ins
+from components.runtime import sdk
 from messaging import tokens
 from messaging.config.fields import Fault
 from messaging.config.hosts import is_loopback
@@ -132,14 +132,14 @@ def _wait_for(output: pulumi.Output[Any], path: _Path, resolved: Resolved) -> An
         )
         return None
     stand_in = (address or secret).format(_numbers.setdefault(output, len(_numbers) % 254 + 1))
-    resolved.sources += _sync_await(output.resources())
-    if address and _sync_await(output.is_secret()):
+    resolved.sources += sdk.wait_for(output.resources())
+    if address and sdk.wait_for(output.is_secret()):
         refuse(
             "is a secret, but addresses appear in containers' settings and in the state. If it need "
             "not be secret, pass pulumi.Output.unsecret(...)"
         )
-    elif _sync_await(output.is_known()):
-        return _sync_await(output.future())
+    elif sdk.wait_for(output.is_known()):
+        return sdk.wait_for(output.future())
     elif stand_in and pulumi.runtime.is_dry_run():
         resolved.unknown.append(name)
     else:

@@ -13,26 +13,22 @@ name = config.get("name", "shop")
 
 kafka = KafkaPlatform(
     name,
-    {
-        # dev: one broker. prod: three brokers, HAProxy, two registries and monitoring.
-        "environment": pulumi.Config("messaging").require("environment"),
-        "port_offset": config.get_int("portOffset", 1000),  # beside a development platform
-        "security": {"profile": "tls+scram"},
-        "services": ["checkout"],
-    },
+    # dev: one broker. prod: three brokers, HAProxy, two registries and monitoring.
+    environment="dev" if pulumi.Config("messaging").require("environment") == "dev" else "prod",
+    port_offset=config.get_int("portOffset", 1000),  # beside a development platform
+    security={"profile": "tls+scram"},
+    services=["checkout"],
 )
 orders = Stream(
     "orders",
-    {
-        "platform": kafka,
-        "owner": "shop",
-        "purpose": "Orders as placed.",
-        "value": Path("order.avsc").read_text(encoding="utf-8"),
-        "partitions": 6,
-        "retention": "30d",
-    },
+    platform=kafka,
+    owner="shop",
+    purpose="Orders as placed.",
+    value=Path("order.avsc").read_text(encoding="utf-8"),
+    partitions=6,
+    retention="30d",
 )
-checkout = Client("checkout", {"platform": kafka, "produce": [orders]})
+checkout = Client("checkout", platform=kafka, produce=[orders])
 
 application = image.for_script(Path("checkout.py"), kafka)  # stands in for an image of your own
 docker.Container(

@@ -11,6 +11,7 @@ from messaging.admin.timed_reads import Deadline
 from messaging.kafka import cluster as kafka
 
 _VERSIONS = {7: "3.3", 8: "3.4", 11: "3.5", 14: "3.6", 19: "3.7", 20: "3.8", 21: "3.9", 25: "4.0", 27: "4.1"}
+_VERSIONS |= {29: "4.2", 30: "4.3", 33: "4.4"}
 """Kafka's versions by the highest level of `metadata.version` that they support."""
 
 

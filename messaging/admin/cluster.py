@@ -121,17 +121,17 @@ class KafkaReader:
         return {partition: answer.offset for partition, answer in answers.items()}
 
     def groups(self, deadline: Deadline) -> Described:
-        """Return all consumer groups without their members, and what could not be read."""
-        listing = _answer(self._ask("list_consumer_groups", deadline), deadline)
-        problems = sorted({_failure(error) for error in listing.errors or ()})
+        """Return all groups that read topics, without their members, and what could not be read."""
+        from messaging.admin import coordinators  # loads kafka-python
+
+        groups, problems = coordinators.listed(self.addresses(deadline), deadline)
         # No broker answers for the groups of a partition without a leader, and none reports them as missing.
         if (store := self.metadata(deadline).topics.get(_OFFSETS)) and store.offline:
             silent = [f"{_OFFSETS}-{each.id}" for each in store.partitions if each.leader is None]
             problems.append(f"no leader answers for {some(silent)}, so groups may be missing")
-        if problems and not listing.valid:
+        if problems and not groups:
             raise ReadError(problems[0])
-        states = {group.group_id: group.state.name.lower() for group in listing.valid or ()}
-        return [model.Group(id=name, state=state) for name, state in sorted(states.items())], problems
+        return groups, problems
 
     def addresses(self, deadline: Deadline) -> list[Address]:
         """Return the address of each broker."""

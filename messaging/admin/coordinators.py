@@ -7,6 +7,7 @@ returns (its issues 4605 and 3663), even with a new client, and it needs a reque
 import re
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from typing import Any
 
@@ -15,18 +16,48 @@ from kafka.protocol.api_message import ApiMessage
 from kafka.protocol.consumer import OffsetFetchRequest, OffsetFetchResponse
 from kafka.protocol.consumer.metadata import ConsumerProtocolAssignment
 
-from messaging.admin.model import Described, Group, Member, Offsets, PartitionId
+from messaging.admin.model import CONSUMER, Described, Group, Member, Offsets, PartitionId
 from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.kafka.protocol import Address, NodeError, UnknownRequestError, ask, call, error_name, first
 from messaging.waiting import until
 
 _PAUSE_SECONDS = 0.1
+_READERS = (CONSUMER, "share", "streams")
+"""Kinds of groups that read topics, unlike those of Connect and of the Schema Registry."""
 _NO_SUCH_GROUP = 69
 _NO_SUCH_KIND = 35
 """The broker knows the request for new groups, but its cluster has not enabled them."""
 _ELSEWHERE = (_NO_SUCH_GROUP, _NO_SUCH_KIND)
 _Answers = tuple[list[tuple[int, Any]], set[str]]
 """Groups with the id of the broker that answered, and what could not be read."""
+
+
+def listed(brokers: Sequence[Address], deadline: Deadline) -> Described:
+    """Return the groups of all brokers by id. librdkafka would leave out share groups and streams groups."""
+
+    def of_broker(broker: Address) -> list[Any] | str:
+        try:
+            answer = call(broker, "ListGroups", timeout=max(0.1, deadline.left()), version=5)
+        except NodeError as error:
+            return f"A broker did not return its groups: {error}"
+        if answer.error_code:
+            return f"{broker} did not return its groups: {error_name(answer.error_code)}"
+        return list(answer.groups)
+
+    def patiently(broker: Address) -> list[Any] | str:
+        """A broker that has just become coordinator loads its groups first."""
+        ask_again = partial(of_broker, broker)
+        return until(ask_again, seconds=deadline.left() / 2, done=lambda got: not isinstance(got, str))
+
+    with ThreadPoolExecutor(len(brokers) or 1) as pool:
+        answers = list(pool.map(patiently, brokers))
+    groups = {
+        group.group_id: Group(id=group.group_id, state=_state(group.group_state) or "unknown", kind=kind)
+        for answer in answers
+        for group in (() if isinstance(answer, str) else answer)
+        if (kind := group.protocol_type or CONSUMER) in _READERS
+    }
+    return [groups[name] for name in sorted(groups)], sorted({it for it in answers if isinstance(it, str)})
 
 
 def committed(brokers: Sequence[Address], groups: Sequence[str], deadline: Deadline) -> dict[str, Offsets]:
@@ -143,12 +174,16 @@ def _group(broker: int, group: Any) -> Group:
     )
     return Group(
         id=group.group_id,
-        # "PreparingRebalance" has two words; a group that Kafka does not know has no state.
-        state=re.sub(r"(?<=[a-z])(?=[A-Z])", " ", group.group_state).lower() or "dead",
+        state=_state(group.group_state) or "dead",  # a group that Kafka does not know has no state
         assignor=group.assignor_name if hasattr(group, "assignor_name") else group.protocol_data,
         coordinator=broker,
         members=members,
     )
+
+
+def _state(name: str) -> str:
+    """Return a state such as ``PreparingRebalance`` in words."""
+    return re.sub(r"(?<=[a-z])(?=[A-Z])", " ", name).lower()
 
 
 def _assigned(member: Any) -> Iterator[PartitionId]:

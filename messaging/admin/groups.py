@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
 from messaging.admin.cluster import KafkaReader
-from messaging.admin.model import Group, PartitionId, Watermarks
+from messaging.admin.model import CONSUMER, Group, PartitionId, Watermarks
 from messaging.admin.timed_reads import Deadline, NotFoundError, ReadError, attempt
 
 MAX_GROUPS = 1_000
@@ -111,6 +111,9 @@ def lag_of(cluster: KafkaReader, group: str, deadline: Deadline) -> GroupLag:
     (lag,), problems = _lags(cluster, [Group(id=group, state="unknown")], deadline)
     if problems and not lag.partitions:
         raise ReadError("; ".join(problems))
+    if lag.group.state == "dead":  # so Kafka describes the groups of other kinds, too
+        others = (each for each in cluster.groups(deadline)[0] if each.kind != CONSUMER)
+        return replace(lag, group=next((each for each in others if each.id == group), lag.group))
     return lag
 
 
@@ -124,7 +127,7 @@ def _lags(
     answer, no_members = attempt(lambda: cluster.describe(names, deadline.share(0.5)))
     members, silent_brokers = answer or ([], [])
     by_id = {member.id: member for member in members}
-    described = [by_id.get(group.id, group) for group in groups]
+    described = [by_id.get(group.id, group) if group.kind == CONSUMER else group for group in groups]
     in_use = {partition for partition_ids in committed.values() for partition in partition_ids}
     in_use |= {partition for group in described for member in group.members for partition in member.assigned}
     topics = cluster.metadata(deadline).topics.values()

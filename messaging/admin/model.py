@@ -124,6 +124,9 @@ class Member:
     assigned: tuple[PartitionId, ...]
 
 
+CONSUMER = "consumer"
+
+
 @dataclass(frozen=True, kw_only=True)
 class Group:
     """A consumer group; `coordinator` is a broker id."""
@@ -133,6 +136,8 @@ class Group:
     assignor: str = ""
     coordinator: int | None = None
     members: tuple[Member, ...] = ()
+    kind: str = CONSUMER
+    """Or ``share``, or ``streams`` for the newer protocol of Kafka Streams. Their members are not read."""
 
 
 Described = tuple[list[Group], list[str]]

@@ -7,6 +7,7 @@ import typer
 from messaging.admin import lookup
 from messaging.admin.alter import groups as alter_groups
 from messaging.admin.groups import GroupLag
+from messaging.admin.model import CONSUMER
 from messaging.admin.positions import GRAMMAR
 from messaging.cli import context, output
 from messaging.cli.output import Execute, Form, Internal, Watch, Yes, options
@@ -39,6 +40,8 @@ def describe(ctx: typer.Context, names: Names = None) -> None:
     else:
         for lag in listed.lags:
             output.show_below([_brief(lag)], _members(lag), _offsets(lag))
+            if (kind := lag.group.kind) != CONSUMER:
+                output.note(f"this is a {kind} group: Kafka's `kafka-{kind}-groups --describe` shows more")
     refuse_incomplete(cluster, listed)
 
 
@@ -110,9 +113,10 @@ def _brief(lag: GroupLag) -> dict[str, Any]:
     return {
         "group": group.id,
         "state": group.state,
-        "members": len(group.members),
+        "members": len(group.members) if group.kind == CONSUMER else None,
         "topics": lag.topics,
         "lag": lag.lag,
+        "kind": group.kind,
     }
 
 

@@ -9,6 +9,7 @@ import typer
 
 from messaging.operations import new_project
 from messaging.stack import pulumi_cli
+from messaging.stack.project import declares_platform
 from messaging.stack.state_file import find_project
 
 app = typer.Typer(add_completion=False)
@@ -43,6 +44,9 @@ def ready() -> None:
             run("messaging.plugins.cli")
         finally:
             cli.terminate()
+    if declares_platform(folder):  # such a program has stacks of its own
+        typer.echo("Everything is ready for `pulumi up`")
+        return
     pulumi_cli.ask("stack", "select", "--create", "dev")
     if (pulumi_cli.deployment("dev") or {}).get("resources"):
         typer.echo("Everything is ready. The stack dev is deployed: read `pulumi preview --stack dev` next")

@@ -267,6 +267,8 @@ class DockerArgs(TypedDict, total=False):
 
     host: Input[str] | None
     """The Docker engine; a stack cannot move to another one."""
+    labels: Mapping[str, str | int | float | bool] | None
+    """Labels of all containers; a change restarts them, brokers one after another."""
     free_disk: str | None
     """Free disk space that a new volume needs."""
 

@@ -4,6 +4,8 @@ Validation and the table in docs/configuration.md are derived from it. Checks ac
 :mod:`messaging.config.settings` and the modules of the sections.
 """
 
+from dataclasses import replace
+
 from messaging.config import rules
 from messaging.config.environments import LEVELS
 from messaging.config.rules import DURATION, SECRET, TRUTH, Key, Rule, choice, path, size, text, texts, whole
@@ -66,7 +68,7 @@ ROLES = ("kafka", "schemaRegistry", "kafkaUi", "console", SERVICES, "loadBalance
 # fmt: off
 KEYS = (  # a table reads better than a call a key over five lines
     Key("environment", choice(*LEVELS), "the kind of platform; it decides all defaults", None),
-    Key("instance", text("a short lower-case word", INSTANCE_RULE.pattern, example="team-a"),
+    Key("instance", text("a lower-case word of up to 20 characters", INSTANCE_RULE.pattern, example="team-a"),
         "prefix of the names of all containers, networks and volumes"),
     Key("portOffset", whole(0, 50_000), "added to every published port", 0),
     Key("images.source", choice(LOCAL, REGISTRY),
@@ -219,6 +221,8 @@ KEYS = (  # a table reads better than a call a key over five lines
     Key("security.users.N.password", SECRET, "password of user N", follows="a generated one"),
     Key("docker.host", _ENGINE, "the Docker engine; a stack cannot move to another one",
         follows="`DOCKER_HOST`, the Docker context's, or the local socket"),
+    Key("docker.labels", replace(_SETTINGS, kind="names and values"),
+        "labels of all containers; a change restarts them, brokers one after another"),
     Key("docker.freeDisk", _SIZE, "free disk space that a new volume needs", {"dev": "2g", "prod": "10g"}),
     Key("overrides.N.reason", text("why this one change is right", example="the stream holds no data yet"),
         "allows [one refused change](policies.md#one-destructive-change), N as the message names it", None),

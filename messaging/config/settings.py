@@ -5,6 +5,7 @@ containers.
 """
 
 import os
+import re
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
@@ -35,7 +36,7 @@ from messaging.config.security import DONE, OPEN, PLAIN, SWITCHED, Security, rea
 from messaging.config.site import ADVERTISED_HOST, IMAGE_SOURCE, warning
 from messaging.config.sources import PINS_FILE, SITE_FILE, SITE_KEYS, Sources
 from messaging.documents import DocumentError, read_json, read_yaml_file
-from messaging.naming import Owner
+from messaging.naming import LABEL_PREFIX, Owner
 from messaging.security.credentials import Login, TokenAccount
 
 _UI_MIB = {CONSOLE: 128, KAFKA_UI: 512}
@@ -243,7 +244,12 @@ def read(sources: Sources) -> Settings:
     if existing:  # it checks by itself whether it has enough brokers for the replicas
         cluster = cluster | {"brokers": max(cluster["brokers"], cluster["replicationFactor"])}
     settings = Settings(
-        owner=Owner(project=pulumi.get_project(), stack=pulumi.get_stack(), instance=values["instance"]),
+        owner=Owner(
+            project=pulumi.get_project(),
+            stack=pulumi.get_stack(),
+            instance=values["instance"],
+            container_labels=_labels(values["docker"]["labels"]),
+        ),
         environment=values["environment"],
         port_offset=offset,
         images=Images(
@@ -378,3 +384,12 @@ def _from_site(values: Section, host: Host, source: str, images: Mapping[str, st
         taken |= {} if values["images"]["source"] else {IMAGE_SOURCE: LOCAL}
         taken |= {f"images.{role}": image for role, image in images.items() if not values["images"][role]}
     return taken
+
+
+def _labels(fields: Fields) -> dict[str, str]:
+    """Read the user's labels for all containers."""
+    for name in fields.names():
+        if name.startswith(LABEL_PREFIX) or not re.fullmatch(r"[\w./-]+", name, re.ASCII):
+            allowed = f"letters, digits and . / _ -, and does not begin with {LABEL_PREFIX}"
+            fields.fault(name, f"is not the name of a label, which has {allowed}")
+    return {name: fields.plain(name) for name in fields.names()}

@@ -42,6 +42,18 @@ def may_stop(
     )
 
 
+def may_replace(
+    names: Collection[str], nodes: Sequence[Node], facts: Mapping[str, Fact], *, behind: int = 0
+) -> Verdict:
+    """Whether a rolling restart could replace this one node now. Nodes that are down may come after it."""
+    nodes = [
+        replace(node, wanted=_ANOTHER) if node.name in names or not facts[node.name].runs else node
+        for node in nodes
+    ]
+    (target,) = (node for node in nodes if node.name in names)
+    return roll.decide(target, nodes, facts, behind=behind)
+
+
 def _may_stop(target: Node, nodes: Sequence[Node], facts: Mapping[str, Fact], behind: int) -> Verdict:
     # `decide` passes an up-to-date container unchecked, because no update stops it.
     verdict = roll.decide(replace(target, wanted=_ANOTHER), nodes, facts, behind=behind)

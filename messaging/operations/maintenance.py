@@ -1,7 +1,7 @@
 """Stops and starts a stack, or one of its Docker hosts without interrupting clients."""
 
 import logging
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from operator import attrgetter
 
 from messaging.errors import CommandError
@@ -42,7 +42,13 @@ def stop(containers: StackContainers, host: str = "") -> list[str]:
     if host:
         containers.confirm()
         refusal = f"host {host} was not stopped: its nodes are needed"
-        _wait(containers, host, maintenance.may_stop, f"waiting to stop host {host}", refusal)
+        _wait(
+            containers,
+            containers.kafka_nodes(host),
+            maintenance.may_stop,
+            f"waiting to stop host {host}",
+            refusal,
+        )
     return containers.stop(host)
 
 
@@ -59,7 +65,13 @@ def start(containers: StackContainers, host: str = "") -> list[str]:
     containers.start(statuses)
     if host:
         refusal = f"host {host} runs, but is not in sync"
-        _wait(containers, host, maintenance.are_back, f"waiting for host {host}", refusal)
+        _wait(
+            containers,
+            containers.kafka_nodes(host),
+            maintenance.are_back,
+            f"waiting for host {host}",
+            refusal,
+        )
         # Without this, the next host to stop could lead half of all partitions.
         state = states.read(containers.stack)
         leaders = LeaderRebalance({node.name: node.id for node in _look(containers, state)[0]})
@@ -67,11 +79,23 @@ def start(containers: StackContainers, host: str = "") -> list[str]:
     return [name for name, status in statuses.items() if status != "running"]
 
 
+def wait_to_replace(containers: StackContainers, names: Collection[str]) -> None:
+    """Waits at the gate of a rolling restart for the Kafka nodes among these containers."""
+    declared = states.read(containers.stack).declared
+    for name in sorted(declared.nodes.intersection(names)) if declared.complete else ():
+        refusal = f"nothing was repaired: a killed run has left {name}, and clients need it now"
+        _wait(containers, [name], maintenance.may_replace, f"waiting to remove {name}", refusal)
+
+
 def _wait(
-    containers: StackContainers, host: str, decide: Callable[..., Verdict], waiting: str, refusal: str
+    containers: StackContainers,
+    names: Collection[str],
+    decide: Callable[..., Verdict],
+    waiting: str,
+    refusal: str,
 ) -> None:
-    """Waits until the verdict on a host's nodes passes; raises an error if there is no progress."""
-    if not (names := set(containers.kafka_nodes(host))):
+    """Waits until the verdict on some nodes passes; raises an error if there is no progress."""
+    if not names:
         return
     state = states.read(containers.stack)
     patience = Patience(seconds=PATIENCE_SECONDS, hopeless_seconds=HOPELESS_SECONDS)

@@ -121,10 +121,13 @@ def of(resources: platforms.Resources, pending: platforms.Resources = ()) -> Sta
         },
         declared=read_declared(resources),
         outputs=outputs_in(resources),
-        is_pending=bool(
-            {resource["urn"] for resource in pending} - {resource["urn"] for resource in resources}
-        ),
+        is_pending=bool({resource["urn"] for resource in pending} - created(resources)),
     )
+
+
+def created(resources: Iterable[Mapping[str, Any]]) -> set[str]:
+    """Return the URNs that exist. The state keeps a deleted resource until its replacement is created."""
+    return {resource["urn"] for resource in resources if not resource.get("pendingReplacement")}
 
 
 def read_unlocked(stack: str, project: str, platform: str = "") -> State:

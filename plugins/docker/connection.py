@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, ClassVar
 from host import context
 from host.errors import HostError
 from messaging.text import root_cause
-from plugins.provider.resource import Call, ProviderError, Resource
+from plugins.provider.resource import Call, ProviderError, Resource, takes_over_leftovers
 from plugins.provider.values import Values
 
 if TYPE_CHECKING:
@@ -154,7 +154,7 @@ def find_leftover(system: Connection, kind: str, inputs: Values) -> dict[str, An
     if details is None:
         return None
     labels = details.get("Config", details)["Labels"] or {}
-    if wanted and wanted.items() <= labels.items():
+    if wanted and wanted.items() <= labels.items() and (kind == "volume" or takes_over_leftovers()):
         return details
     remove = "docker rm -f" if kind == "container" else f"docker {kind} rm"
     shown = ", ".join(f"{label}={labels[label]}" for label in sorted(wanted.keys() & labels.keys()))

@@ -7,7 +7,7 @@ from typing import Any
 from messaging.naming import THROTTLES
 from messaging.waiting import until
 from plugins.kafka.cluster import Entry
-from plugins.provider.resource import ProviderError
+from plugins.provider.resource import ProviderError, takes_over_leftovers
 from plugins.provider.schema import Failure
 from plugins.provider.values import UNKNOWN, Values
 
@@ -69,7 +69,7 @@ class Topic(Entry):
         topic = NewTopic(name, partitions, news["replicationFactor"], config=news.get("config", {}))
         is_new = self.system.ask(f"cannot create topic {name}", "create_topics", [topic], unless=_PRESENT)
         # Kafka does not show a topic's owner. It is safe to adopt one that never had a message.
-        if not is_new and not self._is_unused(news):
+        if not is_new and not (takes_over_leftovers() and self._is_unused(news)):
             raise ProviderError(
                 f"topic {name} exists already, and this stack does not know it: adopt it with `pulumi "
                 f"import --generate-code=false kafka:index/topic:Topic RESOURCE {name}`, or if nobody "

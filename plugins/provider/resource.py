@@ -4,6 +4,7 @@
 """
 
 import json
+import os
 import threading
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Collection, Iterable, Sequence
@@ -104,3 +105,8 @@ class Package:
     def configure(self, config: Values) -> None:
         """Takes the provider's configuration."""
         self.system.config = config
+
+
+def takes_over_leftovers() -> bool:
+    """Whether to adopt what a killed run has created. The official plugins do not, which tests imitate."""
+    return os.environ.get("MESSAGING_LEFTOVERS") != "refuse"

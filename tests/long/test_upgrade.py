@@ -6,47 +6,27 @@ Takes Docker, a clone with its history, the packages of each release, and a quar
 from __future__ import annotations
 
 import shutil
-import subprocess
 import uuid
-from dataclasses import replace
 from typing import TYPE_CHECKING
 
 import pytest
-import yaml
 
-from tests.support import cluster, harness, package
+from tests.support import cluster, harness
+from tests.support.releases import (
+    FIRST_VERSION,
+    LAST_RELEASE,
+    OWN_ENGINE,
+    PULUMI_CLI,
+    SECOND_VERSION,
+    install,
+)
 
 if TYPE_CHECKING:
     from pathlib import Path
 
     from tests.support.harness import Workspace
 
-OWN_ENGINE, PULUMI_CLI = "392a704", "6fd6768"
-"""The last release that brought a Pulumi engine of its own, and the first one without."""
-FIRST_VERSION, SECOND_VERSION = "f21dfea", "534faf1"
-"""The last commits of 0.1.0 and 0.2.0."""
-LAST_RELEASE = "d45656f4"
-"""The last commit of the version before this one. The gate upgrades from it."""
 TOPIC = "sensor-data.dlq"
-
-
-def install(release: str, folder: Path, today: Workspace) -> Workspace:
-    """A release with its own packages, and with the state, settings and images of a workspace of today."""
-    found = subprocess.run(["git", "archive", release], cwd=harness.ROOT, capture_output=True, check=False)
-    if found.returncode:
-        pytest.skip(f"this clone does not have {release}")
-    folder.mkdir()
-    subprocess.run(["tar", "-x"], cwd=folder, input=found.stdout, check=True)
-    environment = package.environment(folder / ".venv", lent=())
-    package.pip(environment, "install", "--no-deps", "--require-hashes", "-r", folder / "requirements.lock")
-    harness.make_home(folder)
-    shutil.copy(today.root / f"Pulumi.{today.stack}.yaml", folder)
-    site = yaml.safe_load((today.root / ".site.yaml").read_text())
-    if release == OWN_ENGINE:
-        site.get("images", {}).pop("monitoring", None)  # which that release refuses
-    (folder / ".site.yaml").write_text(yaml.safe_dump(site))
-    variables = today.environment | {"PULUMI_BACKEND_URL": today.root.as_uri()}
-    return replace(today, root=folder, environment=variables)
 
 
 def deploy(release: str, earlier: Workspace) -> None:

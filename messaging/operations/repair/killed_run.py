@@ -11,19 +11,19 @@ from typing import Any
 from messaging import tokens
 from messaging.operations.repair.plan import CleanUp
 from messaging.stack import pulumi_cli
-from messaging.stack.state import Item, by_provider, host_of
+from messaging.stack.state import Item, by_provider, created, host_of
 
 _REMOVED = {tokens.CONTAINER: "container", tokens.NETWORK: "network"}
 
 
 def unfinished(deployment: Mapping[str, Any]) -> list[Mapping[str, Any]]:
     """Returns the resources that a killed update was creating, and that no later update has created."""
-    created = {resource["urn"] for resource in deployment.get("resources") or ()}
+    done = created(deployment.get("resources") or ())
     operations = deployment.get("pending_operations") or ()
     return [
         operation["resource"]
         for operation in operations
-        if operation["type"] == "creating" and operation["resource"]["urn"] not in created
+        if operation["type"] == "creating" and operation["resource"]["urn"] not in done
     ]
 
 

@@ -16,6 +16,7 @@ from messaging.errors import CommandError
 from messaging.kafka import cluster
 from messaging.kafka.protocol import NodeError
 from messaging.naming import BROKER, SCHEMA_REGISTRY, data_volume
+from messaging.operations import maintenance
 from messaging.operations.repair import curing, killed_run, lost_acls, lost_hosts, plan
 from messaging.operations.repair.loss import Key, Loss, assess, electable, leaderless
 from messaging.report.preview import CREATE, DELETE, REPLACE, UPDATE
@@ -102,6 +103,7 @@ def _bring_back(step: plan.Step, containers: StackContainers) -> None:
     stack = containers.stack
     match step:
         case plan.CleanUp(items, topics):
+            maintenance.wait_to_replace(containers, {item.name for item in items})
             containers.remove(items)
             if topics:
                 killed_run.add_topics(stack, topics)

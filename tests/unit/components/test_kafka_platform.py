@@ -11,6 +11,7 @@ from pulumi.runtime import rpc
 
 from components import Client, KafkaPlatform, Stream
 from components.mocks import Mocks
+from messaging.naming import BUILT_FROM_LABEL
 from messaging.security import certificates
 
 PROJECT = Path(__file__).resolve().parents[3]
@@ -220,3 +221,49 @@ def test_the_mocks_answer_a_stack_reference(engine):
     engine.run(program)
 
     assert engine.mocks.inputs("Container")["app"]["image"] == "shop:1"
+
+
+@pytest.mark.usefixtures("elsewhere")
+def test_keywords_are_taken_like_a_dictionary(engine):
+    def program():
+        kafka = KafkaPlatform("shop", pulumi.ResourceOptions(protect=True), environment="dev")
+        first = Stream("s", name="orders", platform=kafka, owner="shop", purpose="Orders.", partitions=6)
+        Stream(name="second", args={"platform": kafka, "owner": "shop", "purpose": "More."})
+        Client("checkout", platform=kafka, produce=[first], opts=pulumi.ResourceOptions(parent=kafka))
+        with pytest.raises(pulumi.RunError, match="partitions"):
+            Stream("both", {"platform": kafka, "owner": "shop", "purpose": "Both."}, partitions=2)
+
+    engine.run(program)
+
+    topics = {topic.inputs["name"]: topic for topic in engine.of_type("topic:Topic")}
+    assert {name: topic.inputs["partitions"] for name, topic in topics.items()} == {"orders": 6, "second": 1}
+    assert topics["orders"].options["protect"]
+    assert engine.named("checkout").parent == "shop"
+
+
+@pytest.mark.usefixtures("elsewhere")
+def test_all_containers_get_the_labels_and_the_gates_know_them(engine):
+    engine.run(lambda: KafkaPlatform("shop", environment="dev", docker={"labels": {"acme.team": "shop"}}))
+
+    labels = {
+        container.inputs["name"]: {each["label"]: each["value"] for each in container.inputs["labels"]}
+        for container in engine.of_type("container:Container")
+    }
+    (gate,) = engine.of_type("BrokerGate")
+    assert [own["acme.team"] for own in labels.values()] == ["shop"] * 3
+    assert gate.inputs["nodes"][0]["wanted"] == labels["shop-kafka-dev"][BUILT_FROM_LABEL]
+
+
+@pytest.mark.usefixtures("elsewhere")
+@pytest.mark.parametrize(
+    ("name", "args", "named"),
+    [
+        ("acme-production-eu-west-1-kafka", DEV, "20 characters"),
+        ("shop", DEV | {"docker": {"labels": {BUILT_FROM_LABEL: "x"}}}, BUILT_FROM_LABEL),
+    ],
+)
+def test_a_long_name_and_a_reserved_label_are_one_fault_each(engine, name, args, named):
+    said = refusal(engine, (name, args))
+
+    assert named in said
+    assert said.count("\n  - ") == 1

@@ -6,7 +6,7 @@ import pytest
 
 from messaging.kafka.availability import Partition, Quorum
 from messaging.kafka.cluster import Broker, View
-from messaging.kafka.maintenance import are_back, may_stop
+from messaging.kafka.maintenance import are_back, may_replace, may_stop
 from messaging.kafka.roll import Container, Fact, Node
 
 BROKERS = (1, 2, 3, 4, 5)
@@ -82,3 +82,17 @@ def test_a_host_is_back_when_its_own_nodes_lack_nothing(facts, reason):
 
 def test_what_nobody_can_say_is_no_success():
     assert not are_back({"kafka-1"}, NODES, dict.fromkeys((node.name for node in NODES), DOWN)).passes
+
+
+@pytest.mark.parametrize(
+    ("facts", "passes"),
+    [
+        (cluster(*SPREAD), True),
+        (cluster(((1, 2, 3), (1, 2))), False),
+        (cluster(((1,), (1,))), True),
+        (cluster(*SPREAD, **{"kafka-5": replace(DOWN, container=replace(RUNS, state="missing"))}), True),
+    ],
+    ids=["in sync", "needed", "the only copy, as in a rolling restart", "a later node is not created yet"],
+)
+def test_what_a_killed_run_left_passes_the_gate_of_a_rolling_restart(facts, passes):
+    assert may_replace({"kafka-1"}, NODES, facts).passes == passes

@@ -1,0 +1,159 @@
+"""All that the program uses of Pulumi's SDK without its being public. A test bans such names elsewhere.
+
+What only saves time or improves a message is left out in silence if the SDK no longer has it. Everything else
+raises an error that names the SDK's version, because checks that protect data depend on it.
+"""
+
+import asyncio
+import atexit
+import os
+import traceback
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import contextmanager, suppress
+from importlib import import_module, metadata
+from typing import Any, NoReturn, TypeVar
+
+import pulumi
+from pulumi.runtime import mocks, resource, settings, stack
+
+T = TypeVar("T")
+
+ERROR_WAS_SHOWN = 32
+"""The exit code that tells Pulumi's language host that the error was already printed."""
+_GONE = (AttributeError, ImportError)
+
+
+@contextmanager
+def _needed_to(purpose: str) -> Iterator[None]:
+    try:
+        yield
+    except _GONE as error:
+        raise pulumi.RunError(
+            f"the components cannot {purpose} with pulumi {metadata.version('pulumi')}: {error}. Install an "
+            "earlier release of the package pulumi, or a later one of iot-platform-messaging"
+        ) from None
+
+
+def tune() -> None:
+    """Removes needless work. Call it before the first resource is declared."""
+    # The SDK waits for an answer to each of its messages for `--debug`, several for each resource.
+    pulumi.log.debug = lambda *_, **__: None
+    # Call stacks would be two fifths of a state, and their paths differ between operators.
+    with suppress(*_GONE):
+        resource._get_stack_trace = import_module("pulumi.runtime.proto.source_pb2").StackTrace
+    monitor: Any = settings.get_monitor()
+    register = monitor.RegisterResource
+
+    def without_position(request: Any) -> Any:
+        """The root resource has recorded its call stack already, but not yet sent it."""
+        with suppress(ValueError):
+            request.ClearField("sourcePosition")
+            request.ClearField("stackTrace")
+        return register(request)
+
+    monitor.RegisterResource = without_position
+    # After the program, the SDK waits for pending calls, and then for outputs. No registration has begun by
+    # then, so it finds no call, and looks at all outputs again whenever one of them resolves: the time is
+    # quadratic. With one pending call it lets the registrations begin, and waits for those.
+    with suppress(*_GONE):
+        settings._get_rpc_manager().rpcs.append(asyncio.ensure_future(asyncio.sleep(0)))
+
+
+def is_mocked() -> bool:
+    """Returns whether the program runs with Pulumi's mocks instead of an engine."""
+    return isinstance(settings.get_monitor(), mocks.MockMonitor)
+
+
+def wait_for(value: Awaitable[T]) -> T:
+    """Runs the event loop until a value is there, so that no Output reaches a broker's container."""
+    with _needed_to("wait for an Output"):
+        wait: Callable[[Awaitable[T]], T] = import_module("pulumi.runtime.sync_await")._sync_await
+    return wait(value)
+
+
+def forget_failure(error: BaseException) -> None:
+    """Keeps the SDK from raising an Output's error again at the program's end, in place of a better one."""
+    with suppress(*_GONE):
+        outputs = settings.SETTINGS.outputs
+        outputs.difference_update([task for task in outputs if task.done() and task.exception() is error])
+
+
+def is_protected(parent: pulumi.Resource) -> bool:
+    """Returns whether a resource has the option ``protect``, which its children's data then get."""
+    with _needed_to("see whether a parent is protected"):
+        return bool(parent._protect)
+
+
+def disown(parent: pulumi.Resource, child: pulumi.Resource) -> None:
+    """Lets what depends on a component go on without waiting for one of its children."""
+    with _needed_to("guard against a destroy on another Docker engine"):
+        parent._childResources.discard(child)
+
+
+def surround_transformations(
+    parent: pulumi.Resource, first: pulumi.ResourceTransformation, last: pulumi.ResourceTransformation
+) -> None:
+    """Runs two transformations for a resource's children, before and after all of the user's."""
+    with _needed_to("keep transformations from restarting brokers"):
+        parent._transformations = [first, *parent._transformations, last]
+
+
+def follow_transforms(last: pulumi.ResourceTransform) -> None:
+    """Adds the stack's last transform, if the program has any. The engine runs those last."""
+    with _needed_to("keep transforms from restarting brokers"):
+        # Each task that registers a transform may have started a server of its own.
+        for server in import_module("pulumi.runtime._callbacks")._CallbackServicer._servicers:
+            if server._transforms and server._loop is asyncio.get_running_loop():
+                server.register_stack_transform(last)
+                return
+
+
+def replace_monitor(monitor: Any) -> None:
+    """Puts an object between the program and the engine."""
+    with _needed_to("check policies"):
+        settings.SETTINGS.monitor = monitor
+        if settings.get_monitor() is not monitor:
+            raise AttributeError("its monitor cannot be replaced")
+
+
+def is_running(root: Any) -> bool:
+    """Returns whether the program has yet to end, at which the SDK registers the stack's outputs."""
+    with _needed_to("check a program's streams at its end"):
+        return not root._outputs_registered
+
+
+def before_stack_transforms(check: Callable[[], None]) -> None:
+    """Calls a function before the SDK waits for all registrations, as it does for a new stack transform."""
+    with suppress(*_GONE):
+        wait = getattr(stack._wait_for_pending_rpcs, "own", stack._wait_for_pending_rpcs)
+
+        def checked() -> None:
+            check()
+            wait()
+
+        checked.own = wait  # type: ignore[attr-defined]
+        stack._wait_for_pending_rpcs = checked
+
+
+def is_inside_apply() -> bool:
+    """Returns whether the caller runs in a callback of ``Output.apply``."""
+    return any(module == "pulumi.output" and "apply.<locals>" in name for module, name in _callers())
+
+
+def is_inline() -> bool:
+    """Returns whether the automation API runs the program in its caller's process. Ask in its main thread."""
+    return any(module.startswith("pulumi.automation") for module, _ in _callers())
+
+
+def _callers() -> Iterator[tuple[str, str]]:
+    for frame, _ in traceback.walk_stack(None):
+        yield frame.f_globals.get("__name__", ""), frame.f_code.co_qualname
+
+
+def stop(reason: str, *, inline: bool) -> NoReturn:
+    """Ends the program from one of the SDK's threads or callbacks, where an exception becomes a traceback."""
+    if inline:
+        raise pulumi.RunError(reason)
+    pulumi.log.error(reason)
+    atexit._run_exitfuncs()
+    os._exit(ERROR_WAS_SHOWN)

@@ -1,0 +1,69 @@
+"""Production of the last release gets today's Kafka under load: there, back, there again, and for good.
+
+Takes Docker, a clone with its history, Maven and twenty minutes.
+"""
+
+import pytest
+import yaml
+
+from images.catalogue import IMAGES
+from messaging.kafka.release import kafka_release
+from tests.support import cluster, harness
+from tests.support.cluster import BROKERS, UP_SECONDS, assert_unnoticed, ids
+from tests.support.releases import LAST_RELEASE, install
+from tests.support.traffic import Traffic
+
+pytestmark = pytest.mark.timeout(2400)
+
+
+def images_of(workspace):
+    return {workspace.container(name).attrs["Config"]["Image"] for name in BROKERS}
+
+
+def test_the_upgrade_is_announced_can_be_taken_back_and_loses_nothing(tmp_path):
+    today = cluster.make(tmp_path)
+    messaging = ("messaging", "--stack", "prod")
+    try:
+        earlier = install(LAST_RELEASE, tmp_path / "released", today)
+        earlier.command(str(earlier.root / ".venv/bin/python"), "-m", "images", "build", "kafka", timeout=900)
+        old = yaml.safe_load((earlier.root / ".site.yaml").read_text())["images"]["kafka"]
+        new = IMAGES["kafka"].reference
+        before, after = kafka_release(old), kafka_release(new)
+        (earlier.root / ".site.yaml").write_text((today.root / ".site.yaml").read_text().replace(new, old))
+        earlier.up("--skip-preview", timeout=UP_SECONDS)
+        brokers = ids(today)
+
+        assert f"upgrading Kafka {before} -> {after}" in today.pulumi("preview").text
+        cluster.change(today, "images", {"kafka": old})
+        today.up("--skip-preview", timeout=UP_SECONDS)
+        assert ids(today) == brokers, "images.kafka keeps the old one"
+
+        with Traffic(today, cluster.bootstrap(today), list(BROKERS)) as traffic:
+
+            def roll_to(image):
+                cluster.change(today, "images", {"kafka": image})
+                with traffic.stretch() as stretch:
+                    today.up("--skip-preview", timeout=UP_SECONDS)
+                assert_unnoticed(stretch, nodes=3)
+                assert images_of(today) == {image}
+
+            roll_to(new)
+            assert (
+                "upgrade-metadata" in today.command(*messaging, "health", "--timeout", "60", check=False).text
+            )
+
+            cluster.change(today, "images", {"kafka": old})
+            assert today.pulumi("preview", check=False).code, "the way back needs an override"
+            consent = {"reason": "the upgrade is not finished", "approvedBy": "the operator"}
+            cluster.change(today, "overrides", {f"Kafka {after} -> {before}": consent})
+            roll_to(old)
+            roll_to(new)
+
+            with traffic.stretch() as stretch:
+                finished = today.command(*messaging, "upgrade-metadata", "-o", "json").json()
+            assert_unnoticed(stretch, nodes=0)
+            assert finished["after"] > finished["before"]
+            assert traffic.gone() == 0
+        harness.wait_for(lambda: cluster.is_healthy(today), "a healthy platform", 180, pause=3)
+    finally:
+        today.remove()

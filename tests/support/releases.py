@@ -1,0 +1,38 @@
+"""Earlier releases, installed from the checkout's history."""
+
+import shutil
+import subprocess
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+import yaml
+
+from tests.support import harness, package
+from tests.support.harness import Workspace
+
+OWN_ENGINE, PULUMI_CLI = "392a704", "6fd6768"
+"""The last release that brought a Pulumi engine of its own, and the first one without."""
+FIRST_VERSION, SECOND_VERSION = "f21dfea", "534faf1"
+"""The last commits of 0.1.0 and 0.2.0."""
+LAST_RELEASE = "d45656f4"
+"""The last commit of the version before this one. The gate upgrades from it."""
+
+
+def install(release: str, folder: Path, today: Workspace) -> Workspace:
+    """A release with its own packages, and with the state, settings and images of a workspace of today."""
+    found = subprocess.run(["git", "archive", release], cwd=harness.ROOT, capture_output=True, check=False)
+    if found.returncode:
+        pytest.skip(f"this clone does not have {release}")
+    folder.mkdir()
+    subprocess.run(["tar", "-x"], cwd=folder, input=found.stdout, check=True)
+    environment = package.environment(folder / ".venv", lent=())
+    package.pip(environment, "install", "--no-deps", "--require-hashes", "-r", folder / "requirements.lock")
+    harness.make_home(folder)
+    shutil.copy(today.root / f"Pulumi.{today.stack}.yaml", folder)
+    site = yaml.safe_load((today.root / ".site.yaml").read_text())
+    if release == OWN_ENGINE:
+        site.get("images", {}).pop("monitoring", None)  # which that release refuses
+    (folder / ".site.yaml").write_text(yaml.safe_dump(site))
+    variables = today.environment | {"PULUMI_BACKEND_URL": today.root.as_uri()}
+    return replace(today, root=folder, environment=variables)
