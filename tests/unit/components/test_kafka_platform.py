@@ -114,7 +114,7 @@ class TestInAnotherProject:
     @pytest.mark.parametrize(
         ("args", "named"),
         [
-            (None, "mapping"),
+            ("dev", "mapping"),
             (DEV | {"load_balancer": {"mode": "proxy"}}, "load_balancer.mode has no effect"),
             ({}, "environment is missing"),
             (DEV | {"roll_first": "kafka-9"}, "roll_first"),
