@@ -30,8 +30,11 @@ def repair(
     stack = context.stack(ctx)
     with stack.containers(partly=True) as containers:
         with output.working("asking the platform"):
-            diagnosis = diagnose(stack)
-        steps = run.prepare(stack, containers, plan.cures(diagnosis), accept_loss=accept_loss)
+            # A run that was killed before its first broker has left nothing to diagnose.
+            is_early = not containers.kafka_nodes() and stack.read_unlocked().is_pending
+            diagnosis = None if is_early else diagnose(stack)
+        cures = plan.cures(diagnosis) if diagnosis else ()
+        steps = run.prepare(stack, containers, cures, accept_loss=accept_loss)
         if without_schemas:
             steps = plan.without_schemas(steps)
         if not dry_run:
@@ -40,7 +43,7 @@ def repair(
     changes = list(plan.describe(*steps))
     text = "\n".join(f"would {change}" if dry_run else change for change in changes)
     nothing = f"nothing to repair{' on the hosts that answer' if containers.silent else ''}"
-    findings = diagnosis.findings
+    findings = diagnosis.findings if diagnosis else ()
     if findings and not steps:
         nothing = "\n".join((f"{nothing}, but:", *(f"  {finding.text}" for finding in findings)))
     output.show_result(

@@ -54,7 +54,7 @@ def broker(workspace):
 
 
 def assert_finished(workspace):
-    workspace.up("--refresh", "--skip-preview")
+    workspace.up("--skip-preview")
     assert workspace.operations() == []
     harness.wait_for(lambda: workspace.command("messaging", "health"), "a healthy platform", 120, pause=2)
 

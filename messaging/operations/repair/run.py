@@ -38,7 +38,7 @@ _SUPPORTING = {
 }
 """Types that only prepare, await or guard a container: their changes alone deploy nothing."""
 _WITHOUT_SCHEMAS = ("--exclude", "**:Subject::**", "--exclude-dependents")
-_FINISH = "now finish the run that was killed: `pulumi up --refresh --stack %s`"
+_FINISH = "now finish the run that was killed: `pulumi up --stack %s`"
 _START = "To start only the stopped containers, run `messaging start --stack {}`"
 
 
