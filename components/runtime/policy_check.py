@@ -68,7 +68,8 @@ def enforce_platform(name: str, environment: str) -> None:
     """
     if environment == "dev" or sdk.is_mocked():
         return
-    if os.environ.get("PULUMI_CONFIG_PASSPHRASE") == "":
+    # An inline program has its caller's variables, not the stack's.
+    if os.environ.get("PULUMI_CONFIG_PASSPHRASE") == "" and not sdk.is_inline():
         pulumi.log.warn(
             f"{name} is a production platform, but the stack's passphrase is empty: anyone with the state "
             "can read its secrets. Choose one: `pulumi stack change-secrets-provider passphrase`"

@@ -7,6 +7,8 @@ A real application has its own image, with the package iot-platform-messaging-cl
 from pathlib import Path
 from typing import NamedTuple
 
+from pulumi_docker import ContainerUploadArgsDict
+
 from messaging import imports
 from messaging.components import KafkaPlatform
 
@@ -15,7 +17,7 @@ class Image(NamedTuple):
     """An image, with the files to upload and the command to run."""
 
     name: str
-    files: list[dict[str, str]]
+    files: list[ContainerUploadArgsDict]
     command: list[str]
 
 
@@ -24,7 +26,7 @@ def for_script(script: Path, kafka: KafkaPlatform) -> Image:
     package = Path(imports.__file__).parent
     client = imports.needed(["messaging.client"], {"messaging": package}, ["messaging.engine.docker_engine"])
     sources = {script.name: script} | {file.relative_to(package.parent).as_posix(): file for file in client}
-    files = [
+    files: list[ContainerUploadArgsDict] = [
         {"file": f"/app/{name}", "content": sources[name].read_text("utf-8")} for name in sorted(sources)
     ]
     run = f"exec python3 -u /app/{script.name}"

@@ -35,13 +35,12 @@ def describe(ctx: typer.Context, names: Names = None) -> None:
     _, cluster = context.connect(ctx)
     listed = chosen_groups(cluster, names or ())
     if options.output is not Form.TABLE:
-        rows = [_brief(lag) | {"members": _members(lag), "partitions": _offsets(lag)} for lag in listed.lags]
-        output.show(rows)
+        output.show([_described(lag) for lag in listed.lags])
     else:
         for lag in listed.lags:
             output.show_below([_brief(lag)], _members(lag), _offsets(lag))
             if (kind := lag.group.kind) != CONSUMER:
-                output.note(f"this is a {kind} group: Kafka's `kafka-{kind}-groups --describe` shows more")
+                output.note(f"this is a {kind} group: Kafka's own tool shows more, see docs/cli.md")
     refuse_incomplete(cluster, listed)
 
 
@@ -117,6 +116,15 @@ def _brief(lag: GroupLag) -> dict[str, Any]:
         "topics": lag.topics,
         "lag": lag.lag,
         "kind": group.kind,
+    }
+
+
+def _described(lag: GroupLag) -> dict[str, Any]:
+    """What is not read of a group's kind is None."""
+    members = _members(lag) if lag.group.kind == CONSUMER else None
+    return _brief(lag) | {
+        "members": members,
+        "partitions": None if lag.group.kind == "share" else _offsets(lag),
     }
 
 

@@ -49,7 +49,8 @@ def repair(
     output.show_result(
         text or nothing, dryRun=dry_run, steps=changes, findings=[one.plain() for one in findings]
     )
-    for finding in findings if steps else ():
+    # After a killed run, the next update cures what was found.
+    for finding in findings if steps and not isinstance(steps[0], plan.CleanUp) else ():
         if finding.advice and not finding.cure:
             output.note(f"not repaired: {finding.text}")
     if containers.silent:

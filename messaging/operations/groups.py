@@ -56,7 +56,7 @@ def plan_reset(
     """Return a group's committed offsets and its new ones. A topic is ``TOPIC`` or ``TOPIC:0,2``."""
     lag = lookup.group(cluster, name, new=bool(topics))
     if lag.group.kind == "share":
-        raise CommandError(f"{name} is a share group: use Kafka's `kafka-share-groups --reset-offsets`")
+        raise CommandError(f"{name} is a share group: only kafka-share-groups resets it, see docs/cli.md")
     if lag.group.state not in IDLE:
         members = ", ".join(sorted({member.client_id for member in lag.group.members})) or lag.group.state
         raise CommandError(

@@ -24,7 +24,7 @@ def test_a_share_group_is_listed_and_holds_up_no_backup(platform, tmp_path):
         platform.command("messaging", "backup", "create", str(tmp_path / "a.backup"), "-t", name)
 
         assert [row["kind"] for row in listed if row["group"] == name] == ["share"]
-        assert described["kind"] == "share"
+        assert (described["kind"], described["members"], described["partitions"]) == ("share", None, None)
         assert (reset.code, "kafka-share-groups" in reset.err) == (1, True)
         platform.command("messaging", "group", "delete", name, "--yes")
     finally:
