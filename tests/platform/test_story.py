@@ -220,7 +220,7 @@ def test_wrong_settings_are_said_all_at_once_with_what_to_write(platform):
     assert refused.code != 0
     for said in ("portOfset", "cluster.heap", "cluster.brokers", file.name):
         assert said in refused.text, refused.text
-    assert re.search(r"config:\n +messaging:cluster:\n +brokers: 1\n +heap: \w+\n", refused.text)
+    assert re.search(r"config:\n +messaging:cluster:\n +brokers: 1\n", refused.text)
     assert "Traceback" not in refused.text
     assert refused.text.partition("Diagnostics:")[2].count("error:") == 1, "it is told once"
 

@@ -83,7 +83,7 @@ def test_what_kafka_refuses_is_told_in_its_words(monkeypatch: pytest.MonkeyPatch
 
 
 def test_a_slip_of_the_pen_is_told_with_the_name_that_is_meant(monkeypatch: pytest.MonkeyPatch) -> None:
-    known = "setting num.io.threads\nsetting log.retention.ms\n"
+    known = '<a id="brokerconfigs_num.io.threads">\n<a id="brokerconfigs_log.retention.ms">\n'
 
     (fault,) = ask(monkeypatch, Engine(FINE + known), KAFKA_NUM_IO_TREADS="4", KAFKA_MY_PLUGIN_KEY="5")
 
