@@ -41,7 +41,7 @@ ENTRIES = (
         "host.locked",
         "images",
     ),
-    *("messaging.client", "messaging.config.reference", "messaging.console"),
+    *("messaging.client", "messaging.config.reference", "messaging.console", "messaging.engine_ping"),
     *(f"messaging.services.{name}" for name in ("backup", "canary", "store_check")),
     *("messaging.operations.drift", "messaging.report.presumed", "messaging.report.redact"),
     *("plugins.cli", "plugins.cli.command", "plugins.cli.stack", "plugins.docker", "plugins.kafka"),

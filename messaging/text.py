@@ -71,6 +71,11 @@ def visible(text: str, *, keep: str = "") -> str:
     return _CONTROLS.sub(lambda it: it[0] if it[0] in keep else it[0].encode("unicode_escape").decode(), text)
 
 
+def visible_in_json(text: str) -> str:
+    """The same with JSON's escapes, which keep a document's value. Line breaks and tabs stay."""
+    return _CONTROLS.sub(lambda it: it[0] if it[0] in "\r\n\t" else f"\\u{ord(it[0]):04x}", text)
+
+
 def shown(value: object) -> str:
     """A value as a message quotes it: short, and on one line."""
     text = ""

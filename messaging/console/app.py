@@ -17,7 +17,7 @@ from messaging.admin.dead_letters import SUFFIXES
 from messaging.admin.timed_reads import gather
 from messaging.console import metrics, views
 from messaging.console.views import Cluster, View
-from messaging.text import visible
+from messaging.text import visible_in_json
 
 READS = ("GET", "HEAD")
 HEADERS = {
@@ -37,7 +37,7 @@ def create_app(clusters: tuple[Cluster, ...], context_path: str = "") -> Flask:
     """The WSGI application that shows `clusters` under `context_path`."""
     app = Flask(__name__, static_folder=None)
     app.jinja_env.trim_blocks = app.jinja_env.lstrip_blocks = True
-    app.jinja_env.finalize = lambda value: visible(value, keep="\r\n\t") if type(value) is str else value
+    app.jinja_env.finalize = lambda value: visible_in_json(value) if type(value) is str else value
     app.jinja_env.filters |= {
         "number": formats.number,
         "size": formats.size,

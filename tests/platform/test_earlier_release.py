@@ -25,5 +25,6 @@ def test_a_stack_of_an_earlier_release_opens_whole(tmp_path):
     containers = {"kafka-1-container", "schema-registry-container", "kafka-ui-container"}
     assert {name for operation, name in found if operation == "replace"} == containers
     settings = {name for operation, name in found if operation == "update" and name.endswith("-topic")}
-    assert [step for step in found if step[0] not in {"update", "replace"}] == [("create", "docker-guard")]
+    others = {step for step in found if step[0] not in {"update", "replace"}}
+    assert others == {("create", "docker-guard"), ("create", "schema-registry-1-healthy")}
     assert all(".dlq" in name for name in settings), "dead letter queues take larger messages"

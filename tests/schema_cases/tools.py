@@ -14,6 +14,7 @@ from messaging.admin.codec import TopicCodec
 from messaging.admin.model import Record
 from messaging.operations.produce.records import Outgoing
 from messaging.registry.wire import HEADER
+from messaging.text import visible_in_json
 from tests.schema_cases.binary import is_decimal, plain, shown
 from tests.unit.admin.known import Registry
 from tests.unit.console.conftest import FakeKafka
@@ -150,7 +151,9 @@ def the_page_shows(case):
             assert part["truncated"] or same_json(
                 json.loads(part["text"]), shown(schema, message.value[HEADER:])
             ), where
-            assert part["text"] in on_page, where
+            text = visible_in_json(part["text"])
+            assert text in on_page, where
+            assert part["truncated"] or json.loads(text) == json.loads(part["text"]), where
 
 
 CHECKS = (consume_shows_and_produce_copies, produce_writes_what_consume_shows, the_page_shows)

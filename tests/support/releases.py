@@ -33,6 +33,9 @@ def install(release: str, folder: Path, today: Workspace) -> Workspace:
     site = yaml.safe_load((today.root / ".site.yaml").read_text())
     if release == OWN_ENGINE:
         site.get("images", {}).pop("monitoring", None)  # which that release refuses
+    if release == LAST_RELEASE:  # today's Kafka with public images, too; its upgrade has a test of its own
+        public = yaml.safe_load((harness.ROOT / "images" / "registry.yaml").read_text())
+        site.setdefault("images", {}).setdefault("kafka", public["kafka"])
     (folder / ".site.yaml").write_text(yaml.safe_dump(site))
     variables = today.environment | {"PULUMI_BACKEND_URL": today.root.as_uri()}
     return replace(today, root=folder, environment=variables)
