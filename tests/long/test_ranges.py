@@ -52,7 +52,8 @@ def test_a_program_of_ones_own_runs_at_each_end_of_the_ranges(tmp_path, resoluti
         shop.command("messaging", "backup", "create", str(tmp_path / "b.backup"), "--records", "-t", "orders")
         shop.command("messaging", "restore", str(tmp_path / "b.backup"), "-t", "orders:again", "--execute")
         path = {"PATH": f"{environment / 'bin'}:/usr/bin:/bin"}
-        verdicts = json.loads(shop.command("python", str(INLINE), environment=path).out.splitlines()[-1])
+        inline = shop.command("python", str(INLINE), str(harness.free_offset()), environment=path)
+        verdicts = json.loads(inline.out.splitlines()[-1])
         assert "topic-min-isr" in verdicts["violated"]
         assert "would restart Kafka nodes" in verdicts["transformed"]
         assert (verdicts["sound"], verdicts["children"]) == ("", [])

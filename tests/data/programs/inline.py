@@ -1,7 +1,6 @@
 """A service that previews three platforms with the automation API, and prints why each was refused."""
 
 import json
-import os
 import sys
 import tempfile
 from contextlib import suppress
@@ -14,7 +13,7 @@ from messaging.components import KafkaPlatform, Stream
 
 
 def sound(in_sync=2):
-    kafka = KafkaPlatform("inline", environment="prod", port_offset=int(os.getpid() % 100) * 400)
+    kafka = KafkaPlatform("inline", environment="prod", port_offset=int(sys.argv[1]))
     Stream("orders", platform=kafka, owner="shop", purpose="Orders.", min_insync_replicas=in_sync)
 
 
@@ -29,7 +28,7 @@ def transformed():
         return None
 
     pulumi.runtime.register_resource_transform(as_root)
-    KafkaPlatform("inline", environment="dev", port_offset=int(os.getpid() % 100) * 400)
+    KafkaPlatform("inline", environment="dev", port_offset=int(sys.argv[1]))
 
 
 def refusal(program):
