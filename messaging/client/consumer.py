@@ -95,8 +95,8 @@ class Consumer:
         """
         is_right = {
             "group must be a str": isinstance(group, str),
-            "handle must be a function of one argument, the message": _takes_one(handle),
-            "watch must be a function of one argument, the event": _takes_one(watch),
+            "handle must be a function of one argument, the message": settings.takes_one(handle),
+            "watch must be a function of one argument, the event": settings.takes_one(watch),
             "attempts and breaker must be numbers": isinstance(attempts, int) and isinstance(breaker, int),
             "tombstones and dead_letters must be True or False": {tombstones, dead_letters}
             <= {True, False, None},
@@ -392,14 +392,3 @@ def _raise_or_log(error: Any) -> None:
     if error.fatal() or error.code() in _FATAL_ERRORS:
         raise KafkaException(error)
     log.warning("Kafka: %s", error.str())
-
-
-def _takes_one(function: Any) -> bool:
-    """Whether it can be called with one argument. If not, every message would become a dead letter."""
-    try:
-        inspect.signature(function, follow_wrapped=False).bind(None)
-    except ValueError:  # some built-in functions do not tell
-        return True
-    except TypeError:
-        return False
-    return True

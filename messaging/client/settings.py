@@ -1,5 +1,6 @@
 """Default connections, settings against data loss, and a check that reports all faults at once."""
 
+import inspect
 import logging
 import os
 from collections.abc import Callable, Mapping
@@ -176,3 +177,14 @@ def create_client(client: Callable[..., Any], kafka: dict[str, Any]) -> Any:
         first = error.args[0] if error.args else error
         reason = first.str() if isinstance(first, confluent_kafka.KafkaError) else first
         raise SettingsError(str(reason)) from None
+
+
+def takes_one(function: Any) -> bool:
+    """Whether it can be called with one argument. If not, every message would become a dead letter."""
+    try:
+        inspect.signature(function, follow_wrapped=False).bind(None)
+    except ValueError:  # some built-in functions do not tell
+        return True
+    except TypeError:
+        return False
+    return True
