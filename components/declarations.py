@@ -9,12 +9,13 @@ import pulumi
 
 from components.dynamic.catalogue import PLATFORM, REGISTRY_MUST_ANSWER, CatalogueCheck
 from components.dynamic.provider import PREVIEWING
-from components.dynamic.subject import Subject, wanted_inputs
+from components.dynamic.subject import Subject
 from components.event_stream import Target, has_fewer_queues, queue_classes
 from components.plan import teams as team_plan
 from components.plan.client import Connection
 from components.runtime import program_end, sdk
 from messaging.errors import MessagingError
+from messaging.registry.check import wanted_inputs
 from messaging.registry.subject import Subject as DeclaredSubject
 from messaging.streams import model, topics
 from messaging.streams.arguments import reworded
@@ -110,7 +111,7 @@ class Declarations:
         inputs = {
             **self.check_inputs,
             **self.target.registry.to_inputs(),
-            "subjects": {subject.name: wanted_inputs(subject) for subject in declared.subjects},
+            "subjects": {subject.name: wanted_inputs(subject) for subject in declared.registered},
             "topics": {
                 topic.name: {
                     "partitions": topic.partitions,

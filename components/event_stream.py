@@ -8,15 +8,16 @@ import pulumi
 import pulumi_kafka as kafka
 
 from components import earlier
-from components.dynamic.catalogue import REGISTRY_MUST_ANSWER, CatalogueCheck
+from components.dynamic.catalogue import REGISTRY_MUST_ANSWER, UNJUDGED, CatalogueCheck
 from components.dynamic.provider import PREVIEWING
-from components.dynamic.subject import Subject, wanted_inputs
+from components.dynamic.subject import Subject
 from components.dynamic.topics import TopicCheck
 from components.kafka_cluster import KafkaCluster
 from components.runtime.options import component_options
 from messaging import tokens
 from messaging.config.settings import RegistryAccess
 from messaging.naming import THROTTLES
+from messaging.registry.check import wanted_inputs
 from messaging.registry.subject import Subject as DeclaredSubject
 from messaging.streams import model
 from messaging.streams.dead_letters import DeadLetterClass
@@ -125,9 +126,13 @@ class EventStream(pulumi.ComponentResource):
             protect=target.protect_data,
         )
         self.resources = [*topics]
-        for subject in args.stream.subjects:
-            inputs = target.registry.to_inputs() | wanted_inputs(subject)
-            self.resources.append(Subject(f"{target.prefix}{subject.name}-subject", inputs, options))
+        for declared in args.stream.subjects:
+            before: list[pulumi.Resource] = []
+            for subject in declared.with_companion():
+                inputs = target.registry.to_inputs() | wanted_inputs(subject)
+                in_order = options.merge(pulumi.ResourceOptions(depends_on=before)) if before else options
+                before = [Subject(f"{target.prefix}{subject.name}-subject", inputs, in_order)]
+                self.resources += before
         outputs = {"topics": [topic.name for topic in args.topics]}
         # Stack policies see outputs, not inputs.
         self.register_outputs(outputs | {key: summary[key] for key in ("queues", "topic") if key in summary})
@@ -196,8 +201,12 @@ class StreamCatalogue(pulumi.ComponentResource):
         inputs = registry.to_inputs() | {
             "streams": streams,
             "deleted": list(catalogue.deleted),
-            "subjects": {subject.name: wanted_inputs(subject) for subject in catalogue.subjects},
+            "subjects": {subject.name: wanted_inputs(subject) for subject in catalogue.registered},
         }
+        if unjudged := {
+            subject.name: [*subject.unjudged] for subject in catalogue.subjects if subject.unjudged
+        }:
+            inputs[UNJUDGED] = unjudged
         if is_external:
             inputs[REGISTRY_MUST_ANSWER] = True
         if fewer := [entry for entry in catalogue.entries if has_fewer_queues(entry)]:

@@ -11,7 +11,7 @@ from components.event_stream import EventStreamArgs, Target
 from components.kafka_cluster import KafkaCluster, KafkaClusterArgs
 from components.plan import platform
 from components.schema_registry import SchemaRegistry
-from messaging.avro import schema as avro
+from messaging import languages
 from messaging.config import settings
 from messaging.config.sources import site_folder
 from messaging.naming import SCHEMA_REGISTRY
@@ -75,7 +75,8 @@ class Standalone:
         retention_days: int = 7,
     ) -> EventStreamArgs:
         """Returns the arguments of an ``EventStream``: a topic, its dead letter queues and its schema."""
-        value = Subject(name=f"{name}-value", schema=avro.parse(schema), compatibility="BACKWARD", file="")
+        parsed = languages.of_text(schema).parse(schema, {})
+        value = Subject(name=f"{name}-value", schema=parsed, compatibility="BACKWARD", file="")
         size = model.Size(
             partitions=partitions,
             retention_ms=retention_days * _DAY_MS,

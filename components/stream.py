@@ -14,7 +14,7 @@ from messaging.streams import overruled
 from messaging.streams.arguments import read_stream, reworded
 
 Schema = str | PathLike[str]
-"""The text of an Avro schema, or the path of its file."""
+"""The text of a schema in Avro, Protobuf or JSON Schema, or the path of its file."""
 Compatibility = Literal[
     "BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE", "NONE"
 ]
@@ -42,6 +42,8 @@ class SharedTypeArgs(TypedDict, total=False):
     """A schema that other schemas refer to by name."""
 
     schema: Required[Schema]
+    name: str
+    """For Protobuf and JSON Schema: the file that imports and ``$ref``s name. Default: that of the path."""
     compatibility: Compatibility
     """Default: BACKWARD."""
     version: int
@@ -62,8 +64,10 @@ class StreamArgs(TypedDict, total=False):
     """One sentence."""
     value: Schema
     """Without it, the stream is a plain topic, which has no schemas and no dead letter queues."""
+    message: str
+    """The message of a Protobuf file that has several."""
     key: Schema
-    """Default: ``"string"``, which is UTF-8 text without a schema."""
+    """An Avro schema. Default: ``"string"``, which is UTF-8 text without a schema."""
     compatibility: Compatibility
     """Of the value's schema. Default: BACKWARD."""
     key_compatibility: Compatibility

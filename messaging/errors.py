@@ -1,4 +1,4 @@
-"""The errors that the command line shows without a traceback."""
+"""The errors that the command line shows without a traceback, and those of all schema languages."""
 
 import difflib
 from collections.abc import Iterable
@@ -10,6 +10,18 @@ class MessagingError(Exception):
 
 class CommandError(MessagingError):
     """A command cannot do what it was asked to."""
+
+
+class SchemaError(ValueError):
+    """A text is not a usable schema; ``faults`` has line and problem of each fault."""
+
+    def __init__(self, faults: list[tuple[int, str]]) -> None:
+        super().__init__("; ".join(problem for _, problem in faults))
+        self.faults = faults
+
+
+class ResolutionError(Exception):
+    """The reader's schema cannot read a value of the writer's."""
 
 
 def unknown(kind: str, name: str, known: Iterable[str]) -> CommandError:

@@ -5,6 +5,7 @@ because only a resource's check gets the old inputs in every preview. All stream
 """
 
 import hashlib
+import json
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
@@ -12,9 +13,8 @@ from typing import Any
 
 from components.dynamic.provider import DynamicResource, EmptyProvider, notify
 from components.dynamic.subject import open_registry
-from messaging.avro import schema
-from messaging.avro.compatibility import LEVELS
-from messaging.registry.check import refusal, wanted_of
+from messaging.languages.compatibility import LEVELS
+from messaging.registry.check import is_version, refusal, wanted_of
 from messaging.registry.client import RateLimitError, RegistryClient, RegistryError, UnreachableError
 from messaging.streams.dead_letters import DeadLetterClass, queue_names
 
@@ -22,13 +22,15 @@ REGISTRY_MUST_ANSWER = "registryMustAnswer"
 """A check-only input: the registry is external, so no update will start it."""
 PLATFORM = "platform"
 """A check-only input: names the component whose ``Stream``s these are. A catalogue has none."""
+UNJUDGED = "unjudged"
+"""A check-only input: by subject, the changes in git that only the registry can judge."""
 
 
 class CatalogueCheckProvider(EmptyProvider):
     """Does all its work in its check."""
 
     id_format = "catalogue"
-    check_only = (REGISTRY_MUST_ANSWER, PLATFORM)
+    check_only = (REGISTRY_MUST_ANSWER, PLATFORM, UNJUDGED)
 
     def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
         """Refuse what would lose data or break consumers."""
@@ -51,7 +53,9 @@ def _digest(values: Mapping[str, Any]) -> str:
     # Pulumi passes the keys of a mapping in any order.
     references = [dict(sorted(reference.items())) for reference in values.get("references", ())]
     ordered = dict(sorted(values.items())) | ({"references": references} if references else {})
-    return hashlib.sha256(schema.one_line(ordered).encode()).hexdigest()[:16]
+    return hashlib.sha256(
+        json.dumps(ordered, separators=(",", ":"), ensure_ascii=False).encode()
+    ).hexdigest()[:16]
 
 
 def _losses(olds: Mapping[str, Any], news: Mapping[str, Any]) -> list[str]:
@@ -125,23 +129,33 @@ def _refused(olds: Mapping[str, Any], news: Mapping[str, Any]) -> list[str]:
         refusals.append(f"the schemas could not be checked: {unreachable[0]}")
     elif unreachable and olds:
         notify(f"{unreachable[0]}: schemas are compared with the versions in git only")
+    for name, changes in (news.get(UNJUDGED) or {}).items():
+        if _is_edited(news["subjects"][name], deployed.get(name)):
+            reason = f"{name}: {'; '.join(changes)}. Only the registry can judge that"
+            if unreachable:
+                refusals.append(f"{reason}, and {unreachable[0]}. Deploy this change once it answers")
+            elif not any(text.startswith(f"{name}: ") for text in refusals):
+                notify(f"{reason}, and it accepts the change")
     return refusals
+
+
+def _is_edited(values: Mapping[str, Any], deployed: str | None) -> bool:
+    with_any_level = {_digest({**values, "compatibility": level}) for level in LEVELS}
+    return deployed is not None and deployed not in with_any_level
 
 
 def _refusal(registry: RegistryClient, values: Mapping[str, Any], deployed: str | None) -> str | None:
     """Returns why the registry would refuse a subject; ``deployed`` is its digest in the state, if any."""
-    name = values["subject"]
-    with_any_level = {_digest({**values, "compatibility": level}) for level in LEVELS}
-    is_edited = deployed is not None and deployed not in with_any_level
-    if reason := refusal(registry, wanted_of(values), as_newest=is_edited):
+    name, subject, is_edited = values["subject"], wanted_of(values), _is_edited(values, deployed)
+    if reason := refusal(registry, subject, as_newest=is_edited):
         return reason
     newest = None if is_edited else registry.latest(name)
-    if newest is None or schema.same(newest.text, values["schema"]):
+    if newest is None or is_version(registry, subject, newest, newest.references):
         return None
-    if deployed or registry.find(name, values["schema"]):
+    if deployed or registry.find(name, subject.schema.text, kind=subject.schema.kind):
         notify(
             f"{name}: version {newest.version} (id {newest.id}) is the newest in the registry, and not that "
-            "in git. Clients use it, and it is left alone. To take it over, put it into the .avsc file; "
+            "in git. Clients use it, and it is left alone. To take it over, put it into the schema's file; "
             f"to drop it, run `messaging schema delete {name} --version {newest.version}`"
         )
     return None

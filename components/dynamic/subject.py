@@ -6,7 +6,7 @@ The resource owns only the versions that it registered: others' versions are nev
 
 from collections.abc import Callable, Mapping
 from contextlib import closing
-from dataclasses import asdict
+from functools import partial
 from typing import Any, TypeVar
 
 from pulumi.dynamic import DiffResult, ReadResult
@@ -19,8 +19,8 @@ from components.dynamic.provider import (
     notify_waiting,
     without_traceback,
 )
-from messaging.avro import schema as avro
-from messaging.registry.check import breaches, registered_references, wanted_of
+from messaging.errors import SchemaError
+from messaging.registry.check import is_version, registered_references, verdict, wanted_of
 from messaging.registry.client import (
     REFERENCED,
     UNPROCESSABLE,
@@ -29,7 +29,6 @@ from messaging.registry.client import (
     RegistryError,
     UnreachableError,
 )
-from messaging.registry.subject import Subject as DeclaredSubject
 from messaging.security.credentials import of_registry
 from messaging.waiting import until
 
@@ -40,23 +39,7 @@ READY_SECONDS = 180.0
 PROGRESS_SECONDS = 20.0
 _ACCESS = ("registryUrl", "registryUser", "registryPassword", "registryLogin", "registryTrust")
 """A refresh and a deletion log in with what the state has of these, so the state must follow them."""
-_COMPARED = ("compatibility", "references", *_ACCESS)
-
-
-def wanted_inputs(subject: DeclaredSubject) -> dict[str, Any]:
-    """A subject as inputs of a resource."""
-    inputs: dict[str, Any] = {
-        "subject": subject.name,
-        "schema": subject.schema.text,
-        "compatibility": subject.compatibility,
-    }
-    if subject.references:
-        inputs["references"] = [
-            {"name": name, "subject": name, "schema": schema.text}
-            | (asdict(subject.pins[name]) if name in subject.pins else {})
-            for name, schema in subject.references.items()
-        ]
-    return inputs
+_COMPARED = ("compatibility", "references", "message", *_ACCESS)
 
 
 def open_registry(props: Mapping[str, Any]) -> closing[RegistryClient]:
@@ -76,7 +59,7 @@ class SubjectProvider(EmptyProvider):
         renamed = _olds.get("subject") != _news["subject"]
         changed = (
             renamed
-            or not avro.same(str(_olds.get("schema")), _news["schema"])
+            or not _has_same_schema(_olds, _news)
             or any(_olds.get(key) != _news.get(key) for key in _COMPARED)
         )
         return DiffResult(changes=changed, replaces=["subject"] if renamed else [])
@@ -84,7 +67,7 @@ class SubjectProvider(EmptyProvider):
     def apply(self, olds: dict[str, Any], news: dict[str, Any]) -> dict[str, Any]:
         """Wait for the registry, then register the schema and set the level."""
         is_edited = bool(olds) and (
-            not avro.same(olds["schema"], news["schema"]) or olds.get("references") != news.get("references")
+            not _has_same_schema(olds, news) or olds.get("references") != news.get("references")
         )
         try:
             version = wait_until_ready(lambda: _register(news, as_newest=is_edited))
@@ -146,6 +129,13 @@ def wait_until_ready(ask: Callable[[], Answer]) -> Answer:
     return answer
 
 
+def _has_same_schema(olds: Mapping[str, Any], news: Mapping[str, Any]) -> bool:
+    try:
+        return olds.get("schema") == news["schema"] or wanted_of(olds).schema == wanted_of(news).schema
+    except (SchemaError, KeyError):
+        return False
+
+
 def _own_versions(props: Mapping[str, Any]) -> set[int]:
     """The versions that this stack registered; numbers arrive as floats."""
     return {int(number) for number in props.get("ownVersions", ())}
@@ -167,19 +157,25 @@ def _register(props: Mapping[str, Any], *, as_newest: bool) -> RegisteredSchema:
         if before and registry.compatibility(subject) != level:
             registry.set_compatibility(subject, level)
         newest = registry.latest(subject) if before else None
-        if newest and newest.holds(props["schema"], references) and len(newest.references) == len(references):
+        if (
+            newest
+            and is_version(registry, wanted, newest, references)
+            and len(newest.references) == len(references)
+        ):
             return newest
-        register = registry.register_as_newest if as_newest else registry.register
+        register = partial(
+            registry.register_as_newest if as_newest else registry.register, kind=wanted.schema.kind
+        )
         try:
-            version = register(subject, props["schema"], references)
+            version = register(subject, wanted.schema.text, references)
         except RegistryError as error:
-            if error.status != UNPROCESSABLE or newest is None or breaches(registry, wanted, newest):
+            if error.status != UNPROCESSABLE or newest is None or any(verdict(registry, wanted, newest)):
                 raise
             # Some registries read old versions with the new one's references, and cannot where these differ.
             # An invalid schema is still rejected at the level NONE.
             registry.set_compatibility(subject, "NONE")
             try:
-                version = register(subject, props["schema"], references)
+                version = register(subject, wanted.schema.text, references)
             finally:
                 registry.set_compatibility(subject, level)
         if not before:

@@ -60,7 +60,7 @@ def stream_faults(team: str, declared: Catalogue) -> Iterator[str]:
 def names_in(catalogue: Catalogue) -> list[str]:
     """Returns a catalogue's topics and subjects."""
     topics = (topic for entry in catalogue.entries for topic in entry.topic_names)
-    return [*topics, *(subject.name for subject in catalogue.subjects)]
+    return [*topics, *(subject.name for subject in catalogue.registered)]
 
 
 def taken(team: str, names: Iterable[str]) -> Iterator[str]:

@@ -1,32 +1,14 @@
-"""The schemas by which commands and pages show messages: Avro, JSON Schema, and which keys have one."""
+"""The schemas by which commands and pages show messages, and which keys have one."""
 
 from contextlib import suppress
-from dataclasses import dataclass
 from http import HTTPStatus
 from typing import Any
 
 from messaging.admin.model import Record
 from messaging.documents import MAX_JSON_DEPTH, load_json
-from messaging.registry.client import JSON, RegistryClient, RegistryError
-from messaging.registry.wire import HEADER, Codec, Schema, WireError, id_of
+from messaging.registry.client import RegistryClient, RegistryError
+from messaging.registry.wire import Codec, Coder, WireError, id_of
 from messaging.streams.dead_letters import stream_of
-
-LANGUAGES = {"AVRO": "Avro", "JSON": "JSON Schema", "PROTOBUF": "Protobuf"}
-"""The usual names of a registry's schema types."""
-
-
-@dataclass(frozen=True, slots=True)
-class JsonSchema:
-    """A JSON Schema in the registry. Its messages are JSON text, which is shown without validation."""
-
-    id: int
-
-    def read(self, data: bytes) -> Any:
-        """Decodes bytes in the wire format; raises a WireError if they are no JSON."""
-        try:
-            return load_json(data[HEADER:].decode())
-        except ValueError as error:
-            raise WireError(f"no JSON, though schema {self.id} is a JSON Schema: {error}") from None
 
 
 class TopicCodec(Codec):
@@ -37,15 +19,6 @@ class TopicCodec(Codec):
         self.registry = registry
         self._kinds: dict[int, str | None] = {}
         self._subjects: dict[tuple[str, str], bool] = {}
-
-    def reader(self, number: int) -> Schema | JsonSchema:
-        """Return the schema that decodes messages with an id; a WireError says why there is none."""
-        try:
-            return self.schema(number)
-        except WireError:
-            if self.kind(number) == JSON:
-                return JsonSchema(number)
-            raise
 
     def kind(self, number: int) -> str | None:
         """Return the type of the schema with an id, such as ``AVRO``; None if there is no such schema."""
@@ -68,7 +41,7 @@ class TopicCodec(Codec):
         if self._has_subject(record.topic, "value") or not (record.value is None or id_of(record.value)):
             return False
         try:
-            readable(record.key, self.reader(number))
+            readable(record.key, self.schema(number))
         except WireError:
             return False
         return True
@@ -87,14 +60,12 @@ class TopicCodec(Codec):
         return self._subjects[topic, part]
 
 
-def readable(data: bytes, schema: Schema | JsonSchema | None) -> Any:
+def readable(data: bytes, schema: Coder | None) -> Any:
     """Return the readable form of a key or value: by its schema, as JSON, or as text.
 
     Raises a WireError if the data does not fit its schema, a UnicodeDecodeError if it has none and is no
     text.
     """
-    if isinstance(schema, JsonSchema):
-        return schema.read(data)
     if schema is not None:
         return schema.read(data, logical=False)
     text = data.decode()

@@ -9,10 +9,10 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from messaging.admin.codec import JsonSchema, readable
+from messaging.admin.codec import readable
 from messaging.admin.model import Record
 from messaging.admin.record import indented, line, name_of
-from messaging.registry.wire import HEADER, Schema, WireError, id_of
+from messaging.registry.wire import HEADER, Coder, WireError, id_of
 
 MAX_TEXT = 16 * 1024
 # Larger payloads are not parsed: the Python objects would need many times their size.
@@ -28,7 +28,7 @@ class Decoded:
     """Readable text; `size` is the number of original bytes."""
 
     format: str
-    """``avro``, ``json``, ``text``, ``hex``, ``empty`` (no bytes) or ``null`` (a tombstone)."""
+    """``avro``, ``protobuf``, ``json``, ``text``, ``hex``, ``empty`` (no bytes) or ``null`` (a tombstone)."""
     text: str
     size: int
     schema_id: int | None = None
@@ -39,7 +39,7 @@ class Decoded:
     """The text on one line; for a key with a single field, that field's value."""
 
 
-SchemaLookup = Callable[[int], tuple[Schema | JsonSchema | None, str | None]]
+SchemaLookup = Callable[[int], tuple[Coder | None, str | None]]
 """Returns the schema with an id, or the reason why there is none."""
 
 
@@ -103,16 +103,14 @@ def has(
 
 
 def _content(data: bytes, schemas: SchemaLookup | None) -> _Content:
-    """Return the bytes as Avro, JSON, text or hex."""
+    """Return the bytes by their schema, or as JSON, text or hex."""
     number = id_of(data) if schemas else None
     schema, note = schemas(number) if schemas and number else (None, None)
     if schema and len(data) > MAX_PARSED_BYTES:
         return _Content("hex", None, number, f"more than {MAX_PARSED_BYTES} bytes are not taken apart here")
     try:
         if schema:
-            return _Content(
-                "json" if isinstance(schema, JsonSchema) else "avro", readable(data, schema), number
-            )
+            return _Content(schema.kind.lower(), readable(data, schema), number)
         value = _plain(data[HEADER:] if number else data)
     except (WireError, RecursionError) as error:
         return _Content("hex", None, number, str(error))

@@ -9,7 +9,7 @@ from operator import itemgetter
 from typing import Any
 
 from messaging.admin.cluster import KafkaReader
-from messaging.admin.codec import JsonSchema, TopicCodec
+from messaging.admin.codec import TopicCodec
 from messaging.admin.decode import MAX_TEXT, SchemaLookup, Schemas, decode
 from messaging.admin.model import Offsets, PartitionId, Record, Watermarks
 from messaging.admin.scan import LateError
@@ -17,7 +17,7 @@ from messaging.admin.search import Search, Texts
 from messaging.admin.timed_reads import Deadline, NotFoundError, ReadError, attempt
 from messaging.admin.topics import find
 from messaging.registry.client import RegistryClient
-from messaging.registry.wire import HEADER, Schema, id_of
+from messaging.registry.wire import HEADER, Coder, id_of
 
 DEFAULT_LIMIT = 50
 MAX_MESSAGES = 500
@@ -228,11 +228,11 @@ def _schemas(registry: RegistryClient, deadline: Deadline) -> Schemas:
     codec = TopicCodec(registry)
 
     @cache
-    def look(number: int) -> tuple[Schema | JsonSchema | None, str | None]:
+    def look(number: int) -> tuple[Coder | None, str | None]:
         # A partition that does not answer may use up its time once, not the page's.
         if deadline.left() < REGISTRY_SECONDS:
             return None, f"schema {number} could not be read in time"
-        return attempt(lambda: codec.reader(number))
+        return attempt(lambda: codec.schema(number))
 
     looked_up: set[bytes] = set()
     problem = None

@@ -10,7 +10,6 @@ from dataclasses import dataclass
 from typing import Any
 
 from messaging.admin.record import MOST_EXACT, DocumentError, line, parsed
-from messaging.avro.from_json import AvroJsonEncoder
 from messaging.registry.wire import Codec, id_of
 
 _INSTEAD = "Copy with `messaging topic consume -o json` instead"
@@ -129,7 +128,7 @@ def _part(message: _Line, name: str, value: Any, schema: int | None, codec: Code
         return {name: _text(message, value)}
     if codec is None:
         raise DocumentError(f"the schema of the {name} needs a Schema Registry")
-    data = codec.schema(schema).write_json(value, AvroJsonEncoder)
+    data = codec.schema(schema).write_standard(value)
     return {f"{name}Base64": base64.b64encode(data).decode()}
 
 

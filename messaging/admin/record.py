@@ -3,7 +3,8 @@
 ``key`` and ``value`` are readable, ``keySchema`` and ``valueSchema`` are the ids of their schemas. Where
 these would not give the same bytes again, the document has the bytes as base64, too: for binary data, for a
 union's value that fits an earlier branch, and for numbers that many JSON parsers round. Messages in JSON
-Schema and Protobuf always have their bytes: they are copied, never encoded.
+Schema and Protobuf always have their bytes, since a value has many encodings there. ``valueMessage`` names a
+Protobuf message that is not the first of its file.
 """
 
 import base64
@@ -15,16 +16,17 @@ from decimal import Decimal, InvalidOperation
 from typing import Any
 
 from messaging.admin import formats
-from messaging.admin.codec import JsonSchema, TopicCodec, readable
+from messaging.admin.codec import TopicCodec, readable
 from messaging.admin.model import Record
 from messaging.admin.positions import moment
-from messaging.avro.from_json import SavedEncoder
 from messaging.documents import load_json
 from messaging.errors import MessagingError
 from messaging.registry.wire import WireError, id_of
 from messaging.text import LimitError
 
-_PARTS = [part + suffix for part in ("key", "value") for suffix in ("", "Schema", "Base64", "Problem")]
+_PARTS = [
+    part + suffix for part in ("key", "value") for suffix in ("", "Schema", "Message", "Base64", "Problem")
+]
 MEMBERS = frozenset(("topic", "partition", "offset", "timestamp", "headers", *_PARTS))
 """The members that a document may have."""
 MOST_EXACT = 2**53
@@ -123,19 +125,26 @@ def _part(name: str, data: bytes | None, codec: TopicCodec | None, *, raw: bool)
 def _shown(name: str, data: bytes, codec: TopicCodec | None) -> dict[str, Any]:
     """Return the readable members of a key or value; none for binary data."""
     number = id_of(data)
-    schema = codec.reader(number) if codec is not None and number else None
+    schema = codec.schema(number) if codec is not None and number else None
     try:
         value = readable(data, schema)
     except UnicodeDecodeError:
         return {}
-    return {name: value, f"{name}Schema": schema.id} if schema else {name: value}
+    if not schema:
+        return {name: value}
+    message = schema.message_in(data)
+    return {name: value, f"{name}Schema": schema.id} | ({f"{name}Message": message} if message else {})
 
 
 def _gives(shown: Mapping[str, Any], name: str, data: bytes, codec: TopicCodec | None) -> bool:
     """Return whether the members give the same bytes after an ordinary JSON parser has read them."""
+    number = shown.get(f"{name}Schema")
     if not shown:
         return False
     text = line(shown)
+    if number and codec and not codec.schema(number).is_canonical:
+        load_json(text)  # a record that is too deep could not be read again
+        return False
     try:
         return _bytes(load_json(text, parse_int=_rounded), name, codec) == data
     except LimitError:
@@ -162,12 +171,8 @@ def _bytes(content: Mapping[str, Any], name: str, codec: TopicCodec | None) -> b
             raise DocumentError(f"{name}Schema needs a Schema Registry")
         if not re.fullmatch(r"[0-9]{1,10}", str(schema)):
             raise DocumentError(f"{name}Schema is {line(schema)}, and takes the id of a schema")
-        writer = codec.reader(int(schema))
-        if isinstance(writer, JsonSchema):
-            raise DocumentError(
-                f"schema {schema} is a JSON Schema, whose messages can only be copied: keep {name}Base64"
-            )
-        return writer.write_json(value, SavedEncoder)
+        writer, message = codec.schema(int(schema)), content.get(f"{name}Message")
+        return (writer.for_message(str(message)) if message else writer).write_saved(value)
     if value is None:
         return None
     try:

@@ -1,10 +1,10 @@
 """Subjects of a Schema Registry: the list with levels and latest versions, and one with its changes."""
 
 import difflib
-import json
 from functools import partial
 from typing import Any
 
+from messaging import languages
 from messaging.admin.timed_reads import Deadline, NotFoundError, attempt
 from messaging.registry.client import RegisteredSchema, RegistryClient
 
@@ -51,7 +51,7 @@ def detail(
 
 def _version(registry: RegistryClient, name: str, number: int) -> dict[str, Any]:
     if schema := registry.version(name, number):
-        return _shown(name, schema) | {"text": pretty(schema.text)}
+        return _shown(name, schema) | {"text": pretty(schema)}
     raise NotFoundError(f"the registry has no version {number} of {name}")
 
 
@@ -65,9 +65,8 @@ def _shown(name: str, schema: RegisteredSchema) -> dict[str, Any]:
     }
 
 
-def pretty(text: str) -> str:
-    """Return a schema's text, indented if it is JSON."""
-    try:
-        return json.dumps(json.loads(text), indent=2, ensure_ascii=False)
-    except (ValueError, RecursionError):
-        return text
+def pretty(schema: RegisteredSchema) -> str:
+    """Return a schema's text for people."""
+    return (
+        languages.of_kind(schema.kind).shown(schema.text) if schema.kind in languages.TITLES else schema.text
+    )

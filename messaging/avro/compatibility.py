@@ -1,11 +1,9 @@
-"""Whether schemas can read each other's data, and the compatibility levels built on that. Pure.
+"""Whether schemas can read each other's data. Pure.
 
 The rules are those of Avro's own checker, and two more for what readers would misread: the scale of a
 decimal and the unit of a time. The checker of Avro's Python library takes many seconds for a large schema.
 """
 
-from collections.abc import Sequence
-from dataclasses import dataclass
 from enum import Enum
 from typing import Any
 
@@ -13,18 +11,8 @@ from messaging.avro import matching, rules
 from messaging.avro.logical import logical_type
 from messaging.avro.matching import Type
 from messaging.avro.scalars import INSIDE, NAMED, definition
-from messaging.avro.schema import AvroSchema, SchemaError, describe
-
-LEVELS = (
-    "BACKWARD",
-    "BACKWARD_TRANSITIVE",
-    "FORWARD",
-    "FORWARD_TRANSITIVE",
-    "FULL",
-    "FULL_TRANSITIVE",
-    "NONE",
-)
-"""Compatibility levels. Without TRANSITIVE, only the newest version counts."""
+from messaging.avro.schema import AvroSchema, describe
+from messaging.errors import SchemaError
 
 
 class Rule(Enum):
@@ -41,31 +29,6 @@ class Rule(Enum):
     )
     DECIMAL_MISMATCH = "was {writer} and is {reader}. A decimal keeps its precision and scale"
     TIME_UNIT_MISMATCH = "was {writer} and is {reader}. A time keeps its unit"
-
-
-@dataclass(frozen=True, slots=True)
-class Version:
-    """A registered version of a subject."""
-
-    number: int
-    schema: AvroSchema
-    """With all types that it references."""
-
-
-def breaches(level: str, new: AvroSchema, versions: Sequence[Version]) -> list[str]:
-    """Why a schema is incompatible with earlier versions; empty if it is compatible.
-
-    The versions come oldest first; all schemas include the types that they reference.
-    """
-    direction, _, transitive = level.partition("_")
-    faults: list[str] = []
-    for version in versions if transitive else versions[-1:]:
-        old, name = version.schema, f"version {version.number}"
-        if direction in {"BACKWARD", "FULL"}:
-            faults += [f"the new schema cannot read what {name} wrote: {why}" for why in unreadable(new, old)]
-        if direction in {"FORWARD", "FULL"}:
-            faults += [f"{name} cannot read what the new schema wrote: {why}" for why in unreadable(old, new)]
-    return faults
 
 
 def unreadable(reader: AvroSchema, writer: AvroSchema) -> list[str]:

@@ -16,6 +16,7 @@ from messaging.avro.encoder import Record
 from messaging.avro.matching import Type
 from messaging.avro.scalars import NAMED, definition, name_of, takes
 from messaging.avro.schema import AvroSchema
+from messaging.errors import ResolutionError
 
 Decode: TypeAlias = Callable[[bytes, int], tuple[Any, int]]
 """Returns the value at a position, and where it ends. That may be past the end of the data."""
@@ -23,10 +24,6 @@ Decode: TypeAlias = Callable[[bytes, int], tuple[Any, int]]
 MOST_EMPTY = 100_000
 """How many values that take no bytes a message may have, beyond one for each of its bytes."""
 _FLOAT_BITS = 24
-
-
-class ResolutionError(Exception):
-    """The reader's schema cannot read a value of the writer's."""
 
 
 class Decoder:

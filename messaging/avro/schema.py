@@ -9,13 +9,14 @@ import json
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, ClassVar
 
 from messaging.avro import rules
 from messaging.avro.defaults import Defaults
 from messaging.avro.logical import logical_type
 from messaging.avro.scalars import INSIDE, NAMED, name_of
 from messaging.documents import DocumentError, read_json
+from messaging.errors import SchemaError
 from messaging.text import shown
 
 PRIMITIVES = ("null", "boolean", "int", "long", "float", "double", "bytes", "string")
@@ -34,18 +35,11 @@ _NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_]*(\.[A-Za-z_][A-Za-z0-9_]*)*")
 _STRING_OR_COMMENT = re.compile(r'("(?:[^"\\]++|\\.)*+"?)|//[^\r\n]*+|/\*.*?\*/|(/\*.*)', re.DOTALL)
 
 
-class SchemaError(ValueError):
-    """The text is not a usable Avro schema; ``faults`` has line and problem of each fault."""
-
-    def __init__(self, faults: list[tuple[int, str]]) -> None:
-        super().__init__("; ".join(problem for _, problem in faults))
-        self.faults = faults
-
-
 @dataclass(frozen=True, slots=True)
 class AvroSchema:
     """A schema and the types that it defines."""
 
+    kind: ClassVar[str] = "AVRO"
     text: str = field(compare=False)
     """The schema as JSON on one line with documentation, as it is registered."""
     type: Any
@@ -54,6 +48,11 @@ class AvroSchema:
     """The types that it defines, by full name, in order of first use. They refer to each other by name."""
     references: tuple[str, ...] = ()
     """Full names of types from other schemas."""
+
+    @property
+    def source(self) -> str:
+        """The same as its text."""
+        return self.text
 
     @property
     def name(self) -> str:

@@ -8,10 +8,10 @@ from typing import Annotated
 import typer
 
 from messaging.admin.subjects import detail, pretty
-from messaging.avro.compatibility import LEVELS
 from messaging.cli import context, output
 from messaging.cli.output import Form, Yes, options
 from messaging.errors import CommandError
+from messaging.languages.compatibility import LEVELS
 from messaging.operations import subjects
 from messaging.operations.schema_files import SchemaFiles
 from messaging.registry.client import RegisteredSchema, RegistryClient
@@ -22,15 +22,16 @@ app = output.verbs("schema", "Schemas: in the Schema Registry, and in git (check
 
 
 Name = Annotated[str, typer.Argument(help="The subject; a topic's name means its values.")]
-File = Annotated[Path, typer.Argument(help="An Avro schema; JSON Schema and Protobuf are not supported.")]
+File = Annotated[Path, typer.Argument(help="A schema in Avro, Protobuf or JSON Schema, without references.")]
 Number = Annotated[int | None, typer.Option("--version", help="The version; the newest by default.")]
 
 
 @app.command()
 def check() -> None:
-    """Check the catalogue's Avro schemas against their versions in git; fails if one is not recorded yet."""
+    """Check the catalogue's schemas against their versions in git; fails if one is not recorded yet."""
     files = SchemaFiles(find_project())
     missing = list(files.unrecorded())
+    files.log_unjudged(files.subjects)
     if options.output is Form.JSON:
         output.show_json({"subjects": list(files.subjects), "unrecorded": missing})
     if missing:
@@ -90,7 +91,7 @@ def get(
             schema = registry.by_id(number)
     if schema is None:
         raise CommandError(f"no schema has the id {number}")
-    output.say(pretty(schema.text))
+    output.say(pretty(schema))
 
 
 @app.command()
@@ -103,16 +104,17 @@ def versions(ctx: typer.Context, name: Name) -> None:
 
 @app.command()
 def register(ctx: typer.Context, name: Name, file: File) -> None:
-    """Register an Avro schema as a subject's newest version. Declare schemas of streams in the catalogue."""
+    """Register a schema as a subject's newest version. Declare schemas of streams in the catalogue."""
     with _subject(ctx, name, new=True) as (registry, subject):
-        schema = registry.register_as_newest(subject, subjects.compatible_schema(registry, subject, file))
+        new = subjects.compatible_schema(registry, subject, file)
+        schema = registry.register_as_newest(subject, new.text, kind=new.kind)
     line = f"{subject} version {schema.version} has the id {schema.id}"
     output.show_result(line, subject=subject, version=schema.version, id=schema.id)
 
 
 @app.command("check-compatibility")
 def check_compatibility(ctx: typer.Context, name: Name, file: File) -> None:
-    """Check whether an Avro schema is compatible with a subject, and show the reasons if it is not."""
+    """Check whether a schema is compatible with a subject, and show the reasons if it is not."""
     with _subject(ctx, name) as (registry, subject):
         subjects.compatible_schema(registry, subject, file)
         level = registry.compatibility(subject)

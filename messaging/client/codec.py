@@ -8,10 +8,11 @@ import time
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from messaging.avro.decoder import ResolutionError
 from messaging.client.errors import InvalidMessage, SettingsError, Unreadable
 from messaging.client.letters import stream_of
 from messaging.client.refusals import schema_missing
+from messaging.errors import ResolutionError
+from messaging.languages.interface import ContentError, MissingLibraryError
 from messaging.registry import wire
 from messaging.registry.client import RegistryClient, RegistryError, UnreachableError
 
@@ -25,6 +26,15 @@ DENIED = (401, 403)
 """The statuses with which a registry rejects a login."""
 
 
+class UnusableError(RegistryError):
+    """This program lacks a package for a stream's schema. Its messages wait, as when the registry is away."""
+
+
+def needs_operator(error: RegistryError) -> bool:
+    """Whether waiting cannot end an error."""
+    return error.status in DENIED or isinstance(error, UnusableError)
+
+
 class Codec:
     """Encodes and decodes the messages of streams. Thread-safe.
 
@@ -34,8 +44,8 @@ class Codec:
     def __init__(self, registry: RegistryClient, clock: Callable[[], float] = time.monotonic) -> None:
         self._registry = registry
         self._clock = clock
-        self._schemas: dict[int, wire.Schema] = {}
-        self._newest: dict[str, wire.Schema] = {}
+        self._schemas: dict[int, wire.Coder] = {}
+        self._newest: dict[str, wire.Coder] = {}
         self._missing: dict[str, float] = {}
         """Subjects without a schema, each with the time of the next request."""
         self._non_avro_keys: set[str] = set()
@@ -43,7 +53,7 @@ class Codec:
         self._absent: dict[int, str] = {}
         self._absent_since = -ABSENCE_SECONDS
 
-    def newest(self, subject: str) -> wire.Schema | None:
+    def newest(self, subject: str) -> wire.Coder | None:
         """The first schema that was found for a subject; None if there is none yet."""
         if subject in self._newest:
             return self._newest[subject]
@@ -55,6 +65,12 @@ class Codec:
             if subject not in self._missing:
                 raise
             schema = None  # the schema is missing, as before
+        except MissingLibraryError as error:
+            if subject.endswith("-key"):
+                raise
+            raise UnusableError(f"{subject}: {error}") from None
+        if schema and subject.endswith("-key") and not schema.is_canonical:
+            raise wire.WireError(f"schema {schema.id} is {schema.kind}: keys are text or Avro")
         if schema:
             self._newest[subject] = schema
         else:
@@ -80,12 +96,15 @@ class Codec:
             schema = None if value is None else self.newest(f"{topic}-value")
             key_schema = self.newest(f"{topic}-key")
         except RegistryError as error:
-            if error.status in DENIED:
+            if needs_operator(error):
                 raise SettingsError(str(error)) from None
             raise
         if value is not None and schema is None:
             raise SettingsError(schema_missing(f"{topic}-value"))
-        return _encode(schema, value) if schema else None, _key(key_schema, key, value)
+        data = _encode(schema, value) if schema else None
+        return data, _key(
+            key_schema, key, schema.members(value) if schema and key_schema and key is None else value
+        )
 
     def value(self, topic: str, data: bytes) -> Any:
         """The value of a message, converted to the newest schema of its stream.
@@ -95,6 +114,10 @@ class Codec:
             InvalidMessage: the message has a different type.
         """
         return self._read(data, self.newest(f"{stream_of(topic)}-value"))
+
+    def value_as(self, data: bytes, generated: Any) -> Any:
+        """The value of a message that `value` has read, as an instance of a generated class."""
+        return self._schemas[wire.id_of(data) or 0].read_as(data, generated)
 
     def key(self, data: bytes | None, topic: str | None = None) -> Any:
         """A key, decoded by the schema that it names if its stream has a schema for keys; else text or bytes.
@@ -110,10 +133,11 @@ class Codec:
         number = wire.id_of(data)
         try:
             if number and topic is None:
-                return wire.Codec(self._registry).schema(number).read(data)
+                schema = wire.Codec(self._registry).schema(number)
+                return schema.read(data) if schema.is_canonical else data
             if number and topic and self._has_key_schema(topic):
                 return self._read(data, None)
-        except (Unreadable, wire.WireError):
+        except (InvalidMessage, Unreadable, wire.WireError):
             pass
         return data
 
@@ -124,27 +148,34 @@ class Codec:
             self._non_avro_keys.add(topic)
             return False
 
-    def _read(self, data: bytes, reader: wire.Schema | None) -> Any:
+    def _read(self, data: bytes, reader: wire.Coder | None) -> Any:
         number = wire.id_of(data)
         if number is None:
             raise Unreadable(f"{len(data)} bytes that name no schema: {data[:20]!r}")
-        writer = self._schemas.get(number) or self._fetch(number)
+        writer = self._schemas.get(number) or self._fetch(number, reader)
         try:
+            if reader and reader.kind != writer.kind:
+                writer.read(data)
+                raise ResolutionError  # noqa: TRY301 - as for any other type
             return writer.read(data, None if reader is None or reader.id == number else reader)
         except ResolutionError:
             raise InvalidMessage(
                 f"it was written with schema {number}, which the stream's schema cannot read"
             ) from None
+        except ContentError as error:
+            raise InvalidMessage(f"it breaks its schema {number}: {error}") from None
         except wire.WireError as error:
             raise Unreadable(str(error)) from None
 
-    def _fetch(self, number: int) -> wire.Schema:
+    def _fetch(self, number: int, reader: wire.Coder | None) -> wire.Coder:
         now = self._clock()
         if number in self._absent and now - self._absent_since < ABSENCE_SECONDS:
             raise Unreadable(self._absent[number])
         try:
             self._schemas[number] = wire.Codec(self._registry).schema(number)
         except wire.WireError as error:
+            if isinstance(error, MissingLibraryError) and reader and reader.kind == error.kind:
+                raise UnusableError(str(error)) from None
             if now - self._absent_since >= ABSENCE_SECONDS:
                 self._absent.clear()
                 self._absent_since = now
@@ -155,7 +186,7 @@ class Codec:
         return self._schemas[number]
 
 
-def _key(schema: wire.Schema | None, key: Any, value: Any) -> bytes | None:
+def _key(schema: wire.Coder | None, key: Any, value: Any) -> bytes | None:
     if schema is None:
         data = key.encode() if isinstance(key, str) else key
         if data is None or isinstance(data, bytes):
@@ -175,7 +206,7 @@ def _key(schema: wire.Schema | None, key: Any, value: Any) -> bytes | None:
     return _encode(schema, key, "the key: ")
 
 
-def _encode(schema: wire.Schema, value: Any, prefix: str = "") -> bytes:
+def _encode(schema: wire.Coder, value: Any, prefix: str = "") -> bytes:
     try:
         return schema.write(value)
     except wire.WireError as error:

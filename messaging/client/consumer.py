@@ -22,7 +22,7 @@ from confluent_kafka import KafkaError, KafkaException, TopicPartition
 
 from messaging.client import letters, refusals, settings
 from messaging.client.breaker import Breaker
-from messaging.client.codec import DENIED, Codec
+from messaging.client.codec import Codec, needs_operator
 from messaging.client.errors import SettingsError, Unavailable
 from messaging.client.login import Login
 from messaging.client.message import Message
@@ -259,7 +259,7 @@ class Consumer:
                 if self._codec.newest(subject) is None
             ]
         except RegistryError as error:
-            if error.status in DENIED:
+            if needs_operator(error):
                 faults.append(str(error))
         if faults:
             raise SettingsError("; ".join(faults))

@@ -1,15 +1,28 @@
 """The message that a handler gets."""
 
-from typing import Any
+from typing import Any, TypeVar
 
 from messaging.client.codec import Codec
 from messaging.client.letters import Headers
+
+Generated = TypeVar("Generated")
 
 
 class Message:
     """A message of a stream, decoded by its schema."""
 
-    __slots__ = ("_codec", "_key", "attempt", "headers", "offset", "partition", "timestamp", "topic", "value")
+    __slots__ = (
+        "_codec",
+        "_key",
+        "_record",
+        "attempt",
+        "headers",
+        "offset",
+        "partition",
+        "timestamp",
+        "topic",
+        "value",
+    )
 
     def __init__(self, value: Any, record: Any, codec: Codec, attempt: int = 1) -> None:
         """Takes a record of confluent-kafka."""
@@ -26,9 +39,15 @@ class Message:
         self.headers: Headers = record.headers() or []
         """In order; names may repeat."""
         self._key = record.key()
+        self._record = record
         self._codec = codec
 
     @property
     def key(self) -> Any:
         """Decoded by its schema, otherwise text or bytes; None if there is none."""
         return self._codec.key(self._key, self.topic)
+
+    def value_as(self, generated: type[Generated]) -> Generated | None:
+        """The value of a Protobuf message as an instance of its generated class; None if it has no value."""
+        data = self._record.value()
+        return None if data is None else self._codec.value_as(data, generated)

@@ -45,7 +45,11 @@ def without_entry(deployment: Mapping[str, Any], name: str, stack: str) -> tuple
     urns = {item["urn"] for item in gone}
     topics = sorted({name, *(item["id"] for item in gone if item["type"] == tokens.TOPIC)})
     clients = {item["inputs"]["entityName"] for item in gone if "entityName" in item.get("inputs", {})}
-    subjects = (f"{name}-key", f"{name}-value")
+    subjects = {
+        f"{name}-key",
+        f"{name}-value",
+        *(item["id"] for item in gone if item["type"] == tokens.SUBJECT),
+    }
     kept = [item for item in resources if item["urn"] not in urns]
     for item in kept:
         # `pulumi state delete` would remove dependents, such as the guard of the Docker engine.

@@ -4,7 +4,6 @@ import logging
 from collections.abc import Collection
 from pathlib import Path
 
-from messaging.avro import schema as avro
 from messaging.errors import CommandError
 from messaging.streams import catalogue, schema_history, stream_docs
 from messaging.text import read_text
@@ -41,9 +40,16 @@ class SchemaFiles:
                 subject = self.subjects[name]
                 file = schema_history.record(self._folder, subject, version)
                 files[name] = str(file.relative_to(self._project))
-                for remark in avro.ignored(subject.schema):
+                for remark in subject.language.remarks(subject.schema):
                     log.info("%s: %s", subject.file, remark)
+        self.log_unjudged(files)
         return files
+
+    def log_unjudged(self, names: Collection[str]) -> None:
+        """Name the latest changes of these subjects that only a registry can judge."""
+        for name in names:
+            if changes := "; ".join(self.subjects[name].unjudged):
+                log.info("%s: not judged here: %s. The preview asks the registry", name, changes)
 
     def update_docs(self, *, dry_run: bool) -> tuple[list[str], list[str]]:
         """Write outdated pages and delete obsolete ones. Return the names of both."""

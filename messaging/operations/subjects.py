@@ -1,24 +1,19 @@
 """Finds, checks and registers subjects in a Schema Registry."""
 
 import logging
-import re
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
-from messaging.admin.codec import LANGUAGES
-from messaging.avro import schema as avro
-from messaging.errors import CommandError, unknown
-from messaging.registry.check import refusal, registered_references, wanted_of
-from messaging.registry.client import AVRO, RegisteredSchema, RegistryClient
+from messaging import languages
+from messaging.errors import CommandError, SchemaError, unknown
+from messaging.languages.interface import Schema
+from messaging.registry.check import message_of, refusal, registered_references, wanted_of
+from messaging.registry.client import RegisteredSchema, RegistryClient
+from messaging.registry.subject import Subject
 from messaging.stack.project import text_in
 
 log = logging.getLogger(__name__)
-
-_ONLY_AVRO = (
-    "This command takes only Avro schemas: register and check others with your serializer or the registry's "
-    "REST API"
-)
 
 
 def resolve(registry: RegistryClient, name: str, *, new: bool = False) -> str:
@@ -39,7 +34,7 @@ def register_missing(registry: RegistryClient, inputs: Iterable[Mapping[str, Any
         references = registered_references(registry, subject)
         if references is None:
             raise CommandError(f"{subject.name} has types that are not registered")
-        registry.register(subject.name, subject.schema.text, references)
+        registry.register(subject.name, subject.schema.text, references, kind=subject.schema.kind)
         registry.set_compatibility(subject.name, subject.compatibility)
         log.info("registered %s", subject.name)
     return {subject.name for subject in missing}
@@ -54,20 +49,16 @@ def version(registry: RegistryClient, subject: str, number: int | None) -> Regis
     return schema
 
 
-def compatible_schema(registry: RegistryClient, subject: str, file: Path) -> str:
-    """Read an Avro schema from a file, and check that it is compatible with the subject."""
-    source, newest = text_in(file), registry.latest(subject)
-    if newest and newest.kind != AVRO:
-        raise CommandError(f"{subject} is {LANGUAGES.get(newest.kind, newest.kind)}. {_ONLY_AVRO}")
+def compatible_schema(registry: RegistryClient, subject: str, file: Path) -> Schema:
+    """Read a schema from a file, and check that it is compatible with the subject."""
+    text = text_in(file)
     try:
-        text = avro.parse(source).text
-    except avro.SchemaError as error:
-        if file.suffix == ".proto" or re.search(r"""(?m)^[ \t]*syntax *= *["']proto""", source):
-            raise CommandError(f"{file} is Protobuf. {_ONLY_AVRO}") from None
-        if re.search(r'"\$schema"\s*:|"type"\s*:\s*"object"', source) and '"fields"' not in source:
-            raise CommandError(f"{file} is JSON Schema. {_ONLY_AVRO}") from None
+        schema: Schema = languages.of_text(text, file.name).parse(text, {}, file.name)
+    except SchemaError as error:
         raise CommandError("\n".join(f"{file}:{line}: {problem}" for line, problem in error.faults)) from None
-    level = registry.compatibility(subject) or "NONE"
-    if reason := refusal(registry, wanted_of({"subject": subject, "schema": text, "compatibility": level})):
+    level, message = registry.compatibility(subject) or "NONE", message_of(registry, subject, schema)
+    if reason := refusal(
+        registry, Subject(name=subject, schema=schema, compatibility=level, message=message)
+    ):
         raise CommandError(reason)
-    return text
+    return schema

@@ -1,15 +1,20 @@
 """Asks a Schema Registry whether it would accept a schema, before anything is changed.
 
-The registry decides. Avro's rules provide the reason, as not every registry names field, rule and version.
+The language's rules come first, as not every registry names field, rule and version, or looks into shared
+types. Then the registry decides.
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
+from contextlib import suppress
+from dataclasses import asdict
+from http import HTTPStatus
 from typing import Any
 
-from messaging.avro import compatibility
-from messaging.avro import schema as avro
-from messaging.avro.compatibility import Version
-from messaging.avro.schema import AvroSchema
+from messaging import languages
+from messaging.errors import SchemaError
+from messaging.languages import compatibility
+from messaging.languages.compatibility import Version
+from messaging.languages.interface import AVRO, Schema
 from messaging.registry.client import (
     UNPROCESSABLE,
     RegisteredSchema,
@@ -18,21 +23,48 @@ from messaging.registry.client import (
     SchemaReference,
     how_to_go_back,
 )
-from messaging.registry.subject import Pin, Subject
+from messaging.registry.subject import Pin, Subject, companion
+
+_NEW_STREAM = "Or use a new stream beside this one"
+
+
+def wanted_inputs(subject: Subject) -> dict[str, Any]:
+    """A subject as inputs of a resource. Avro's have no `kind`, as in earlier releases."""
+    inputs: dict[str, Any] = {
+        "subject": subject.name,
+        "schema": subject.schema.source,
+        "compatibility": subject.compatibility,
+    }
+    if subject.schema.kind != AVRO:
+        inputs |= {"kind": subject.schema.kind, "file": subject.schema.name}
+    if subject.message:
+        inputs["message"] = subject.message
+    if subject.references:
+        inputs["references"] = [
+            {"name": name, "subject": name, "schema": schema.source}
+            | (asdict(subject.pins[name]) if name in subject.pins else {})
+            for name, schema in subject.references.items()
+        ]
+    return inputs
 
 
 def wanted_of(values: Mapping[str, Any]) -> Subject:
     """A subject from the inputs of its resource."""
+    language = languages.of_kind(values.get("kind", AVRO))
+    references: dict[str, Schema] = {}
+    for reference in values.get("references") or ():
+        references[reference["name"]] = language.read(reference["schema"], references, reference["name"])
     return Subject(
         name=values["subject"],
-        schema=avro.read(values["schema"]),
+        schema=language.read(values["schema"], references, values.get("file", "")),
         compatibility=values["compatibility"],
-        references={name["name"]: avro.read(name["schema"]) for name in values.get("references") or ()},
+        references=references,
         pins={
             reference["name"]: Pin(subject=reference["subject"], version=int(reference["version"]))
             for reference in values.get("references") or ()
             if "version" in reference
         },
+        message=values.get("message", ""),
     )
 
 
@@ -41,9 +73,9 @@ def refusal(registry: RegistryClient, subject: Subject, *, as_newest: bool = Tru
 
     Unless the schema must become the newest version, it is enough that an older version has it.
     """
-    level, text = subject.compatibility, subject.schema.text
+    level, text, kind = subject.compatibility, subject.schema.text, subject.schema.kind
     for name, pin in subject.pins.items():
-        if not _has_pinned(registry, pin, subject.references[name]):
+        if not _has_pinned(registry, subject, name):
             return (
                 f"{subject.name}: the file of the type {name} is not version {pin.version} of {pin.subject} "
                 "in the registry. Make the file and `version` in schemas/streams.yaml agree; or remove "
@@ -52,51 +84,75 @@ def refusal(registry: RegistryClient, subject: Subject, *, as_newest: bool = Tru
     newest = registry.latest(subject.name)
     if newest is None:
         return None
+    if newest.kind != kind:
+        return (
+            f"{subject.name}: {compatibility.other_language(newest.kind, kind)}. Use a new stream beside it"
+        )
     references = registered_references(registry, subject)
-    if references is not None and newest.holds(text, references):
+    is_newest = references is not None and is_version(registry, subject, newest, references)
+    older = (
+        None if references is None or is_newest else registry.find(subject.name, text, references, kind=kind)
+    )
+    if ((is_newest or older) and not as_newest) or (is_newest and not subject.message):
         return None
-    older = None if references is None else registry.find(subject.name, text, references)
-    if older and not as_newest:
-        return None
-    reasons = "; ".join(breaches(registry, subject, newest))
-    if not reasons and references is not None and registry.compatibility(subject.name) == level:
-        reasons = _registry_reason(registry, subject, references, newest.version)
-    if older and (reasons or avro.marked(text) == text):
+    broken, unjudged = verdict(registry, subject, newest)
+    reasons = "; ".join(broken)
+    if not reasons and not is_newest:
+        reasons = _registry_reason(registry, subject, references, newest.version, unjudged)
+    if older and (reasons or subject.language.marked(text) == text):
         advice = how_to_go_back(subject.name, older.version, registry.versions(subject.name))
         return f"{subject.name}: {advice}" + (f". It is not {level} compatible: {reasons}" if reasons else "")
-    if not reasons:
-        return None
-    return (
-        f"{subject.name}: the schema is not {level} compatible with what is registered: {reasons}. "
-        "Or use a new stream beside this one"
-    )
+    problem = f"{subject.name}: the schema is not {level} compatible with what is registered"
+    return f"{problem}: {reasons}. {_NEW_STREAM}" if reasons else None
 
 
 def _registry_reason(
-    registry: RegistryClient, subject: Subject, references: tuple[SchemaReference, ...], newest: int
+    registry: RegistryClient,
+    subject: Subject,
+    references: tuple[SchemaReference, ...] | None,
+    newest: int,
+    unjudged: list[str],
 ) -> str:
-    """The registry's own reason; empty if it gives none."""
-    try:
-        reason = registry.incompatibility(subject.name, subject.schema.text, references)
-    except RegistryError as error:
-        # some registries cannot check schemas with references, but register them
-        if error.status == UNPROCESSABLE and (references or "compatibility rule" in str(error)):
-            return ""
-        raise
-    return f"the registry refuses it after version {newest}: {reason}" if reason else ""
+    """The registry's own reason; empty if it gives none. It must answer about what is `unjudged`."""
+    only_registry = f"{'; '.join(unjudged)}. Only the registry can judge that" if unjudged else ""
+    if references is None or registry.compatibility(subject.name) != subject.compatibility:
+        first = "its new shared types" if references is None else f"the level {subject.compatibility}"
+        return only_registry and f"{only_registry}: deploy {first} first, and then this change"
+    is_transitive = unjudged and subject.compatibility.endswith("_TRANSITIVE")
+    for number in reversed(registry.versions(subject.name)) if is_transitive else (newest,):
+        try:
+            reason = registry.incompatibility(
+                subject.name,
+                subject.schema.text,
+                references,
+                kind=subject.schema.kind,
+                version=number if is_transitive else "latest",
+            )
+        except RegistryError as error:
+            # some registries cannot check schemas with references, but register them
+            if error.status == UNPROCESSABLE and (references or "compatibility rule" in str(error)):
+                return only_registry and f"{only_registry}, and it cannot: {error}"
+            raise
+        if reason:
+            changes = f" ({'; '.join(unjudged)})" if unjudged else ""
+            return f"the registry refuses it after version {number}{changes}: {reason}"
+    return ""
 
 
-def breaches(registry: RegistryClient, subject: Subject, newest: RegisteredSchema) -> list[str]:
-    """What Avro's rules say about the versions that count at the subject's level."""
-    history = [newest]
-    if subject.compatibility.endswith("_TRANSITIVE"):
+def verdict(
+    registry: RegistryClient, subject: Subject, newest: RegisteredSchema
+) -> tuple[list[str], list[str]]:
+    """What the language's rules refuse at the subject's level, and what they cannot judge."""
+    level, history = subject.compatibility, [newest]
+    if level.endswith("_TRANSITIVE"):
         history = list(_newest_first(registry, subject.name))[::-1]
     try:
-        versions = [Version(version.version, registered(registry, version)) for version in history]
-        return compatibility.breaches(subject.compatibility, subject.whole(), versions)
-    except avro.SchemaError:
-        # The registry may hold schemas that Avro's libraries reject; its own answer is requested, too.
-        return []
+        versions = [Version(each.version, registered(registry, each, subject.name)) for each in history]
+        whole = subject.whole()
+        return compatibility.breaches(level, whole, versions), compatibility.unjudged(level, whole, versions)
+    except SchemaError:
+        # The registry may hold schemas that our libraries reject; its own answer is requested, too.
+        return [], []
 
 
 def registered_references(registry: RegistryClient, subject: Subject) -> tuple[SchemaReference, ...] | None:
@@ -107,36 +163,96 @@ def registered_references(registry: RegistryClient, subject: Subject) -> tuple[S
     references: dict[str, SchemaReference] = {}
     for name, schema in subject.references.items():
         if pin := subject.pins.get(name):
-            if not _has_pinned(registry, pin, schema):
+            if not _has_pinned(registry, subject, name):
                 return None
             references[name] = SchemaReference(name=name, subject=pin.subject, version=pin.version)
             continue
-        below = {references[inner] for inner in schema.references}
-        for version in _newest_first(registry, name):
-            if version.holds(schema.text, below):
-                references[name] = SchemaReference(name=name, subject=name, version=version.version)
-                break
-        else:
+        below = [references[inner] for inner in schema.references]
+        shared = Subject(name=name, schema=schema, compatibility="", references=subject.references)
+        # Our own form first: not every client reads the other.
+        version = next(
+            (each for each in _newest_first(registry, name) if each.holds(schema.text, below)), None
+        )
+        version = version or next(
+            (each for each in _newest_first(registry, name) if is_version(registry, shared, each, below)),
+            None,
+        )
+        if version is None:
             return None
+        references[name] = SchemaReference(name=name, subject=name, version=version.version)
     return tuple(references[name] for name in subject.schema.references)
 
 
-def registered(registry: RegistryClient, schema: RegisteredSchema) -> AvroSchema:
-    """A registered schema including the types that it references; raises a SchemaError."""
-    types: dict[str, AvroSchema] = {}
-    pending = list(schema.references)
-    for reference in pending:
-        if reference.name not in types and (
-            new := registry.version(reference.subject, reference.version, hidden=True)
-        ):
-            types[reference.name] = avro.read(new.text)
-            pending += new.references
-    return avro.whole(avro.read(schema.text), types)
+def is_version(
+    registry: RegistryClient,
+    subject: Subject,
+    version: RegisteredSchema,
+    references: Collection[SchemaReference],
+) -> bool:
+    """Whether a version of the subject is its schema with these references, in whichever form."""
+    schema, language = subject.schema, subject.language
+    if version.kind != schema.kind or set(version.references) not in (set(references), set()):
+        return False
+    if language.same(version.text, schema.text) or not language.has_forms:
+        return language.same(version.text, schema.text)
+    with suppress(SchemaError):
+        if language.read(version.text, subject.references) == schema:
+            return True
+    # Confluent's registry returns a text in its own order.
+    found = registry.find(subject.name, schema.text, version.references, kind=schema.kind, hidden=True)
+    return found is not None and found.version == version.version
 
 
-def _has_pinned(registry: RegistryClient, pin: Pin, schema: AvroSchema) -> bool:
+def registered(registry: RegistryClient, schema: RegisteredSchema, subject: str = "") -> Schema:
+    """A registered schema including the types that it references; raises a SchemaError.
+
+    With its subject, it names the message that the subject's topic has.
+    """
+    language = languages.of_kind(schema.kind)
+    parsed, types = with_types(schema, lambda name, number: registry.version(name, number, hidden=True))
+    whole: Schema = language.whole(parsed, types, message_of(registry, subject, parsed))
+    return whole
+
+
+def with_types(
+    schema: RegisteredSchema, version: Callable[[str, int], RegisteredSchema | None]
+) -> tuple[Schema, dict[str, Schema]]:
+    """Parses a registered schema, and the types that it references, which `version` finds."""
+    language = languages.of_kind(schema.kind)
+    types: dict[str, Schema] = {}
+    seen: set[str] = set()
+
+    def read(entry: RegisteredSchema, name: str) -> Schema:
+        for reference in entry.references:
+            if reference.name not in seen and (other := version(reference.subject, reference.version)):
+                seen.add(reference.name)
+                types[reference.name] = read(other, reference.name)
+        parsed: Schema = language.read(entry.text, types if language.has_forms else None, name)
+        return parsed
+
+    return read(schema, ""), types
+
+
+def message_of(registry: RegistryClient, subject: str, schema: Schema) -> str:
+    """Which message a subject stands for; empty for the first. See `Subject.with_companion`."""
+    for message in languages.of_kind(schema.kind).messages(schema)[1:] if subject else ():
+        try:
+            is_named = subject == message or subject.endswith(f"-{message}")
+            if is_named or (subject.endswith("-value") and registry.latest(companion(subject, message))):
+                return message
+        except RegistryError as error:
+            if error.status != HTTPStatus.FORBIDDEN:  # a user's rights may cover only subjects that exist
+                raise
+    return ""
+
+
+def _has_pinned(registry: RegistryClient, subject: Subject, name: str) -> bool:
+    pin = subject.pins[name]
     version = registry.version(pin.subject, pin.version, hidden=True)
-    return version is not None and avro.same(version.text, schema.text)
+    shared = Subject(
+        name=pin.subject, schema=subject.references[name], compatibility="", references=subject.references
+    )
+    return version is not None and is_version(registry, shared, version, version.references)
 
 
 def _newest_first(registry: RegistryClient, subject: str) -> Iterator[RegisteredSchema]:

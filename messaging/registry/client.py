@@ -4,7 +4,6 @@ Errors quote the registry's message. The client waits for a registry that limits
 when to register or delete, and how long to wait for a registry that is starting.
 """
 
-import json
 import random
 import ssl
 import time
@@ -13,8 +12,9 @@ from dataclasses import asdict, dataclass, replace
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
-from messaging.avro import schema as avro
-from messaging.errors import MessagingError
+from messaging import languages
+from messaging.errors import MessagingError, SchemaError
+from messaging.languages.interface import AVRO
 from messaging.security.credentials import Credentials, Files, Login, NoCredentialsError
 from messaging.text import root_cause, root_error
 
@@ -25,8 +25,6 @@ CONTENT_TYPE = "application/vnd.schemaregistry.v1+json"
 CONNECT_SECONDS = 3.0
 ANSWER_SECONDS = 20.0
 
-AVRO, JSON, PROTOBUF = "AVRO", "JSON", "PROTOBUF"
-"""The languages of schemas."""
 UNPROCESSABLE = 422
 """The status for requests that a registry cannot parse or check."""
 REFERENCED = 42206
@@ -88,8 +86,8 @@ class RegisteredSchema:
     kind: str = AVRO
 
     def holds(self, schema: str, references: Iterable[SchemaReference]) -> bool:
-        """Returns whether it is this Avro schema. Some registries leave references out of their answers."""
-        return set(self.references) in (set(references), set()) and avro.same(self.text, schema)
+        """Returns whether it is this schema. Some registries leave references out of their answers."""
+        return set(self.references) in (set(references), set()) and same(self.text, schema, self.kind)
 
 
 class RegistryClient:
@@ -171,7 +169,7 @@ class RegistryClient:
             if registered := self._schema("POST", path, _body(text, references, kind)):
                 # Karapace checks references, but leaves them out of its answer
                 registered = replace(registered, references=registered.references or tuple(references))
-                is_same = kind != AVRO or avro.same(registered.text, schema)
+                is_same = languages.of_kind(kind).has_forms or same(registered.text, schema, kind)
                 if set(registered.references) == set(references) and is_same:
                     return registered
         return None
@@ -187,31 +185,37 @@ class RegistryClient:
         raise RegistryError(f"{self._url} accepted the schema of {subject}, but does not return it")
 
     def register_as_newest(
-        self, subject: str, schema: str, references: Sequence[SchemaReference] = ()
+        self, subject: str, schema: str, references: Sequence[SchemaReference] = (), *, kind: str = AVRO
     ) -> RegisteredSchema:
-        """Registers an Avro schema as the newest version, also if an older version has it.
+        """Registers a schema as the newest version, also if an older version has it.
 
         A registry answers a known schema with its old version, and clients would go on using the newest.
-        With an attribute that no reader uses, the schema becomes a new version.
+        With an attribute that no reader uses, the schema becomes a new version, if its language has one.
         """
-        version = self.register(subject, schema, references)
+        version = self.register(subject, schema, references, kind=kind)
         newest = self.latest(subject)
         if newest is None or newest.version <= version.version:
             return version
         if not newest.holds(schema, references):
-            again = avro.marked(schema, str(newest.version))
-            self._request("POST", f"{_path(subject)}/versions", _body(again, references))
+            again = languages.of_kind(kind).marked(schema, str(newest.version))
+            self._request("POST", f"{_path(subject)}/versions", _body(again, references, kind))
             newest = self.latest(subject)
         if newest is None or not newest.holds(schema, references):
             raise RegistryError(how_to_go_back(subject, version.version, self.versions(subject)))
         return newest
 
     def incompatibility(
-        self, subject: str, schema: str, references: Sequence[SchemaReference] = ()
+        self,
+        subject: str,
+        schema: str,
+        references: Sequence[SchemaReference] = (),
+        *,
+        kind: str = AVRO,
+        version: int | str = "latest",
     ) -> str | None:
-        """Why the schema is incompatible with the newest version; None if it is compatible."""
-        path = f"/compatibility{_path(subject)}/versions/latest?verbose=true"
-        answer = self._request("POST", path, _body(schema, references))
+        """Why the schema is incompatible with a version; None if it is compatible."""
+        path = f"/compatibility{_path(subject)}/versions/{version}?verbose=true"
+        answer = self._request("POST", path, _body(schema, references, kind))
         if answer is None or answer.get("is_compatible", True):
             return None
         reasons = "; ".join(str(message) for message in answer.get("messages") or [])
@@ -357,16 +361,15 @@ def _path(subject: str) -> str:
 
 def same(text: str, other: str, kind: str = AVRO) -> bool:
     """Whether two texts hold the same schema, regardless of layout."""
-    if kind == AVRO:
-        return avro.same(text, other)
-    if kind == JSON:
-        return bool(json.loads(text) == json.loads(other))
-    return text.split() == other.split()
+    try:
+        return text == other or languages.of_kind(kind).same(text, other)
+    except SchemaError:
+        return False
 
 
 def _texts(schema: str, kind: str) -> Iterable[str]:
     """Returns the texts to register in turn, until the registry accepts one as a new version."""
-    return dict.fromkeys((schema, avro.marked(schema))) if kind == AVRO else (schema,)
+    return dict.fromkeys((schema, languages.of_kind(kind).marked(schema)))
 
 
 def _body(schema: str, references: Sequence[SchemaReference], kind: str = AVRO) -> dict[str, Any]:

@@ -1,10 +1,11 @@
 """A subject as a stack declares it."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from typing import Any
 
-from messaging.avro import schema as avro
-from messaging.avro.schema import AvroSchema
+from messaging import languages
+from messaging.languages.interface import Language, Schema
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -21,15 +22,40 @@ class Subject:
 
     name: str
     """``<topic>-value`` or ``<topic>-key`` (TopicNameStrategy); for a shared type, the type's name."""
-    schema: AvroSchema
+    schema: Schema
     compatibility: str
-    """One of :data:`messaging.avro.compatibility.LEVELS`."""
+    """One of :data:`messaging.languages.compatibility.LEVELS`."""
     file: str = ""
-    references: Mapping[str, AvroSchema] = field(default_factory=dict)
+    references: Mapping[str, Schema] = field(default_factory=dict)
     """The types that it references, by name, each after its own references. Each has its own subject."""
     pins: Mapping[str, Pin] = field(default_factory=dict)
     """Those of the referenced types that others have registered, by name."""
+    message: str = ""
+    """The full name of the stream's message, if its file has several."""
+    unjudged: tuple[str, ...] = ()
+    """What has changed since its earlier versions in git, and only a registry can judge."""
 
-    def whole(self) -> AvroSchema:
+    @property
+    def language(self) -> Language[Any]:
+        """The language of its schema."""
+        return languages.of_kind(self.schema.kind)
+
+    def whole(self) -> Schema:
         """Its schema including the types that it references."""
-        return avro.whole(self.schema, self.references)
+        whole: Schema = self.language.whole(self.schema, self.references, self.message)
+        return whole
+
+    def with_companion(self) -> tuple["Subject", ...]:
+        """The subjects to register for it, in order.
+
+        A schema does not say which of its messages a topic has. For any but the first, a second subject says
+        so by its name, as with TopicRecordNameStrategy.
+        """
+        if self.message not in self.language.messages(self.schema)[1:]:
+            return (self,)
+        return replace(self, name=companion(self.name, self.message), compatibility="NONE", message=""), self
+
+
+def companion(subject: str, message: str) -> str:
+    """The name of the subject which says that a topic's values are this message."""
+    return f"{subject.removesuffix('-value')}-{message}"

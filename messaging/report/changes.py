@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from difflib import SequenceMatcher
 from enum import StrEnum
 from typing import Any, Self
 
@@ -269,16 +270,31 @@ def differences(old: Any, new: Any, path: str = "") -> Iterator[tuple[str, Any, 
     """The leaves that differ, each with its path.
 
     Entries of lists are found by name where they have one, and by index otherwise. A text that is a JSON
-    document, such as a schema, is compared as one.
+    document, such as a schema, is compared as one, and any other schema by its lines.
     """
     before, after = _members(old), _members(new)
     if before is None or after is None:
-        if old != new:
+        if (
+            old != new
+            and path.endswith("schema")
+            and all(isinstance(it, str) and "\n" in it for it in (old, new))
+        ):
+            yield from _changed_lines(old.splitlines(), new.splitlines(), path)
+        elif old != new:
             yield path, old, new
         return
     for key in sorted({*before, *after}):
         suffix = key if key.startswith("[") or not path else f".{key}"
         yield from differences(before.get(key), after.get(key), f"{path}{suffix}")
+
+
+def _changed_lines(old: list[str], new: list[str], path: str) -> Iterator[tuple[str, Any, Any]]:
+    for verb, start, end, new_start, new_end in SequenceMatcher(None, old, new).get_opcodes():
+        if verb != "equal":
+            was, now = (
+                " ".join(" ".join(lines).split()) for lines in (old[start:end], new[new_start:new_end])
+            )
+            yield f"{path}:{new_start + 1}", was or None, now or None
 
 
 def _members(value: Any) -> Mapping[str, Any] | None:

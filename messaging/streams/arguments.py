@@ -8,8 +8,7 @@ from os import PathLike
 from pathlib import Path
 from typing import Any
 
-from messaging.avro import schema as avro
-from messaging.avro.schema import AvroSchema
+from messaging import languages
 from messaging.streams.catalogue import Reader
 from messaging.streams.catalogue_keys import ENVIRONMENTS, STRING_KEY
 from messaging.streams.catalogue_names import name_faults
@@ -24,7 +23,16 @@ _SIZE = {
 }
 """The arguments that the catalogue has below `environments`, each with its key."""
 _OF_TOPICS = ("owner", "purpose", "cleanup", "settings", "inherit", "quotas")
-_OF_STREAMS = ("key", "value", "compatibility", "key_compatibility", "volume", "dead_letters", "types")
+_OF_STREAMS = (
+    "key",
+    "value",
+    "message",
+    "compatibility",
+    "key_compatibility",
+    "volume",
+    "dead_letters",
+    "types",
+)
 ARGUMENTS = ("platform", "name", *_SIZE, *_OF_TOPICS, *_OF_STREAMS)
 _INSTEAD = {
     "access": "Give an application its rights with Client",
@@ -76,10 +84,12 @@ class _Arguments(Reader):
         self._problems: list[str] = []
         self._arguments: dict[str, str] = {}
         """The argument that each schema comes from, by its file's name."""
+        self._labels: dict[str, str] = {}
+        """The same with the schema's path."""
 
     def problems(self) -> list[str]:
         of_schemas = (
-            f"{self._arguments[file]}, line {line}: {problem}" for file, line, problem in sorted(self.faults)
+            f"{self._labels[file]}, line {line}: {problem}" for file, line, problem in sorted(self.faults)
         )
         return list(dict.fromkeys((*self._problems, *of_schemas)))
 
@@ -110,6 +120,7 @@ class _Arguments(Reader):
         entry = _topic_entry(args) | {
             "key": key if key == STRING_KEY else self._file("key", key),
             "value": self._file("value", args["value"]),
+            **{name: args[name] for name in ("message",) if name in args},
             "compatibility": args.get("compatibility", "BACKWARD"),
             "keyCompatibility": args.get("key_compatibility", "FULL"),
             "volume": args.get("volume", "low"),
@@ -134,44 +145,50 @@ class _Arguments(Reader):
         entries = {}
         for number, given in enumerate(types):
             entry = dict(given) if isinstance(given, Mapping) and "schema" in given else {"schema": given}
-            file = self._file(f"types[{number}]", entry.pop("schema"))
+            file = self._file(f"types[{number}]", entry.pop("schema"), entry.pop("name", ""))
             # Only the catalogue's documentation shows a type's owner.
             entries[file] = {"owner": "shared", "compatibility": "BACKWARD"} | entry
         return entries
 
-    def _file(self, argument: str, schema: object) -> str:
+    def _file(self, argument: str, schema: object, name: object = "") -> str:
         """Keeps the text of a schema, and returns the name under which the reader asks for it."""
-        file = f"{argument}.avsc"
+        text, path = self._read(argument, schema), Path(schema).name if isinstance(schema, PathLike) else ""
+        language = languages.of_text(text or "", path)
+        suffix = languages.SUFFIXES[language.kind]
+        file = f"{argument.replace('[', '-').strip(']')}{suffix}"
+        if language.file_of(file) == file:  # others refer to it by the name of its file
+            if argument.startswith("types") and not (name or path):
+                self._problems.append(
+                    f"{argument} needs a name, by which others refer to it: give a Path, or `name`"
+                )
+            file = str(name or (path if path.endswith(suffix) and languages.FILE.fullmatch(path) else file))
         self._arguments[file] = argument
+        self._labels[file] = f"{argument} ({schema})" if path else argument
+        if text is not None:
+            self._texts[file] = text
+        return file
+
+    def _read(self, argument: str, schema: object) -> str | None:
         if isinstance(schema, PathLike):
-            self._arguments[file] = f"{argument} ({schema})"
             try:
-                self._texts[file] = read_text(Path(schema))
+                return read_text(Path(schema))
             except (OSError, ValueError) as error:
                 reason = getattr(error, "strerror", None) or error
                 self._problems.append(f"{argument} is {schema}, which cannot be read: {reason}")
         elif not isinstance(schema, str):
-            self._problems.append(
-                f"{argument} is {shown(schema)}. It must be an Avro schema's text, or a Path"
-            )
-        elif re.fullmatch(r"[^{\"\n]+\.(avsc|json)", schema):
+            self._problems.append(f"{argument} is {shown(schema)}. It must be a schema's text, or a Path")
+        elif re.fullmatch(r"[^{\"\n]+\.(avsc|json|proto)", schema):
             self._problems.append(f"{argument} is the name of a file. Pass Path({schema!r})")
         else:
-            self._texts[file] = schema.removeprefix("\N{BYTE ORDER MARK}")
-        return file
+            return schema.removeprefix("\N{BYTE ORDER MARK}")
+        return None
 
-    def _schema(
-        self, file: str, _at: tuple[str, ...], known: Mapping[str, AvroSchema] | None
-    ) -> AvroSchema | None:
-        try:
-            return avro.read(self._texts[file], known) if file in self._texts else None
-        except avro.SchemaError as error:
-            self.faults |= {(file, line, problem) for line, problem in error.faults}
-            return None
+    def _text(self, file: str, _at: tuple[str, ...]) -> str | None:
+        return self._texts.get(file)
 
     def _fault(self, path: tuple[str, ...], problem: str) -> None:
         if path[0] == "types":
-            keys = [path[1].removesuffix(".avsc"), *path[2:]] if path[1:] else ["types"]
+            keys = [self._arguments.get(path[1], path[1]), *path[2:]] if path[1:] else ["types"]
         elif path[2:3] == ("environments",):
             keys = [*path[4:]]
         elif path[2:4] == ("deadLetters", "retention"):

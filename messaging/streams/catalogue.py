@@ -1,21 +1,22 @@
-"""Reads the stream catalogue: ``schemas/streams.yaml``, its Avro files and their recorded versions. Pure.
+"""Reads the stream catalogue: ``schemas/streams.yaml``, its schemas and their recorded versions. Pure.
 
 All faults are reported at once, each with file, line and allowed values. :mod:`messaging.streams.model`
 decides which topics and subjects a stream becomes.
 """
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from dataclasses import replace
 from graphlib import CycleError, TopologicalSorter
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar
 
-from messaging.avro import schema as avro
-from messaging.avro.compatibility import Version, breaches
-from messaging.avro.schema import AvroSchema
+from messaging import languages
 from messaging.config.fields import Fault, Fields
 from messaging.config.rules import FOREVER, RETENTION, read
 from messaging.documents import read_yaml_with_lines
-from messaging.errors import MessagingError
+from messaging.errors import MessagingError, SchemaError
+from messaging.languages.compatibility import Version, breaches, unjudged
+from messaging.languages.interface import Language, MissingLibraryError, Schema, referenced
 from messaging.registry.subject import Pin, Subject
 from messaging.security.own_users import reserved
 from messaging.streams import schema_history
@@ -25,7 +26,6 @@ from messaging.streams.catalogue_keys import (
     ENVIRONMENTS,
     GENERAL_QUEUE,
     NO_QUEUE,
-    SCHEMA_FILE,
 )
 from messaging.streams.catalogue_names import entries_with_paths, name_faults
 from messaging.streams.dead_letters import DeadLetterClass
@@ -33,7 +33,8 @@ from messaging.streams.model import Catalogue, Quota, Size, Stream
 from messaging.text import read_text
 
 FILE = "streams.yaml"
-_ONLY_AVRO = ". Streams are Avro: declare a topic with JSON Schema, Protobuf or no schema under `topics`"
+Result = TypeVar("Result")
+_WITHOUT_SCHEMA = ". Declare a topic without a schema under `topics`"
 _QUEUES = {ALL_QUEUES: tuple(DeadLetterClass), GENERAL_QUEUE: (DeadLetterClass.GENERAL,), NO_QUEUE: ()}
 
 
@@ -75,6 +76,7 @@ class Reader:
         """The contents of the files that the catalogue names."""
         self._types: dict[str, Subject] = {}
         self._pins: dict[str, Pin] = {}
+        self._unjudged: dict[str, tuple[str, ...]] = {}
 
     def catalogue(self) -> Catalogue:
         """Reads everything, and records the faults."""
@@ -102,11 +104,15 @@ class Reader:
         for path, problem in name_faults(catalogue):
             self._fault(path, problem)
         self._refuse_wrong_services(catalogue)
-        for file in self._folder.glob("*.avsc"):
+        for file in self._folder.glob("*.avsc"):  # other files may describe plain topics
             if file.name not in self._texts:
                 self.faults.add((file.name, 1, f"is used by no stream. Name it in {FILE}, or remove it"))
         self._compare_with_history(catalogue)
-        return catalogue
+        return replace(
+            catalogue,
+            types=self._with_unjudged(catalogue.types),
+            streams=tuple(replace(each, subjects=self._with_unjudged(each.subjects)) for each in streams),
+        )
 
     def values(self, document: object) -> dict[str, Any]:
         """Checks a document by the catalogue's keys, and fills in the defaults."""
@@ -114,7 +120,7 @@ class Reader:
         values = read(Fields(document, faults), CATALOGUE)
         for fault in faults:
             is_value = fault.path[:1] + fault.path[2:] == ("streams", "value") and not fault.is_missing
-            self._fault(fault.path, f"{fault.problem}{_ONLY_AVRO if is_value else ''}")
+            self._fault(fault.path, f"{fault.problem}{_WITHOUT_SCHEMA if is_value else ''}")
         self._invalid_paths = {fault.path for fault in faults}
         return values
 
@@ -157,10 +163,29 @@ class Reader:
 
     def _subject(self, at: tuple[str, str], part: str, entry: Mapping[str, Any]) -> Subject | None:
         file = entry[part]
-        if not SCHEMA_FILE.fullmatch(file) or not (schema := self._schema(file, (*at, part), self._known())):
+        if not languages.FILE.fullmatch(file) or not (schema := self._schema(file, (*at, part))):
             return None
         level = entry["compatibility" if part == "value" else "keyCompatibility"]
-        return self._subject_of(f"{at[1]}-{part}", file, schema, level)
+        subject = self._subject_of(f"{at[1]}-{part}", file, schema, level)
+        return (
+            replace(subject, message=self._message(at, entry["message"], subject))
+            if part == "value"
+            else subject
+        )
+
+    def _message(self, at: tuple[str, str], name: str, subject: Subject) -> str:
+        """The full name of a stream's message, if its file has several."""
+        messages = subject.language.messages(subject.schema)
+        short = ", ".join(message.rpartition(".")[2] for message in messages)
+        named = [message for message in messages if name in (message, message.rpartition(".")[2])]
+        if name and not named:
+            problem = f"has the top-level messages {short}" if messages else "has no messages to choose from"
+            self._fault((*at, "message"), f"is {name}, but {subject.file} {problem}")
+        elif not name and len(messages) > 1:
+            self._fault((*at, "message"), f"is missing. It must be one of {subject.file}: {short}")
+        elif subject.language.has_forms and not messages:
+            self._fault((*at, "value"), f"is {subject.file}, which has no message")
+        return named[0] if named and len(messages) > 1 else ""
 
     def _size(self, at: tuple[str, ...], environment: str, entry: Mapping[str, Any]) -> Size:
         values, letters = entry["environments"][environment], entry.get("deadLetters")
@@ -223,20 +248,20 @@ class Reader:
         files: dict[str, str] = {}
         needs: dict[str, tuple[str, ...]] = {}
         for file in entries:
-            if schema := self._schema(file, ("types", file), None):
-                if schema.name not in schema.types:
-                    self.faults.add((file, 1, "cannot be shared: it must be a record, an enum or a fixed"))
-                elif schema.name in files:
-                    problem = f"defines {schema.name}, which {files[schema.name]} does already"
-                    self.faults.add((file, 1, problem))
-                files[schema.name], needs[schema.name] = file, schema.references
+            if outline := self._from_file(
+                file, ("types", file), lambda language, text, file: language.outline(text, file)
+            ):
+                name, needs[outline[0]] = outline
+                if name in files:
+                    self.faults.add((file, 1, f"defines {name}, which {files[name]} does already"))
+                files[name] = file
         try:
             order = tuple(TopologicalSorter(needs).static_order())
         except CycleError as error:
             self._fault(("types",), f"name each other in a circle: {', '.join(error.args[1])}")
             return False
         for name in filter(files.get, order):
-            if schema := self._schema(files[name], ("types", files[name]), self._known()):
+            if schema := self._schema(files[name], ("types", files[name])):
                 entry = entries[files[name]]
                 self._types[name] = self._subject_of(name, files[name], schema, entry["compatibility"])
                 if entry["version"]:
@@ -248,35 +273,46 @@ class Reader:
                     self._fault(("types", files[name], "subject"), problem)
         return len(self._types) == len(entries)
 
-    def _subject_of(self, name: str, file: str, schema: AvroSchema, level: str) -> Subject:
-        references: dict[str, AvroSchema] = {}
-        for reference in schema.references:
-            references |= {**self._types[reference].references, reference: self._types[reference].schema}
+    def _subject_of(self, name: str, file: str, schema: Schema, level: str) -> Subject:
+        references = referenced(schema, self._known(schema.kind))
         pins = {type_: pin for type_, pin in self._pins.items() if type_ in references}
         return Subject(
             name=name, schema=schema, compatibility=level, file=file, references=references, pins=pins
         )
 
-    def _known(self) -> dict[str, AvroSchema]:
-        return {name: subject.schema for name, subject in self._types.items()}
+    def _known(self, kind: str) -> dict[str, Schema]:
+        return {name: type_.schema for name, type_ in self._types.items() if type_.schema.kind == kind}
 
-    def _schema(
-        self, file: str, at: tuple[str, ...], known: Mapping[str, AvroSchema] | None
-    ) -> AvroSchema | None:
+    def _schema(self, file: str, at: tuple[str, ...]) -> Schema | None:
         """The schema of an entry; None if it is invalid."""
+        return self._from_file(
+            file, at, lambda language, text, file: language.read(text, self._known(language.kind), file)
+        )
+
+    def _from_file(
+        self, file: str, at: tuple[str, ...], read: Callable[[Language[Any], str, str], Result]
+    ) -> Result | None:
+        """What `read` makes of a file's language, text and name; None after a fault."""
+        text = self._text(file, at)
+        try:
+            return None if text is None else read(languages.of_file(file), text, file)
+        except SchemaError as error:
+            self.faults |= {(file, line, problem) for line, problem in error.faults}
+        except MissingLibraryError as error:
+            self.faults.add((file, 1, str(error)))
+        return None
+
+    def _text(self, file: str, at: tuple[str, ...]) -> str | None:
         if not (self._folder / file).is_file():
             self._fault(at, f"is {file}, but there is no {self._folder.name}/{file}")
             return None
         try:
-            if not self._texts.get(file):
-                self._texts[file] = read_text(self._folder / file)
-            return avro.read(self._texts[file], known)
-        except avro.SchemaError as error:
-            self.faults |= {(file, line, problem) for line, problem in error.faults}
+            self._texts[file] = self._texts.get(file) or read_text(self._folder / file)
         except (OSError, ValueError) as error:
             self._texts[file] = ""
             self.faults.add((file, 1, f"cannot be read: {error}"))
-        return None
+            return None
+        return self._texts[file]
 
     # --- versions ---
 
@@ -292,20 +328,25 @@ class Reader:
             owners |= {subject.name} | {name for version in recorded for name in version.schema.types}
             if not schema_history.is_recorded(subject, recorded):
                 self._check_new_schema(subject, recorded)
+            elif recorded[1:]:
+                self._unjudged[subject.name] = (
+                    *unjudged(subject.compatibility, recorded[-1].schema, recorded[:-1]),
+                )
         for name in schema_history.subjects(self._folder):
             if name not in owners:
                 problem = "holds versions of a subject that no stream has. Remove it, or add its stream"
-                self.faults.add((f"{schema_history.FOLDER}/{name}", 1, problem))
+                self.faults.add((schema_history.folder_of(name), 1, problem))
 
     def _check_new_schema(self, subject: Subject, recorded: tuple[Version, ...]) -> None:
         """Checks a new schema: whether it is valid, and compatible with the recorded versions."""
         try:
-            avro.parse(self._texts[subject.file], self._known())
+            subject.language.parse(self._texts[subject.file], self._known(subject.schema.kind), subject.file)
             schema = subject.whole()
             # as in a registry, an existing version is not checked again when the level changes
             known = any(version.schema == schema for version in recorded)
             reasons = [] if known else breaches(subject.compatibility, schema, recorded)
-        except avro.SchemaError as error:
+            self._unjudged[subject.name] = (*unjudged(subject.compatibility, schema, recorded),)
+        except SchemaError as error:
             self.faults |= {(subject.file, line, problem) for line, problem in error.faults}
             return
         for breach in reasons:
@@ -314,6 +355,9 @@ class Reader:
                 "stream beside this one: docs/streams.md, «A breaking change»"
             )
             self.faults.add((subject.file, 1, problem))
+
+    def _with_unjudged(self, subjects: tuple[Subject, ...]) -> tuple[Subject, ...]:
+        return tuple(replace(subject, unjudged=self._unjudged.get(subject.name, ())) for subject in subjects)
 
     def _fault(self, path: tuple[str, ...], problem: str) -> None:
         key_path = path

@@ -8,7 +8,6 @@ import re
 from decimal import Decimal
 from typing import Any
 
-from messaging.avro.compatibility import LEVELS
 from messaging.config.rules import (
     RETENTION,
     TRUTH,
@@ -23,13 +22,14 @@ from messaging.config.rules import (
     texts,
     whole,
 )
+from messaging.languages import FILE, KEY_FILE
+from messaging.languages.compatibility import LEVELS
 from messaging.naming import LONGEST_TOPIC, SERVICE_RULE, TOPIC_RULE
 
 ENVIRONMENTS = ("dev", "prod")
 """The environments for which every stream has a size."""
 STRING_KEY = "string"
 """The key is UTF-8 text without a schema."""
-SCHEMA_FILE = re.compile(r"[^/\\]+\.avsc")
 ALL_QUEUES, GENERAL_QUEUE, NO_QUEUE = "all", "general", "none"
 
 
@@ -90,7 +90,7 @@ _SETTINGS = {
 Their values are checked here, because a broker would refuse them only after everything else was created.
 """
 
-_FILE_HINT = "an .avsc file in the same folder"
+_FILE_HINT = "an .avsc, .proto or .json file in the same folder; only .proto may be in a subfolder"
 _NAME_HINT = f"It must be up to {LONGEST_TOPIC} of a-z, A-Z, 0-9, `.`, `_` and -"
 SETTING_NAMES = frozenset(_SETTINGS)
 INHERITABLE = ("cleanup.policy", "compression.type", "min.insync.replicas", "retention.ms")
@@ -137,11 +137,14 @@ _PRODUCE = Key("produce", _SERVICES, "who writes to it", "")
 _STREAM = (
     _OWNER,
     Key("purpose", text("one sentence"), "what it is for", None),
-    Key("key", text(f"{_FILE_HINT}, or the word {STRING_KEY}", f"{STRING_KEY}|{SCHEMA_FILE.pattern}",
+    Key("key", text(f"an .avsc file in the same folder, or the word {STRING_KEY}",
+                    f"{STRING_KEY}|{KEY_FILE.pattern}",
                     example="sensor-data-key.avsc"),
         f"the schema of keys, or `{STRING_KEY}` for UTF-8 text without a schema", None),
-    Key("value", text(_FILE_HINT, SCHEMA_FILE.pattern, example="sensor-data.avsc"),
-        "the schema of values", None),
+    Key("value", text(_FILE_HINT, FILE.pattern, example="sensor-data.avsc"),
+        "the schema of values: Avro, Protobuf or JSON Schema", None),
+    Key("message", text("a message's name", example="Meter"),
+        "the message of a Protobuf file", "", follows="its only one"),
     Key("compatibility", _LEVEL, "how versions of the value's schema must be compatible", None),
     Key("keyCompatibility", _LEVEL, "the same for the key's schema", "FULL"),
     Key("volume", choice("low", "high"),
@@ -186,9 +189,10 @@ CATALOGUE = (
                     "the registered version that schemas reference. The stack then leaves the subject alone",
                     0, follows="the stack registers the type"),
             ),
-            SCHEMA_FILE.pattern, "name of an .avsc file in the same folder",
+            FILE.pattern, "name of an .avsc, .proto or .json file in the same folder",
         ),
-        "schemas that other schemas refer to by name. The subject of each is called like its type", ""),
+        "schemas that other schemas refer to by name. The subject of each is called like its type in Avro, "
+        "and otherwise like its file", ""),
     Key("streams",
         each(section(*_STREAM), TOPIC_RULE.pattern, f"name for a stream. {_NAME_HINT}"),
         "the streams by name. The topic has the same name", ""),

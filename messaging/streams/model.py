@@ -110,6 +110,11 @@ class Catalogue:
         """All subjects, each after the subjects that it references."""
         return (*self.types, *(subject for stream in self.streams for subject in stream.subjects))
 
+    @property
+    def registered(self) -> tuple[Subject, ...]:
+        """The same with the subjects that only name a stream's message."""
+        return tuple(each for subject in self.subjects for each in subject.with_companion())
+
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Topic:

@@ -1,19 +1,20 @@
-"""The recorded versions of each subject: ``schemas/history/<subject>/<number>.avsc``.
+"""The recorded versions of each subject: ``schemas/history/<subject>/<number>``, with its suffix.
 
 Changes are checked against them when no registry answers. A version is recorded at its release and never
 changed; it includes the shared types as they were then.
 """
 
-import json
 from pathlib import Path
 
-from messaging.avro import schema
-from messaging.avro.compatibility import Version
-from messaging.errors import MessagingError
+from messaging import languages
+from messaging.errors import MessagingError, SchemaError
+from messaging.languages.compatibility import Version
 from messaging.registry.subject import Subject
 from messaging.text import read_text
 
 FOLDER = "history"
+_SLASH = "%2F"
+"""In the folder of a subject that is called like a path."""
 
 
 class HistoryError(MessagingError):
@@ -26,22 +27,31 @@ class HistoryError(MessagingError):
 
 def subjects(folder: Path) -> tuple[str, ...]:
     """The subjects with recorded versions, sorted."""
-    return tuple(sorted(path.name for path in (folder / FOLDER).glob("*") if path.is_dir()))
+    return tuple(
+        sorted(path.name.replace(_SLASH, "/") for path in (folder / FOLDER).glob("*") if path.is_dir())
+    )
+
+
+def folder_of(subject: str) -> str:
+    """The folder of a subject's versions, from the schemas' folder."""
+    return f"{FOLDER}/{subject.replace('/', _SLASH)}"
 
 
 def versions(folder: Path, subject: str) -> tuple[Version, ...]:
     """The recorded versions of a subject, the oldest first; raises a HistoryError."""
-    directory, at = folder / FOLDER / subject, f"{FOLDER}/{subject}"
+    at = folder_of(subject)
+    directory = folder / at
     files = {file.name for file in directory.iterdir()} if directory.is_dir() else set()
-    expected = [f"{number}.avsc" for number in range(1, len(files) + 1)]
+    language = languages.of_file(min(files, default=""))
+    expected = [f"{number}{languages.SUFFIXES[language.kind]}" for number in range(1, len(files) + 1)]
     if files != set(expected):
         problem = f"has {', '.join(sorted(files))}. It must be {', '.join(expected)}: versions, none left out"
         raise HistoryError([(at, 1, problem)])
     versions, faults = [], []
     for number, name in enumerate(expected, 1):
         try:
-            versions.append(Version(number, schema.read(read_text(directory / name), {})))
-        except schema.SchemaError as error:
+            versions.append(Version(number, language.restored(read_text(directory / name))))
+        except SchemaError as error:
             faults += [(f"{at}/{name}", line, f"cannot be used: {problem}") for line, problem in error.faults]
         except (OSError, ValueError) as error:
             faults.append((f"{at}/{name}", 1, f"cannot be read: {error}"))
@@ -57,10 +67,8 @@ def is_recorded(subject: Subject, recorded: tuple[Version, ...]) -> bool:
 
 def record(folder: Path, subject: Subject, number: int) -> Path:
     """Records a subject's schema as a new version; returns the new file."""
-    text = read_text(folder / subject.file)
-    if subject.references:
-        text = json.dumps(json.loads(subject.whole().text), indent=2, ensure_ascii=False) + "\n"
-    file = folder / FOLDER / subject.name / f"{number}.avsc"
+    text = subject.language.saved(read_text(folder / subject.file), subject.schema, subject.whole())
+    file = folder / folder_of(subject.name) / f"{number}{languages.SUFFIXES[subject.schema.kind]}"
     file.parent.mkdir(parents=True, exist_ok=True)
     with file.open("x", encoding="utf-8") as opened:
         opened.write(text)

@@ -9,7 +9,6 @@ from collections.abc import Iterable, Iterator
 from typing import Any
 from urllib.parse import quote
 
-from messaging.avro import schema as avro
 from messaging.config.rules import Key
 from messaging.registry.subject import Subject
 from messaging.spellings import DURATION_SECONDS, written
@@ -91,18 +90,23 @@ def _size(entry: Stream, environment: str) -> str:
 
 def _schema(subject: Subject) -> str:
     """The fields of a schema; those of inner types follow with their names in front."""
-    schema, rows = subject.whole(), []
-    for name, type_ in schema.types.items():
-        short = "" if name == schema.name else f"{name.rpartition('.')[2]}."
-        rows += [
-            (f"`{short}{field['name']}`", avro.describe(field["type"]), _text(field.get("doc", "")))
-            for field in type_.get("fields", ())
-        ]
-        if "symbols" in type_:
-            symbols, doc = _text(", ".join(type_["symbols"])), _text(type_.get("doc", ""))
-            rows.append((f"`{name.rpartition('.')[2]}`", symbols, doc))
-    file = f"[{subject.compatibility}](../../schemas/{quote(subject.file)})"
+    fields = subject.language.fields(subject.whole())
+    rows = [(_code(name), _type(type_), _text(doc)) for name, type_, doc in fields]
+    file = f"[{subject.compatibility}]({_link(subject)})"
     return f"`{subject.name}`, {file}:\n\n{_table('field | type | meaning', rows)}"
+
+
+def _type(text: str) -> str:
+    """A type, without escapes if its brackets can begin no link."""
+    return text if re.fullmatch(r"[\[\]A-Za-z0-9., ()-]*", text) and "](" not in text else _text(text)
+
+
+def _code(name: str) -> str:
+    return f"`{name}`" if re.fullmatch(r"[\w.\[\]-]+", name) else _text(name)
+
+
+def _link(subject: Subject) -> str:
+    return f"../../schemas/{quote(subject.file)}"
 
 
 def _rows(keys: tuple[Key, ...], path: str, first_paths: dict[int, str]) -> Iterator[tuple[str, ...]]:
@@ -140,18 +144,17 @@ def asyncapi(catalogue: Catalogue) -> dict[str, Any]:
 
 
 def _channel(stream: Stream) -> dict[str, Any]:
-    schemas = {subject.name.rpartition("-")[2]: subject.whole() for subject in stream.subjects}
-    value = schemas["value"]
-    form = "application/vnd.apache.avro+json;version=1.11.0"
-    key = json.loads(schemas["key"].text) if "key" in schemas else {"type": "string"}
+    *keys, value = stream.subjects
+    key = json.loads(keys[0].whole().text) if keys else {"type": "string"}
+    name, members = value.language.asyncapi(value.whole(), _link(value))
     message = {
-        "summary": value.doc,
-        "payload": {"schemaFormat": form, "schema": json.loads(value.text)},
+        "summary": value.whole().doc,
+        **members,
         "bindings": {"kafka": {"key": key, "schemaIdLocation": "payload", "bindingVersion": "0.5.0"}},
     }
     return {
         "address": stream.name,
         "description": stream.purpose,
         "tags": [{"name": f"owner:{stream.owner}"}],
-        "messages": {value.name.rpartition(".")[2] or stream.name: message},
+        "messages": {name.rpartition(".")[2] or stream.name: message},
     }

@@ -14,10 +14,11 @@ from messaging import client
 from messaging.admin.alter import groups
 from messaging.admin.timed_reads import Deadline
 from messaging.errors import MessagingError
+from messaging.languages.interface import JSON, PROTOBUF
 from messaging.operations.backup import contents
 from messaging.operations.backup.archive import snapshot
 from messaging.operations.backup.restore.schemas import Schemas
-from messaging.registry.client import JSON, PROTOBUF, RegistryClient, SchemaReference
+from messaging.registry.client import RegistryClient, SchemaReference
 from tests.support.backups import empty_registry, killed_after, rewritten
 
 pytestmark = pytest.mark.filterwarnings("ignore:(read|open)_text is deprecated")  # kafka-python's

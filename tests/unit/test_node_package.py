@@ -8,7 +8,17 @@ from host import packages
 from tests.support import harness
 
 FOLDER = harness.ROOT / "clients" / "node"
-SHARED = ("name", "version", "description", "license", "private", "engines", "dependencies")
+SHARED = (
+    "name",
+    "version",
+    "description",
+    "license",
+    "private",
+    "engines",
+    "dependencies",
+    "peerDependencies",
+    "peerDependenciesMeta",
+)
 
 
 def manifest(folder):

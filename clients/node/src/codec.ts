@@ -6,35 +6,24 @@
 import { isUtf8 } from "node:buffer";
 import { types } from "node:util";
 
-import { Input } from "./binary";
-import { Decoders, Mismatch } from "./decoder";
-import { encode } from "./encoder";
-import { InvalidMessage, RegistryError, Unreadable } from "./errors";
+import { InvalidMessage, RegistryError, SettingsError, Unreadable } from "./errors";
+import { type Coder, coderOf, HEADER, Mismatch, OnlySource, Unusable } from "./language";
 import { streamOf } from "./letters";
 import { type Registered, Registry, type RegistrySettings } from "./registry";
-import { parse, type Type } from "./schema";
-import { fieldOf, isObject, snapshot, text } from "./values";
+import { snapshot, text } from "./values";
 
-const HEADER = 5;
+const FORBIDDEN = 403;
 /** Milliseconds in which a schema that is not there yet may appear: registries of several nodes lag. */
 export const PATIENCE = 2_000;
 /** Milliseconds for which it is then taken for absent. */
 export const MEMORY = 60_000;
 
-/** A parsed schema of the registry. */
-interface Applied {
-  id: number;
-  type: Type;
-  /** What its messages begin with. */
-  header: Buffer;
-}
-
 /** The newest schema of a subject; one without any is asked for again. */
 interface Newest {
-  schema: Promise<Applied | undefined>;
+  schema: Promise<Coder | undefined>;
   until: number;
   /** What `schema` has resolved to. */
-  found?: Applied | undefined;
+  found?: Coder | undefined;
 }
 
 export interface Encoded {
@@ -44,12 +33,11 @@ export interface Encoded {
 
 export class Codec {
   readonly #registry: Registry;
-  readonly #schemas = new Map<number, Applied>();
+  readonly #schemas = new Map<number, Coder>();
   readonly #newest = new Map<string, Newest>();
-  readonly #readers = new Map<string, Applied | undefined>();
+  readonly #readers = new Map<string, Coder | undefined>();
   /** The subjects of the topics' keys. */
   readonly #keySubjects = new Map<string, string>();
-  readonly #decoders: Decoders;
   readonly #absent = new Map<number, string>();
   #absentSince = -Infinity;
 
@@ -57,19 +45,18 @@ export class Codec {
     registry: RegistrySettings,
     private readonly now: () => number = () => performance.now(),
     /** Whether decimals are read as text, and dates and times as Dates. */
-    isLogical = false,
+    private readonly isLogical = false,
     /** Ends the wait for a registry that limits its clients. */
     stopped?: AbortSignal,
   ) {
     this.#registry = new Registry(registry, stopped);
-    this.#decoders = new Decoders(isLogical);
   }
 
   /** The schema that a subject had when it was first seen; undefined if there is none yet. */
-  newest(subject: string): Promise<Applied | undefined> {
+  newest(subject: string): Promise<Coder | undefined> {
     const known = this.#newest.get(subject);
     if (known && this.now() < known.until) return known.schema;
-    const asked = this.#registry.version(subject, "latest").then((found) => found && this.#applied(found));
+    const asked = this.#registry.version(subject, "latest").then((found) => found && this.#ofSubject(subject, found));
     // Until there is another answer, the last one holds: a registry that is away stops no producer.
     const newest: Newest = { schema: asked, until: Infinity, ...(known && { schema: known.schema, found: known.found }) };
     this.#newest.set(subject, newest);
@@ -94,7 +81,7 @@ export class Codec {
     if (!id) return true;
     const newest = this.#newest.get(this.#keySubject(topic));
     if (!newest || !("found" in newest)) return false;
-    return newest.found ? this.#schemas.has(id) : this.now() < newest.until;
+    return newest.found ? !newest.found.writeKey || this.#schemas.has(id) : this.now() < newest.until;
   }
 
   #keySubject(topic: string): string {
@@ -113,13 +100,20 @@ export class Codec {
     return this.#read(bytes, this.#known(id), this.#readers.get(topic));
   }
 
+  /** What a message that `value` has read says, by the schema of generated code. */
+  valueAs(bytes: Buffer, generated: unknown): unknown {
+    const schema = this.#known(idOf(bytes));
+    if (!schema.readAs) throw new TypeError(`only Protobuf has generated code, and schema ${schema.id} is none`);
+    return schema.readAs(bytes, generated);
+  }
+
   /** A key by its own schema, if its stream has one for keys and it fits. Else text or bytes. */
   key(topic: string, bytes: Buffer | null): unknown {
     if (bytes === null) return null;
     if (bytes[0] !== 0 && isUtf8(bytes)) return bytes.toString();
     const id = idOf(bytes);
     // Other keys may begin with a zero byte, too: Java's numbers do.
-    if (!id || !this.#newest.get(this.#keySubject(topic))?.found) return Buffer.from(bytes);
+    if (!id || !this.#newest.get(this.#keySubject(topic))?.found?.writeKey) return Buffer.from(bytes);
     try {
       return this.#read(bytes, this.#known(id));
     } catch {
@@ -139,27 +133,31 @@ export class Codec {
     const known = subjects.map((subject) => this.#newest.get(subject)!);
     const isKnown = known.every((newest) => "found" in newest);
     if (!isKnown) [value, key] = [snapshot(value), snapshot(key)];
-    const encoded = (schemas: (Applied | undefined)[]): Encoded => ({
-      value: value === null ? null : written(subjects[0], schemas[0], value),
-      key: schemas[1] ? keyBySchema(schemas[1], key, value) : plainKey(key),
-    });
-    return isKnown ? encoded(known.map(({ found }) => found)) : Promise.all(asked).then(encoded);
+    const encoded = ([ofValue, ofKey]: (Coder | undefined)[]): Encoded => {
+      const bytes = value === null ? null : written(subjects[0], ofValue, value);
+      if (!ofKey) return { value: bytes, key: plainKey(key) };
+      if (!ofKey.writeKey) throw new InvalidMessage(`the schema ${subjects[1]} is not Avro, and keys are text or Avro`);
+      return { value: bytes, key: ofKey.writeKey(key, bytes && ofValue?.members && (key ?? null) === null ? ofValue.members(value) : value) };
+    };
+    const refuse = (error: unknown): never => {
+      throw error instanceof Unusable ? new SettingsError(error.message) : error;
+    };
+    return isKnown ? encoded(known.map(({ found }) => found)) : Promise.all(asked).then(encoded, refuse);
   }
 
-  #read(bytes: Buffer, writer: Applied, reader = writer): unknown {
+  #read(bytes: Buffer, writer: Coder, reader = writer): unknown {
     try {
-      const input = new Input(bytes, HEADER);
-      const value = this.#decoders.of(writer.type, reader.type)(input);
-      if (input.at < bytes.length) throw new Error(`${bytes.length - input.at} bytes are left over`);
-      return value;
+      if (writer.constructor !== reader.constructor) throw new Mismatch("it has another language");
+      return writer.read(bytes, reader);
     } catch (error) {
+      if (error instanceof InvalidMessage) throw error;
       if (!(error instanceof Mismatch)) throw new Unreadable(`no data of schema ${writer.id}: ${String(error)}`);
-      this.#read(bytes, writer); // broken data is poison, whatever its type
+      if (reader !== writer) this.#read(bytes, writer); // broken data is poison, whatever its type
       throw new InvalidMessage(`it was written with schema ${writer.id}, which the stream's schema cannot read: ${error.message}`);
     }
   }
 
-  #known(id: number): Applied {
+  #known(id: number): Coder {
     const schema = this.#schemas.get(id);
     if (!schema) throw new Unreadable(`no schema has the id ${id}`);
     return schema;
@@ -167,11 +165,12 @@ export class Codec {
 
   async #fetchAll(topic: string, valueId: number, keyId: number): Promise<void> {
     this.#readers.set(topic, await this.newest(`${streamOf(topic)}-value`));
-    const hasKeySchema = keyId !== 0 && (await this.newest(this.#keySubject(topic)));
+    const hasKeySchema = keyId !== 0 && (await this.newest(this.#keySubject(topic)))?.writeKey;
     for (const id of [valueId, hasKeySchema ? keyId : 0].filter((id) => !this.#knows(id))) {
       await this.#fetch(id).catch((error: unknown) => {
         // Whoever reads it is told; what is the registry's fault is nobody's to read.
-        if (!(error instanceof Unreadable)) throw error;
+        const isForeign = error instanceof Unusable && this.#readers.get(topic);
+        if (!(error instanceof Unreadable || isForeign)) throw error;
       });
     }
   }
@@ -181,7 +180,7 @@ export class Codec {
     if (known && this.now() - this.#absentSince < MEMORY) throw new Unreadable(known);
     const found = await this.#registry.byId(id);
     if (found) {
-      this.#schemas.set(id, await this.#applied(found));
+      this.#schemas.set(id, await this.#coder(found));
       return;
     }
     const now = this.now();
@@ -195,27 +194,49 @@ export class Codec {
     throw new Unreadable(reason);
   }
 
-  async #applied(found: Registered): Promise<Applied> {
-    const named = new Map<string, Type>();
+  /** The coder of a subject's version, or of the last one before it that this client can use. */
+  async #ofSubject(subject: string, found: Registered): Promise<Coder> {
+    const isChosen = async (message: string): Promise<boolean> => {
+      const companion = await this.#registry.version(subject.replace(/-value$/, `-${message}`), "latest").catch((error: unknown) => {
+        // A user's rights may cover only subjects that exist.
+        if (!(error instanceof RegistryError && error.status === FORBIDDEN)) throw error;
+      });
+      return companion !== undefined;
+    };
+    try {
+      return await this.#coder(found, isChosen);
+    } catch (error) {
+      // Keys in such a language stay bytes.
+      if (error instanceof Unusable && subject.endsWith("-key")) return { id: found.id } as Coder;
+      for (let version = (found.version ?? 0) - 1; error instanceof OnlySource && version > 0; version--) {
+        const earlier = await this.#registry.version(subject, version);
+        if (earlier) return this.#ofSubject(subject, earlier);
+      }
+      throw error;
+    }
+  }
+
+  async #coder(found: Registered, isChosen?: (message: string) => Promise<boolean>): Promise<Coder> {
+    const shared = new Map<string, string>();
     const added = new Set<string>();
-    const add = async ({ schema, references }: Registered): Promise<Type> => {
-      for (const { subject, version } of references ?? []) {
-        if (added.has(`${subject}/${version}`)) continue;
-        added.add(`${subject}/${version}`);
+    const add = async ({ references }: Registered): Promise<void> => {
+      for (const { name, subject, version } of references ?? []) {
+        if (added.has(name)) continue;
+        added.add(name);
         const other = await this.#registry.version(subject, version);
         if (!other) throw new Unreadable(`schema ${found.id} builds on ${subject}, which is gone`);
         await add(other);
+        shared.set(name, other.schema);
       }
-      return parse(schema, named);
     };
-    if ((found.schemaType ?? "AVRO") !== "AVRO") throw new Unreadable(`schema ${found.id} is ${found.schemaType}`);
     try {
       const header = Buffer.alloc(HEADER);
       header.writeUInt32BE(found.id, 1);
-      return { id: found.id, header, type: await add(found) };
+      await add(found);
+      return await coderOf({ ...found, header, shared, isChosen, isLogical: this.isLogical });
     } catch (error) {
       if (error instanceof RegistryError) throw error;
-      throw new Unreadable(`schema ${found.id} is not valid Avro: ${String(error)}`);
+      throw new Unreadable(`schema ${found.id} cannot be used: ${String(error)}`);
     }
   }
 }
@@ -237,25 +258,7 @@ function plainKey(key: unknown): Buffer | null {
   throw new InvalidMessage(`the key is ${text(key)}, and takes text or a Buffer: the stream has no schema for keys`);
 }
 
-/** A key by its schema. A record that is not given is taken from the value's fields. */
-function keyBySchema({ type, header }: Applied, key: unknown, value: unknown): Buffer {
-  const names = type.kind === "record" ? type.fields.map(({ name }) => name) : undefined;
-  const takesNull = (type.kind === "union" ? type.branches : [type]).some(({ kind }) => kind === "null");
-  if (takesNull) {
-    key ??= null;
-  } else if (key === undefined || key === null) {
-    if (!names) throw new InvalidMessage("the key is missing, and the stream has a schema for keys: give it as { key }");
-    const fields = names.map((name) => [name, isObject(value) ? fieldOf(value, name) : undefined] as const);
-    const missing = fields.flatMap(([name, field]) => (field === undefined ? [name] : []));
-    if (missing.length) throw new InvalidMessage(`the key needs ${missing.join(", ")}: neither key nor value has it`);
-    key = Object.fromEntries(fields);
-  } else if (names?.length === 1 && !isObject(key)) {
-    key = { [names[0]!]: key };
-  }
-  return encode(type, key, header, "key");
-}
-
-function written(subject: string, schema: Applied | undefined, value: unknown): Buffer {
+function written(subject: string, schema: Coder | undefined, value: unknown): Buffer {
   if (!schema) throw new InvalidMessage(`there is no schema ${subject} to write it by`);
-  return encode(schema.type, value, schema.header);
+  return schema.write(value);
 }

@@ -2,14 +2,12 @@
 
 import { Input } from "./binary";
 import { encodedDefault } from "./encoder";
+import { Mismatch } from "./language";
 import { fromStored } from "./logical";
 import { type Enum, logicalOf, nameOf, type RecordType, shortName, type Type, type Union } from "./schema";
 import { Branch, classOf, isWrapped, setOwn } from "./values";
 
 export type Decode = (input: Input) => unknown;
-
-/** The data is sound, and the reader's schema cannot hold it. */
-export class Mismatch extends Error {}
 
 const PRIMITIVES: Record<string, Decode> = {
   null: () => null,

@@ -15,6 +15,7 @@ export class Message<Value = any> {
   readonly timestamp: number;
   readonly headers: Headers;
   readonly #key: Buffer | null;
+  readonly #value: Buffer | null;
   readonly #codec: Codec;
 
   constructor(
@@ -31,11 +32,17 @@ export class Message<Value = any> {
     this.timestamp = record.timestamp;
     this.headers = grouped(record.headers);
     this.#key = record.key;
+    this.#value = record.value;
     this.#codec = codec;
   }
 
   /** By its schema if the stream has one for keys, else text or bytes; null if there is none. */
   get key(): any {
     return this.#codec.key(this.topic, this.#key);
+  }
+
+  /** The value of a Protobuf message as generated code has it; takes its schema, such as `MeterSchema`. */
+  valueAs<Generated = any>(schema: { typeName: string }): Generated | null {
+    return this.#value && (this.#codec.valueAs(this.#value, schema) as Generated);
   }
 }

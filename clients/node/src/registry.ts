@@ -28,6 +28,7 @@ export interface RegistrySettings {
 
 export interface Registered {
   id: number;
+  version?: number;
   schema: string;
   schemaType?: string;
   references?: { name: string; subject: string; version: number }[];
@@ -72,8 +73,8 @@ export class Registry {
     return this.#ask(`/subjects/${encodeURIComponent(subject)}/versions/${version}`);
   }
 
-  async #ask(path: string, known: { id?: number } = {}): Promise<Registered | undefined> {
-    const { url, status, text } = await this.#getInTurn(path);
+  async #ask(path: string, known: { id?: number } = {}, query = ""): Promise<Registered | undefined> {
+    const { url, status, text } = await this.#getInTurn(path + query);
     const said = parsed(text);
     const code = typeof said["error_code"] === "number" ? said["error_code"] : undefined;
     // A 404 without such a code comes from something else, a proxy say.
@@ -82,6 +83,9 @@ export class Registry {
     if (status !== 200 || typeof found["schema"] !== "string" || typeof found["id"] !== "number") {
       throw new RegistryError(`${url} answers ${path} with ${status}: ${text.slice(0, 300)}`, code, status);
     }
+    // Confluent's registry returns the source of Protobuf, unless it is asked for the descriptor.
+    const isSource = found["schemaType"] === "PROTOBUF" && found["schema"].includes(" ");
+    if (isSource && !query) return this.#ask(path, known, "?format=serialized");
     return found as unknown as Registered;
   }
 

@@ -6,6 +6,7 @@ import { Breaker } from "./breaker";
 import { Codec } from "./codec";
 import { RegistryError, SettingsError } from "./errors";
 import { CONSUMER_OPTIONS, ofConsumer as translated } from "./kafkajs";
+import { Unusable } from "./language";
 import { queuesOf, streamOf } from "./letters";
 import { notFunction, notLike, notOptions, notText, tooMany } from "./mistakes";
 import { type Event, type Handler, Processor } from "./processor";
@@ -154,7 +155,7 @@ export class ErrorHandlingService {
         if (!(await codec.newest(`${stream}-value`))) wrong.push(`there is no schema ${stream}-value`);
       } catch (error) {
         // One that is away is waited for later.
-        if (error instanceof RegistryError && DENIED.has(error.status ?? 0)) wrong.push(error.message);
+        if (error instanceof Unusable || (error instanceof RegistryError && DENIED.has(error.status ?? 0))) wrong.push(error.message);
       }
     }
     if (wrong.length) throw new SettingsError(wrong.join("; "));

@@ -67,7 +67,9 @@ def topic_entry(topic: FoundTopic, owner: str, environment: str) -> dict[str, An
 
 def stream_entry(entry: Mapping[str, Any], key: Subject | None, value: Subject) -> dict[str, Any]:
     """The entry below `streams` with its schemas, without dead letter queues, which would be new topics."""
-    schemas = {"key": key.file if key else STRING_KEY, "value": value.file}
+    schemas = {"key": key.file if key else STRING_KEY, "value": value.file} | (
+        {"message": value.message} if value.message else {}
+    )
     levels = {"compatibility": value.compatibility} | ({"keyCompatibility": key.compatibility} if key else {})
     head = {name: entry[name] for name in ("owner", "purpose")}
     return {**head, **schemas, **levels, "volume": "high", **entry, "deadLetters": {"queues": NO_QUEUE}}

@@ -1,6 +1,7 @@
 """Compares the newest message of an imported topic with the topic's schemas."""
 
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
 
 from messaging.admin import lookup
 from messaging.admin.cluster import KafkaReader
@@ -37,6 +38,11 @@ def stream_remarks(
     value_subject, key_subject = f"{record.topic}-value", f"{record.topic}-key"
     if not _is_version(registry, schemas, value_subject, id_of(record.value)):
         yield f"its newest message was not written with {value_subject}: clients may not be able to read it"
+    elif record.value and (newest := Codec(registry).newest(value_subject)):
+        with suppress(WireError):
+            message = Codec(registry).schema(id_of(record.value) or 0).message_in(record.value)
+            if message and newest.for_message(message).fields != newest.fields:
+                yield f"its newest message is a {message}: set `message` to that"
     if record.key is None:
         return
     if not has_key_schema:

@@ -6,7 +6,6 @@ import shutil
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from messaging.admin import subjects
 from messaging.config.environments import LEVELS
 from messaging.errors import CommandError, MessagingError
 from messaging.operations.importing import catalogue_text
@@ -49,7 +48,9 @@ def write(folder: Path, plan: Import, owner: str) -> None:
         changed = catalogue_text.added(text_of(before), plan.entries(owner))
         (copy / catalogue.FILE).write_bytes(changed.encode())
         for subject in (*plan.shared, *plan.subjects):
-            (copy / subject.file).write_text(f"{subjects.pretty(subject.schema.text)}\n", encoding="utf-8")
+            (copy / subject.file).parent.mkdir(parents=True, exist_ok=True)
+            text = subject.language.shown(subject.schema.source).rstrip()
+            (copy / subject.file).write_text(f"{text}\n", encoding="utf-8")
             recorded = schema_history.versions(copy, subject.name)
             if subject.name not in plan.pins and not schema_history.is_recorded(subject, recorded):
                 schema_history.record(copy, subject, len(recorded) + 1)

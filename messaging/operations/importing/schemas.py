@@ -2,11 +2,14 @@
 
 from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from functools import cache
 
-from messaging.avro import schema as avro
-from messaging.avro.compatibility import LEVELS
-from messaging.errors import MessagingError
+from messaging import languages
+from messaging.errors import MessagingError, SchemaError
+from messaging.languages.compatibility import LEVELS
+from messaging.languages.interface import Schema
+from messaging.registry.check import is_version, message_of
 from messaging.registry.client import RegisteredSchema, RegistryClient, SchemaReference
 from messaging.registry.subject import Pin, Subject
 from messaging.streams.model import Catalogue
@@ -46,33 +49,41 @@ class FoundSchemas:
         newest, _ = self._latest(name)
         return newest.id if newest else None
 
-    def subject(self, name: str, file: str) -> Subject:
+    def subject(self, name: str, stem: str) -> Subject:
         """A subject with a file for its schema; an UnfitError if it does not fit into the catalogue."""
         newest, level = self._latest(name)
         if newest is None:
             raise UnfitError(f"the registry has no schema {name}")
-        return self._subject_of(name, newest, level, file)
+        file = self._unused_name(stem + languages.SUFFIXES.get(newest.kind, ""))
+        subject = self._subject_of(name, newest, level, file)
+        if name.endswith("-key") and not languages.KEY_FILE.fullmatch(file):
+            raise UnfitError(
+                f"{name} is {languages.TITLES[newest.kind]}, and keys of streams are text or Avro"
+            )
+        first, *others = subject.language.messages(subject.schema) or ("",)
+        return (
+            replace(subject, message=message_of(self.registry, name, subject.schema) or first)
+            if others
+            else subject
+        )
 
     def _subject_of(self, name: str, version: RegisteredSchema, level: str | None, file: str) -> Subject:
-        if version.kind != "AVRO":
-            raise UnfitError(f"{name} is {version.kind}, and streams are Avro")
         if level not in LEVELS:
             raise UnfitError(f"{name} has the compatibility level {level}")
-        types: dict[str, avro.AvroSchema] = {}
+        types: dict[str, Schema] = {}
         for reference in version.references:
             shared = self._shared(reference)
             types |= {**shared.references, shared.name: shared.schema}
         try:
-            schema = avro.parse(version.text, types)
-        except avro.SchemaError as error:
-            reasons = "; ".join(problem for _, problem in error.faults)
-            raise UnfitError(f"{name} cannot be used: {reasons}") from None
+            schema = languages.of_kind(version.kind).parse(version.text, types, file)
+        except SchemaError as error:
+            raise UnfitError(f"{name} cannot be used: {error}") from None
+        if not languages.FILE.fullmatch(file):
+            raise UnfitError(f"{name} would be the file {file}, which the catalogue cannot name")
         if (listed := {reference.name for reference in version.references}) != set(schema.references):
             odd = ", ".join(sorted(listed ^ set(schema.references)))
             raise UnfitError(f"the references of {name} are not exactly the types that it names: {odd}")
-        return Subject(
-            name=name, schema=schema, compatibility=level, file=self._unused_name(file), references=types
-        )
+        return Subject(name=name, schema=schema, compatibility=level, file=file, references=types)
 
     def _shared(self, reference: SchemaReference) -> Subject:
         """Return a referenced type. The catalogue has one version of each."""
@@ -81,7 +92,7 @@ class FoundSchemas:
         is_newest = newest is not None and newest.version == pin.version
         is_managed = is_newest and pin.subject == name
         if shared := self._known.get(name) or self.types.get(name):
-            is_same = is_managed and newest and avro.same(newest.text, shared.schema.text)
+            is_same = is_managed and newest and is_version(self.registry, shared, newest, newest.references)
             if not (self.pins[name] == pin if name in self.pins else is_same):
                 raise UnfitError(
                     f"it references {name} as version {pin.version} of {pin.subject}, and the catalogue has "
@@ -91,9 +102,15 @@ class FoundSchemas:
         version = newest if is_newest else self.registry.version(pin.subject, pin.version, hidden=True)
         if version is None:
             raise UnfitError(f"the registry has no version {pin.version} of {pin.subject}")
-        shared = self._subject_of(name, version, level, f"{name}.avsc")
-        if shared.schema.name != name or name not in shared.schema.types:
-            raise UnfitError(f"the subject {pin.subject} holds the type {shared.schema.name}, not {name}")
+        file = languages.of_kind(version.kind).file_of(name) if version.kind in languages.TITLES else name
+        shared = self._subject_of(name, version, level, self._unused_name(file))
+        if shared.schema.name != name or (file != name and name not in shared.schema.types):
+            problem = (
+                f"holds the type {shared.schema.name}, not {name}"
+                if file != name
+                else f"needs the file {name}, which exists"
+            )
+            raise UnfitError(f"the subject {pin.subject} {problem}")
         self.types[name] = shared
         if not is_managed:
             self.pins[name] = pin
@@ -101,10 +118,11 @@ class FoundSchemas:
 
     def _unused_name(self, file: str) -> str:
         """Return a file name that is not taken, also where case does not count."""
-        stem = file.removesuffix(".avsc").lstrip(".")[:_LONGEST_STEM] or "schema"
-        number, name = 1, f"{stem}.avsc"
+        stem, _, suffix = file.rpartition(".")
+        stem = stem.lstrip(".")[:_LONGEST_STEM] or "schema"
+        number, name = 1, f"{stem}.{suffix}"
         while name.lower() in self._files:
             number += 1
-            name = f"{stem}.{number}.avsc"
+            name = f"{stem}.{number}.{suffix}"
         self._files.add(name.lower())
         return name

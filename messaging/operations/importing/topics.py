@@ -107,8 +107,12 @@ def find(
     """
     plan = Import()
     topics = _described(cluster, chosen, {*without} - SETTING_NAMES - {*INHERITABLE})
-    files = [file.name for file in folder.iterdir()] if folder and folder.is_dir() else []
-    schemas = FoundSchemas(registry, catalogue, files) if registry else None
+    files = (
+        [file.relative_to(folder).as_posix() for file in folder.rglob("*")]
+        if folder and folder.is_dir()
+        else []
+    )
+    schemas = FoundSchemas(registry, catalogue, [*files, "streams.schema.json"]) if registry else None
     registered = registry.subjects() if registry else frozenset()
     if schemas:
         schemas.prefetch(
@@ -209,5 +213,5 @@ def _subjects(
         raise UnfitError("it is named like a dead letter queue, and clients would read it as one")
     if twin := streams.get(topic.lower()):
         raise UnfitError(f"its name differs from the stream {twin} only in case")
-    keys = schemas.subject(key, f"{topic}-key.avsc") if key in registered else None
-    return keys, schemas.subject(value, f"{topic}.avsc")
+    keys = schemas.subject(key, key) if key in registered else None
+    return keys, schemas.subject(value, topic)

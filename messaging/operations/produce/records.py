@@ -7,13 +7,15 @@ from contextlib import suppress
 from functools import cached_property
 from typing import Any
 
+from messaging import languages
 from messaging.admin import other_tools, record
 from messaging.admin.cluster import KafkaReader
-from messaging.admin.codec import LANGUAGES, TopicCodec
+from messaging.admin.codec import TopicCodec
+from messaging.admin.subjects import pretty
 from messaging.admin.timed_reads import Deadline, attempt
 from messaging.errors import CommandError, MessagingError, unknown
-from messaging.registry.client import AVRO, RegisteredSchema, RegistryError
-from messaging.registry.wire import Schema, WireError, id_of
+from messaging.registry.client import RegisteredSchema, RegistryError
+from messaging.registry.wire import Coder, WireError, id_of
 from messaging.text import LimitError
 
 log = logging.getLogger(__name__)
@@ -142,7 +144,7 @@ class Outgoing:
         subjects = []
         for match in filter(None, map(pattern.fullmatch, names or ())):
             version, short_name = self._latest(match[0]), match[1].rpartition(".")[2]
-            if version and re.search(rf"\b{short_name}\b", version.text):
+            if version and re.search(rf"\b{short_name}\b", pretty(version)):
                 subjects.append(match[0])
         return sorted(subjects)
 
@@ -180,25 +182,26 @@ class Outgoing:
     def _value_version(self) -> RegisteredSchema | None:
         return self._latest(self._subject)
 
-    @property
-    def _key_schema(self) -> Schema | None:
-        return None if self.raw else self._avro(self._key_version, "key")
+    @cached_property
+    def _key_schema(self) -> Coder | None:
+        schema = self._coder(self._key_version, f"{self.topic}-key")
+        if schema and not schema.is_canonical:
+            raise CommandError(
+                f"the keys of {self.topic} are {languages.TITLES[schema.kind]}, where equal keys may get "
+                "other bytes, and so other partitions. To copy such messages, pass the lines of "
+                "`consume -o json`, with their keys, to --records"
+            )
+        return schema
 
-    @property
-    def _value_schema(self) -> Schema | None:
-        return None if self.raw else self._avro(self._value_version, "value")
+    @cached_property
+    def _value_schema(self) -> Coder | None:
+        return self._coder(self._value_version, self._subject)
 
     def _latest(self, subject: str) -> RegisteredSchema | None:
         return self._codec.registry.latest(subject) if self._codec else None
 
-    def _avro(self, version: RegisteredSchema | None, part: str) -> Schema | None:
-        if version and version.kind != AVRO:
-            raise CommandError(
-                f"the {part}s of {self.topic} are {LANGUAGES.get(version.kind, version.kind)}, and produce "
-                "encodes only Avro. To copy such messages, pass the lines of `consume -o json`, with their "
-                "keys, to --records"
-            )
-        return self._codec.schema(version.id) if version and self._codec else None
+    def _coder(self, version: RegisteredSchema | None, subject: str) -> Coder | None:
+        return self._codec.of_version(version, subject) if version and self._codec and not self.raw else None
 
     def _warn(self, text: str) -> None:
         if text not in self._warnings:
@@ -221,7 +224,7 @@ def _newest_schema_ids(cluster: KafkaReader, topic: str) -> set[int | None]:
 
 
 def message_of(
-    text: str | bytes | None, key: str | None, of_value: Schema | None, of_key: Schema | None
+    text: str | bytes | None, key: str | None, of_value: Coder | None, of_key: Coder | None
 ) -> dict[str, Any]:
     """Return arguments for a producer, encoded by the schemas, if any. No text is a tombstone."""
     value: Any = _json(text) if of_value and text is not None else None
@@ -237,7 +240,7 @@ def message_of(
     return {"value": data, "key": of_key.write_json({field: value[field] for field in fields})}
 
 
-def _key(text: str, schema: Schema) -> bytes:
+def _key(text: str, schema: Coder) -> bytes:
     """Return a key as typed: JSON, or the plain value of its only field."""
     fields = schema.fields
     if fields is not None and (len(fields) != 1 or text.lstrip().startswith("{")):

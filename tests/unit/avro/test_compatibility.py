@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from messaging.avro import compatibility, schema
-from messaging.avro.compatibility import LEVELS, Rule, Version
+from messaging.avro.compatibility import Rule
+from messaging.languages.compatibility import LEVELS, Version, breaches
 from tests.support.evolution import DECIMAL_ROW, ID, INNER, NO_DEFAULT, ROWS, Row, field, of, record
 
 if TYPE_CHECKING:
@@ -35,7 +36,7 @@ def test_a_change_breaks_the_rule_that_it_breaks_in_each_direction(row: Row) -> 
 @pytest.mark.parametrize("level", LEVELS)
 @pytest.mark.parametrize("row", [*ROWS, DECIMAL_ROW], ids=lambda row: row.name)
 def test_a_level_asks_for_its_direction_or_both(row: Row, level: str) -> None:
-    found = compatibility.breaches(level, typed(row.new), [Version(1, typed(row.old))])
+    found = breaches(level, typed(row.new), [Version(1, typed(row.old))])
 
     assert (not found) == row.compatible(level)
 
@@ -52,13 +53,13 @@ V3 = record(ID, field("unit", "int", default=0))
 def test_only_a_transitive_level_looks_at_all_versions(level: str, against: list[str]) -> None:
     versions = [Version(1, typed(V1)), Version(2, typed(V2))]
 
-    found = compatibility.breaches(level, typed(V3), versions)
+    found = breaches(level, typed(V3), versions)
 
     assert [number for told in found for number in re.findall(r"version (\d)", told)] == against
 
 
 def test_a_breach_names_field_rule_and_versions() -> None:
-    (breach,) = compatibility.breaches(
+    (breach,) = breaches(
         "BACKWARD", typed(record(ID, field("unit", "string"))), [Version(4, typed(record(ID)))]
     )
 

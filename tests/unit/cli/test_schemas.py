@@ -79,12 +79,13 @@ def test_stale_and_left_over_pages_are_told_and_put_right(project):
         ('"string"', "JSON", "JSON Schema"),
     ],
 )
-def test_other_schema_languages_are_refused_by_their_name(tmp_path, text, kind, language):
+def test_a_subject_keeps_its_language(tmp_path, text, kind, language):
     registry, file = Registry(), tmp_path / "order"
+    registry.compatibility = lambda _: "NONE"
     registry.add("orders-value", '"string"', kind)
     file.write_text(text)
 
-    with pytest.raises(MessagingError, match=f"is {language}.*only Avro"):
+    with pytest.raises(MessagingError, match=f"(is|become) {language}"):
         subjects.compatible_schema(registry, "orders-value", file)
 
 

@@ -81,7 +81,7 @@ def test_a_name_that_kafka_refuses_is_refused(folder: Path, name: str) -> None:
         ({"topics": {"orders": size(replicas=2, minInsyncReplicas=3)}}, "minInsyncReplicas is 3"),
         ({"streams": {"x" * 229: ENTRY}}, "has 250 characters"),
         ({"streams": {"Orders": ENTRY, "orders": ENTRY}}, "only in case"),
-        ({"streams": {"orders": ENTRY | {"value": "order.proto"}}}, "under `topics`"),
+        ({"streams": {"orders": ENTRY | {"value": "order.xsd"}}}, "under `topics`"),
         (
             {"topics": {"orders": PLAIN | {"settings": {"retention.ms": 0}}}},
             "overruled by settings.retention.ms",

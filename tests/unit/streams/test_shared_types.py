@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any
 
 import yaml
 
-from components.dynamic.subject import wanted_inputs
 from messaging.registry import check
+from messaging.registry.check import wanted_inputs
 from messaging.registry.client import RegistryClient, SchemaReference
 from messaging.registry.subject import Pin
 from messaging.streams import catalogue, schema_history

@@ -4,7 +4,6 @@ Where the topic has a subject for keys or values, a zero byte and four more are 
 data, such as a 64-bit number: there they count only if the rest of most such records fits that schema.
 """
 
-import json
 import re
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
@@ -13,12 +12,14 @@ from functools import cache
 from itertools import groupby
 from typing import Any
 
-from messaging.avro import schema as avro
+from messaging import languages
+from messaging.errors import SchemaError
 from messaging.operations.backup.log import batches, raw_records
 from messaging.operations.backup.log.batches import Batch
 from messaging.operations.backup.restore.schemas import kind_of
 from messaging.registry import wire
-from messaging.registry.client import AVRO, JSON
+from messaging.registry.check import with_types
+from messaging.registry.client import RegisteredSchema, SchemaReference
 from messaging.streams.dead_letters import stream_of
 
 _SAMPLE = 200
@@ -102,43 +103,22 @@ class SchemaIds:
 
     def _check_of(self, number: int) -> Callable[[bytes], object]:
         """Return a function that raises an error for a message of another schema."""
-        schema = self.by_id[number]
-        if kind_of(schema) == JSON:
-            return lambda part: json.loads(part[wire.HEADER :])
-        if kind_of(schema) != AVRO:
-            return _check_protobuf
-        with suppress(avro.SchemaError, wire.WireError):
-            types, waiting = {}, list(schema["references"])
-            for name, *location in waiting:
-                if name not in types and (version := self._versions.get(tuple(location))):
-                    types[name] = avro.read(version["schema"])
-                    waiting += version["references"]
-            parsed = wire.Schema(number, avro.whole(avro.read(schema["schema"]), types).text)
-            return lambda part: parsed.read(part, logical=False)
+        with suppress(SchemaError, wire.WireError):
+            entry = _registered(self.by_id[number])
+            language = languages.of_kind(entry.kind)
+            coder = language.coder(number, language.whole(*with_types(entry, self._version)))
+            return lambda part: coder.read(part, logical=False)
         return len  # a schema that cannot be read here contradicts no message
 
+    def _version(self, subject: str, number: int) -> RegisteredSchema | None:
+        version = self._versions.get((subject, number))
+        return _registered(version) if version else None
 
-def _check_protobuf(part: bytes) -> None:
-    """Walks over the message's indexes and its fields, which must end with the data."""
-    at = wire.HEADER
 
-    def varint() -> int:
-        nonlocal at
-        number = 0
-        for shift in range(0, 70, 7):
-            byte, at = part[at], at + 1
-            number |= (byte & 0x7F) << shift
-            if not byte & 0x80:
-                return number
-        raise ValueError
-
-    for _ in range(varint() >> 1):
-        varint()
-    while at < len(part):
-        field, kind = divmod(varint(), 8)
-        if not field or kind not in {0, 1, 2, 5}:
-            raise ValueError
-        number = varint() if kind in {0, 2} else 0
-        at += {0: 0, 1: 8, 2: number, 5: 4}[kind]
-    if at != len(part):
-        raise ValueError
+def _registered(saved: dict[str, Any]) -> RegisteredSchema:
+    references = (
+        SchemaReference(name=name, subject=subject, version=n) for name, subject, n in saved["references"]
+    )
+    return RegisteredSchema(
+        id=saved["id"], version=0, text=saved["schema"], references=(*references,), kind=kind_of(saved)
+    )

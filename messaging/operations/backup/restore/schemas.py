@@ -17,10 +17,8 @@ from functools import cache
 from itertools import accumulate, pairwise
 from typing import Any
 
+from messaging.languages.interface import AVRO, JSON, PROTOBUF
 from messaging.registry.client import (
-    AVRO,
-    JSON,
-    PROTOBUF,
     REFERENCED,
     RegisteredSchema,
     RegistryClient,
@@ -69,6 +67,18 @@ def needed(
     histories = {subject["subject"]: subject["versions"] for subject in subjects}
     of_ids = {version["id"]: subject for subject, versions in histories.items() for version in versions}
     chosen = {name for name in names if name in histories}
+    # A topic's further subject with the same schema says which of its messages the topic has.
+    newest = {
+        name.rpartition("-")[0]: histories[name][-1]["id"]
+        for name in chosen
+        if name.endswith("-value") and histories[name]
+    }
+    chosen |= {
+        name
+        for name, versions in histories.items()
+        for version in versions[-1:]
+        if newest.get(name.rpartition("-")[0]) == version["id"]
+    }
     known = {version["id"] for name in chosen for version in histories[name]}
     chosen |= {of_ids[number] for number in ids if number in of_ids and number not in known}
     gone = [schema for schema in deleted if schema["id"] in ids]

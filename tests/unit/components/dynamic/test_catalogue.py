@@ -130,7 +130,7 @@ def test_someone_elses_version_is_mentioned_and_left_alone(registry, before, cap
     assert failures == []
     told = capsys.readouterr().out
     assert f"{NAME}: version 2" in told
-    assert "put it into the .avsc file" in told
+    assert "put it into the schema's file" in told
     assert "remove" not in told, "messages may need it"
     assert len(registry.versions[NAME]) == 2
 

@@ -102,7 +102,7 @@ def test_a_schema_is_found_with_the_types_that_it_shares(client: RegistryClient)
     client.register("orders-value", record("Order", "shop.Geo"), [geo])
 
     schemas = FoundSchemas(client, EMPTY, ["orders.avsc"])
-    subject = schemas.subject("orders-value", "orders.avsc")
+    subject = schemas.subject("orders-value", "orders")
 
     assert subject.file == "orders.2.avsc", "a file that is there is never written"
     assert [*subject.references] == [*schemas.types] == ["shop.Geo"]

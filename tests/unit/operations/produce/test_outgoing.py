@@ -123,13 +123,16 @@ def test_a_message_in_json_schema_is_shown_as_json_and_copied(registry, text):
 
 
 def test_no_unchecked_json_is_written_under_a_json_schema(registry):
-    document = consumed(registry, registry.add("t-value", {}, "JSON") + b'{"id":1}')
+    header = registry.add("t-value", {"properties": {"id": {"type": "integer"}}}, "JSON")
+    document = consumed(registry, header + b'{"id":1}')
 
-    for edited in (document | {"value": {"id": "x"}}, {"value": {"id": "x"}, "valueSchema": 1}):
-        with pytest.raises(MessagingError, match="valueBase64"):
-            copied(registry, edited)
-    with pytest.raises(MessagingError, match="JSON Schema"):
-        Outgoing("t", TopicCodec(registry)).typed('{"id": 2}')
+    with pytest.raises(MessagingError, match="valueBase64"):
+        copied(registry, document | {"value": {"id": 2}})
+    with pytest.raises(MessagingError, match="integer"):
+        copied(registry, {"value": {"id": "x"}, "valueSchema": 1})
+    with pytest.raises(MessagingError, match="integer"):
+        Outgoing("t", TopicCodec(registry)).typed('{"id": "x"}')
+    assert Outgoing("t", TopicCodec(registry)).typed('{"id": 2}')["value"] == header + b'{"id":2}'
 
 
 def test_a_message_in_protobuf_is_copied_and_its_key_can_be_deleted(registry):
@@ -197,14 +200,14 @@ def test_subjects_of_other_topics_do_not_stop_plain_text(registry, caplog):
 
 
 def test_consume_says_once_why_values_are_base64(registry, capsys):
-    value, explained = registry.add("t-value", PROTO, "PROTOBUF") + b"\0\x08\x01", set()
+    value, explained = registry.add("t-value", PROTO, "PROTOBUF") + b"\0\x08", set()
 
     for data in (value, value, b"\0\0\0\0\x09x", b"\xff", b"text"):
         messages._explain_bytes(consumed(registry, data), TopicCodec(registry), explained)
 
     reasons = capsys.readouterr().err.splitlines()
     assert len(reasons) == 3
-    assert "PROTOBUF" in reasons[0].upper()
+    assert "schema 1" in reasons[0]
     assert "id 9" in reasons[1]
 
 

@@ -1,0 +1,61 @@
+/** What the clients need of a schema language. Each is one module; nothing else asks which one a schema has. */
+
+import { RegistryError } from "./errors";
+import type { Registered } from "./registry";
+
+/** Bytes before a message's data: a zero, and the schema's id. */
+export const HEADER = 5;
+
+/** Reads and writes the messages of one schema. */
+export interface Coder {
+  readonly id: number;
+  /** Throws a Mismatch if the reader cannot read it, an InvalidMessage if it breaks its own schema's rules. */
+  read(bytes: Buffer, reader: this): unknown;
+  /** Throws an InvalidMessage that names each field that does not fit. */
+  write(value: unknown): Buffer;
+  /** Only where equal keys get equal bytes. A key that is not given is taken from the value's fields. */
+  writeKey?(key: unknown, value: unknown): Buffer;
+  /** A value that `write` takes, with its fields under the names that the schema has for them. */
+  members?(value: unknown): unknown;
+  /** Decodes a message by the schema of generated code. */
+  readAs?(bytes: Buffer, generated: unknown): unknown;
+}
+
+/** A registered schema, and what a language needs to use it. */
+export interface Source extends Registered {
+  /** What its messages begin with. */
+  header: Buffer;
+  /** The schemas that it refers to by name, each after its own references. */
+  shared: Map<string, string>;
+  /** Whether dates and times are read as Dates. */
+  isLogical: boolean;
+  /** For the newest schema of a stream: whether a subject names this message as the stream's. */
+  isChosen?: ((message: string) => Promise<boolean>) | undefined;
+}
+
+/** The reader's schema cannot read a value of the writer's. */
+export class Mismatch extends Error {}
+
+/** This program cannot use a stream's schema. Its messages wait, as when the registry is away. */
+export class Unusable extends RegistryError {}
+
+/** The registry has only the source of a schema, which takes a compiler. */
+export class OnlySource extends Unusable {}
+
+/** The coder of a schema. Its language is loaded when it is first used, as only Avro needs no other package. */
+export async function coderOf(source: Source): Promise<Coder> {
+  const { schemaType = "AVRO" } = source;
+  if (schemaType === "AVRO") return (require("./avro") as typeof import("./avro")).coder(source);
+  if (schemaType === "JSON") return needing("ajv", () => require("./json") as typeof import("./json")).coder(source);
+  if (schemaType !== "PROTOBUF") throw new Error(`its language is ${schemaType}`);
+  return needing("@bufbuild/protobuf", () => require("./protobuf") as typeof import("./protobuf")).coder(source);
+}
+
+function needing<Module>(name: string, load: () => Module): Module {
+  try {
+    return load();
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "MODULE_NOT_FOUND") throw error;
+    throw new Unusable(`the stream's schema needs the package ${name}: run \`npm install ${name}\``);
+  }
+}

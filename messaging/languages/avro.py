@@ -1,0 +1,185 @@
+"""Avro as a language of streams.
+
+In JSON, unions are plain values, dates and times are Avro's numbers, decimals are strings such as "12.34",
+and bytes are strings with one character for each byte.
+"""
+
+import json
+import struct
+from collections.abc import Iterator, Mapping
+from functools import cached_property
+from typing import Any, Self
+
+from messaging.avro import compatibility
+from messaging.avro import schema as avro
+from messaging.avro.decoder import Decoder
+from messaging.avro.encoder import Encoder, Record
+from messaging.avro.from_json import AvroJsonEncoder, JsonEncoder, SavedEncoder
+from messaging.avro.scalars import Encode, MisfitError
+from messaging.avro.schema import AvroSchema
+from messaging.errors import ResolutionError, SchemaError
+from messaging.languages.interface import AVRO, HEADER, Coder, Language, WireError, id_of
+
+
+class Avro(Language[AvroSchema]):
+    """Schemas refer to each other by the names of their types, so the names of files do not matter."""
+
+    kind = AVRO
+
+    def read(self, text: str, known: Mapping[str, AvroSchema] | None = None, file: str = "") -> AvroSchema:
+        return avro.read(text, known)
+
+    def parse(self, text: str, known: Mapping[str, AvroSchema], file: str = "") -> AvroSchema:
+        return avro.parse(text, known)
+
+    def outline(self, text: str, file: str) -> tuple[str, tuple[str, ...]]:
+        schema = avro.read(text)
+        if schema.name not in schema.types:
+            raise SchemaError([(1, "cannot be shared: it must be a record, an enum or a fixed")])
+        return schema.name, schema.references
+
+    def file_of(self, name: str) -> str:
+        return f"{name}.avsc"
+
+    def whole(self, schema: AvroSchema, known: Mapping[str, AvroSchema], message: str = "") -> AvroSchema:
+        return avro.whole(schema, known)
+
+    def same(self, text: str, other: str) -> bool:
+        return avro.same(text, other)
+
+    def marked(self, text: str, salt: str = "") -> str:
+        return avro.marked(text, salt)
+
+    def unreadable(self, reader: AvroSchema, writer: AvroSchema) -> list[str]:
+        return compatibility.unreadable(reader, writer)
+
+    def remarks(self, schema: AvroSchema) -> list[str]:
+        return avro.ignored(schema)
+
+    def saved(self, text: str, schema: AvroSchema, whole: AvroSchema) -> str:
+        return (
+            json.dumps(json.loads(whole.text), indent=2, ensure_ascii=False) + "\n"
+            if schema.references
+            else text
+        )
+
+    def restored(self, text: str) -> AvroSchema:
+        return avro.read(text, {})
+
+    def fields(self, whole: AvroSchema) -> Iterator[tuple[str, str, str]]:
+        for name, type_ in whole.types.items():
+            short = name.rpartition(".")[2]
+            for field in type_.get("fields", ()):
+                path = field["name"] if name == whole.name else f"{short}.{field['name']}"
+                yield path, avro.describe(field["type"]), field.get("doc", "")
+            if "symbols" in type_:
+                yield short, ", ".join(type_["symbols"]), type_.get("doc", "")
+
+    def asyncapi(self, whole: AvroSchema, file: str) -> tuple[str, dict[str, Any]]:
+        form = "application/vnd.apache.avro+json;version=1.11.0"
+        return whole.name, {"payload": {"schemaFormat": form, "schema": json.loads(whole.text)}}
+
+    def coder(self, number: int, whole: AvroSchema) -> "AvroCoder":
+        return AvroCoder(number, whole.text)
+
+
+class AvroCoder(Coder):
+    """A schema, ready to read and write data."""
+
+    kind = AVRO
+    is_canonical = True
+
+    def __init__(self, number: int, text: str) -> None:
+        """Takes a schema with all its types; raises a WireError if it is unusable."""
+        super().__init__(number)
+        try:
+            self._schema = avro.read(text, {})
+            self.named = self._schema.types
+            """The named types that it uses, by full name."""
+            self._encode = Encoder(self.named).of(self._schema.type)
+            self._decoders: dict[tuple[AvroCoder | None, bool], Decoder] = {}
+            self._has_empty_lists = self._decoder(None, logical=True).has_empty_lists
+        except (SchemaError, LookupError, TypeError, RecursionError) as error:  # a registry may hold anything
+            raise WireError(f"schema {number} cannot be used: {error}") from None
+        self._json_encoders: dict[type[Encoder], Encode] = {}
+        type_ = self.named.get(self._schema.name, {})
+        self.fields = [field["name"] for field in type_["fields"]] if type_.get("type") == "record" else None
+
+    @cached_property
+    def parsed(self) -> Any:
+        """The schema as JSON, with full names."""
+        return avro.expand(self._schema.type, self.named)
+
+    def read(self, data: bytes, reader: Self | None = None, *, logical: bool = True) -> Any:
+        """Decodes bytes in the wire format; with a `reader`, the value is converted to its schema.
+
+        Raises a WireError if the data does not match this schema, a ResolutionError if the reader cannot
+        read it.
+        """
+        try:
+            decoder = self._decoders.get((reader, logical)) or self._decoder(reader, logical=logical)
+            value, end = decoder.read(data, HEADER)
+        except ResolutionError:
+            raise
+        except (EOFError, IndexError, struct.error):
+            value, end = None, len(data) + 1
+        except Exception as error:  # noqa: BLE001 - corrupt schemas and data may raise anything
+            raise WireError(f"no data of schema {self.id}: {str(error) or type(error).__name__}") from None
+        if end > len(data):
+            raise WireError(f"no data of schema {self.id}: it ends too early")
+        if left := len(data) - end:
+            raise WireError(f"{left} bytes follow the data of schema {self.id}")
+        return value
+
+    def _decoder(self, reader: Self | None, *, logical: bool) -> Decoder:
+        target = (reader or self)._schema  # noqa: SLF001 - of the same class
+        self._decoders[reader, logical] = Decoder(self._schema, target, logical=logical)
+        return self._decoders[reader, logical]
+
+    def write(self, value: Any) -> bytes:
+        """Encodes a value in the wire format. An unchanged value that was read gets its original bytes.
+
+        The WireError names each field that does not fit, and what it accepts.
+        """
+        if not isinstance(value, Record) or id_of(value.data) != self.id:
+            return self._encode_message(value)
+        try:
+            data = self._encode_message(value)
+        except WireError:  # such as a decimal with more digits than its precision
+            if repr(self.read(value.data)) != repr(value):
+                raise
+            return value.data
+        try:
+            is_unchanged = data == value.data or self._encode_message(self.read(value.data)) == data
+        except WireError:
+            return data
+        return value.data if is_unchanged else data
+
+    def write_json(self, value: Any, encoder: type[Encoder] = JsonEncoder) -> bytes:
+        """Encodes JSON in the wire format; `encoder` determines the kind of JSON.
+
+        The WireError names each field that does not fit, and what it accepts.
+        """
+        if encoder not in self._json_encoders:
+            self._json_encoders[encoder] = encoder(self.named).of(self._schema.type)
+        return self._encode_message(value, self._json_encoders[encoder])
+
+    def write_saved(self, value: Any) -> bytes:
+        """Also takes the decimals of an earlier release."""
+        return self.write_json(value, SavedEncoder)
+
+    def write_standard(self, value: Any) -> bytes:
+        """Unions name their branch."""
+        return self.write_json(value, AvroJsonEncoder)
+
+    def _encode_message(self, value: Any, encode: Encode | None = None) -> bytes:
+        data = bytearray(self._header)
+        try:
+            (encode or self._encode)(data, value)
+        except MisfitError as error:
+            raise WireError(str(error)) from None
+        except RecursionError:
+            raise WireError("the message is nested too deeply") from None
+        if self._has_empty_lists:  # readers limit their length
+            self.read(bytes(data))
+        return bytes(data)

@@ -1,0 +1,68 @@
+"""The compatibility levels, on top of each language's rules. Pure."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+
+from messaging import languages
+from messaging.languages.interface import Schema
+
+LEVELS = (
+    "BACKWARD",
+    "BACKWARD_TRANSITIVE",
+    "FORWARD",
+    "FORWARD_TRANSITIVE",
+    "FULL",
+    "FULL_TRANSITIVE",
+    "NONE",
+)
+"""Compatibility levels. Without TRANSITIVE, only the newest version counts."""
+
+
+@dataclass(frozen=True, slots=True)
+class Version:
+    """A registered version of a subject."""
+
+    number: int
+    schema: Schema
+    """With all types that it references."""
+
+
+def breaches(level: str, new: Schema, versions: Sequence[Version]) -> list[str]:
+    """Why a schema is incompatible with earlier versions; empty if it is compatible.
+
+    The versions come oldest first; all schemas include the types that they reference.
+    """
+    if versions and versions[-1].schema.kind != new.kind:
+        return [other_language(versions[-1].schema.kind, new.kind)]
+    language = languages.of_kind(new.kind)
+    faults = [
+        f"{pair}: {why}"
+        for pair, reader, writer in _pairs(level, new, versions)
+        for why in language.unreadable(reader, writer)
+    ]
+    if faults and (advice := language.advice(level)):
+        faults[-1] += f". {advice}"
+    return faults
+
+
+def unjudged(level: str, new: Schema, versions: Sequence[Version]) -> list[str]:
+    """The changes about which only a registry can decide."""
+    language, pairs = languages.of_kind(new.kind), _pairs(level, new, versions)
+    return list(
+        dict.fromkeys(why for _, reader, writer in pairs for why in language.unjudged(reader, writer))
+    )
+
+
+def other_language(was: str, now: str) -> str:
+    """The refusal of another language, at any level: some registries give a subject only one."""
+    return f"it is {languages.TITLES.get(was, was)}, and cannot become {languages.TITLES[now]}"
+
+
+def _pairs(level: str, new: Schema, versions: Sequence[Version]) -> Iterator[tuple[str, Schema, Schema]]:
+    direction, _, transitive = level.partition("_")
+    for version in versions if transitive else versions[-1:]:
+        old, name = version.schema, f"version {version.number}"
+        if old.kind == new.kind and direction in {"BACKWARD", "FULL"}:
+            yield f"the new schema cannot read what {name} wrote", new, old
+        if old.kind == new.kind and direction in {"FORWARD", "FULL"}:
+            yield f"{name} cannot read what the new schema wrote", old, new

@@ -1,0 +1,235 @@
+"""What the platform needs of a schema language. No other module asks which language a schema has."""
+
+import json
+from abc import ABC, abstractmethod
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from typing import Any, ClassVar, Generic, Protocol, Self, TypeVar
+
+from messaging.errors import MessagingError, SchemaError
+
+AVRO, JSON, PROTOBUF = "AVRO", "JSON", "PROTOBUF"
+"""The languages, as registries call them."""
+HEADER = 5
+"""Bytes before a message's data: a zero, and the schema's id."""
+MAX_SIZE = 2**19
+"""Characters of a schema in Protobuf or JSON Schema. A registry stores each in one Kafka message."""
+
+
+class WireError(MessagingError):
+    """Bytes do not match their schema, or a value does not fit it."""
+
+
+class ContentError(WireError):
+    """A message can be decoded, but breaks a rule of its schema."""
+
+
+class MissingLibraryError(WireError):
+    """A package that a language needs is not installed."""
+
+    def __init__(self, kind: str, message: str) -> None:
+        super().__init__(message)
+        self.kind = kind
+
+
+class Schema(Protocol):
+    """A parsed schema. Two are equal if they differ at most in layout."""
+
+    kind: ClassVar[str]
+
+    @property
+    def text(self) -> str:
+        """As it is registered."""
+
+    @property
+    def source(self) -> str:
+        """As people read it, and as the state holds it."""
+
+    @property
+    def name(self) -> str:
+        """By which other schemas refer to it."""
+
+    @property
+    def doc(self) -> str:
+        """Its description."""
+
+    @property
+    def references(self) -> tuple[str, ...]:
+        """The names of the schemas that it refers to."""
+
+    @property
+    def types(self) -> Collection[str]:
+        """In a whole schema, these include the names of the schemas that it refers to."""
+
+
+class Coder(ABC):
+    """Reads and writes the messages of one schema in the registry's wire format."""
+
+    kind: ClassVar[str]
+    is_canonical: ClassVar[bool] = False
+    """Whether equal values always get the same bytes."""
+    fields: list[str] | None
+    """The names of a message's fields; None if it has none."""
+
+    def __init__(self, number: int) -> None:
+        self.id = number
+        self._header = b"\0" + number.to_bytes(4, "big")
+
+    @abstractmethod
+    def read(self, data: bytes, reader: Self | None = None, *, logical: bool = True) -> Any:
+        """Decodes a message: for a program, or without `logical` as JSON. A `reader` converts it.
+
+        Raises a WireError if the data does not match this schema, a ResolutionError if the reader cannot
+        read it.
+        """
+
+    @abstractmethod
+    def write(self, value: Any) -> bytes:
+        """Encodes a program's value. The WireError names each field that does not fit."""
+
+    def write_json(self, value: Any) -> bytes:
+        """Encodes JSON that a person or a device has written."""
+        return self.write(value)
+
+    def write_saved(self, value: Any) -> bytes:
+        """Encodes what `read` has returned as JSON."""
+        return self.write_json(value)
+
+    def write_standard(self, value: Any) -> bytes:
+        """Encodes JSON by the language's specification, as other tools print it."""
+        return self.write_json(value)
+
+    def members(self, value: Any) -> Any:
+        """A value that `write` takes, with its fields as a mapping if it has any."""
+        return value
+
+    def message_in(self, data: bytes) -> str:
+        """The name of the message in these bytes, if the schema has several; otherwise empty."""
+        return ""
+
+    def for_message(self, name: str) -> Self:
+        """The coder that writes another message of the same schema."""
+        raise WireError(f"schema {self.id} has no message {name}")
+
+    def read_as(self, data: bytes, generated: Any) -> Any:
+        """Decodes a message as an instance of a generated class."""
+        raise TypeError(f"only Protobuf has generated classes, and schema {self.id} is {self.kind}")
+
+
+S = TypeVar("S", bound=Schema)
+
+
+class Language(ABC, Generic[S]):
+    """Parses, compares and describes schemas. A whole schema includes those that it refers to.
+
+    Methods that take a text raise a SchemaError. `known` are the schemas that it may refer to, by name.
+    """
+
+    kind: ClassVar[str]
+    has_forms: ClassVar[bool] = False
+    """Whether a registry may hold a schema in another form than `Schema.text`."""
+
+    @abstractmethod
+    def read(self, text: str, known: Mapping[str, S] | None = None, file: str = "") -> S:
+        """Parses a file's or a registry's text. Without `known`, its references are not checked."""
+
+    @abstractmethod
+    def parse(self, text: str, known: Mapping[str, S], file: str = "") -> S:
+        """Parses a new schema, and checks that registries and clients can use it."""
+
+    def outline(self, text: str, file: str) -> tuple[str, tuple[str, ...]]:
+        """The name and the references of a schema that is to be shared."""
+        schema = self.read(text, None, file)
+        return schema.name, schema.references
+
+    def file_of(self, name: str) -> str:
+        """The file for a shared schema with a name."""
+        return name
+
+    @abstractmethod
+    def whole(self, schema: S, known: Mapping[str, S], message: str = "") -> S:
+        """The schema with all that it refers to. `message` is one of `messages`; by default the first."""
+
+    def messages(self, schema: S) -> Sequence[str]:
+        """The full names of the messages among which a stream chooses."""
+        return ()
+
+    @abstractmethod
+    def same(self, text: str, other: str) -> bool:
+        """Whether two registered texts differ at most in layout."""
+
+    def marked(self, text: str, salt: str = "") -> str:
+        """The text with a mark that makes it a new version; unchanged if the language has none."""
+        return text
+
+    @abstractmethod
+    def unreadable(self, reader: S, writer: S) -> list[str]:
+        """Why one whole schema may not follow another for its readers; empty if it may."""
+
+    def unjudged(self, reader: S, writer: S) -> list[str]:
+        """The differences about which `unreadable` cannot decide."""
+        return []
+
+    def advice(self, level: str) -> str:
+        """What to add to a refusal at a compatibility level."""
+        return ""
+
+    def remarks(self, schema: S) -> list[str]:
+        """What is ignored in a schema, and may be a typo."""
+        return []
+
+    @abstractmethod
+    def saved(self, text: str, schema: S, whole: S) -> str:
+        """The text of a version in git: that of the schema's file, with all that it refers to."""
+
+    @abstractmethod
+    def restored(self, text: str) -> S:
+        """The whole schema from what `saved` has returned."""
+
+    def shown(self, text: str) -> str:
+        """A registered text for people."""
+        try:
+            return json.dumps(json.loads(text), indent=2, ensure_ascii=False)
+        except (ValueError, RecursionError):
+            return text
+
+    @abstractmethod
+    def fields(self, whole: S) -> Iterable[tuple[str, str, str]]:
+        """Name, type and description of each field."""
+
+    @abstractmethod
+    def asyncapi(self, whole: S, file: str) -> tuple[str, dict[str, Any]]:
+        """The name of its message, if any, and members of AsyncAPI's message. `file` is the schema's URL."""
+
+    @abstractmethod
+    def coder(self, number: int, whole: S) -> Coder:
+        """The coder of a schema with its id; raises a WireError if the schema is unusable."""
+
+
+def id_of(data: bytes | None) -> int | None:
+    """The schema id in a message; None for bytes in another format."""
+    if not data or len(data) < HEADER or data[0] != 0:
+        return None
+    # Ids start at 1; a small 64-bit number, a common key, starts with zeros.
+    return int.from_bytes(data[1:HEADER], "big") or None
+
+
+def referenced(schema: S, known: Mapping[str, S]) -> dict[str, S]:
+    """The known schemas that a schema refers to, also through others, each after its own references."""
+    schemas: dict[str, S] = {}
+    seen: set[str] = set()
+
+    def add(referring: S) -> None:
+        for name in referring.references:
+            if name in known and name not in seen:
+                seen.add(name)
+                add(known[name])
+                schemas[name] = known[name]
+
+    add(schema)
+    return schemas
+
+
+def refuse_large(text: str) -> None:
+    """Raises a SchemaError for a text past the limit."""
+    if len(text) > MAX_SIZE:
+        raise SchemaError([(1, f"not usable: it has {len(text):,} characters, and may have {MAX_SIZE:,}")])

@@ -1,0 +1,144 @@
+"""JSON Schema as a language of streams."""
+
+import json
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from typing import Any
+
+from jsonschema_rs import meta
+
+from messaging.documents import DocumentError, read_json
+from messaging.errors import SchemaError
+from messaging.languages.interface import JSON, Language, referenced, refuse_large
+from messaging.languages.json_schema import document
+from messaging.languages.json_schema.coder import JsonCoder, first_line, validator
+from messaging.languages.json_schema.document import JsonFile
+from messaging.languages.json_schema.rules import Comparison
+
+_SAVED = "x-shared-types"
+"""In a version in git: the schemas that it referred to, by name."""
+
+
+class JsonSchema(Language[JsonFile]):
+    """Draft-07: the newest of which all registries compare versions."""
+
+    kind = JSON
+
+    def read(self, text: str, known: Mapping[str, JsonFile] | None = None, file: str = "") -> JsonFile:
+        del known  # others' schemas may refer to anything, and their messages can still be shown
+        refuse_large(text)
+        return _file(_json(text, document.MAX_DEPTH), file)
+
+    def parse(self, text: str, known: Mapping[str, JsonFile], file: str = "") -> JsonFile:
+        schema = self.read(text, known, file)
+        whole = self.whole(schema, known)
+        faults = list(document.faults(whole))
+        try:
+            if not faults:
+                meta.validate(schema.document | {"$schema": document.DRAFT})
+                validator(whole)
+        except ValueError as error:
+            path = [*map(str, getattr(error, "instance_path", ()))]
+            faults = [("".join(path[-1:]), f"not JSON Schema: {'/'.join(['#', *path])}: {first_line(error)}")]
+        if faults:
+            places = (
+                (text.find(json.dumps(shown, ensure_ascii=False)), problem) for shown, problem in faults[:100]
+            )
+            raise SchemaError([(text.count("\n", 0, max(at, 0)) + 1, problem) for at, problem in places])
+        return schema
+
+    def whole(self, schema: JsonFile, known: Mapping[str, JsonFile], message: str = "") -> JsonFile:
+        del message
+        return replace(schema, types=referenced(schema, known))
+
+    def same(self, text: str, other: str) -> bool:
+        try:
+            return text == other or self.read(text) == self.read(other)
+        except SchemaError:
+            return False
+
+    def unreadable(self, reader: JsonFile, writer: JsonFile) -> list[str]:
+        comparison = _compared(reader, writer)
+        changed = [name for name, file in reader.types.items() if writer.types.get(name, file) != file]
+        if changed and comparison.unjudged:
+            reason = f"That cannot be judged here, and a registry overlooks the change of {changed[0]}"
+            return [*comparison.breaks, f"{'; '.join(comparison.unjudged)}. {reason}"]
+        return comparison.breaks
+
+    def unjudged(self, reader: JsonFile, writer: JsonFile) -> list[str]:
+        return _compared(reader, writer).unjudged
+
+    def remarks(self, schema: JsonFile) -> list[str]:
+        remarks = list(document.ignored(schema.document))
+        if "properties" in schema.document and "additionalProperties" not in schema.document:
+            remarks.append('without "additionalProperties": false, it cannot get new properties at BACKWARD')
+        return remarks
+
+    def saved(self, text: str, schema: JsonFile, whole: JsonFile) -> str:
+        shared = {_SAVED: {name: file.document for name, file in whole.types.items()}}
+        return (
+            json.dumps(schema.document | shared, indent=2, ensure_ascii=False) + "\n" if whole.types else text
+        )
+
+    def restored(self, text: str) -> JsonFile:
+        content = _json(text, document.MAX_DEPTH + 2)
+        shared = content.pop(_SAVED, {}) if isinstance(content, dict) else {}
+        return self.whole(_file(content, ""), {name: _file(part, name) for name, part in shared.items()})
+
+    def fields(self, whole: JsonFile) -> Iterator[tuple[str, str, str]]:
+        waiting, seen = [("", (whole.document, ""))], set()
+        for path, place in waiting:
+            node, file = whole.follow(*place)
+            if not isinstance(node, dict) or id(node) in seen:
+                continue
+            seen.add(id(node))
+            waiting += [(f"{path}[]", (node["items"], file))] if isinstance(node.get("items"), dict) else []
+            for name, part in node.get("properties", {}).items():
+                inner = f"{path}.{name}" if path else name
+                waiting.append((inner, (part, file)))
+                target = whole.follow(part, file)[0]
+                described = {
+                    k: v for side in (target, part) if isinstance(side, dict) for k, v in side.items()
+                }
+                kind = ("" if name in node.get("required", ()) else "optional ") + _type_of(described)
+                yield inner, kind, str(described.get("description", ""))
+
+    def asyncapi(self, whole: JsonFile, file: str) -> tuple[str, dict[str, Any]]:
+        has_refs = any("$ref" in node for _, node in document.parts(whole.document))
+        schema = {"$ref": file} if has_refs else whole.document  # they would start at the other document
+        payload = {"schemaFormat": "application/schema+json;version=draft-07", "schema": schema}
+        return "", {"contentType": "application/json", "payload": payload}
+
+    def coder(self, number: int, whole: JsonFile) -> JsonCoder:
+        return JsonCoder(number, whole)
+
+
+def _json(text: str, depth: int) -> Any:
+    try:
+        return read_json(text, depth=depth)
+    except DocumentError as error:
+        raise SchemaError([(1, str(error))]) from None
+
+
+def _file(content: Any, name: str) -> JsonFile:
+    return JsonFile(content=json.dumps(content, sort_keys=True), document=content, name=name)
+
+
+def _compared(reader: JsonFile, writer: JsonFile) -> Comparison:
+    try:
+        return Comparison(reader, writer)
+    except (TypeError, AttributeError) as error:  # a registry may hold anything
+        raise SchemaError([(1, f"not JSON Schema: {error}")]) from None
+
+
+def _type_of(node: dict[str, Any]) -> str:
+    if "enum" in node:
+        return ", ".join(json.dumps(value, ensure_ascii=False) for value in node["enum"])
+    kind = node.get("type") or next((word for word in document.IN_PLACE if word in node), "any")
+    return (
+        " or ".join(kind)
+        if isinstance(kind, list)
+        else f"{kind} ({node['format']})"
+        if "format" in node
+        else kind
+    )

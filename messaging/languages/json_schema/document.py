@@ -1,0 +1,206 @@
+"""JSON Schemas of draft-07: their parts, their references, and what makes one unusable. Pure."""
+
+import json
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+from graphlib import CycleError, TopologicalSorter
+from typing import Any, ClassVar
+from urllib.parse import unquote
+
+from messaging.languages.interface import JSON
+
+DRAFT = "http://json-schema.org/draft-07/schema#"
+MAX_DEPTH = 100
+"""Objects and lists inside each other."""
+BY_NAME = ("properties", "patternProperties", "dependencies", "definitions", "$defs")
+IN_PLACE = ("allOf", "anyOf", "oneOf", "not", "if", "then", "else")
+"""Keywords whose schemas apply to the value itself."""
+NESTING = (*IN_PLACE, "items", "additionalItems", "contains", "additionalProperties", "propertyNames")
+LOWER = ("minimum", "exclusiveMinimum", "minLength", "minItems", "minProperties")
+UPPER = ("maximum", "exclusiveMaximum", "maxLength", "maxItems", "maxProperties")
+WORDING = frozenset(
+    ("$schema", "$id", "$comment", "title", "description", "default", "examples", "definitions", "$defs")
+)
+"""Keywords that restrict no value."""
+_KEYWORDS = WORDING | {
+    *(
+        *BY_NAME,
+        *NESTING,
+        *LOWER,
+        *UPPER,
+        "$ref",
+        "type",
+        "enum",
+        "const",
+        "required",
+        "multipleOf",
+        "pattern",
+    ),
+    *("uniqueItems", "format", "readOnly", "writeOnly", "deprecated", "contentEncoding", "contentMediaType"),
+}
+DRAFTS = re.compile(r"https?://json-schema\.org/draft-0[67]/schema#?")
+_FILE = re.compile(r"[^/\\:]+\.json")
+_NOT_JAVASCRIPT = re.compile(r"\(\?[a-zA-Z#>-]|\\[AzZ]|\[\[:|[*+?}]\+")
+"""Flags, atomic groups, anchors, classes and possessive quantifiers of other dialects."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class JsonFile:
+    """A JSON Schema. Its name and layout do not count when two are compared."""
+
+    kind: ClassVar[str] = JSON
+    content: str
+    """With sorted keys, since Python takes 1 and true for equal."""
+    document: Any = field(compare=False)
+    name: str = field(compare=False)
+    types: Mapping[str, "JsonFile"] = field(default_factory=dict)
+    """In a whole schema: all that it refers to."""
+
+    @property
+    def text(self) -> str:
+        """On one line."""
+        return json.dumps(self.document, separators=(",", ":"), ensure_ascii=False)
+
+    source = text
+
+    @property
+    def references(self) -> tuple[str, ...]:
+        """The files that its ``$ref``s name."""
+        files = (file_of(part["$ref"]) for _, part in parts(self.document) if _has_ref(part))
+        return tuple(dict.fromkeys(name for name in files if name and name != self.name))
+
+    @property
+    def doc(self) -> str:
+        """Its description."""
+        return str(self.document.get("description", "")) if isinstance(self.document, dict) else ""
+
+    def follow(self, node: Any, file: str) -> tuple[Any, str]:
+        """What a part of a whole schema stands for, with its file; raises a LookupError.
+
+        The file of the schema itself is empty.
+        """
+        seen = set()
+        while _has_ref(node):
+            if id(node) in seen:
+                raise LookupError(node["$ref"])
+            seen.add(id(node))
+            node, file = self.target(node["$ref"], file)
+        return node, file
+
+    def target(self, ref: str, file: str) -> tuple[Any, str]:
+        """What one ``$ref`` points to, with its file; raises a LookupError."""
+        file = file_of(ref) or file
+        file = "" if file == self.name else file
+        node, (first, *steps) = (
+            (self.types[file] if file else self).document,
+            ref.partition("#")[2].split("/"),
+        )
+        for step in steps:
+            name = unquote(step).replace("~1", "/").replace("~0", "~")
+            members = (
+                dict(zip(map(str, range(len(node))), node, strict=True)) if isinstance(node, list) else node
+            )
+            node = members[name] if isinstance(members, dict) else None
+        if first or not isinstance(node, dict | bool):
+            raise LookupError(ref)
+        return node, file
+
+
+def file_of(ref: str) -> str:
+    """The file in a ``$ref``; empty for its own."""
+    return ref.partition("#")[0].removeprefix("./")
+
+
+def parts(document: Any) -> Iterator[tuple[str, dict[str, Any]]]:
+    """The schema and all schemas inside it, each with its JSON pointer."""
+    waiting = [("#", document)]
+    for pointer, node in waiting:
+        if isinstance(node, dict):
+            yield pointer, node
+            waiting += [(f"{pointer}/{step}", part) for step, part in _inside(node, (*BY_NAME, *NESTING))]
+
+
+def _inside(node: dict[str, Any], keywords: tuple[str, ...]) -> Iterator[tuple[str, Any]]:
+    for keyword in filter(node.__contains__, keywords):
+        value = node[keyword]
+        if keyword in BY_NAME and isinstance(value, dict):
+            yield from ((f"{keyword}/{name}", part) for name, part in value.items())
+        elif isinstance(value, list):
+            yield from ((f"{keyword}/{index}", part) for index, part in enumerate(value))
+        else:
+            yield keyword, value
+
+
+def _has_ref(node: Any) -> bool:
+    return isinstance(node, dict) and isinstance(node.get("$ref"), str)
+
+
+def faults(whole: JsonFile) -> Iterator[tuple[str, str]]:
+    """Why a registry or a client could not use a schema: a text that shows the place, and the problem."""
+    document = whole.document
+    if not isinstance(document, dict) or "fields" in document:
+        yield "", "is no JSON Schema, which is an object. An Avro schema's file ends with .avsc"
+        return
+    if not DRAFTS.fullmatch(str(document.get("$schema", DRAFT if "properties" in document else ""))):
+        given = f"has the draft {document['$schema']}" if "$schema" in document else "names no draft"
+        yield (
+            "$schema",
+            f'{given}, of which not all registries take a second version. Use "$schema": "{DRAFT}"',
+        )
+        return
+    own = {id(part) for file in (whole, *whole.types.values()) for _, part in parts(file.document)}
+    applied: dict[int, list[int]] = {}
+    for pointer, node in parts(document):
+        applied[id(node)] = [id(part) for _, part in _inside(node, (*IN_PLACE, "dependencies"))]
+        yield from _faults_of(pointer, node)
+        if not _has_ref(node):
+            continue
+        ref, file = node["$ref"], file_of(node["$ref"])
+        if file and not _FILE.fullmatch(file):
+            yield (
+                ref,
+                f"{pointer} refers to {ref}. Only .json files in the schemas' folder are read: copy it there",
+            )
+        elif file and file not in whole.types:
+            problem = (
+                "its own file. Begin with #" if file == whole.name else "no shared type. Add it to `types`"
+            )
+            yield ref, f"{pointer} refers to {file}, which is {problem}"
+        else:
+            try:
+                target, _ = whole.target(ref, "")
+            except LookupError:
+                target = None
+            applied[id(node)] = [id(target)]
+            if not isinstance(target, bool) and id(target) not in own:
+                yield (
+                    ref,
+                    f"{pointer} refers to {ref}, which is no schema. Point to one as #/definitions/name",
+                )
+    try:
+        TopologicalSorter(applied).prepare()
+    except CycleError:
+        yield "$ref", "has a $ref that leads back to itself without a property or an item between"
+
+
+def _faults_of(pointer: str, node: dict[str, Any]) -> Iterator[tuple[str, str]]:
+    """What validators understand in different ways."""
+    if "nullable" in node:
+        yield "nullable", f'{pointer} has `nullable`, which is OpenAPI. Add "null" to its `type`'
+    names = node["patternProperties"] if isinstance(node.get("patternProperties"), dict) else ()
+    for pattern in (node.get("pattern"), *names):
+        if isinstance(pattern, str) and _NOT_JAVASCRIPT.search(
+            re.sub(r"\\[^AzZ]|\[(?!\[:)[^\]]*\]", "x", pattern)
+        ):
+            yield pattern, f"{pointer} has the pattern {pattern}. JSON Schema takes only JavaScript's syntax"
+
+
+def ignored(document: Any) -> Iterator[str]:
+    """Yields a remark for each keyword without an effect."""
+    for pointer, node in parts(document):
+        unknown = [name for name in node if name not in _KEYWORDS and not name.startswith("x-")]
+        if unknown:
+            yield f"{pointer} has {', '.join(unknown)}, which draft-07 does not know: it is ignored"
+        if _has_ref(node) and (beside := sorted(node.keys() - WORDING - {"$ref", *unknown})):
+            yield f"{pointer} has {', '.join(beside)} beside $ref, where draft-07 ignores it"

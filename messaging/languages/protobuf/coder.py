@@ -1,0 +1,173 @@
+"""Protobuf on the wire: after the schema's id come the message's indexes in its file, then its data."""
+
+from copy import copy
+from typing import Any, Self
+
+from google.protobuf import descriptor_pool, json_format, message_factory
+from google.protobuf.message import DecodeError, EncodeError, Message
+
+from messaging.errors import ResolutionError
+from messaging.languages.interface import HEADER, PROTOBUF, Coder, WireError
+from messaging.languages.protobuf import values
+from messaging.languages.protobuf.files import ProtoFile, all_messages, with_well_known
+
+
+class ProtobufCoder(Coder):
+    """Writes one message of a file, and reads any."""
+
+    kind = PROTOBUF
+
+    def __init__(self, number: int, schema: ProtoFile) -> None:
+        """Takes a whole schema; raises a WireError if it is unusable."""
+        super().__init__(number)
+        self._pool = descriptor_pool.DescriptorPool()
+        self._indexes = {name: indexes for name, indexes, _ in all_messages(schema.descriptor)}
+        self._names = {indexes: name for name, indexes in self._indexes.items()}
+        self._classes: dict[str, Any] = {}
+        self._readers = values.Reader(is_json=True), values.Reader(is_json=False)
+        self._of_programs, self._of_json = values.Writer(is_json=False), values.Writer(is_json=True)
+        try:
+            for file in with_well_known(file.descriptor for file in (*schema.types.values(), schema)):
+                self._pool.AddSerializedFile(file.SerializeToString())
+            self._choose(schema.message)
+        except (TypeError, KeyError, RecursionError) as error:  # a registry may hold anything
+            raise WireError(f"schema {number} cannot be used: {error}") from None
+
+    def _choose(self, name: str) -> None:
+        indexes = self._indexes[name]
+        self._name, self._class = name, self._class_of(name)
+        self._prefix = self._header + (b"\0" if indexes == (0,) else _zigzags(len(indexes), *indexes))
+        self._read_json, self._read = (reader.of(self._class.DESCRIPTOR) for reader in self._readers)
+        self.fields = [field.name for field in self._class.DESCRIPTOR.fields]
+
+    def _class_of(self, name: str) -> Any:
+        if name not in self._classes:
+            self._classes[name] = message_factory.GetMessageClass(self._pool.FindMessageTypeByName(name))
+        return self._classes[name]
+
+    def _find(self, data: bytes) -> tuple[str, int]:
+        """The name of the message in the bytes, and where its data begins."""
+        if data.startswith(self._prefix):
+            return self._name, len(self._prefix)
+        try:
+            count, at = _zigzag(data, HEADER)
+            indexes = []
+            for _ in range(count):
+                index, at = _zigzag(data, at)
+                indexes.append(index)
+            return self._names[tuple(indexes) or (0,)], at
+        except LookupError:
+            raise WireError(f"no data of schema {self.id}: it names none of its messages") from None
+
+    def read(self, data: bytes, reader: Self | None = None, *, logical: bool = True) -> Any:
+        """Fields are found by their numbers, so the reader's schema decodes the bytes itself."""
+        name, at = self._find(data)
+        target = reader or (self if name == self._name else self.for_message(name))
+        if name != target._name:  # noqa: SLF001 - of the same class
+            self.read(data)
+            raise ResolutionError(f"it is the message {name}")
+        message = self._parsed(target._class, data[at:])  # noqa: SLF001 - as above
+        try:
+            return (target._read if logical else target._read_json)(message)  # noqa: SLF001 - as above
+        except (json_format.Error, DecodeError, TypeError, ValueError, OverflowError) as error:
+            raise WireError(f"no data of schema {self.id}: {error}") from None
+
+    def read_as(self, data: bytes, generated: Any) -> Any:
+        """Refuses the class of another message."""
+        name, at = self._find(data)
+        if getattr(getattr(generated, "DESCRIPTOR", None), "full_name", None) != name:
+            raise TypeError(f"the message is a {name}: give its generated class, not {generated!r}")
+        return self._parsed(generated, data[at:])
+
+    def _parsed(self, generated: Any, data: bytes) -> Any:
+        try:
+            message = generated.FromString(data)
+        except DecodeError as error:
+            raise WireError(f"no data of schema {self.id}: {error}") from None
+        if not message.IsInitialized():
+            raise WireError(
+                f"no data of schema {self.id}: it lacks {', '.join(message.FindInitializationErrors())}"
+            )
+        return message
+
+    def write(self, value: Any) -> bytes:
+        """Takes a mapping, or an instance of a generated class."""
+        if not isinstance(value, Message):
+            return self._write(value, self._of_programs)
+        if value.DESCRIPTOR.full_name != self._name:
+            raise WireError(
+                f"the message is a {value.DESCRIPTOR.full_name}, and the stream takes {self._name}"
+            )
+        data = self._serialized(value)
+        known = self._parsed(self._class, data)
+        size = known.ByteSize()
+        known.DiscardUnknownFields()
+        if known.ByteSize() != size:
+            raise WireError(
+                f"the message has fields that schema {self.id} lacks, or that have other types there"
+            )
+        return self._prefix + data
+
+    def write_json(self, value: Any) -> bytes:
+        """Takes Protobuf's JSON mapping, with either spelling of names."""
+        return self._write(value, self._of_json)
+
+    def _write(self, value: Any, writer: values.Writer) -> bytes:
+        message = self._class()
+        try:
+            faults = list(writer.fill(message, value))
+        except RecursionError:
+            faults = ["the message is nested too deeply"]
+        if faults:
+            raise WireError("; ".join(faults[:20]))
+        data = self._serialized(message)
+        try:
+            self._class.FromString(data)
+        except DecodeError:  # parsers limit the depth
+            raise WireError("the message is nested too deeply") from None
+        return self._prefix + data
+
+    def _serialized(self, message: Message) -> bytes:
+        try:
+            return message.SerializeToString(deterministic=True)
+        except EncodeError as error:
+            raise WireError(str(error)) from None
+
+    def members(self, value: Any) -> Any:
+        """Converts an instance of a generated class."""
+        return self.read(self.write(value)) if isinstance(value, Message) else value
+
+    def message_in(self, data: bytes) -> str:
+        """Empty for the file's first message."""
+        name, _ = self._find(data)
+        return "" if self._indexes[name] == (0,) else name
+
+    def for_message(self, name: str) -> Self:
+        """Takes a full name."""
+        if name not in self._indexes:
+            return super().for_message(name)
+        other = copy(self)
+        other._choose(name)  # noqa: SLF001 - of the same class
+        return other
+
+
+def _zigzags(*numbers: int) -> bytes:
+    data = bytearray()
+    for number in numbers:
+        rest = number << 1
+        while rest >> 7:
+            data.append(rest & 0x7F | 0x80)
+            rest >>= 7
+        data.append(rest)
+    return bytes(data)
+
+
+def _zigzag(data: bytes, at: int) -> tuple[int, int]:
+    """A number that is not negative, and the place after it; raises an IndexError."""
+    number = 0
+    for length in range(1, 6):
+        byte = data[at + length - 1]
+        number |= (byte & 0x7F) << 7 * (length - 1)
+        if not byte & 0x80 and not number & 1:
+            return number >> 1, at + length
+    raise IndexError

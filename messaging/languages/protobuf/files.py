@@ -1,0 +1,230 @@
+"""Protobuf files: from source, which protoc compiles, or from a registry's base64 descriptor."""
+
+import base64
+import importlib
+import os
+import re
+import shutil
+import subprocess
+import threading
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
+from functools import lru_cache
+from itertools import accumulate
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import ClassVar
+
+from google.protobuf.descriptor_pb2 import DescriptorProto, FileDescriptorProto, FileDescriptorSet
+from google.protobuf.message import DecodeError
+
+from messaging.errors import SchemaError
+from messaging.languages.interface import PROTOBUF, MissingLibraryError, referenced, refuse_large
+from messaging.languages.protobuf.printing import json_name, printed
+
+MAX_DEPTH = 30
+"""Brackets inside each other."""
+WELL_KNOWN = re.compile(
+    r"google/protobuf/(any|api|descriptor|duration|empty|field_mask|source_context|struct|timestamp|type"
+    r"|wrappers)\.proto"
+)
+"""Files that every registry and client has, so that they are no references."""
+_BASE64 = re.compile(r"[A-Za-z0-9+/]{4,}={0,2}")
+_TOKEN = re.compile(
+    r"""//[^\n]*|/\*.*?(?:\*/|\Z)|\bimport\b(?:\s+(?:public|weak))?\s*["']([^"'\n]*)["']"""
+    r"""|"(?:[^"\\\n]|\\.)*"?|'(?:[^'\\\n]|\\.)*'?|([{<])|([}>])""",
+    re.DOTALL,
+)
+"""Comments, imports with their file, strings, opening and closing brackets."""
+_MAIN = "the-schema.proto"
+_COMPLAINT = re.compile(rf"{_MAIN}(?::(\d+):\d+)?: (?!warning)(.*?)\.?$", re.MULTILINE)
+_COMPILER = threading.Lock()
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class ProtoFile:
+    """A Protobuf file. Its name, layout and comments do not count when two are compared."""
+
+    kind: ClassVar[str] = PROTOBUF
+    content: bytes
+    """The descriptor without its name."""
+    descriptor: FileDescriptorProto = field(compare=False)
+    """As generated code has it, so that serializers which look for their schema find this one."""
+    written: str = field(default="", compare=False)
+    """Its source, if it comes from one."""
+    comments: Mapping[tuple[int, ...], str] = field(default_factory=dict, compare=False)
+    """By the numbers that lead to a part of the descriptor."""
+    types: Mapping[str, "ProtoFile"] = field(default_factory=dict)
+    """In a whole schema: all files that it imports, each after its own imports."""
+    message: str = ""
+    """In a whole schema: the full name of the stream's message."""
+
+    @property
+    def text(self) -> str:
+        """The descriptor as base64, which clients read without a compiler."""
+        return base64.b64encode(self.descriptor.SerializeToString()).decode()
+
+    @property
+    def source(self) -> str:
+        """The text of a ``.proto`` file."""
+        return self.written or printed(self.descriptor)
+
+    @property
+    def name(self) -> str:
+        """The path by which it is imported."""
+        return self.descriptor.name
+
+    @property
+    def references(self) -> tuple[str, ...]:
+        """The files that it imports."""
+        return tuple(name for name in self.descriptor.dependency if not WELL_KNOWN.fullmatch(name))
+
+    @property
+    def messages(self) -> list[str]:
+        """The full names of its top-level messages."""
+        return [full_name(self.descriptor.package, part.name) for part in self.descriptor.message_type]
+
+    @property
+    def doc(self) -> str:
+        """The comment of the stream's message."""
+        return self.comments.get((4, self.messages.index(self.message) if self.message else 0), "")
+
+
+def read(text: str, known: Mapping[str, ProtoFile], name: str) -> ProtoFile:
+    """Parses either form; raises a SchemaError."""
+    if not is_descriptor(text):
+        text = text.replace("\r\n", "\n")
+        names = imports(text)
+        if missing := [other for other in names if other not in known]:
+            problem = "which is no shared type. Add its path from the schemas' folder to `types`"
+            raise SchemaError([(names[other], f"imports {other}, {problem}") for other in missing])
+        files = {other: known[other] for other in names}
+        for file in [*files.values()]:
+            files |= referenced(file, known)
+        return _compiled(text, name or _MAIN, tuple((other, file.text) for other, file in files.items()))
+    try:
+        descriptor = FileDescriptorProto.FromString(base64.b64decode(text))
+    except (ValueError, DecodeError):
+        raise SchemaError([(1, "not Protobuf: neither its source nor a descriptor")]) from None
+    descriptor.name = name or descriptor.name
+    return _file(descriptor)
+
+
+def is_descriptor(text: str) -> bool:
+    """Whether a text is base64, which no source is."""
+    return bool(_BASE64.fullmatch(text))
+
+
+def imports(source: str) -> dict[str, int]:
+    """The files that a source imports, each with its line; raises a SchemaError past a limit."""
+    refuse_large(source)
+    tokens = list(_TOKEN.finditer(source))
+    if max(accumulate(bool(token[2]) - bool(token[3]) for token in tokens), default=0) > MAX_DEPTH:
+        raise SchemaError([(1, f"not usable: it is nested more than {MAX_DEPTH} deep")])
+    named = {token[1]: token for token in tokens if token[1] and not WELL_KNOWN.fullmatch(token[1])}
+    return {name: source.count("\n", 0, token.start()) + 1 for name, token in named.items()}
+
+
+def with_well_known(
+    files: Iterable[FileDescriptorProto], more: Iterable[str] = ()
+) -> list[FileDescriptorProto]:
+    """The files, after the well-known ones that they import or that are in `more`."""
+    ordered: dict[str, FileDescriptorProto] = {}
+
+    def add(names: Iterable[str]) -> None:
+        for name in filter(WELL_KNOWN.fullmatch, names):
+            module = importlib.import_module(f"{name.removesuffix('.proto').replace('/', '.')}_pb2")
+            descriptor = FileDescriptorProto.FromString(module.DESCRIPTOR.serialized_pb)
+            add(descriptor.dependency)
+            ordered.setdefault(name, descriptor)
+
+    add(more)
+    for file in files:
+        add(file.dependency)
+        ordered[file.name] = file
+    return list(ordered.values())
+
+
+def all_messages(file: FileDescriptorProto) -> Iterator[tuple[str, tuple[int, ...], DescriptorProto]]:
+    """Each message, also nested ones, with its full name and its indexes."""
+    waiting: list[tuple[str, tuple[int, ...], DescriptorProto]] = [
+        (full_name(file.package, part.name), (index,), part) for index, part in enumerate(file.message_type)
+    ]
+    for name, indexes, message in waiting:
+        yield name, indexes, message
+        waiting += [
+            (f"{name}.{part.name}", (*indexes, n), part) for n, part in enumerate(message.nested_type)
+        ]
+
+
+def full_name(scope: str, name: str) -> str:
+    """A name in a package, which may be empty."""
+    return f"{scope}.{name}" if scope else name
+
+
+def _file(descriptor: FileDescriptorProto, source: str = "") -> ProtoFile:
+    comments = {
+        tuple(place.path): text
+        for place in descriptor.source_code_info.location
+        if (text := str(place.leading_comments or place.trailing_comments).strip("*/ \n"))
+    }
+    descriptor.ClearField("source_code_info")
+    inner = (
+        part for *_, message in all_messages(descriptor) for part in (*message.field, *message.extension)
+    )
+    for part in (*descriptor.extension, *inner):
+        if part.json_name == json_name(part.name):
+            part.ClearField("json_name")
+    nameless = FileDescriptorProto.FromString(descriptor.SerializeToString())
+    nameless.ClearField("name")
+    if nameless.syntax == "proto2":
+        nameless.ClearField("syntax")
+    return ProtoFile(
+        content=nameless.SerializeToString(), descriptor=descriptor, written=source, comments=comments
+    )
+
+
+@lru_cache(maxsize=1024)
+def _compiled(source: str, name: str, imported: tuple[tuple[str, str], ...]) -> ProtoFile:
+    """The compiler gets its imports as descriptors, and a folder with nothing but the source."""
+    well_known = (token[1] for token in _TOKEN.finditer(source) if token[1])
+    others = with_well_known((read(text, {}, other).descriptor for other, text in imported), well_known)
+    with TemporaryDirectory() as temporary:
+        folder = Path(temporary)
+        (folder / "source").mkdir()
+        (folder / "source" / _MAIN).write_bytes(source.encode(errors="replace"))
+        (folder / "in").write_bytes(FileDescriptorSet(file=others).SerializeToString())
+        options = [f"--proto_path={folder / 'source'}", f"--descriptor_set_in={folder / 'in'}"]
+        _protoc([*options, "--include_source_info", f"-o{folder / 'out'}", _MAIN], folder / "errors")
+        if not (folder / "out").exists():
+            output = (folder / "errors").read_text(errors="replace")
+            faults = _COMPLAINT.findall(output)[:100] or [("", output.strip())]
+            raise SchemaError(
+                [(int(line or 1), f"not Protobuf: {text.replace(_MAIN, name)}") for line, text in faults]
+            )
+        (descriptor,) = FileDescriptorSet.FromString((folder / "out").read_bytes()).file
+    descriptor.name = name
+    return _file(descriptor, source)
+
+
+def _protoc(arguments: list[str], errors: Path) -> None:
+    """Runs the compiler, in this process if grpcio-tools is there. It only reports to standard error."""
+    with errors.open("wb") as output:
+        try:
+            from grpc_tools import protoc
+        except ModuleNotFoundError:
+            if not shutil.which("protoc"):
+                problem = "cannot be compiled: install `protoc`, or the Python package grpcio-tools"
+                raise MissingLibraryError(
+                    PROTOBUF, f"the schema is Protobuf source, which {problem}"
+                ) from None
+            subprocess.run(["protoc", *arguments], stderr=output, check=False)
+            return
+        with _COMPILER:
+            standard_error = os.dup(2)
+            try:
+                os.dup2(output.fileno(), 2)
+                protoc.main(["protoc", *arguments])
+            finally:
+                os.dup2(standard_error, 2)
+                os.close(standard_error)

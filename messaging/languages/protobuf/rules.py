@@ -1,0 +1,105 @@
+"""Which Protobuf schema may follow which. Pure.
+
+The wire format would allow more, such as another name or a wider integer. These rules allow only what keeps
+a message's dictionary the same, and what Confluent's registry and Apicurio's both accept.
+"""
+
+from collections.abc import Iterator
+
+from google.protobuf.descriptor_pb2 import DescriptorProto, EnumDescriptorProto, FileDescriptorProto
+from google.protobuf.descriptor_pb2 import FieldDescriptorProto as Field
+
+from messaging.languages.protobuf.files import ProtoFile, all_messages, full_name
+from messaging.languages.protobuf.printing import oneof_of, type_of
+
+
+def unreadable(reader: ProtoFile, writer: ProtoFile) -> Iterator[str]:
+    """Yields why the reader's whole schema may not follow the writer's."""
+    for part in ("package", "syntax"):
+        now, was = (getattr(file.descriptor, part) for file in (reader, writer))
+        if now != was and {now, was} != {"", "proto2"}:
+            yield f"the {part} was {was or 'not set'} and is {now or 'not set'}. Keep it"
+            return
+    if reader.message != writer.message and reader.message and writer.message:
+        yield f"the stream's message was {writer.message} and is {reader.message}. Keep it"
+    own, (messages, enums) = _parts([reader.descriptor])[0], _parts(_files(reader))
+    old_messages, old_enums = _parts(_files(writer))
+    for name in _parts([writer.descriptor])[0].keys() - own.keys():
+        yield f"the message {name} is gone from its file. Keep it, even if nothing uses it"
+    for name in old_messages.keys() & messages.keys():
+        yield from _fields(name, messages[name], old_messages[name])
+    for name in old_enums.keys() & enums.keys():
+        values = {(value.name, value.number) for value in enums[name].value}
+        for value in old_enums[name].value:
+            if (value.name, value.number) not in values:
+                yield f"the enum {name} has no {value.name} = {value.number}. Keep it, as deprecated"
+    for call in _calls(writer.descriptor) - _calls(reader.descriptor):
+        yield f"the call {call[0]} is gone, or has other messages. Keep it, or give services their own file"
+
+
+def _fields(owner: str, reader: DescriptorProto, writer: DescriptorProto) -> Iterator[str]:
+    fields, numbers = (
+        {field.number: field for field in reader.field},
+        {field.number for field in writer.field},
+    )
+    for was in writer.field:
+        now, at = fields.get(was.number), f"field {owner}.{was.name}"
+        if now is None and (oneof_of(was, writer) or was.label == Field.LABEL_REQUIRED):
+            yield f"{at} is gone. Keep a field that is required or in a oneof"
+        elif now is None:
+            if was.name not in reader.reserved_name or not _is_reserved(was.number, was.number + 1, reader):
+                yield f'{at} is gone. To remove it, add `reserved {was.number}; reserved "{was.name}";`'
+        elif now.name != was.name:
+            yield f"{at} is called {now.name}. A field keeps its name and its number"
+        elif type_of(now, reader) != type_of(was, writer):
+            yield f"{at} was {type_of(was, writer)} and is {type_of(now, reader)}. Add a new field instead"
+        elif oneof_of(now, reader) != oneof_of(was, writer):
+            yield f"{at} has entered or left a oneof. Add a new field instead"
+        elif now.default_value != was.default_value:
+            yield f"{at} has another default, which changes what old messages say. Keep it"
+    for number, now in fields.items():
+        if number not in numbers and now.label == Field.LABEL_REQUIRED:
+            yield f"field {owner}.{now.name} is new and required. Make it optional"
+    lost = [
+        str(span.start) for span in writer.reserved_range if not _is_reserved(span.start, span.end, reader)
+    ]
+    for name in (*lost, *({*writer.reserved_name} - {*reader.reserved_name})):
+        yield f"{owner} no longer reserves {name}. Old messages may have it: keep it reserved"
+
+
+def _is_reserved(start: int, end: int, message: DescriptorProto) -> bool:
+    for span in sorted(message.reserved_range, key=lambda span: span.start):
+        if span.start <= start < span.end:
+            start = span.end
+    return start >= end
+
+
+def _files(schema: ProtoFile) -> list[FileDescriptorProto]:
+    return [file.descriptor for file in (schema, *schema.types.values())]
+
+
+def _parts(
+    files: list[FileDescriptorProto],
+) -> tuple[dict[str, DescriptorProto], dict[str, EnumDescriptorProto]]:
+    """Messages and enums by their full names, without the entries of maps."""
+    messages = {
+        name: part for file in files for name, _, part in all_messages(file) if not part.options.map_entry
+    }
+    enums = {full_name(file.package, enum.name): enum for file in files for enum in file.enum_type}
+    return messages, enums | {
+        f"{name}.{e.name}": e for name, part in messages.items() for e in part.enum_type
+    }
+
+
+def _calls(file: FileDescriptorProto) -> set[tuple[object, ...]]:
+    return {
+        (
+            f"{service.name}.{call.name}",
+            call.input_type,
+            call.output_type,
+            call.client_streaming,
+            call.server_streaming,
+        )
+        for service in file.service
+        for call in service.method
+    }

@@ -1,0 +1,266 @@
+"""Converts Protobuf messages to dictionaries and back, exactly.
+
+Protobuf's own JSON module makes text of 64-bit numbers and bytes, fails at an Any of an unknown type, and
+takes broken base64. It is used only for the well-known types that have a notation of their own.
+"""
+
+import base64
+import math
+import re
+import threading
+from collections.abc import Callable, Iterator, Mapping
+from ctypes import c_float
+from datetime import UTC, datetime
+from decimal import Decimal
+from difflib import get_close_matches
+from typing import Any
+
+from google.protobuf import json_format
+from google.protobuf.descriptor import FieldDescriptor as Field
+
+from messaging.text import shown
+
+Convert = Callable[[Any], Any]
+_TIMESTAMP = "google.protobuf.Timestamp"
+_AS_JSON = frozenset(
+    f"google.protobuf.{name}" for name in ("Duration", "FieldMask", "ListValue", "Struct", "Value")
+)
+_WRAPPERS = "google/protobuf/wrappers.proto"
+_WHOLE = re.compile(r"-?[0-9]{1,20}")
+_NOT_FINITE = ("NaN", "Infinity", "-Infinity")
+_TAKES = {
+    Field.CPPTYPE_BOOL: "true or false",
+    Field.CPPTYPE_DOUBLE: "a number",
+    Field.CPPTYPE_FLOAT: "a number of 32 bits",
+    Field.CPPTYPE_INT32: "a whole number of 32 bits",
+    Field.CPPTYPE_INT64: "a whole number of 64 bits",
+    Field.CPPTYPE_UINT32: "a whole number of 32 bits, from 0",
+    Field.CPPTYPE_UINT64: "a whole number of 64 bits, from 0",
+}
+
+
+class Reader:
+    """Makes values of messages. With `is_json`, they are as Protobuf's JSON mapping has them."""
+
+    def __init__(self, *, is_json: bool) -> None:
+        self._is_json = is_json
+        self._known: dict[str, Convert] = {}
+        self._lock = threading.RLock()
+
+    def of(self, descriptor: Any) -> Convert:
+        """The function for a type of message."""
+        name = descriptor.full_name
+        if name == _TIMESTAMP and not self._is_json:
+            return lambda message: message.ToDatetime(UTC)
+        if name == _TIMESTAMP or name in _AS_JSON:
+            return json_format.MessageToDict
+        if descriptor.file.name == _WRAPPERS:
+            convert = self._of_field(descriptor.fields[0])
+            return lambda message: convert(message.value) if convert else message.value
+        with self._lock:
+            return self._known.get(name) or self._of_fields(descriptor)
+
+    def _of_fields(self, descriptor: Any) -> Convert:
+        defaults: dict[str, Any] = {}
+        empty: list[tuple[str, Callable[[], Any]]] = []
+        converters: dict[Any, tuple[str, Convert | None]] = {}
+
+        def read(message: Any) -> dict[str, Any]:
+            values = defaults.copy()
+            for name, make in empty:
+                values[name] = make()
+            for field, value in message.ListFields():
+                if field in converters:  # otherwise it is an extension
+                    name, convert = converters[field]
+                    values[name] = convert(value) if convert else value
+            return {k: v for k, v in values.items() if v is not None} if self._is_json else values
+
+        self._known[descriptor.full_name] = read  # before its fields, which may have the same type
+        for field in descriptor.fields:
+            _, convert = converters[field] = field.name, self._of_field(field)
+            defaults[field.name] = None
+            if _is_repeated(field):
+                empty.append((field.name, dict if _is_map(field) else list))
+            elif not field.has_presence or field.has_default_value:
+                defaults[field.name] = convert(field.default_value) if convert else field.default_value
+        return read
+
+    def _of_field(self, field: Any) -> Convert | None:
+        if _is_map(field):
+            of_value = self._of_field(field.message_type.fields_by_name["value"])
+            return (lambda items: {key: of_value(items[key]) for key in items}) if of_value else dict
+        convert = _TO_JSON.get(field.cpp_type) if self._is_json and field.type != Field.TYPE_STRING else None
+        if field.message_type:
+            convert = self.of(field.message_type)
+        elif field.enum_type:
+            names = {value.number: value.name for value in reversed(field.enum_type.values)}
+            convert = lambda number: names.get(number, number)  # noqa: E731 - one of several
+        if _is_repeated(field):
+            return (lambda items: [*map(convert, items)]) if convert else list
+        return convert
+
+
+def _shortest(number: float) -> float:
+    """The number with the fewest digits that is the same in 32 bits."""
+    shorter = (float(f"{number:.{digits}g}") for digits in range(6, 10))
+    return next((each for each in shorter if c_float(each).value == number), number)
+
+
+_TO_JSON: dict[int, Convert] = {
+    Field.CPPTYPE_INT64: str,
+    Field.CPPTYPE_UINT64: str,
+    Field.CPPTYPE_FLOAT: _shortest,
+    Field.CPPTYPE_STRING: lambda data: base64.b64encode(data).decode(),
+}
+
+
+def _is_map(field: Any) -> bool:
+    return bool(field.message_type and field.message_type.GetOptions().map_entry)
+
+
+def _is_repeated(field: Any) -> bool:
+    """Protobuf 7 has no `label`, and Protobuf 5 no `is_repeated`."""
+    return bool(field.is_repeated if hasattr(field, "is_repeated") else field.label == Field.LABEL_REPEATED)
+
+
+class Writer:
+    """Fills messages from values. With `is_json`, bytes are base64 and numbers may be text."""
+
+    def __init__(self, *, is_json: bool) -> None:
+        self._is_json = is_json
+        self._fields: dict[Any, dict[str, tuple[Any, bool, bool]]] = {}
+
+    def fill(self, message: Any, value: Any, path: str = "") -> Iterator[str]:
+        """Yields each fault."""
+        descriptor = message.DESCRIPTOR
+        message.SetInParent()
+        if descriptor.file.name == _WRAPPERS:
+            yield from self._set(message, "value", descriptor.fields[0], value, path)
+        elif descriptor.full_name == _TIMESTAMP or descriptor.full_name in _AS_JSON:
+            yield from _fill_well_known(message, value, path)
+        elif isinstance(value, Mapping):
+            yield from self._fill_fields(message, value, f"{path}." if path else "")
+        else:
+            yield f"{path or 'the message'} is {shown(value)}, and takes the fields of {descriptor.name}"
+
+    def _fill_fields(self, message: Any, values: Mapping[Any, Any], prefix: str) -> Iterator[str]:
+        fields = self._fields_of(message.DESCRIPTOR)
+        given: dict[Any, str] = {}
+        for name, value in values.items():
+            path = f"{prefix}{name}"
+            if name not in fields:
+                close = get_close_matches(str(name), message.DESCRIPTOR.fields_by_name, n=1)
+                yield f"there is no field {path}" + "".join(f" (did you mean {other}?)" for other in close)
+                continue
+            field, is_repeated, is_map = fields[name]
+            if value is None:
+                continue
+            if given.setdefault(field.containing_oneof or field, path) != path:
+                yield f"{given[field.containing_oneof or field]} and {path} exclude each other: give one"
+            elif is_map:
+                yield from self._fill_map(getattr(message, field.name), field, value, path)
+            elif is_repeated:
+                yield from self._fill_list(getattr(message, field.name), field, value, path)
+            else:
+                yield from self._set(message, field.name, field, value, path)
+
+    def _fields_of(self, descriptor: Any) -> dict[str, tuple[Any, bool, bool]]:
+        if descriptor not in self._fields:
+            self._fields[descriptor] = {
+                getattr(field, spelling): (field, _is_repeated(field), _is_map(field))
+                for spelling in ("json_name", "name")
+                for field in descriptor.fields
+            }
+        return self._fields[descriptor]
+
+    def _set(self, message: Any, name: str, field: Any, value: Any, path: str) -> Iterator[str]:
+        if field.message_type:
+            yield from self.fill(getattr(message, name), value, path)
+            return
+        try:
+            setattr(message, name, self._scalar(field, value))
+        except (TypeError, ValueError, OverflowError):
+            yield self._misfit(field, value, path)
+
+    def _fill_list(self, target: Any, field: Any, items: Any, path: str) -> Iterator[str]:
+        if not isinstance(items, list | tuple):
+            yield f"{path} is {shown(items)}, and takes a list"
+            return
+        for index, item in enumerate(items):
+            try:
+                if field.message_type:
+                    yield from self.fill(target.add(), item, f"{path}[{index}]")
+                else:
+                    target.append(self._scalar(field, item))
+            except (TypeError, ValueError, OverflowError):
+                yield self._misfit(field, item, f"{path}[{index}]")
+
+    def _fill_map(self, target: Any, field: Any, items: Any, path: str) -> Iterator[str]:
+        if not isinstance(items, Mapping):
+            yield f"{path} is {shown(items)}, and takes a mapping"
+            return
+        of_key, of_value = field.message_type.fields
+        for name, item in items.items():
+            is_truth = of_key.type == Field.TYPE_BOOL and name in ("true", "false")
+            try:
+                key = self._scalar(of_key, name == "true" if is_truth else name)
+                slot = target[key]  # makes the entry, and checks the key's range
+            except (TypeError, ValueError, OverflowError):
+                yield self._misfit(of_key, name, f"a key of {path}")
+                continue
+            try:
+                if of_value.message_type:
+                    yield from self.fill(slot, item, f"{path}[{name!r}]")
+                else:
+                    target[key] = self._scalar(of_value, item)
+            except (TypeError, ValueError, OverflowError):
+                yield self._misfit(of_value, item, f"{path}[{name!r}]")
+
+    def _scalar(self, field: Any, value: Any) -> Any:
+        """The value as Protobuf takes it; raises a TypeError or a ValueError. Protobuf checks the range."""
+        kind, is_text = field.cpp_type, isinstance(value, str)
+        if isinstance(value, bool) != (kind == Field.CPPTYPE_BOOL):
+            raise TypeError
+        if field.type == Field.TYPE_BYTES and is_text and self._is_json:
+            return base64.b64decode(value + "=" * (-len(value) % 4), b"-_", validate=True)
+        if kind == Field.CPPTYPE_STRING:
+            if is_text == (field.type == Field.TYPE_BYTES):
+                raise TypeError
+            return bytes(value) if isinstance(value, bytearray | memoryview) else value
+        if kind in (Field.CPPTYPE_FLOAT, Field.CPPTYPE_DOUBLE):
+            if not (isinstance(value, int | float | Decimal) or (self._is_json and value in _NOT_FINITE)):
+                raise TypeError
+            if kind == Field.CPPTYPE_FLOAT and math.isinf(c_float(float(value)).value) != math.isinf(
+                float(value)
+            ):
+                raise OverflowError
+            return float(value)
+        if is_text and field.enum_type and value in field.enum_type.values_by_name:
+            return field.enum_type.values_by_name[value].number
+        is_whole = isinstance(value, float) and value.is_integer() and abs(value) <= 2**53
+        if is_whole or (is_text and self._is_json and _WHOLE.fullmatch(value)):
+            return int(value)
+        if not isinstance(value, int):
+            raise TypeError
+        return value
+
+    def _misfit(self, field: Any, value: Any, path: str) -> str:
+        if field.enum_type:
+            takes = f"one of {', '.join(value.name for value in field.enum_type.values)}"
+        elif field.type == Field.TYPE_BYTES:
+            takes = "bytes as base64" if self._is_json else "bytes"
+        else:
+            takes = _TAKES.get(field.cpp_type, "text")
+        return f"{path} is {shown(value)}, and takes {takes}"
+
+
+def _fill_well_known(message: Any, value: Any, path: str) -> Iterator[str]:
+    is_time = message.DESCRIPTOR.full_name == _TIMESTAMP
+    try:
+        if is_time and isinstance(value, datetime) and value.tzinfo:
+            message.FromDatetime(value)
+        else:
+            json_format.ParseDict(value, message)
+    except (json_format.Error, TypeError, ValueError, AttributeError, OverflowError):
+        takes = 'a time with its zone, such as "2026-01-31T12:00:00Z"' if is_time else ""
+        yield f"{path} is {shown(value)}, and takes {takes or f'the JSON of a {message.DESCRIPTOR.name}'}"

@@ -1,0 +1,388 @@
+"""Streams in Protobuf and JSON Schema on a real platform, beside other people's serializers."""
+
+import json
+import shutil
+import subprocess
+import sys
+import uuid
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+from importlib.resources import files
+from runpy import run_path
+
+import pytest
+import requests
+import yaml
+from confluent_kafka.schema_registry import Schema, SchemaReference, SchemaRegistryClient
+from confluent_kafka.schema_registry.json_schema import JSONDeserializer, JSONSerializer
+from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, ProtobufSerializer
+from confluent_kafka.serialization import SerializationContext
+
+from components.dynamic.subject import SubjectProvider
+from messaging.client import Consumer, InvalidMessage, Producer
+from messaging.client.codec import Codec
+from messaging.registry.check import refusal, registered, wanted_inputs
+from messaging.registry.client import RegistryClient
+from messaging.streams import catalogue
+from tests.schema_cases.languages import DRAFT, cases
+from tests.support import backups, harness, seeds
+from tests.support.course import build_node_client
+from tests.unit.streams.catalogues import ENTRY
+
+pytestmark = harness.needs("node", "npm")
+
+APPLICATIONS = harness.ROOT / "tests" / "applications"
+LARGE = 2**53 + 1
+GEO = 'syntax = "proto3";\npackage lab;\nmessage Geo { double lat = 1; }\n'
+METER = """syntax = "proto3";
+package lab;
+import "google/protobuf/timestamp.proto";
+import "lab/geo.proto";
+message Alarm { string text = 1; }
+// A meter's reading.
+message Meter {
+  string sensor_id = 1;
+  int64 count = 2;
+  Geo geo = 3;
+  google.protobuf.Timestamp at = 4;
+  map<string, string> tags = 5;
+}
+"""
+CLOSED = {"$schema": DRAFT, "type": "object", "additionalProperties": False}
+PLACE = CLOSED | {"title": "Place", "properties": {"lat": {"type": "number"}}}
+VISIT = CLOSED | {
+    "title": "Visit",
+    "required": ["id"],
+    "properties": {"id": {"type": "string"}, "geo": {"$ref": "place.json"}},
+}
+
+
+@pytest.fixture
+def url(platform):
+    return f"http://localhost:{platform.port(8081)}"
+
+
+@pytest.mark.parametrize("language", ["protobuf", "json"])
+@pytest.mark.parametrize("seed", seeds.chosen(3))
+def test_the_registry_takes_each_generated_change_that_a_preview_does_and_node_reads_its_values(
+    url, tmp_path, language, seed
+):
+    provider, written, accepted = SubjectProvider(), [], 0
+    build_node_client()
+    with closing(RegistryClient(url)) as registry:
+        for number, case in enumerate(cases(language, seed, 120, f"t{uuid.uuid4().hex[:6]}")):
+            level = ("BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FULL")[number % 4]
+            old, new = case.versions(tmp_path / case.name, level)
+            if new is None and number >= 20:
+                continue
+            states = {
+                it.name: provider.create({"registryUrl": url} | wanted_inputs(it)).outs
+                for it in old.registered
+            }
+            messages = [Codec(registry).write(case.name, value, None)[0] for value in case.values[:4]]
+            reasons = (
+                [reason for it in new.registered if (reason := refusal(registry, it))] if new else ["refused"]
+            )
+            assert not (new and reasons) or new.subjects[-1].unjudged, (case.change, level, reasons)
+            for subject in () if reasons else new.registered:
+                provider.update(
+                    subject.name, states[subject.name], {"registryUrl": url} | wanted_inputs(subject)
+                )
+            if not reasons:
+                accepted += 1
+                subject = new.subjects[-1]
+                assert registered(registry, registry.latest(subject.name), subject.name) == subject.whole(), (
+                    case.change,
+                    level,
+                )
+            if reasons or level != "FORWARD":
+                written += [(case.name, data) for data in messages]
+
+        given = json.dumps([(topic, data.hex()) for topic, data in written])
+        done = subprocess.run(
+            ["node", APPLICATIONS / "languages.js", url],
+            input=given,
+            capture_output=True,
+            text=True,
+            check=True,
+        )
+        again, codec = iter(json.loads(done.stdout)), Codec(registry)
+        for topic, data in written:
+            for text in (next(again), next(again)):
+                assert text.startswith("00"), (topic, codec.value(topic, data), text)
+                assert codec.value(topic, bytes.fromhex(text)) == codec.value(topic, data), topic
+    assert accepted >= 10
+
+
+@pytest.fixture(scope="module")
+def deployed(made):
+    """The platform with a stream in each language; the Protobuf one has an Avro key and a second message."""
+    folder = made.root / "schemas"
+    before = (folder / "streams.yaml").read_text()
+    key = {"type": "record", "name": "MeterKey", "fields": [{"name": "sensor_id", "type": "string"}]}
+    texts = {"lab/geo.proto": GEO, "meter.proto": METER, "meter-key.avsc": json.dumps(key)}
+    (folder / "lab").mkdir()
+    for name, text in (
+        texts | {"place.json": json.dumps(PLACE), "visit.schema.json": json.dumps(VISIT)}
+    ).items():
+        (folder / name).write_text(text)
+    document = yaml.safe_load(before)
+    document["types"] = {
+        name: {"owner": "lab", "compatibility": "BACKWARD"} for name in ("lab/geo.proto", "place.json")
+    }
+    document["streams"]["meters"] = ENTRY | {
+        "value": "meter.proto",
+        "message": "Meter",
+        "key": "meter-key.avsc",
+    }
+    document["streams"]["visits"] = ENTRY | {"value": "visit.schema.json"}
+    (folder / "streams.yaml").write_text(yaml.safe_dump(document))
+    made.command("messaging", "schema", "record")
+    made.up("--skip-preview")
+    return made
+
+
+@pytest.fixture(scope="module")
+def meter_class(deployed, tmp_path_factory):
+    """As protoc generates it."""
+    out, known = tmp_path_factory.mktemp("generated"), files("grpc_tools") / "_proto"
+    protoc = [sys.executable, "-m", "grpc_tools.protoc", "-I.", f"-I{known}", f"--python_out={out}"]
+    subprocess.run([*protoc, "meter.proto", "lab/geo.proto"], cwd=deployed.root / "schemas", check=True)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.syspath_prepend(out)
+        return run_path(out / "meter_pb2.py")["Meter"]
+
+
+def connection(platform):
+    return {
+        "kafka": {"bootstrap.servers": f"localhost:{platform.port(9092)}"},
+        "registry": {"url": f"http://localhost:{platform.port(8081)}"},
+    }
+
+
+def consume(platform, topic, count, handle=lambda message: message.value):
+    seen = []
+
+    def take(message):
+        seen.append(handle(message))
+        if len(seen) == count:
+            consumer.stop()
+
+    consumer = Consumer(topic, uuid.uuid4().hex, take, **connection(platform))
+    consumer.run()
+    return seen
+
+
+def records(platform, topic):
+    return [
+        json.loads(line)
+        for line in platform.command("messaging", "topic", "consume", topic, "-o", "json").out.splitlines()
+    ]
+
+
+def test_confluents_python_serializers_and_our_client_read_each_other(deployed, url, meter_class):
+    meter, visit = (
+        meter_class(sensor_id="py", count=LARGE, geo={"lat": 1.5}),
+        {"id": "py", "geo": {"lat": 1.5}},
+    )
+    of_meters, of_visits = SerializationContext("meters", "value"), SerializationContext("visits", "value")
+    schema = Schema(json.dumps(VISIT), "JSON", [SchemaReference("place.json", "place.json", 1)])
+    modes = (
+        {},
+        {"auto.register.schemas": False},
+        {"auto.register.schemas": False, "use.latest.version": True},
+    )
+
+    with Producer(**connection(deployed)) as producer, closing(RegistryClient(url)) as registry:
+        ours = [
+            Codec(registry).write(topic, value, None)[0]
+            for topic, value in (("meters", meter), ("visits", visit))
+        ]
+        for mode in modes:
+            with SchemaRegistryClient({"url": url}) as client:
+                theirs = [
+                    ProtobufSerializer(meter_class, client, mode)(meter, of_meters),
+                    JSONSerializer(schema, client, conf=mode)(visit, of_visits),
+                ]
+                assert ProtobufDeserializer(meter_class, None, client)(ours[0], of_meters) == meter
+                assert JSONDeserializer(None, schema_registry_client=client)(ours[1], of_visits) == visit
+            assert [data[:5] for data in theirs] == [data[:5] for data in ours], mode
+            producer.send_bytes("meters", theirs[0])
+            producer.send_bytes("visits", theirs[1])
+        producer.send("meters", meter)
+        producer.send("meters", {"sensor_id": "py", "count": LARGE, "geo": {"lat": 1.5}})
+        with pytest.raises(InvalidMessage, match="lab.Geo"):
+            producer.send("meters", meter.geo)
+
+    seen = consume(deployed, "meters", 5, lambda it: (it.value["count"], it.value_as(meter_class), it.key))
+    assert seen == [(LARGE, meter, None)] * 3 + [(LARGE, meter, {"sensor_id": "py"})] * 2
+    assert consume(deployed, "visits", 3) == [visit] * 3
+
+
+def test_confluents_node_serializers_and_our_client_read_each_other(deployed, url, tmp_path):
+    build_node_client()
+    shutil.copytree(APPLICATIONS / "confluent", tmp_path, dirs_exist_ok=True)
+    subprocess.run(["npm", "ci", "--ignore-scripts", "--no-audit", "--silent"], cwd=tmp_path, check=True)
+    arguments = [
+        harness.ROOT / "clients" / "node",
+        f"localhost:{deployed.port(9092)}",
+        url,
+        "meters",
+        "visits",
+    ]
+
+    done = subprocess.run(
+        ["node", "both.js", *arguments],
+        cwd=tmp_path,
+        capture_output=True,
+        text=True,
+        check=False,
+        timeout=120,
+    )
+
+    assert done.returncode == 0, done.stderr
+    read = json.loads(done.stdout.splitlines()[-1])
+    assert read["byConfluent"] == [f"{LARGE} 1.5", f"{LARGE} 1.5", "node"]
+    assert (read["byUs"].count(f"node {LARGE} 1.5"), read["byUs"].count("node")) == (4, 1)
+
+
+def test_a_source_that_javas_serializer_registers_stops_nobody(deployed, url):
+    def register(subject, text, *references):
+        body = {"schema": text, "schemaType": "PROTOBUF", "references": references}
+        answer = requests.post(f"{url}/subjects/{subject}/versions", json=body, timeout=30)
+        assert answer.ok, answer.text
+        return answer.json()["id"]
+
+    register("lab%2Fgeo.proto", GEO)
+    with closing(RegistryClient(url)) as registry:
+        geo = {
+            "name": "lab/geo.proto",
+            "subject": "lab/geo.proto",
+            "version": registry.latest("lab/geo.proto").version,
+        }
+        data = register("meters-value", METER, geo).to_bytes(5, "big") + b"\x02\x02\x0a\x04java"
+        codec = Codec(registry)
+        given = json.dumps([("meters", data.hex())])
+        done = subprocess.run(
+            ["node", APPLICATIONS / "languages.js", url],
+            input=given,
+            capture_output=True,
+            text=True,
+            check=True,
+        )
+
+        assert codec.value("meters", data)["sensor_id"] == "java"
+        assert codec.value("meters", bytes.fromhex(json.loads(done.stdout)[0]))["sensor_id"] == "java"
+    assert deployed.operations() == []
+
+
+def test_commands_page_and_dead_letters(deployed):
+    deployed.command("messaging", "topic", "trim", "meters", "--before", "end", "--yes")
+    deployed.command("messaging", "topic", "trim", "visits", "--before", "end", "--yes")
+    value = {"sensor_id": "cli", "count": str(LARGE), "at": "2026-01-31T12:00:00Z", "tags": {}}
+    deployed.command("messaging", "topic", "produce", "meters", "-v", json.dumps(value))
+    refused = deployed.command("messaging", "topic", "produce", "visits", "-v", '{"id": 7}', check=False)
+    deployed.command("messaging", "topic", "produce", "visits", "-v", '{"id": "cli"}')
+    (record,) = records(deployed, "meters")
+    edited = {name: record[name] for name in ("key", "valueSchema", "valueMessage")} | {
+        "value": value | {"count": 5}
+    }
+    deployed.command("messaging", "topic", "produce", "meters", "--records", text=json.dumps(edited))
+
+    def refuse_once(message):
+        if not any(name == "dlq.replays" for name, _ in message.headers):
+            raise InvalidMessage("not yet")
+        consumer.stop()
+        replayed.append(message.value["count"])
+
+    assert (refused.code, "id" in refused.err) == (1, True)
+    assert (record["key"], record["value"]) == ({"sensor_id": "cli"}, value)
+    assert (
+        "int64 count = 2;" in deployed.command("messaging", "schema", "get", "meters", "--version", "1").out
+    )
+    deployed.use_console()
+    for topic, form in (("meters", "protobuf"), ("visits", "json")):
+        page = f"http://localhost:{deployed.port(8080)}/api/clusters/{cluster_of(deployed)}/topics/{topic}/messages?mode=earliest"
+
+        def is_shown(page=page, form=form):
+            shown = requests.get(page, timeout=30).json()["messages"]["messages"][0]["value"]
+            return shown["format"] == form and "cli" in shown["text"]
+
+        harness.wait_for(is_shown, f"{topic} on the page")
+    replayed, events = [], []
+    consumer = Consumer("meters", "billing", refuse_once, **connection(deployed), watch=events.append)
+    with ThreadPoolExecutor(1) as pool:
+        running = pool.submit(consumer.run)
+        try:
+            harness.wait_for(lambda: len(events) == 2, "two dead letters")
+            assert (
+                str(LARGE)
+                in deployed.command("messaging", "topic", "consume", "meters.dlq.validation_error").out
+            )
+            deployed.command("messaging", "dlq", "replay", "meters", "--execute")
+            running.result(60)
+        finally:
+            consumer.stop()
+    assert replayed[0] == LARGE
+
+
+def cluster_of(platform):
+    return next(
+        v
+        for k, v in (e.split("=", 1) for e in platform.container("kafka-ui-dev").attrs["Config"]["Env"])
+        if k.endswith("0_NAME")
+    )
+
+
+def test_a_change_is_deployed_once_and_a_shared_type_reaches_its_streams(deployed, url):
+    folder = deployed.root / "schemas"
+    (folder / "lab/geo.proto").write_text(GEO.replace("}", "double lon = 2; }"))
+    (folder / "place.json").write_text(
+        json.dumps(PLACE | {"properties": PLACE["properties"] | {"lon": {"type": "number"}}})
+    )
+    deployed.command("messaging", "schema", "record")
+
+    deployed.up("--skip-preview")
+
+    with Producer(**connection(deployed)) as producer:
+        producer.send("meters", {"sensor_id": "new", "geo": {"lon": 2.0}})
+        producer.send("visits", {"id": "new", "geo": {"lon": 2.0}})
+    assert [records(deployed, topic)[-1]["value"]["geo"]["lon"] for topic in ("meters", "visits")] == [
+        2.0,
+        2.0,
+    ]
+    assert deployed.operations() == []
+
+
+def test_an_import_gives_the_same_schemas(deployed, url, tmp_path):
+    project = harness.new_workspace(tmp_path, "import")
+    shutil.rmtree(project.root / "schemas")
+    cluster = ("--brokers", f"localhost:{deployed.port(9092)}", "--registry", url)
+
+    for topic in ("meters", "visits"):
+        project.command("messaging", *cluster, "import", topic, "--owner", "lab", "--write")
+
+    imported, declared = (
+        {subject.name: subject.whole() for subject in catalogue.load(it.root / "schemas").subjects}
+        for it in (project, deployed)
+    )
+    assert {"meters-value", "visits-value", "lab/geo.proto", "place.json"} <= imported.keys()
+    assert imported == {name: declared[name] for name in imported}
+
+
+def test_a_restore_into_another_registry_brings_all_that_clients_need(deployed, url, kafka):
+    before = {
+        topic: [record["value"] for record in records(deployed, topic)] for topic in ("meters", "visits")
+    }
+    with closing(RegistryClient(url)) as registry:
+        file = kafka.back_up("meters", "visits", registry=registry)
+    kafka.delete("meters", "visits")
+
+    with backups.empty_registry(deployed) as other, closing(RegistryClient(other)) as registry:
+        kafka.restore(file, registry, ("topics", "schemas", "records"), ("meters", "visits"))
+
+        for topic, values in before.items():
+            cluster = ("--brokers", f"localhost:{deployed.port(9092)}", "--registry", other)
+            lines = deployed.command("messaging", *cluster, "topic", "consume", topic, "-o", "json").out
+            assert [json.loads(line)["value"] for line in lines.splitlines()] == values
+        assert Codec(registry).write("meters", {"sensor_id": "s", "count": 1}, None)[0][5:7] == b"\x02\x02"

@@ -1,0 +1,48 @@
+"""Generated schemas in Protobuf and JSON Schema: what the catalogue accepts, the other parts handle."""
+
+import json
+
+import pytest
+
+from messaging.admin.record import line, parsed
+from messaging.registry.check import wanted_inputs, wanted_of
+from messaging.streams import schema_history, stream_docs
+from tests.schema_cases.languages import cases, is_valid
+from tests.support import seeds
+
+
+def coder(catalogue, number):
+    subject = catalogue.subjects[-1]
+    return subject.language.coder(number, subject.whole())
+
+
+def kept(old, new):
+    """Whether a value that a later schema has read says all that both schemas can say."""
+    if isinstance(old, dict) and isinstance(new, dict):
+        return all(kept(old[name], new[name]) for name in old.keys() & new.keys())
+    return all(map(kept, old, new)) and len(old) == len(new) if isinstance(old, list) else old == new
+
+
+@pytest.mark.parametrize("language", ["protobuf", "json"])
+@pytest.mark.parametrize("seed", seeds.chosen(1))
+def test_values_stay_exact_and_a_compatible_schema_reads_old_messages(tmp_path, language, seed):
+    verdicts = set()
+    for case in cases(language, seed, 40):
+        old, new = case.versions(tmp_path / case.name)
+        subject, writer = old.subjects[-1], coder(old, 1)
+        is_compatible = new is not None and not new.subjects[-1].unjudged
+        verdicts.add(is_compatible)
+
+        assert wanted_of(json.loads(json.dumps(wanted_inputs(subject)))).whole() == subject.whole()
+        assert schema_history.versions(tmp_path / case.name, subject.name)[0].schema == subject.whole()
+        printed = subject.language.shown(subject.schema.text)
+        assert subject.language.read(printed, subject.references) == subject.schema
+        assert case.name in stream_docs.generate(old)["docs/streams/README.md"]
+        for value in case.values:
+            data = writer.write(value)
+            assert writer.read(data) == value, case.name
+            assert writer.write_saved(parsed(line(writer.read(data, logical=False)))) == data, case.name
+            if is_compatible:
+                assert kept(value, writer.read(data, coder(new, 2))), case.name
+                assert language != "json" or is_valid(value, case.new), case.name
+    assert verdicts == {True, False}

@@ -1,0 +1,134 @@
+"""Values in Protobuf and JSON Schema that must be refused, and what a consumer makes of foreign messages."""
+
+import json
+import subprocess
+import sys
+from datetime import datetime
+
+import pytest
+
+from messaging import languages
+from messaging.client import InvalidMessage
+from messaging.client.codec import Codec
+from messaging.client.errors import Unreadable
+from messaging.languages.interface import JSON, PROTOBUF, WireError
+from tests.unit.admin.known import Registry
+
+METER = """syntax = "proto3"; import "google/protobuf/timestamp.proto";
+message Meter {
+  string id = 1; int32 count = 2; bytes raw = 3; float level = 4; google.protobuf.Timestamp at = 5;
+  oneof power { bool mains = 6; int64 battery = 7; } repeated Meter parts = 8; Kind kind = 9;
+  enum Kind { GAS = 0; }
+}
+message Alarm { string id = 1; }"""
+VISIT = {"properties": {"id": {"type": "string"}}, "required": ["id"], "additionalProperties": False}
+
+
+def coder(kind, text):
+    language = languages.of_kind(kind)
+    return language.coder(1, language.whole(language.read(text), {}))
+
+
+def test_every_field_that_does_not_fit_is_named():
+    value = {
+        "id": b"x",
+        "count": 2**31,
+        "raw": "text",
+        "level": 1e39,
+        "at": datetime(2026, 1, 1),
+        "kind": "OIL",
+    }
+    value |= {"mains": True, "battery": 1, "parts": [{"count": True}, {"count": 1.5}, 7], "cout": 1}
+
+    with pytest.raises(WireError) as refused:
+        coder(PROTOBUF, METER).write(value)
+
+    named = [fault.split()[0] for fault in str(refused.value).split("; ")]
+    assert named == [
+        "id",
+        "count",
+        "raw",
+        "level",
+        "at",
+        "kind",
+        "mains",
+        "parts[0].count",
+        "parts[1].count",
+        "parts[2]",
+        "there",
+    ]
+
+
+def test_json_for_protobuf_is_strict_about_base64_and_takes_numbers_as_text():
+    meter = coder(PROTOBUF, METER)
+
+    value = meter.read(meter.write_json({"raw": "-_8", "battery": "9007199254740993"}))
+
+    assert (value["raw"], value["battery"]) == (b"\xfb\xff", 2**53 + 1)
+    with pytest.raises(WireError, match="raw"):
+        meter.write_json({"raw": "no base64!"})
+
+
+@pytest.mark.parametrize("depth", [101, 5000])
+def test_nothing_is_written_that_is_too_deep_to_read(depth):
+    value = {}
+    for _ in range(depth):
+        value = {"parts": [value]}
+
+    for writer in (coder(PROTOBUF, METER), coder(JSON, "{}")):
+        with pytest.raises(WireError):
+            writer.write(value)
+
+
+@pytest.mark.parametrize(
+    "value", [{"id": 7}, {}, {"id": "a", "more": 1}, {"id": b"a"}, {"id": float("nan")}, {"id": "\ud800"}]
+)
+def test_json_that_breaks_its_schema_is_not_written(value):
+    with pytest.raises(WireError):
+        coder(JSON, json.dumps(VISIT)).write(value)
+
+
+def test_a_consumer_sorts_what_it_cannot_take():
+    registry = Registry()
+    meter, visit = registry.add("meters-value", METER, PROTOBUF), registry.add("visits-value", VISIT, JSON)
+    later = registry.add("later", VISIT | {"additionalProperties": True}, JSON)
+    other = registry.add("other", {}, JSON)
+    codec = Codec(registry)
+
+    assert codec.value("meters", meter + b"\0\x0a\x01a")["id"] == "a"
+    assert codec.value("visits", later + b'{"id":"a","new":1}') == {"id": "a", "new": 1}
+    for topic, data, error in (
+        ("meters", meter + b"\x02\x02\x0a\x01a", InvalidMessage),
+        ("meters", visit + b'{"id":"a"}', InvalidMessage),
+        ("meters", meter + b"\0\x0a\x09a", Unreadable),
+        ("meters", meter + b"\x02\x7e", Unreadable),
+        ("meters", meter, Unreadable),
+        ("visits", visit + b'{"id":7}', InvalidMessage),
+        ("visits", other + b'{"total":7}', InvalidMessage),
+        ("visits", visit + b'{"id":NaN}', Unreadable),
+        ("visits", visit + b'{"id":"\xff"}', Unreadable),
+    ):
+        with pytest.raises(error):
+            codec.value(topic, data)
+
+
+def test_without_its_extra_a_client_names_it_and_makes_no_dead_letter_of_its_own_stream():
+    program = f"""
+import sys
+sys.modules["jsonschema_rs"] = None
+from messaging.client.codec import Codec
+from tests.unit.admin.known import Registry
+registry = Registry()
+registry.add("avro-value", '"string"')
+data = registry.add("visits-value", {VISIT}, "JSON") + b"{{}}"
+codec = Codec(registry, iter(range(0, 1000, 5)).__next__)
+for call in (lambda: codec.write("visits", {{}}, None), *(lambda t=t: codec.value(t, data) for t in ("visits", "avro", "avro"))):
+    try:
+        call()
+    except Exception as error:
+        print(type(error).__name__, "[json]" in str(error))
+"""
+    done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
+
+    first, second, *_, last = done.stdout.splitlines()
+    assert (first, second, last) == ("SettingsError True", "UnusableError True", "Unreadable True")
