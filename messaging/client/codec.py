@@ -157,7 +157,7 @@ class Codec:
             if reader and reader.kind != writer.kind:
                 writer.read(data)
                 raise ResolutionError  # noqa: TRY301 - as for any other type
-            return writer.read(data, None if reader is None or reader.id == number else reader)
+            return (reader if reader and reader.id == number else writer).read(data, reader)
         except ResolutionError:
             raise InvalidMessage(
                 f"it was written with schema {number}, which the stream's schema cannot read"

@@ -130,7 +130,8 @@ def _registry_reason(
             )
         except RegistryError as error:
             # some registries cannot check schemas with references, but register them
-            if error.status == UNPROCESSABLE and (references or "compatibility rule" in str(error)):
+            is_unable = error.status == UNPROCESSABLE and (references or "compatibility rule" in str(error))
+            if is_unable or (references and "Unresolved JSON Schema reference" in str(error)):
                 return only_registry and f"{only_registry}, and it cannot: {error}"
             raise
         if reason:

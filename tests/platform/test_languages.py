@@ -29,7 +29,10 @@ from tests.support import backups, harness, seeds
 from tests.support.course import build_node_client
 from tests.unit.streams.catalogues import ENTRY
 
-pytestmark = harness.needs("node", "npm")
+pytestmark = [
+    harness.needs("node", "npm"),
+    pytest.mark.filterwarnings("ignore:(read|open)_text is deprecated"),  # kafka-python's
+]
 
 APPLICATIONS = harness.ROOT / "tests" / "applications"
 LARGE = 2**53 + 1
@@ -211,7 +214,7 @@ def test_confluents_python_serializers_and_our_client_read_each_other(deployed, 
             producer.send_bytes("visits", theirs[1])
         producer.send("meters", meter)
         producer.send("meters", {"sensor_id": "py", "count": LARGE, "geo": {"lat": 1.5}})
-        with pytest.raises(InvalidMessage, match="lab.Geo"):
+        with pytest.raises(InvalidMessage, match=r"lab\.Geo"):
             producer.send("meters", meter.geo)
 
     seen = consume(deployed, "meters", 5, lambda it: (it.value["count"], it.value_as(meter_class), it.key))

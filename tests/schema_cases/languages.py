@@ -193,12 +193,29 @@ _SAMPLES = {
     "null": (None,),
 }
 _LIMITS = {
-    "string": {"minLength": (0, 1, 2), "maxLength": (2, 4, 30), "pattern": ("^a", "b"), "format": ("email", "date"), "enum": (["a", "ab"], ["a"], ["a", "ab", ""])},
-    "integer": {"minimum": (-5, 0, 1), "maximum": (4, 10), "exclusiveMinimum": (-1, 0), "multipleOf": (1, 2), "enum": ([0, 1], [0, 1, 4]), "const": (1, 4)},
+    "string": {
+        "minLength": (0, 1, 2),
+        "maxLength": (2, 4, 30),
+        "pattern": ("^a", "b"),
+        "format": ("email", "date"),
+        "enum": (["a", "ab"], ["a"], ["a", "ab", ""]),
+    },
+    "integer": {
+        "minimum": (-5, 0, 1),
+        "maximum": (4, 10),
+        "exclusiveMinimum": (-1, 0),
+        "multipleOf": (1, 2),
+        "enum": ([0, 1], [0, 1, 4]),
+        "const": (1, 4),
+    },
     "number": {"minimum": (-0.5, 0), "maximum": (2.5, 10), "exclusiveMaximum": (3, 11)},
     "array": {"minItems": (0, 1), "maxItems": (2, 5), "uniqueItems": (True, False)},
-    "object": {"minProperties": (0, 1), "maxProperties": (5, 9), "additionalProperties": (False, True, {"type": "string"})},
-}  # fmt: skip
+    "object": {
+        "minProperties": (0, 1),
+        "maxProperties": (5, 9),
+        "additionalProperties": (False, True, {"type": "string"}),
+    },
+}
 
 
 def _json(rng, name):

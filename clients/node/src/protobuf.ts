@@ -1,6 +1,6 @@
 /** Protobuf: after the schema's id come the message's indexes in its file, then its data. */
 
-import { createFileRegistry, type DescFile, type DescMessage, fromBinary, isMessage, toBinary } from "@bufbuild/protobuf";
+import { create, createFileRegistry, type DescFile, type DescMessage, fromBinary, isMessage, toBinary } from "@bufbuild/protobuf";
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 import * as wkt from "@bufbuild/protobuf/wkt";
 
@@ -22,7 +22,15 @@ export async function coder(source: Source): Promise<Coder> {
   const files = new Map(WELL_KNOWN.map((file) => [file.name, file]));
   for (const [name, schema] of source.shared) files.set(name, described(schema, name));
   const main = described(source.schema, "the stream.proto");
-  const file = createFileRegistry(main, (name) => files.get(name)).getFile(main.name)!;
+  // Each file after its imports. The library's own order is wrong where two files import a third.
+  const ordered = new Set<wkt.FileDescriptorProto>();
+  const add = (file?: wkt.FileDescriptorProto): void => {
+    if (!file || ordered.has(file)) return;
+    for (const name of file.dependency) add(files.get(name));
+    ordered.add(file);
+  };
+  add(main);
+  const file = createFileRegistry(create(wkt.FileDescriptorSetSchema, { file: [...ordered] })).getFile(main.name)!;
   let index = 0;
   for (const [other, { typeName }] of file.messages.entries()) {
     if (other && !index && (await source.isChosen?.(typeName))) index = other;

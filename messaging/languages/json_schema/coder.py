@@ -79,9 +79,13 @@ class JsonCoder(Coder):
             raise WireError(f"no JSON, though schema {self.id} is a JSON Schema: {error}") from None
         if logical:
             self._check(value)
-        if reader and not (reader._validator.is_valid(value) or reader._open_validator.is_valid(value)):  # noqa: SLF001 - of the same class
+        if reader and reader is not self and not reader.takes(value):
             raise ResolutionError
         return value
+
+    def takes(self, value: Any) -> bool:
+        """Whether a value is valid, but for properties that the schema does not know."""
+        return bool(self._validator.is_valid(value) or self._open_validator.is_valid(value))
 
     def write(self, value: Any) -> bytes:
         """Validates what a reader gets, and not the value that became it."""

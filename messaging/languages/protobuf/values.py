@@ -21,6 +21,8 @@ from google.protobuf.descriptor import FieldDescriptor as Field
 from messaging.text import shown
 
 Convert = Callable[[Any], Any]
+MAX_DEPTH = 49
+"""Of messages in messages. Parsers stop at 100 levels, and a map has two."""
 _TIMESTAMP = "google.protobuf.Timestamp"
 _AS_JSON = frozenset(
     f"google.protobuf.{name}" for name in ("Duration", "FieldMask", "ListValue", "Struct", "Value")
@@ -130,20 +132,22 @@ class Writer:
         self._is_json = is_json
         self._fields: dict[Any, dict[str, tuple[Any, bool, bool]]] = {}
 
-    def fill(self, message: Any, value: Any, path: str = "") -> Iterator[str]:
+    def fill(self, message: Any, value: Any, path: str = "", depth: int = 0) -> Iterator[str]:
         """Yields each fault."""
         descriptor = message.DESCRIPTOR
+        if depth > MAX_DEPTH:
+            raise RecursionError
         message.SetInParent()
         if descriptor.file.name == _WRAPPERS:
-            yield from self._set(message, "value", descriptor.fields[0], value, path)
+            yield from self._set(message, "value", descriptor.fields[0], value, path, depth)
         elif descriptor.full_name == _TIMESTAMP or descriptor.full_name in _AS_JSON:
             yield from _fill_well_known(message, value, path)
         elif isinstance(value, Mapping):
-            yield from self._fill_fields(message, value, f"{path}." if path else "")
+            yield from self._fill_fields(message, value, f"{path}." if path else "", depth + 1)
         else:
             yield f"{path or 'the message'} is {shown(value)}, and takes the fields of {descriptor.name}"
 
-    def _fill_fields(self, message: Any, values: Mapping[Any, Any], prefix: str) -> Iterator[str]:
+    def _fill_fields(self, message: Any, values: Mapping[Any, Any], prefix: str, depth: int) -> Iterator[str]:
         fields = self._fields_of(message.DESCRIPTOR)
         given: dict[Any, str] = {}
         for name, value in values.items():
@@ -158,11 +162,11 @@ class Writer:
             if given.setdefault(field.containing_oneof or field, path) != path:
                 yield f"{given[field.containing_oneof or field]} and {path} exclude each other: give one"
             elif is_map:
-                yield from self._fill_map(getattr(message, field.name), field, value, path)
+                yield from self._fill_map(getattr(message, field.name), field, value, path, depth)
             elif is_repeated:
-                yield from self._fill_list(getattr(message, field.name), field, value, path)
+                yield from self._fill_list(getattr(message, field.name), field, value, path, depth)
             else:
-                yield from self._set(message, field.name, field, value, path)
+                yield from self._set(message, field.name, field, value, path, depth)
 
     def _fields_of(self, descriptor: Any) -> dict[str, tuple[Any, bool, bool]]:
         if descriptor not in self._fields:
@@ -173,29 +177,29 @@ class Writer:
             }
         return self._fields[descriptor]
 
-    def _set(self, message: Any, name: str, field: Any, value: Any, path: str) -> Iterator[str]:
+    def _set(self, message: Any, name: str, field: Any, value: Any, path: str, depth: int) -> Iterator[str]:
         if field.message_type:
-            yield from self.fill(getattr(message, name), value, path)
+            yield from self.fill(getattr(message, name), value, path, depth)
             return
         try:
             setattr(message, name, self._scalar(field, value))
         except (TypeError, ValueError, OverflowError):
             yield self._misfit(field, value, path)
 
-    def _fill_list(self, target: Any, field: Any, items: Any, path: str) -> Iterator[str]:
+    def _fill_list(self, target: Any, field: Any, items: Any, path: str, depth: int) -> Iterator[str]:
         if not isinstance(items, list | tuple):
             yield f"{path} is {shown(items)}, and takes a list"
             return
         for index, item in enumerate(items):
             try:
                 if field.message_type:
-                    yield from self.fill(target.add(), item, f"{path}[{index}]")
+                    yield from self.fill(target.add(), item, f"{path}[{index}]", depth)
                 else:
                     target.append(self._scalar(field, item))
             except (TypeError, ValueError, OverflowError):
                 yield self._misfit(field, item, f"{path}[{index}]")
 
-    def _fill_map(self, target: Any, field: Any, items: Any, path: str) -> Iterator[str]:
+    def _fill_map(self, target: Any, field: Any, items: Any, path: str, depth: int) -> Iterator[str]:
         if not isinstance(items, Mapping):
             yield f"{path} is {shown(items)}, and takes a mapping"
             return
@@ -210,7 +214,7 @@ class Writer:
                 continue
             try:
                 if of_value.message_type:
-                    yield from self.fill(slot, item, f"{path}[{name!r}]")
+                    yield from self.fill(slot, item, f"{path}[{name!r}]", depth)
                 else:
                     target[key] = self._scalar(of_value, item)
             except (TypeError, ValueError, OverflowError):

@@ -35,7 +35,7 @@ def test_every_field_that_does_not_fit_is_named():
         "count": 2**31,
         "raw": "text",
         "level": 1e39,
-        "at": datetime(2026, 1, 1),
+        "at": datetime(2026, 1, 1),  # noqa: DTZ001 - the fault
         "kind": "OIL",
     }
     value |= {"mains": True, "battery": 1, "parts": [{"count": True}, {"count": 1.5}, 7], "cout": 1}
@@ -122,7 +122,8 @@ registry = Registry()
 registry.add("avro-value", '"string"')
 data = registry.add("visits-value", {VISIT}, "JSON") + b"{{}}"
 codec = Codec(registry, iter(range(0, 1000, 5)).__next__)
-for call in (lambda: codec.write("visits", {{}}, None), *(lambda t=t: codec.value(t, data) for t in ("visits", "avro", "avro"))):
+reads = [lambda topic=topic: codec.value(topic, data) for topic in ("visits", "avro", "avro")]
+for call in (lambda: codec.write("visits", {{}}, None), *reads):
     try:
         call()
     except Exception as error:
