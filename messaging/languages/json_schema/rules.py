@@ -117,7 +117,9 @@ def _inner_pairs(keyword: str, now: Any, was: Any) -> list[tuple[Any, Any]] | No
     if keyword in BY_NAME and isinstance(now, dict) and isinstance(was, dict):
         return [(now[name], was[name]) for name in now] if now.keys() == was.keys() else None
     if keyword in NESTING and isinstance(now, list) and isinstance(was, list):
-        return list(zip(now, was, strict=True)) if len(now) == len(was) else None
+        # Apicurio counts two equal alternatives as one.
+        is_paired = len(now) == len(was) and len(_texts(now)) == len(_texts(was))
+        return list(zip(now, was, strict=True)) if is_paired else None
     return [(now, was)] if keyword in NESTING else [] if _texts([now]) == _texts([was]) else None
 
 
