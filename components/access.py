@@ -47,6 +47,7 @@ class Users(pulumi.ComponentResource):
         opts = pulumi.ResourceOptions(parent=parent, providers=[cluster.provider])
         super().__init__(tokens.USERS, name, None, opts)
         options = pulumi.ResourceOptions(parent=self, deleted_with=cluster.identity)
+        self._options, self._prefix = options, prefix
         acls = {rule: acl(rule, f"User:{rule.user}", options, prefix) for rule in (*own, *rules)}
         self.service_acls = [acls[rule] for rule in own]
         self.credentials = {}
@@ -60,6 +61,11 @@ class Users(pulumi.ComponentResource):
                 opts=options,
             )
         self.register_outputs({})
+
+    def grant(self, rules: Iterable[Rule]) -> None:
+        """Declares further ACLs of the platform's own services."""
+        for rule in rules:
+            acl(rule, f"User:{rule.user}", self._options, self._prefix)
 
 
 class Rights(pulumi.ComponentResource):

@@ -17,7 +17,7 @@ from components.runtime import program_end, sdk
 from messaging.errors import MessagingError
 from messaging.registry.check import wanted_inputs
 from messaging.registry.subject import Subject as DeclaredSubject
-from messaging.streams import model, topics
+from messaging.streams import model, mqtt, topics
 from messaging.streams.arguments import reworded
 from messaging.streams.catalogue_names import collision_message, collisions
 from messaging.streams.rights import Rule
@@ -63,6 +63,7 @@ class Declarations:
     catalogue: model.Catalogue = field(default_factory=lambda: model.Catalogue(streams=()))
     """What the platform has declared itself."""
     deleted: Collection[str] = ()
+    may_have_bridge: bool = False
     guarded: list[pulumi.Resource] = field(default_factory=list)
     """Streams and clients add themselves, so that `pulumi destroy` on the wrong engine stops before them."""
     streams: dict[str, model.Stream] = field(default_factory=dict, init=False)
@@ -157,6 +158,9 @@ class Declarations:
         for team in self.teams:
             yield from team_plan.taken(team, team_plan.names_in(declared))
         others = (*self.catalogue.entries, *self.streams.values())
+        yield from (f"mqtt.topic {problem}" for problem in mqtt.overlaps(stream, others))
+        if stream.mqtt_topic and not self.may_have_bridge:
+            yield "mqtt needs the platform's bridge, which fills only the streams of the platform's own stack"
         taken = {topic: other.name for other in others for topic in other.topic_names}
         if shared := [topic for topic in stream.topic_names if topic in taken]:
             yield f"name gives it the topic {shared[0]}, which the stream {taken[shared[0]]} has already"

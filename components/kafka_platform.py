@@ -11,6 +11,7 @@ import pulumi
 from components import earlier, platform_arguments, scaling
 from components.access import Rights, Users
 from components.backup import Backup
+from components.bridge import Bridge
 from components.canary import Canary
 from components.container import OtherService
 from components.declarations import Applications, Declarations
@@ -25,17 +26,19 @@ from components.kafka_ui import KafkaUI
 from components.load_balancer import LoadBalancer
 from components.monitoring import Monitoring
 from components.plan import backup as backup_plan
+from components.plan import bridge as bridge_plan
 from components.plan import client, existing_cluster, platform, topology
 from components.plan.haproxy_config import Config
+from components.plan.service_settings import FILE
 from components.runtime import calls, policy_check, program_end, unknown
 from components.runtime.options import component_options, is_protected
 from components.schema_registry import SchemaRegistry
 from messaging import tokens
 from messaging.config.argument_types import KafkaPlatformArgs
 from messaging.config.settings import RegistryAccess, Settings
-from messaging.naming import BACKUP, CANARY, LOAD_BALANCER, MONITORING, SCHEMA_REGISTRY, UI
+from messaging.naming import BACKUP, BRIDGE, CANARY, LOAD_BALANCER, MONITORING, SCHEMA_REGISTRY, UI
 from messaging.streams import overruled, rights
-from messaging.streams.model import Catalogue
+from messaging.streams.model import Catalogue, Stream
 
 if TYPE_CHECKING:
     import pulumi_docker as docker
@@ -197,6 +200,7 @@ class KafkaPlatform(pulumi.ComponentResource):
             applications=applications,
             catalogue=self.catalogue,
             deleted=self.catalogue.deleted,
+            may_have_bridge=True,
             guarded=self.hosts.guarded if self.hosts else [],
         )
 
@@ -268,10 +272,11 @@ class KafkaPlatform(pulumi.ComponentResource):
         if MONITORING in plan.services:
             Monitoring(prefix + MONITORING, hosts.service(MONITORING, *logins, *registries), hosts.options)
         self._backup(hosts, *logins, *registries)
+        self._bridge(hosts, *logins, *registries)
         if CANARY in plan.services:
             Canary(prefix + CANARY, hosts.service(CANARY, *logins), cluster, plan.topology, hosts.options)
         for role in sorted(
-            plan.services.keys() - {BACKUP, CANARY, LOAD_BALANCER, SCHEMA_REGISTRY, UI, MONITORING}
+            plan.services.keys() - {BACKUP, BRIDGE, CANARY, LOAD_BALANCER, SCHEMA_REGISTRY, UI, MONITORING}
         ):
             OtherService(prefix + role, hosts.service(role, *logins, *registries), hosts.options)
         self.target = Target(
@@ -295,11 +300,27 @@ class KafkaPlatform(pulumi.ComponentResource):
 
     def _backup_settings(self) -> str:
         """Returns the backup's settings file, with the topics that the program has declared."""
-        # A program that fails in the constructor ends without declarations.
-        later = self.declarations.streams.values() if hasattr(self, "declarations") else ()
-        streams = (*self.catalogue.entries, *later)
+        streams = (*self.catalogue.entries, *self._later_streams())
         topics = [topic for stream in streams for topic in stream.topic_names]
         return backup_plan.settings_file(self.settings, self.plan.topology, topics)
+
+    def _bridge(self, hosts: DockerHosts, *depends_on: pulumi.Resource) -> None:
+        """Declares the bridge from MQTT, if the platform has one."""
+        if not self.settings.mqtt:
+            return
+        files = {FILE: program_end.value_at_end(self._bridge_settings)} if self.prefix else {}
+        Bridge(self.prefix + BRIDGE, hosts.service(BRIDGE, *depends_on), files, hosts.options)
+        if self.prefix and (users := self.users):
+            program_end.at_end(lambda: users.grant(bridge_plan.rules(self._later_streams())))
+
+    def _bridge_settings(self) -> str:
+        streams = (*self.catalogue.entries, *self._later_streams())
+        planned = bridge_plan.services(self.settings, self.plan.topology, streams)
+        return planned[BRIDGE].containers[0].secret_files[FILE]
+
+    def _later_streams(self) -> list[Stream]:
+        """Returns the program's streams. One that fails in the constructor ends without declarations."""
+        return list(self.declarations.streams.values()) if hasattr(self, "declarations") else []
 
     def _haproxy_configs(self) -> pulumi.Input[Mapping[str, Config]]:
         """Returns HAProxy's configurations. They name the teams, which the program adds later."""
@@ -338,15 +359,17 @@ class KafkaPlatform(pulumi.ComponentResource):
             if MONITORING in plan.services:
                 Monitoring(prefix + MONITORING, hosts.service(MONITORING, cluster.identity), hosts.options)
             self._backup(hosts, cluster.identity)
+            self._bridge(hosts, cluster.identity)
             if CANARY in plan.services:
                 Canary(prefix + CANARY, hosts.service(CANARY), cluster, plan.topology, hosts.options)
-            for role in sorted(plan.services.keys() - {BACKUP, CANARY, UI, MONITORING}):
+            for role in sorted(plan.services.keys() - {BACKUP, BRIDGE, CANARY, UI, MONITORING}):
                 OtherService(prefix + role, hosts.service(role, cluster.identity), hosts.options)
         if existing.has_rights:
             rules = rights.rules(catalogue.entries, rights.users(catalogue.entries, {}))
             Rights(f"{prefix}rights", cluster, existing, rules, prefix)
         return {
             **plan.page_urls,
+            **bridge_plan.outputs(settings),
             "bootstrapServers": existing.brokers,
             **({"schemaRegistryUrl": registry.url} if registry.url else {}),
             "clusterId": cluster.identity.id,

@@ -31,6 +31,13 @@ class DeadLetterArgs(TypedDict, total=False):
     """Not shorter than the stream's own, which is the default."""
 
 
+class MqttArgs(TypedDict):
+    """A stream's messages from devices."""
+
+    topic: str
+    """Such as ``"devices/{sensor_id}/readings"``: a name in braces fills that field."""
+
+
 class QuotaArgs(TypedDict, total=False):
     """How much a client may write and read per second, such as ``"10m"``."""
 
@@ -92,6 +99,8 @@ class StreamArgs(TypedDict, total=False):
     quotas: Mapping[str, QuotaArgs]
     """By ``client.id``."""
     dead_letters: DeadLetterArgs
+    mqtt: MqttArgs
+    """Takes effect on a ``KafkaPlatform`` with ``mqtt``."""
 
 
 class Stream(EventStream):

@@ -24,6 +24,8 @@ UI = 8080
 PROMETHEUS = 9090
 GRAFANA = 3000
 STATISTICS = 8404
+MQTT, MQTT_TLS = 1883, 8883
+"""Only the first is published. The second is the default of another broker with TLS."""
 
 
 def broker(number: int) -> int:

@@ -238,3 +238,19 @@ tests:
       - expr: count by (alertname) (ALERTS{alertname=~"Backup.+", alertstate="firing"})
         eval_time: 55m
         exp_samples: [{labels: '{alertname="BackupDamaged"}', value: 1}]
+
+  - name: a bridge that connects again at once is no alert, but one that stays away or falls behind is
+    interval: 1m
+    input_series:
+      - {series: 'messaging_bridge_connected{job="bridge", instance="b"}', values: "1x4 0 1x4 0x4 1x20"}
+      - {series: 'messaging_bridge_behind_seconds{job="bridge", instance="b"}', values: "0x20 60+60x10"}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertname=~"Bridge.+", alertstate="firing"})
+        eval_time: 6m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertname=~"Bridge.+", alertstate="firing"})
+        eval_time: 14m
+        exp_samples: [{labels: '{alertname="BridgeDisconnected"}', value: 1}]
+      - expr: count by (alertname) (ALERTS{alertname=~"Bridge.+", alertstate="firing"})
+        eval_time: 28m
+        exp_samples: [{labels: '{alertname="BridgeBehind"}', value: 1}]

@@ -208,6 +208,24 @@ groups:
           action: "`messaging backup verify --deep` names the missing and changed objects"
           runbook: docs/monitoring.md#the-backup-is-damaged
 
+  - name: bridge
+    rules:
+      - alert: BridgeDisconnected
+        expr: messaging_bridge_connected == 0 or up{job="bridge"} == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The bridge takes no messages from devices: they wait in the MQTT broker, as far as it keeps them"
+          action: "`messaging health` says why"
+          runbook: docs/mqtt.md#the-bridge-is-disconnected-or-behind
+      - alert: BridgeBehind
+        expr: messaging_bridge_behind_seconds > 300
+        labels: {severity: critical}
+        annotations:
+          summary: "The bridge has been behind for 5 minutes: the MQTT broker's queue grows"
+          action: "`messaging health` says whether Kafka takes its messages"
+          runbook: docs/mqtt.md#the-bridge-is-disconnected-or-behind
+
   - name: around
     rules:
       - alert: SchemaRegistryDown

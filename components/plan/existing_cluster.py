@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from components.plan import backup, canary, kafka_ui, monitoring, topology
+from components.plan import backup, bridge, canary, kafka_ui, monitoring, topology
 from components.plan.platform import Platform
 from messaging.config.existing_cluster import ExistingCluster
 from messaging.config.settings import Settings
@@ -41,6 +41,7 @@ def plan(
         services[BACKUP] = saving
     if probing := canary.service(settings, no_nodes):
         services[CANARY] = probing
+    services |= bridge.services(settings, no_nodes, catalogue.streams)
     if service := monitoring.service(settings, no_nodes, services.values(), names):
         services[MONITORING] = service
     return Platform(settings=settings, topology=no_nodes, nodes=(), services=services, streams=streams)

@@ -6,6 +6,7 @@ from typing import Any
 
 from components.plan import (
     backup,
+    bridge,
     canary,
     haproxy_config,
     kafka_cluster,
@@ -36,7 +37,7 @@ SERVICES = {
     UI: kafka_ui.service,
     CANARY: canary.service,
 }
-"""Plans each service except the backup and monitoring, by the role of its containers."""
+"""Plans each service except the backup, the bridge and monitoring, by the role of its containers."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -95,6 +96,7 @@ class Platform:
         return {
             **kafka,
             **self.page_urls,
+            **bridge.outputs(settings),
             **({"schemaRegistryUrls": ",".join(self._registries())} if settings.other_hosts else {}),
             "jmx": ",".join(f"{JMX_HOST}:{node.jmx_port}" for node in self.topology.nodes),
             "clusterId": self.topology.cluster_id,
@@ -164,12 +166,13 @@ def plan(settings: Settings, catalogue: Catalogue) -> Platform:
         settings=settings,
         topology=cluster,
         nodes=tuple(kafka_cluster.blueprint(node, cluster, settings) for node in cluster.nodes),
-        services=_services(cluster, settings, [topic.name for group in streams.values() for topic in group]),
+        services=_services(cluster, settings, catalogue),
         streams=streams,
     )
 
 
-def _services(cluster: Topology, settings: Settings, declared: Sequence[str]) -> dict[str, Service]:
+def _services(cluster: Topology, settings: Settings, catalogue: Catalogue) -> dict[str, Service]:
+    declared = [topic for stream in catalogue.entries for topic in stream.topic_names]
     services = {
         role: planned
         for role, plan_service in SERVICES.items()
@@ -177,6 +180,7 @@ def _services(cluster: Topology, settings: Settings, declared: Sequence[str]) ->
     }
     if saving := backup.service(settings, cluster, declared):
         services[BACKUP] = saving
+    services |= bridge.services(settings, cluster, catalogue.streams)
     if watcher := monitoring.service(settings, cluster, services.values()):
         services[MONITORING] = watcher
     if LOAD_BALANCER in services:

@@ -28,12 +28,15 @@ _ADDRESSES = {
     "hosts.*.address": _ADDRESS,
     "kafka.brokers": f"{_ADDRESS}:9092",
     "schema_registry.url": f"https://{_ADDRESS}:8081",
+    "mqtt.url": f"mqtts://{_ADDRESS}",
     "backup.to": f"s3://{_ADDRESS}",
     "backup.endpoint": f"https://{_ADDRESS}",
 }
 _SECRETS = {
     "backup.access_key": STAND_IN_TEXT,
     "backup_secret": STAND_IN_TEXT,
+    "mqtt_password": STAND_IN_TEXT,
+    "mqtt_key": STAND_IN_TEXT,
     "security.users.*.password": STAND_IN_TEXT,
     "kafka_password": STAND_IN_TEXT,
     "schema_registry_password": STAND_IN_TEXT,

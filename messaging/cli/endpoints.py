@@ -16,6 +16,7 @@ from messaging.stack.state_file import outputs_in
 ADDRESSES = {
     "bootstrapServers": "Kafka",
     "schemaRegistryUrl": "Schema Registry",
+    "mqttUrl": "MQTT",
     "uiUrl": "UI",
     "prometheusUrl": "Prometheus",
     "grafanaUrl": "Grafana",

@@ -26,6 +26,8 @@ class ImagesArgs(TypedDict, total=False):
     """Another image for this role."""
     load_balancer: str | None
     """Another image for this role."""
+    mosquitto: str | None
+    """Another image for this role."""
     prometheus: str | None
     """Another image for this role."""
     alertmanager: str | None
@@ -240,6 +242,23 @@ class CanaryArgs(TypedDict, total=False):
     """Whether the canary runs."""
 
 
+class MqttArgs(TypedDict, total=False):
+    """The argument ``mqtt``."""
+
+    enabled: bool | None
+    """Whether the bridge writes devices' messages to streams."""
+    url: Input[str] | None
+    """Your MQTT broker, as the containers reach it."""
+    client_id: str | None
+    """The name of the bridge's session there."""
+    user: str | None
+    """The user who logs in there."""
+    authority: str | Path | None
+    """The certificate authority of that broker."""
+    certificate: str | Path | None
+    """The bridge's client certificate."""
+
+
 SecurityUsersArgs = TypedDict("SecurityUsersArgs", {
     "as": str | None,
     "password": Input[str] | None,
@@ -313,6 +332,11 @@ class KafkaPlatformArgs(TypedDict, total=False):
     backup_secret: Input[str] | None
     """The secret of `backup.access_key`."""
     canary: CanaryArgs | None
+    mqtt: MqttArgs | None
+    mqtt_password: Input[str] | None
+    """The password of `mqtt.user`."""
+    mqtt_key: Input[str] | None
+    """The private key of `mqtt.certificate`, as PEM."""
     security: SecurityArgs | None
     docker: DockerArgs | None
     overrides: Mapping[str, OverridesArgs] | None

@@ -19,14 +19,14 @@ _BROKER_SECTIONS = ("cluster", "security", "loadBalancer", "listeners")
 """Sections that configure brokers, which such a stack does not have."""
 _ALLOWED = {"cluster": ("replicationFactor", "minInsyncReplicas")}
 """Their keys that apply to topics of any cluster."""
-UI_PRODUCT, MONITORING, BACKUP = "ui.product", "monitoring.enabled", "backup.to"
+UI_PRODUCT, MONITORING, BACKUP, MQTT = "ui.product", "monitoring.enabled", "backup.to", "mqtt.enabled"
 """The keys that enable containers beside an existing cluster."""
 _CONTAINER_SECTIONS = {
     "ui": (UI_PRODUCT,),
     "monitoring": (MONITORING,),
     "receiverSecrets": (MONITORING,),
-    "docker": (UI_PRODUCT, MONITORING, BACKUP),
-    "images": (UI_PRODUCT, MONITORING, BACKUP),
+    "docker": (UI_PRODUCT, MONITORING, BACKUP, MQTT, "mqtt.url"),
+    "images": (UI_PRODUCT, MONITORING, BACKUP, MQTT, "mqtt.url"),
 }
 """Sections that configure those containers, each with the keys that enable them."""
 

@@ -62,8 +62,17 @@ _ADDRESS = text("an address", r"[^\s@<>,]+@[\w.-]+", example="on-call@example.or
 
 BUILT_TOGETHER = ("prometheus", "alertmanager", "nodeExporter")
 MONITORING_ROLES = (*BUILT_TOGETHER, "kafkaExporter", "grafana")
-SERVICES, PYTHON = "services", "python"
-ROLES = ("kafka", "schemaRegistry", "kafkaUi", "console", SERVICES, "loadBalancer", *MONITORING_ROLES)
+SERVICES, PYTHON, MOSQUITTO = "services", "python", "mosquitto"
+ROLES = (
+    "kafka",
+    "schemaRegistry",
+    "kafkaUi",
+    "console",
+    SERVICES,
+    "loadBalancer",
+    MOSQUITTO,
+    *MONITORING_ROLES,
+)
 
 # fmt: off
 KEYS = (  # a table reads better than a call a key over five lines
@@ -206,6 +215,20 @@ KEYS = (  # a table reads better than a call a key over five lines
     Key("backupSecret", SECRET, "the secret of `backup.accessKey`"),
     Key("canary.enabled", TRUTH, "whether the [canary](monitoring.md#the-canary) runs", False,
         follows="as `monitoring.enabled`"),
+    Key("mqtt.enabled", TRUTH, "whether the [bridge](mqtt.md) writes devices' messages to streams", False,
+        follows="on with `mqtt.url`"),
+    Key("mqtt.url",
+        text("an address", rf"mqtts?://{_MACHINE}(:{_PORT})?/?", example="mqtts://mqtt.example.org"),
+        "your MQTT broker, as the containers reach it", follows="a Mosquitto of the stack"),
+    Key("mqtt.clientId", text("an id", r"[!-~]{1,128}"), "the name of the bridge's session there",
+        follows="project, stack and container"),
+    Key("mqtt.user", text("a name"), "the user who logs in there"),
+    Key("mqtt.authority", path("a file", example="certificates/mqtt-ca.pem"),
+        "the certificate authority of that broker", follows="the system's"),
+    Key("mqtt.certificate", path("a file", example="certificates/bridge.pem"),
+        "the bridge's client certificate"),
+    Key("mqttPassword", SECRET, "the password of `mqtt.user`"),
+    Key("mqttKey", SECRET, "the private key of `mqtt.certificate`, as PEM"),
     Key("security.profile", choice("none", "tls", "tls+scram", "mtls"),
         "encryption and logins: [security](security.md)", "none"),
     Key("security.transition", choice("prepare", "switch", "done"),

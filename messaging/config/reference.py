@@ -37,6 +37,7 @@ _ADDRESSES = (
     "backup.to",
     "backup.endpoint",
     "backup.accessKey",
+    "mqtt.url",
 )
 """The keys that may be Outputs, besides secrets."""
 _TYPES = {

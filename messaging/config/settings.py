@@ -15,16 +15,23 @@ from typing import Any
 import pulumi
 from pulumi.runtime.config import CONFIG, get_config_env, is_config_secret
 
-import messaging
-from messaging import own_image
-from messaging.config import backup_settings, cluster_settings, existing_cluster, hosts, keys, rules
+from messaging.config import (
+    backup_settings,
+    cluster_settings,
+    existing_cluster,
+    hosts,
+    keys,
+    mqtt_settings,
+    rules,
+)
 from messaging.config.backup_settings import Backup, read_backup
 from messaging.config.cluster_settings import Cluster, Java, java
 from messaging.config.environments import Level
-from messaging.config.existing_cluster import BACKUP, MONITORING, UI_PRODUCT, ExistingCluster
+from messaging.config.existing_cluster import BACKUP, MONITORING, MQTT, UI_PRODUCT, ExistingCluster
 from messaging.config.fields import Fields, Section
 from messaging.config.hosts import Host, is_loopback, read_hosts
-from messaging.config.keys import AWS_IAM, CONSOLE, KAFKA_UI, LOCAL, REGISTRY
+from messaging.config.image_settings import Images, read_images
+from messaging.config.keys import AWS_IAM, CONSOLE, KAFKA_UI, LOCAL
 from messaging.config.monitoring_settings import (
     NO_CANARY_IMAGE,
     SECRETS,
@@ -32,10 +39,11 @@ from messaging.config.monitoring_settings import (
     read_canary,
     read_monitoring,
 )
+from messaging.config.mqtt_settings import Mqtt, read_mqtt
 from messaging.config.security import DONE, OPEN, PLAIN, SWITCHED, Security, read_security
 from messaging.config.site import ADVERTISED_HOST, IMAGE_SOURCE, warning
-from messaging.config.sources import PINS_FILE, SITE_FILE, SITE_KEYS, Sources
-from messaging.documents import DocumentError, read_json, read_yaml_file
+from messaging.config.sources import SITE_FILE, SITE_KEYS, Sources
+from messaging.documents import DocumentError, read_json
 from messaging.naming import LABEL_PREFIX, Owner
 from messaging.security.credentials import Login, TokenAccount
 
@@ -77,26 +85,6 @@ class RegistryAccess:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Images:
-    """Which images run, as complete references."""
-
-    source: str
-    kafka: str
-    kafka_is_chosen: bool
-    """Whether the stack names a Kafka image that this project did not build."""
-    schema_registry: str
-    ui: str
-    load_balancer: str
-    """Empty for a platform without one."""
-    monitoring: Mapping[str, str]
-    """By role; empty without monitoring. Optional roles that the source lacks are left out."""
-    services: str = ""
-    """Runs the backup and the canary; empty if neither runs."""
-    python: str = ""
-    """The public image on which ``pulumi up`` builds the project's own; empty if it builds none."""
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
 class LoadBalancer:
     """The load balancer in front of brokers and Schema Registries."""
 
@@ -133,6 +121,8 @@ class Settings:
     backup: Backup | None = None
     """None for a stack without a continuous backup."""
     has_canary: bool = False
+    mqtt: Mqtt | None = None
+    """None for a stack without a bridge."""
     other_hosts: tuple[Host, ...] = ()
     spread: str = PLAIN
     """The step of the move from one host to several, named like the steps of a security transition."""
@@ -159,7 +149,8 @@ def load(root: Path) -> Settings:
     """Return the settings of the stack that is being deployed."""
     config = pulumi.Config()
     sources = Sources(_configuration(config), root, pulumi.get_stack())
-    for key in (_PASSWORD, existing_cluster.PASSWORD, existing_cluster.KEY, SECRETS, backup_settings.SECRET):
+    logins = (existing_cluster.PASSWORD, existing_cluster.KEY, mqtt_settings.PASSWORD, mqtt_settings.KEY)
+    for key in (_PASSWORD, *logins, SECRETS, backup_settings.SECRET):
         if config.get(key) and not is_config_secret(f"{config.name}:{key}"):
             path = f"--path 'messaging:{key}.N'" if key == SECRETS else f"messaging:{key}"
             problem = f"is not encrypted. Choose another one and run: pulumi config set --secret {path}"
@@ -232,12 +223,14 @@ def read(sources: Sources) -> Settings:
         names = [host.name for host in all_hosts] if len(all_hosts) > 1 else list(values["hosts"])
         is_reachable = bool(existing or (balancer and transition in SWITCHED))
         backup_settings.check_host(backup.host, names, config, is_reachable=is_reachable)
+    mqtt = read_mqtt(values, config, root, all_hosts[0])
     roles = [
         *(() if existing else ("kafka", "schemaRegistry")),
         *([_UI_ROLES[product]] if product else ()),
         *(["loadBalancer"] if balancer else ()),
         *(keys.MONITORING_ROLES if monitoring else ()),
-        *([keys.SERVICES] if has_canary or backup else ()),
+        *([keys.SERVICES] if has_canary or backup or mqtt else ()),
+        *([keys.MOSQUITTO] if mqtt and not mqtt.url else ()),
     ]
     images = read_images(values["images"], sources, source, site["images"], roles)
     cluster, named_kafka = values["cluster"], values["images"]["kafka"]
@@ -261,6 +254,7 @@ def read(sources: Sources) -> Settings:
             load_balancer=images.get("loadBalancer", ""),
             monitoring={role: images[role] for role in keys.MONITORING_ROLES if role in images},
             services=images.get(keys.SERVICES, ""),
+            mosquitto=images.get(keys.MOSQUITTO, ""),
             python=images.get(keys.PYTHON, ""),
         ),
         host=all_hosts[0],
@@ -288,6 +282,7 @@ def read(sources: Sources) -> Settings:
         existing=existing,
         has_canary=has_canary,
         backup=backup,
+        mqtt=mqtt,
     )
     if settings.level.durable:
         settings = replace(settings, from_site=_from_site(values, settings.host, source, images))
@@ -311,40 +306,6 @@ def read_ui(
     return product, section["memory"] or _UI_MIB.get(product, 0), host
 
 
-def read_images(
-    section: Section, sources: Sources, source: str, built: Section, roles: Sequence[str]
-) -> dict[str, str]:
-    """Read ``images``: for each role, the image that the stack names, or else the source's."""
-    offered = dict.fromkeys(keys.BUILT_TOGETHER, built["monitoring"])
-    offered |= {role: image for role, image in built.items() if image}
-    # The site file does not name it: earlier releases, which may share that file, refuse unknown keys.
-    offered[keys.SERVICES] = built[CONSOLE].replace("/console:", "/services:")
-    file, advice = SITE_FILE, "`MESSAGING_IMAGE_SOURCE=local messaging ready` builds all"
-    if source == REGISTRY:
-        file, advice = PINS_FILE, "Name one"
-        pins = sources.open(PINS_FILE, messaging.DATA / PINS_FILE)
-        offered = {role: keys.IMAGE.read(pins, role, "") for role in pins.names() if role in keys.ROLES}
-        if own := [
-            role
-            for role in (CONSOLE, keys.SERVICES)
-            if role in roles and not (section[role] or role in offered)
-        ]:
-            python = section[keys.PYTHON] or _public_python(pins)
-            offered |= dict.fromkeys(own, own_image.on_public(python).sources) | {keys.PYTHON: python}
-            roles = [*roles, keys.PYTHON]
-    images = {role: section[role] or offered.get(role, "") for role in roles}
-    for role, image in images.items():
-        if not image and (role in keys.BUILT_TOGETHER or role not in keys.MONITORING_ROLES):
-            sources.config.fault(f"images.{role}", f"is missing, and there is none in {file}. {advice}")
-    return {role: image for role, image in images.items() if image}
-
-
-def _public_python(pins: Fields) -> str:
-    """Return the pinned Python: the package's, if the project's own list of images has none."""
-    packaged: Any = read_yaml_file(messaging.DATA / PINS_FILE)
-    return str(keys.IMAGE.read(pins, keys.PYTHON, "") or packaged[keys.PYTHON])
-
-
 def read_registry(section: Section, password: str, config: Fields, root: Path) -> RegistryAccess | None:
     """Read ``schemaRegistry``: how to reach an external registry; None for the stack's own."""
     url, user = section["url"], section["user"]
@@ -357,7 +318,7 @@ def read_registry(section: Section, password: str, config: Fields, root: Path) -
 
 
 def check_containers(settings: Settings, existing: ExistingCluster, config: Fields) -> None:
-    """Report why the web page, Prometheus or the backup cannot run beside an existing cluster."""
+    """Report why the web page, Prometheus, the backup or the bridge cannot run beside an existing cluster."""
     product, access = settings.ui_product, settings.registry_access
     if existing.credentials and isinstance(existing.credentials.account, TokenAccount):
         problem = f"cannot run with kafka.login {AWS_IAM}: no container gets this machine's AWS credentials"
@@ -365,6 +326,7 @@ def check_containers(settings: Settings, existing: ExistingCluster, config: Fiel
             (UI_PRODUCT, product),
             (MONITORING, settings.monitoring),
             (BACKUP, settings.backup),
+            (MQTT, settings.mqtt),
         ):
             if is_enabled:
                 config.fault(key, problem)

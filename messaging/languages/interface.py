@@ -102,6 +102,10 @@ class Coder(ABC):
         """A value that `write` takes, with its fields as a mapping if it has any."""
         return value
 
+    def field_of(self, member: str) -> str:
+        """The field that a member of JSON sets."""
+        return member
+
     def message_in(self, data: bytes) -> str:
         """The name of the message in these bytes, if the schema has several; otherwise empty."""
         return ""

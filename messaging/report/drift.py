@@ -24,6 +24,8 @@ _NO_DRIFT = {
     "backup-failing",
     "backup-gap",
     "backup-damaged",
+    "bridge-disconnected",
+    "bridge-behind",
     "starting",
 }
 """Kinds of findings that a platform can have while it is exactly as declared."""

@@ -5,9 +5,9 @@ NODE, BALANCER, REGISTRY, UI = "kafka-node", "kafka-lb", "schema-registry", "kaf
 OPERATOR = "operator"
 """The user of the platform's web pages."""
 NOBODY = "anonymous"
-BACKUP, CANARY = "messaging.backup", "messaging.canary"
+BACKUP, CANARY, BRIDGE = "messaging.backup", "messaging.canary", "messaging.bridge"
 """No service has a dot in its name, so a stack may have services that are called `backup` and `canary`."""
-RESERVED = (NODE, BALANCER, REGISTRY, UI, OPERATOR, NOBODY, BACKUP, CANARY)
+RESERVED = (NODE, BALANCER, REGISTRY, UI, OPERATOR, NOBODY, BACKUP, CANARY, BRIDGE)
 
 
 def reserved(user: str) -> str:

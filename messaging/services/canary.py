@@ -18,7 +18,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from functools import partial
 from http import HTTPStatus
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import ThreadingHTTPServer
 from typing import Any, Self
 from urllib.parse import parse_qs, urlsplit
 
@@ -29,6 +29,7 @@ from prometheus_client import CONTENT_TYPE_PLAIN_0_0_4, disable_created_metrics,
 from messaging.client import settings
 from messaging.errors import MessagingError
 from messaging.naming import CANARY_CLIENT, CANARY_TOPIC
+from messaging.services import pages
 from messaging.services.probes import Probes
 from messaging.services.settings_file import SettingsFile
 from messaging.waiting import until
@@ -218,23 +219,7 @@ class _Clients:
 
 def server(canary: Canary, host: str, port: int) -> ThreadingHTTPServer:
     """Open the port of the canary's pages."""
-
-    class Pages(BaseHTTPRequestHandler):
-        timeout = 10
-
-        def do_GET(self) -> None:
-            status, kind, body = _page(canary, self.path)
-            with suppress(ConnectionError):  # a health check reads only the first line
-                self.send_response(status)
-                self.send_header("Content-Type", kind)
-                self.send_header("Content-Length", str(len(body)))
-                self.end_headers()
-                self.wfile.write(body)
-
-        def log_message(self, *_: Any) -> None:
-            """Log no requests."""
-
-    return ThreadingHTTPServer((host, port), Pages)
+    return pages.server(partial(_page, canary), host, port)
 
 
 def _page(canary: Canary, target: str) -> tuple[HTTPStatus, str, bytes]:
@@ -271,9 +256,9 @@ def main() -> int:
     try:
         kafka, port = read_settings(os.environ)
         canary = Canary(kafka)
-        pages = server(canary, "0.0.0.0", port)  # noqa: S104 - the port is not published
-        threading.Thread(target=pages.serve_forever, daemon=True).start()
-        log.info("probing %s; listening on port %s", kafka["bootstrap.servers"], pages.server_port)
+        serving = server(canary, "0.0.0.0", port)  # noqa: S104 - the port is not published
+        threading.Thread(target=serving.serve_forever, daemon=True).start()
+        log.info("probing %s; listening on port %s", kafka["bootstrap.servers"], serving.server_port)
         canary.run(stop)
     except MessagingError as error:
         log.error("%s", error)  # noqa: TRY400 - a traceback helps nobody

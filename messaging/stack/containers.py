@@ -29,7 +29,7 @@ START_ORDER = (
     (naming.CONTROLLER, naming.BROKER),
     (naming.SCHEMA_REGISTRY,),
     (naming.LOAD_BALANCER,),
-    (naming.UI, naming.MONITORING, naming.BACKUP, naming.CANARY),
+    (naming.UI, naming.MONITORING, naming.BACKUP, naming.CANARY, naming.MQTT, naming.BRIDGE),
 )
 """Groups of roles; each needs those before it. Kafka's nodes start together, to form a quorum. The load
 balancer resolves its backends' names when it starts, which is slow for a backend that does not run."""

@@ -32,6 +32,7 @@ _OF_STREAMS = (
     "volume",
     "dead_letters",
     "types",
+    "mqtt",
 )
 ARGUMENTS = ("platform", "name", *_SIZE, *_OF_TOPICS, *_OF_STREAMS)
 _INSTEAD = {
@@ -120,7 +121,7 @@ class _Arguments(Reader):
         entry = _topic_entry(args) | {
             "key": key if key == STRING_KEY else self._file("key", key),
             "value": self._file("value", args["value"]),
-            **{name: args[name] for name in ("message",) if name in args},
+            **{name: args[name] for name in ("message", "mqtt") if name in args},
             "compatibility": args.get("compatibility", "BACKWARD"),
             "keyCompatibility": args.get("key_compatibility", "FULL"),
             "volume": args.get("volume", "low"),
@@ -136,6 +137,7 @@ class _Arguments(Reader):
         )
         for subject in catalogue.subjects:
             self._check_new_schema(subject, ())
+        self._refuse_wrong_mqtt(catalogue.streams)
         return replace(catalogue, pinned=tuple((self._types[key], pin) for key, pin in self._pins.items()))
 
     def _type_entries(self, types: object) -> dict[str, Any]:

@@ -19,7 +19,7 @@ from messaging.languages.compatibility import Version, breaches, unjudged
 from messaging.languages.interface import Language, MissingLibraryError, Schema, referenced
 from messaging.registry.subject import Pin, Subject
 from messaging.security.own_users import reserved
-from messaging.streams import schema_history
+from messaging.streams import mqtt, schema_history
 from messaging.streams.catalogue_keys import (
     ALL_QUEUES,
     CATALOGUE,
@@ -108,6 +108,7 @@ class Reader:
             if file.name not in self._texts:
                 self.faults.add((file.name, 1, f"is used by no stream. Name it in {FILE}, or remove it"))
         self._compare_with_history(catalogue)
+        self._refuse_wrong_mqtt(streams)
         return replace(
             catalogue,
             types=self._with_unjudged(catalogue.types),
@@ -133,6 +134,7 @@ class Reader:
             low_volume=entry["volume"] == "low",
             subjects=tuple(subject for subject in subjects if subject),
             queues=_QUEUES[entry["deadLetters"]["queues"]],
+            mqtt_topic=entry["mqtt"]["topic"],
             **self._shared(at, entry),
         )
 
@@ -240,6 +242,12 @@ class Reader:
                     # a service named like a node would be a super user
                     if reason := reserved(service):
                         self._fault((*at, "access", right), reason)
+
+    def _refuse_wrong_mqtt(self, streams: tuple[Stream, ...]) -> None:
+        for number, stream in enumerate(streams):
+            if stream.mqtt_topic:
+                for problem in (*mqtt.faults(stream), *mqtt.overlaps(stream, streams[:number])):
+                    self._fault(("streams", stream.name, "mqtt", "topic"), problem)
 
     # --- schemas ---
 

@@ -162,6 +162,10 @@ _STREAM = (
                 "how long they are kept, not shorter than the stream's own messages", ""),
         ),
         "its dead letters", ""),
+    Key("mqtt",
+        section(Key("topic", text("MQTT topics", example="devices/{sensor_id}/readings"),
+                    "the topics that the bridge writes to it; a name in braces fills that field", "")),
+        "its messages from devices, in a stack with `messaging:mqtt`", ""),
     Key("access",
         section(
             _PRODUCE,

@@ -8,6 +8,8 @@ from enum import StrEnum
 
 SUFFIX = ".dlq"
 """The suffix of a stream's dead letter queues."""
+MQTT_TOPIC_HEADER = "dlq.mqtt.topic"
+"""Marks a payload that the bridge has rejected, and that never was a message of its stream."""
 
 
 class DeadLetterClass(StrEnum):

@@ -73,6 +73,8 @@ class Stream:
     """Services that read it and write to its dead letter queues."""
     repair: tuple[str, ...] = ()
     """Services that replay its dead letters."""
+    mqtt_topic: str = ""
+    """The pattern of the MQTT topics from which the bridge fills it; empty for none."""
 
     @property
     def topic_names(self) -> tuple[str, ...]:

@@ -33,6 +33,7 @@ if TYPE_CHECKING:
 ROOT = Path(__file__).resolve().parents[2]
 BIN = Path(sys.executable).parent
 PUBLISHED = (
+    1883,
     3000,
     3100,
     3300,

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from messaging.admin.backup_status import BackupStatus
 from messaging.kafka.cluster import Features
@@ -55,6 +55,8 @@ class Answers:
     unscraped: Sequence[str] | NoAnswer | None = None
     backup: BackupStatus | NoAnswer | None = None
     backup_container: str = ""
+    bridge: dict[str, Any] | NoAnswer | None = None
+    bridge_container: str = ""
     expiry: tuple[int, str] | None = None
     """Days left and holder of the certificate that expires first."""
     unknown: Mapping[str, str] = field(default_factory=dict)

@@ -20,16 +20,22 @@ from messaging.stack import Stack, engines
 from messaging.stack.state import Item
 from messaging.text import some
 
-_GET = rf"exec 3<>/dev/tcp/127.0.0.1/{PORT} && printf 'GET {PATH} HTTP/1.0\r\n\r\n' >&3 && cat <&3"
+_GET = r"exec 3<>/dev/tcp/127.0.0.1/{port} && printf 'GET {path} HTTP/1.0\r\n\r\n' >&3 && cat <&3"
 _MOST_SECONDS = 20
 
 
 def ask(stack: Stack, container: Item) -> BackupStatus:
     """Returns the status of the service in a container."""
+    return BackupStatus.of_json(page(stack, container, PATH))
+
+
+def page(stack: Stack, container: Item, path: str) -> str:
+    """Returns the body of a page of one of the project's own services."""
     address = engines.addresses(stack, stack.resources).get(container.host, stack.docker_host)
+    command = ["timeout", str(_MOST_SECONDS), "bash", "-c", _GET.format(port=PORT, path=path)]
     with engines.client_of(address) as client:
-        _, text = hosts.run(client, container.name, ["timeout", str(_MOST_SECONDS), "bash", "-c", _GET])
-    return BackupStatus.of_json(text.partition("\r\n\r\n")[2])
+        _, text = hosts.run(client, container.name, command)
+    return text.partition("\r\n\r\n")[2]
 
 
 def summary(status: BackupStatus | NoAnswer) -> str:

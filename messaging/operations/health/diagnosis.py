@@ -9,7 +9,7 @@ from messaging.kafka.availability import Quorum
 from messaging.kafka.cluster import METADATA_VERSION, View
 from messaging.kafka.findings import Finding, Status, worst
 from messaging.kafka.node_findings import judge_nodes, newest
-from messaging.operations.health import backup, by_hand, cluster, services
+from messaging.operations.health import backup, bridge, by_hand, cluster, services
 from messaging.operations.health.answers import Answers
 from messaging.operations.health.questions import NoAnswer
 from messaging.operations.health.survey import Survey
@@ -51,6 +51,8 @@ class Diagnosis:
             yield f"certificates: the next to expire is that of {holder}, in {days} days"
         if answers.backup:
             yield backup.summary(answers.backup)
+        if answers.bridge:
+            yield bridge.summary(answers.bridge)
         for node in self._nodes():
             state = node["container"] or ("answers" if node["answers"] else "does not answer")
             active = ", active controller" if self.quorum and node["broker"] == self.quorum.leader_id else ""
@@ -121,6 +123,8 @@ class Diagnosis:
             yield "monitoring", {"blind": services.blindness(answers)}
         if answers.backup:
             yield "backup", backup.plain(answers.backup)
+        if answers.bridge:
+            yield "bridge", bridge.plain(answers.bridge)
 
 
 def diagnose(
@@ -162,5 +166,6 @@ def _findings(answers: Answers, view: View | None, quorum: Quorum | None) -> lis
         *services.judge_registry(answers, view),
         *services.judge_surroundings(answers, at_fault),
         *backup.judge(answers, at_fault),
+        *bridge.judge(answers, at_fault),
         *(services.unknown(what, reason) for what, reason in answers.unknown.items()),
     ]

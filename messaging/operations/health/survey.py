@@ -11,8 +11,8 @@ from messaging.kafka import cluster, observe, protocol
 from messaging.kafka.node_findings import newest
 from messaging.kafka.protocol import Address, NotListeningError
 from messaging.kafka.roll import MISSING, Container, Fact
-from messaging.naming import BACKUP, BROKER
-from messaging.operations.health import backup, checks, hosts
+from messaging.naming import BACKUP, BRIDGE, BROKER
+from messaging.operations.health import backup, bridge, checks, hosts
 from messaging.operations.health.answers import Answers, Node
 from messaging.operations.health.hosts import Seen
 from messaging.operations.health.questions import Deadline, NoAnswer, Question
@@ -103,11 +103,9 @@ class Survey:
             log.info("missing subjects cannot be detected: %s asks for a password", declared.registry)
         elif declared.registry or "schemaRegistryUrl" in outputs or not is_own:
             questions["subjects"] = self._ask(checks.subjects, stack, declared)
-        service = next(
-            (item for item in state.objects if (item.kind, item.role) == ("container", BACKUP)), None
-        )
-        if service:
-            questions["backup"] = self._ask(backup.ask, stack, service)
+        services = {item.role: item for item in state.objects if item.kind == "container"}
+        asked = {role: ask for role, ask in ((BACKUP, backup.ask), (BRIDGE, bridge.ask)) if role in services}
+        questions |= {role: self._ask(ask, stack, services[role]) for role, ask in asked.items()}
         names = sorted(declared.subjects) if "subjects" in questions else []
         shares = filter(None, (names[start::_LEVEL_READERS] for start in range(_LEVEL_READERS)))
         readers = [self._ask(checks.levels, stack, declared, share) for share in shares]
@@ -121,7 +119,7 @@ class Survey:
             return answers | {
                 "levels": levels,
                 "expiry": expiry,
-                "backup_container": service.name if service else "",
+                **{f"{role}_container": services[role].name for role in asked},
             }
 
         return collect

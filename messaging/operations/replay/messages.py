@@ -24,6 +24,7 @@ class Fate(Enum):
     REPLAYED_WITH_OTHER = "done: replayed for all groups with another letter"
     NOT_CHOSEN = "stays: not chosen"
     TOO_OFTEN = "skipped: replayed {replays} times already"
+    PAYLOAD = "stays: a rejected MQTT payload is no message of the stream"
     NO_KEY = "stays: a compacted stream needs a key"
     OUTDATED = "stays: its key has a later record"
     DELETED = "stays: its key was deleted from the stream"

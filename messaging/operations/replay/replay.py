@@ -31,6 +31,7 @@ from messaging.operations.replay.compacted import CompactedStream
 from messaging.operations.replay.ledger import QueueLedger, ReplayError
 from messaging.operations.replay.messages import Fate
 from messaging.stack.connection import Connection
+from messaging.streams.dead_letters import MQTT_TOPIC_HEADER
 
 log = logging.getLogger(__name__)
 
@@ -128,6 +129,8 @@ class Replay:
     def _fate(self, record: Record, compacted: CompactedStream | None) -> Fate:
         if not self._filter.match(document(record, self._codec)):
             return Fate.NOT_CHOSEN
+        if messages.header(record, MQTT_TOPIC_HEADER) is not None:
+            return Fate.PAYLOAD
         if messages.replays(record) >= self._filter.max_replays:
             return Fate.TOO_OFTEN
         return compacted.fate(record) if compacted else Fate.REPLAYED

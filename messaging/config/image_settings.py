@@ -1,0 +1,69 @@
+"""The section ``images``: which image runs in each role."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+import messaging
+from messaging import own_image
+from messaging.config import keys
+from messaging.config.fields import Section
+from messaging.config.keys import CONSOLE, REGISTRY
+from messaging.config.sources import PINS_FILE, SITE_FILE, Sources
+from messaging.documents import read_yaml_file
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Images:
+    """Which images run, as complete references."""
+
+    source: str
+    kafka: str
+    kafka_is_chosen: bool
+    """Whether the stack names a Kafka image that this project did not build."""
+    schema_registry: str
+    ui: str
+    load_balancer: str
+    """Empty for a platform without one."""
+    monitoring: Mapping[str, str]
+    """By role; empty without monitoring. Optional roles that the source lacks are left out."""
+    services: str = ""
+    """Runs the backup, the canary and the bridge; empty if none of them runs."""
+    mosquitto: str = ""
+    python: str = ""
+    """The public image on which ``pulumi up`` builds the project's own; empty if it builds none."""
+
+
+def read_images(
+    section: Section, sources: Sources, source: str, built: Section, roles: Sequence[str]
+) -> dict[str, str]:
+    """Read ``images``: for each role, the image that the stack names, or else the source's."""
+    offered = dict.fromkeys(keys.BUILT_TOGETHER, built["monitoring"])
+    offered |= {role: image for role, image in built.items() if image}
+    # The site file names neither: earlier releases, which may share that file, refuse unknown keys.
+    offered[keys.SERVICES] = offered[keys.MOSQUITTO] = built[CONSOLE].replace("/console:", "/services:")
+    file, advice = SITE_FILE, "`MESSAGING_IMAGE_SOURCE=local messaging ready` builds all"
+    if source == REGISTRY:
+        file, advice = PINS_FILE, "Name one"
+        pins = sources.open(PINS_FILE, messaging.DATA / PINS_FILE)
+        offered = {role: keys.IMAGE.read(pins, role, "") for role in pins.names() if role in keys.ROLES}
+        offered.setdefault(keys.MOSQUITTO, _packaged(keys.MOSQUITTO))
+        if own := [
+            role
+            for role in (CONSOLE, keys.SERVICES)
+            if role in roles and not (section[role] or role in offered)
+        ]:
+            python = section[keys.PYTHON] or keys.IMAGE.read(pins, keys.PYTHON, "") or _packaged(keys.PYTHON)
+            offered |= dict.fromkeys(own, own_image.on_public(python).sources) | {keys.PYTHON: python}
+            roles = [*roles, keys.PYTHON]
+    images = {role: section[role] or offered.get(role, "") for role in roles}
+    for role, image in images.items():
+        if not image and (role in keys.BUILT_TOGETHER or role not in keys.MONITORING_ROLES):
+            sources.config.fault(f"images.{role}", f"is missing, and there is none in {file}. {advice}")
+    return {role: image for role, image in images.items() if image}
+
+
+def _packaged(role: str) -> str:
+    """Return the package's pin, for a project whose own list of images is older than the role."""
+    packaged: Any = read_yaml_file(messaging.DATA / PINS_FILE)
+    return str(packaged[role])

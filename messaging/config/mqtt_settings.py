@@ -1,0 +1,63 @@
+"""The section ``mqtt``: the broker from which the bridge takes the messages of devices."""
+
+from dataclasses import dataclass, field
+from pathlib import Path
+from urllib.parse import urlsplit
+
+from messaging.config.existing_cluster import certificate_file
+from messaging.config.fields import Fields, Section
+from messaging.config.hosts import Host, is_loopback
+
+PASSWORD, KEY = "mqttPassword", "mqttKey"
+_OF_URL = ("user", "authority", "certificate")
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Mqtt:
+    """An MQTT broker, and the bridge's login there."""
+
+    url: str
+    """Empty for the platform's own Mosquitto."""
+    client_id: str = ""
+    """Empty for one that follows from the stack."""
+    user: str = ""
+    password: str = field(default="", repr=False)
+    authority: str = ""
+    """PEM; empty for those that the system trusts."""
+    pair: str = field(default="", repr=False)
+    """The key and the certificate of the bridge, as PEM."""
+
+
+def read_mqtt(values: Section, config: Fields, root: Path, host: Host) -> Mqtt | None:
+    """Read ``mqtt`` and its secrets from all values; None for a stack without a bridge."""
+    section, password, key = values["mqtt"], values[PASSWORD], values[KEY]
+    url, is_production = section["url"], values["environment"] == "prod"
+    if not (section["enabled"] if config.section("mqtt").has_value("enabled") else url):
+        return None
+    for name, secret, is_set in (("user", PASSWORD, password), ("certificate", KEY, key)):
+        if bool(section[name]) != bool(is_set):
+            config.fault(f"mqtt.{name}", f"and the secret {secret} belong together; one is missing")
+    for name in filter(section.get, _OF_URL):
+        if not url:
+            config.fault(f"mqtt.{name}", "is for a broker of your own. Name it in mqtt.url")
+        elif name != "user" and not url.startswith("mqtts:"):
+            config.fault(f"mqtt.{name}", "is given, but mqtt.url has no TLS. It must begin with mqtts://")
+    if url and is_loopback(urlsplit(url).hostname or ""):
+        problem = "which in a container is the container itself. Give the broker's address in the network"
+        config.fault("mqtt.url", f"is {url}, {problem}")
+    if is_production and url and not (section["user"] or section["certificate"]):
+        config.fault("mqtt.url", "needs a login in production. Give mqtt.user or mqtt.certificate")
+    if is_production and not url and not is_loopback(host.bind_address):
+        problem = (
+            f"would run an anonymous broker on {host.bind_address}, where anybody could write as any device"
+        )
+        config.fault("mqtt.enabled", f"{problem}. Name a broker with logins in mqtt.url")
+    certificate = certificate_file(section["certificate"], "mqtt.certificate", config, root)
+    return Mqtt(
+        url=url,
+        client_id=section["clientId"],
+        user=section["user"],
+        password=password,
+        authority=certificate_file(section["authority"], "mqtt.authority", config, root),
+        pair=f"{key.strip()}\n{certificate}" if certificate else "",
+    )

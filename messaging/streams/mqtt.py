@@ -1,0 +1,99 @@
+"""Patterns of MQTT topics, such as ``devices/{sensor_id}/readings``. Pure."""
+
+import re
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from functools import cached_property
+from itertools import zip_longest
+
+from messaging.errors import MessagingError
+from messaging.streams.model import Stream
+
+_NAME = re.compile(r"\{([^{}]+)\}")
+_RESERVED = re.compile(r"[{}+#\x00-\x1f\x7f-\x9f]")
+_LONGEST = 1000
+
+
+@dataclass(frozen=True)
+class Pattern:
+    """An MQTT topic filter in which a level may be a name in braces."""
+
+    text: str
+
+    @cached_property
+    def names(self) -> tuple[str, ...]:
+        """The fields that it fills, in the order of their levels."""
+        return tuple(name[1] for level in self.text.split("/") if (name := _NAME.fullmatch(level)))
+
+    @cached_property
+    def filter(self) -> str:
+        """As MQTT spells it."""
+        return "/".join("+" if _NAME.fullmatch(level) else level for level in self.text.split("/"))
+
+    @cached_property
+    def _expression(self) -> re.Pattern[str]:
+        levels = (
+            "/([^/]*)"
+            if _NAME.fullmatch(it)
+            else {"+": "/[^/]*", "#": "(?:/.*)?"}.get(it, f"/{re.escape(it)}")
+            for it in self.text.split("/")
+        )
+        return re.compile("".join(levels), re.DOTALL)
+
+    def match(self, topic: str) -> tuple[str, ...] | None:
+        """The levels that stand for the names; None for another topic."""
+        found = self._expression.fullmatch(f"/{topic}")
+        return found.groups() if found else None
+
+    def overlaps(self, other: "Pattern") -> bool:
+        """Whether a topic can match both."""
+        for pair in zip_longest(self.filter.split("/"), other.filter.split("/")):
+            if "#" in pair:
+                return True
+            if None in pair or ("+" not in pair and pair[0] != pair[1]):
+                return False
+        return True
+
+    def faults(self) -> Iterator[str]:
+        """Why it is no pattern."""
+        levels = self.text.split("/")
+        for number, level in enumerate(levels, 1):
+            is_wildcard = level == "+" or (level == "#" and number == len(levels)) or _NAME.fullmatch(level)
+            if _RESERVED.search(level) and not is_wildcard:
+                yield f"has the level {level!r}. A level is plain text, {{FIELD}}, + or, at the end, #"
+        if self.text.startswith("$"):
+            yield "begins with $, as only the broker's own topics do"
+        if len(self.text) > _LONGEST:
+            yield f"has {len(self.text)} characters, and may have {_LONGEST}"
+        if len(set(self.names)) < len(self.names):
+            yield "names a field twice"
+
+
+def faults(stream: Stream) -> Iterator[str]:
+    """Why a stream cannot be filled from its MQTT topic."""
+    pattern = Pattern(stream.mqtt_topic)
+    yield from pattern.faults()
+    if not stream.queues:
+        yield "needs a dead letter queue for bad payloads, but deadLetters.queues is none"
+    try:
+        fields = {
+            subject.name.rpartition("-")[2]: subject.language.coder(0, subject.whole()).fields or []
+            for subject in stream.subjects
+        }
+    except MessagingError:  # the faults of a schema are reported at its file
+        return
+    if "value" not in fields:
+        return
+    for name in pattern.names:
+        if name not in fields["value"]:
+            known = ", ".join(fields["value"]) or "none"
+            yield f"names {name}, which is no field of the value. It has: {known}"
+    if fields.get("key") and set(fields["key"]).isdisjoint(fields["value"]):
+        yield f"cannot fill the key, because the value has none of its fields: {', '.join(fields['key'])}"
+
+
+def overlaps(stream: Stream, others: Iterable[Stream]) -> Iterator[str]:
+    """Names the other streams that would get some of its messages, too."""
+    for other in others if stream.mqtt_topic else ():
+        if other.mqtt_topic and Pattern(stream.mqtt_topic).overlaps(Pattern(other.mqtt_topic)):
+            yield f"overlaps {other.mqtt_topic} of the stream {other.name}. A message goes to one stream"

@@ -1,0 +1,232 @@
+"""The bridge from MQTT to streams, with a real Mosquitto."""
+
+import json
+import uuid
+from contextlib import ExitStack, closing
+
+import pytest
+import requests
+
+from messaging.security import certificates
+from tests.support import devices, foreign_cluster, harness
+from tests.support.devices import Reader, metrics, publish, reading, readings
+from tests.support.relay import Relay
+
+BRIDGE, MOSQUITTO, QUEUE = "mqtt-bridge-dev", "mosquitto-dev", "sensor-data.dlq.validation_error"
+
+
+@pytest.fixture(scope="module")
+def bridged(tmp_path_factory):
+    with devices.platform(tmp_path_factory.mktemp("bridge")) as workspace:
+        yield workspace
+
+
+@pytest.fixture
+def reader(bridged):
+    with closing(Reader(bridged)) as reader:
+        yield reader
+
+
+def health(workspace):
+    return workspace.command("messaging", "health", "-o", "json", check=False).json()
+
+
+def records(workspace, topic):
+    lines = workspace.command("messaging", "topic", "consume", topic, "-o", "json").out.splitlines()
+    return [json.loads(line) for line in lines]
+
+
+def test_a_device_cannot_write_as_another_and_commands_know_the_bridge(bridged, reader):
+    claim = json.dumps(json.loads(reading(1)) | {"sensor_id": "other"})
+
+    bridged.execute(MOSQUITTO, "mosquitto_pub", "-q", "1", "-t", "devices/s-1/readings", "-m", claim)
+
+    harness.wait_for(lambda: reader.has(1), "the message")
+    assert reader.numbers == {"s-1": [1]}
+    assert f"mqtt://localhost:{bridged.port(1883)}" in bridged.command("messaging", "endpoints").out
+    assert health(bridged)["bridge"]["streams"] == ["sensor-data"]
+    assert bridged.operations() == []
+
+
+def test_bad_payloads_are_kept_and_stop_nothing(bridged, reader):
+    bad = [b"", b"\xff", b"[1]", b'{"value": "warm"}', b"[" * 100_000, b"x" * 3_000_000]
+
+    publish(bridged.port(1883), [*(("devices/bad/readings", it) for it in bad), *readings([2])])
+
+    harness.wait_for(lambda: reader.has(1), "the message behind them")
+    harness.wait_for(lambda: len(records(bridged, QUEUE)) == len(bad), "the dead letters")
+    assert metrics(bridged)['messages_total{outcome="too_large",stream="sensor-data"}'] == 1
+    assert "devices/bad/readings" in bridged.command("messaging", "topic", "consume", QUEUE, "-o", "json").out
+    bridged.command("messaging", "dlq", "replay", "sensor-data", "--execute", check=False)
+    assert reader.written() == 1
+    bridged.use_console()
+    variables = dict(it.split("=", 1) for it in bridged.container("kafka-ui-dev").attrs["Config"]["Env"])
+    cluster = variables["KAFKA_CLUSTERS_0_NAME"]
+    page = (
+        f"http://localhost:{bridged.port(8080)}/api/clusters/{cluster}/topics/{QUEUE}/messages?mode=earliest"
+    )
+    assert "devices/bad/readings" in requests.get(page, timeout=30).text
+
+
+def test_restarts_repeat_nothing_not_even_a_retained_message(bridged, reader):
+    publish(bridged.port(1883), readings([1], 1), retain=True)
+    harness.wait_for(lambda: reader.has(1), "the retained message")
+
+    bridged.container(BRIDGE).stop()
+    publish(bridged.port(1883), readings(range(2, 3000), 1))
+    bridged.container(MOSQUITTO).restart()
+    bridged.container(BRIDGE).start()
+    devices.wait_until_connected(bridged)
+    publish(bridged.port(1883), readings([3000], 1))
+
+    harness.wait_for(lambda: reader.has(3000), "the queue")
+    assert reader.numbers == {"d-0": list(range(1, 3001))}
+
+
+def test_nothing_is_lost_while_the_bridge_is_killed_twice_and_kafka_restarts(
+    bridged, reader, record_property
+):
+    bridge, kafka = bridged.container(BRIDGE), bridged.container("kafka-dev")
+    for start in (0, 15_000):
+        bridge.pause()
+        publish(bridged.port(1883), readings(range(start, start + 15_000)))
+        before = reader.written()
+        bridge.unpause()
+        harness.wait_for(lambda before=before: reader.written() > before + 2000, "some messages", pause=0.01)
+        bridge.kill()
+        assert reader.written() < start + 15_000, "the kill came too late to prove anything"
+        bridge.start()
+    kafka.stop()
+    publish(bridged.port(1883), readings(range(30_000, 50_000)))
+    harness.wait_for(
+        lambda: metrics(bridged).get("behind_seconds", 0) > 60, "a bridge that is behind", 120, pause=5
+    )
+    seen = health(bridged)
+    kafka.start()
+
+    harness.wait_for(lambda: reader.has(50_000), "all messages", 240)
+    firsts = {device: list(dict.fromkeys(numbers)) for device, numbers in reader.numbers.items()}
+    assert firsts == {f"d-{device}": list(range(device, 50_000, 500)) for device in range(500)}
+    repeats = reader.written() - 50_000
+    record_property("repeats", repeats)
+    assert repeats <= 3000
+    assert "Kafka" in seen["bridge"]["problem"]
+    assert '"bridge-' in json.dumps(seen)
+    harness.wait_for(lambda: metrics(bridged)["behind_seconds"] < 5, "a bridge that has caught up")
+
+
+def test_health_names_a_broker_that_is_away(bridged):
+    bridged.container(MOSQUITTO).stop()
+    try:
+        harness.wait_for(lambda: not metrics(bridged)["connected"], "a bridge without a broker")
+        assert "bridge-disconnected" in json.dumps(health(bridged))
+    finally:
+        bridged.container(MOSQUITTO).start()
+    devices.wait_until_connected(bridged)
+
+
+def test_a_new_field_gets_in_as_soon_as_it_is_deployed(bridged):
+    file = bridged.root / "schemas/sensor-data.avsc"
+    schema = json.loads(file.read_text())
+    schema["fields"].append({"name": "battery", "type": "int", "default": 0})
+    file.write_text(json.dumps(schema))
+    bridged.command("messaging", "schema", "record")
+    bridged.command("messaging", "topic", "trim", "sensor-data", "--before", "end", "--yes")
+    bridged.up()
+
+    publish(
+        bridged.port(1883), [("devices/new/readings", json.dumps(json.loads(reading(1)) | {"battery": 7}))]
+    )
+
+    harness.wait_for(lambda: records(bridged, "sensor-data"), "the message")
+    assert records(bridged, "sensor-data")[0]["value"]["battery"] == 7
+
+
+PROGRAM = """
+from components import KafkaPlatform, Stream
+
+kafka = KafkaPlatform("kafka", environment="dev", instance={instance!r}, port_offset={offset}, **{more!r})
+meter = 'syntax = "proto3"; message Meter {{ uint64 meter_id = 1; double kwh = 2; }}'
+mqtt = {{"topic": "m/{{meter_id}}"}}
+Stream("meters", platform=kafka, owner="energy", purpose="Readings.", value=meter, mqtt=mqtt)
+"""
+
+
+def test_a_secured_program_fills_a_protobuf_stream(tmp_path):
+    workspace = harness.new_workspace(tmp_path, f"t{uuid.uuid4().hex[:6]}")
+    more = {"mqtt": {"enabled": True}, "security": {"profile": "tls+scram"}}
+    try:
+        program = PROGRAM.format(instance=workspace.instance, offset=workspace.offset, more=more)
+        (workspace.root / "__main__.py").write_text(program)
+        workspace.up()
+        devices.wait_until_connected(workspace)
+
+        publish(workspace.port(1883), [("m/7", '{"meterId": 8, "kwh": 1.5}'), ("m/seven", "{}")])
+
+        harness.wait_for(lambda: records(workspace, "meters.dlq.validation_error"), "the dead letter")
+        (record,) = records(workspace, "meters")
+        assert (record["key"], record["value"]) == ("7", {"meter_id": "7", "kwh": 1.5})
+        assert workspace.operations() == []
+    finally:
+        workspace.remove()
+
+
+TLS_BROKER = """listener 1883 127.0.0.1
+listener 8883
+cafile /tmp/ca
+certfile /tmp/pair
+keyfile /tmp/pair
+require_certificate true
+allow_anonymous true
+"""
+
+
+def test_an_existing_kafka_and_a_broker_that_asks_for_a_certificate(bridged, tmp_path):
+    workspace = harness.new_workspace(tmp_path, f"t{uuid.uuid4().hex[:6]}")
+    with ExitStack() as stack:
+        kafka = stack.enter_context(foreign_cluster.running())
+        registry = stack.enter_context(Relay(bridged.port(8081)))
+        server, port = certificates.issue(kafka.authority, "mqtt", [kafka.host], days=2), workspace.port(1883)
+        broker = harness.client().containers.run(
+            bridged.container(MOSQUITTO).image.id,
+            [
+                "sh",
+                "-c",
+                'cd /tmp; echo "$CA" >ca; echo "$PAIR" >pair; echo "$CONF" >conf; mosquitto -c conf',
+            ],
+            environment={
+                "CA": kafka.authority.certificate,
+                "PAIR": server.key + server.certificate,
+                "CONF": TLS_BROKER,
+            },
+            ports={"8883/tcp": (kafka.host, port)},
+            detach=True,
+        )
+        stack.callback(broker.remove, force=True, v=True)
+        stack.callback(workspace.remove)
+        (workspace.root / "ca.pem").write_text(kafka.authority.certificate)
+        (workspace.root / "bridge.pem").write_text(kafka.client.certificate)
+        more = {
+            "kafka": {"brokers": kafka.brokers("scram"), "login": "scram-sha-512", "authority": "ca.pem"}
+            | {"user": foreign_cluster.USER},
+            "kafka_password": foreign_cluster.PASSWORD,
+            "schema_registry": {"url": registry.url},
+            "mqtt": {
+                "url": f"mqtts://{kafka.host}:{port}",
+                "authority": "ca.pem",
+                "certificate": "bridge.pem",
+            },
+            "mqtt_key": kafka.client.key,
+        }
+        program = PROGRAM.format(instance=workspace.instance, offset=workspace.offset, more=more)
+        (workspace.root / "__main__.py").write_text(program)
+        workspace.up()
+        devices.wait_until_connected(workspace)
+
+        broker.exec_run(["mosquitto_pub", "-h", "127.0.0.1", "-q", "1", "-t", "m/7", "-m", '{"kwh": 1.5}'])
+
+        written = 'messages_total{outcome="written",stream="meters"}'
+        harness.wait_for(lambda: metrics(workspace)[written] == 1, "the message")
+        secret = kafka.client.key.splitlines()[1]
+        assert secret not in json.dumps(workspace.container(BRIDGE).attrs)
+        assert secret not in workspace.pulumi("stack", "export").out

@@ -1,0 +1,33 @@
+"""What a stack may say about its MQTT broker."""
+
+import json
+
+import pytest
+
+from messaging.config.settings import SettingsError
+
+OPEN = {"listeners": '{"bindAddress": "0.0.0.0", "advertisedHost": "kafka.example.org"}'}
+URL = "mqtts://mqtt.example.org"
+
+
+def test_it_is_off_unless_asked_for(load):
+    assert load(environment="prod").mqtt is None
+    assert load(environment="dev", mqtt=json.dumps({"url": URL, "enabled": False})).mqtt is None
+    assert load(environment="dev", mqtt=json.dumps({"url": URL})).images.mosquitto == ""
+    assert load(environment="prod", mqtt='{"enabled": true}').images.mosquitto
+
+
+@pytest.mark.parametrize(
+    ("mqtt", "more", "told"),
+    [
+        ({"enabled": True}, OPEN, "anonymous broker"),
+        ({"url": URL}, {}, "needs a login"),
+        ({"url": URL, "user": "bridge"}, {}, "mqttPassword"),
+        ({"url": "mqtt://localhost"}, {}, "the container itself"),
+        ({"url": "mqtts://bridge:secret@mqtt.example.org"}, {}, "mqtt.url"),
+        ({"url": "mqtt://mqtt.example.org", "authority": "ca.pem"}, {}, "mqtts://"),
+    ],
+)
+def test_production_refuses(load, mqtt, more, told):
+    with pytest.raises(SettingsError, match=told):
+        load(environment="prod", mqtt=json.dumps(mqtt), **more)

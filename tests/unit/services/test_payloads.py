@@ -1,0 +1,103 @@
+"""From MQTT topics and payloads to records, and what the preview refuses about them."""
+
+import json
+from itertools import product
+
+import pytest
+from paho.mqtt.client import topic_matches_sub
+
+from messaging import languages
+from messaging.languages.interface import WireError
+from messaging.services.payloads import Route
+from messaging.streams.arguments import read_stream
+from messaging.streams.mqtt import Pattern
+from tests.unit.streams.catalogues import ENTRY, refusal, write
+
+FIELDS = [{"name": "sensor_id", "type": "string"}, {"name": "floor", "type": "int"}]
+AVRO = json.dumps({"type": "record", "name": "R", "fields": FIELDS})
+KEY = json.dumps({"type": "record", "name": "K", "fields": FIELDS[:1]})
+PROTO = 'syntax = "proto3"; message R { string sensor_id = 1 [json_name = "id"]; int32 floor = 2; }'
+JSON = json.dumps(
+    {
+        "$schema": "http://json-schema.org/draft-07/schema#",
+        "properties": {"sensor_id": {"type": "string"}, "floor": {"type": "integer"}},
+    }
+)
+ROUTE = Route(stream="s", pattern=Pattern("{floor}/{sensor_id}/+"), queue="s.dlq", limit=1000)
+
+
+def coder(text):
+    language = languages.of_text(text)
+    return language.coder(1, language.whole(language.read(text), {}))
+
+
+def test_matches_and_overlaps_are_those_of_mqtt():
+    levels = [it for count in (1, 2, 3) for it in product(("a", "b", "", "+", "{x}", "#"), repeat=count)]
+    patterns = [it for it in map(Pattern, map("/".join, levels)) if it.text and not any(it.faults())]
+    topics = ["/".join(it) for count in (1, 2, 3, 4) for it in product(("a", "b", ""), repeat=count)]
+    matched = {it: {topic for topic in topics if topic_matches_sub(it.filter, topic)} for it in patterns}
+
+    for one in patterns:
+        assert {topic for topic in topics if one.match(topic) is not None} == matched[one], one
+        assert [one.overlaps(it) for it in patterns] == [bool(matched[one] & matched[it]) for it in patterns]
+
+
+@pytest.mark.parametrize(
+    ("schema", "claim"),
+    [(AVRO, "sensor_id"), (JSON, "sensor_id"), (PROTO, "sensor_id"), (PROTO, "id")],
+    ids=["avro", "json", "protobuf", "its other name"],
+)
+def test_the_topic_fills_fields_and_key_whatever_the_payload_claims(schema, claim):
+    of_value, of_key, payload = coder(schema), coder(KEY), json.dumps({claim: "other", "floor": 9}).encode()
+
+    record = ROUTE.record("3/42/up", payload, of_value, of_key)
+
+    assert of_value.read(record.value) == {"sensor_id": "42", "floor": 3}
+    assert of_key.read(record.key) == {"sensor_id": "42"}
+    assert ROUTE.record("3/42/up", payload, of_value, None).key == b"3/42"
+
+
+@pytest.mark.parametrize("schema", [AVRO, PROTO, JSON], ids=["avro", "protobuf", "json"])
+@pytest.mark.parametrize(
+    ("topic", "payload"),
+    [("3//up", b"{}"), ("three/a/up", b"{}"), ("03/a/up", b"{}"), ("3/a/up", b"7"), ("3/a/up", b"\xff")],
+)
+def test_what_does_not_fit_is_refused(schema, topic, payload):
+    with pytest.raises(WireError):
+        ROUTE.record(topic, payload, coder(schema), None)
+
+
+def test_a_dead_letter_fits_its_queue_however_long_its_topic_is():
+    letter = ROUTE.dead_letter("😀" * 16_000, b"x" * 5000, "😀" * 9000, is_cut=True)
+
+    assert len(letter.value) + len(letter.key) + sum(len(value) for _, value in letter.headers) < 16 * 1024
+
+
+@pytest.mark.parametrize(
+    ("topic", "more", "told"),
+    [
+        ("d/x{sensor_id}", {}, "x{sensor_id}"),
+        ("d/#/x", {}, "'#'"),
+        ("$SYS/x", {}, "$"),
+        ("d/{sensor}", {}, "sensor_id, floor"),
+        ("d/{floor}/{floor}", {}, "twice"),
+        ("other/{sensor_id}", {}, "overlaps"),
+        ("d", {"deadLetters": {"queues": "none"}}, "queue"),
+    ],
+)
+def test_the_preview_refuses(tmp_path, topic, more, told):
+    (tmp_path / "readings.avsc").write_text(AVRO)
+    write(
+        tmp_path,
+        {"a": ENTRY | {"mqtt": {"topic": "other/#"}}, "b": ENTRY | more | {"mqtt": {"topic": topic}}},
+    )
+
+    assert "streams.b.mqtt.topic" in refusal(tmp_path)
+    assert told in refusal(tmp_path)
+
+
+def test_a_stream_of_a_program_is_checked_alike():
+    args = {"owner": "lab", "purpose": "Readings.", "value": PROTO}
+
+    assert read_stream("s", args | {"mqtt": {"topic": "d/{floor}"}})[1] == []
+    assert "mqtt.topic names room" in read_stream("s", args | {"mqtt": {"topic": "d/{room}"}})[1][0]
