@@ -15,7 +15,7 @@ class Bridge(pulumi.ComponentResource):
     ) -> None:
         """``files`` replace the planned secret files, for a program that declares streams later."""
         opts = component_options("Bridge", name, opts, engine=args.settings.host.engine)
-        super().__init__(tokens.SERVICE, name, None, opts)
+        super().__init__(tokens.BRIDGE, name, None, opts)
         (blueprint,) = args.service.containers
         container(
             f"{name}-container",

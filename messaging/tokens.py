@@ -15,6 +15,7 @@ TOPIC = "kafka:index/topic:Topic"
 
 COMPONENT_PREFIX = "messaging:index:"
 BACKUP = "messaging:index:Backup"
+BRIDGE = "messaging:index:Bridge"
 CANARY = "messaging:index:Canary"
 CERTIFICATES = "messaging:index:Certificates"
 CLIENT = "messaging:index:Client"

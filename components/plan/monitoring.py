@@ -122,7 +122,9 @@ def _prometheus(
         files={
             "/etc/prometheus/prometheus.yml": config,
             "/etc/prometheus/rules/limits.yaml": monitoring_files.limits(monitoring),
-            "/etc/prometheus/rules/alerts.yaml": monitoring_files.alerts(are_own=settings.existing is None),
+            "/etc/prometheus/rules/alerts.yaml": monitoring_files.alerts(
+                are_own=settings.existing is None, has_bridge=bool(settings.mqtt)
+            ),
         },
         ports=pages.published(ports.PROMETHEUS, settings),
         data_volume=f"{page.container}-data",

@@ -37,6 +37,7 @@ _OF_OWN_BROKERS = re.compile(
     r'kafka_(controller|log|network|server)_|jmx_|jvm_|process_|job="kafka"|node_|haproxy_|messaging_certificate'
 )
 """Matches metrics that exist only if the stack runs its own brokers."""
+_OF_BRIDGE = re.compile(r"^  - name: bridge\n(?:    .*\n|\n)*", re.MULTILINE)
 _SLACK_TEXT = "{{ range .Alerts }}{{ .Annotations.summary }}. {{ .Annotations.action }}\n{{ end }}"
 
 
@@ -60,11 +61,13 @@ def dashboards(settings: Settings) -> dict[str, str]:
     return {path: json.dumps(board) for path, board in boards.items() if board["panels"]}
 
 
-def alerts(*, are_own: bool = True) -> str:
+def alerts(*, are_own: bool = True, has_bridge: bool = False) -> str:
     """Returns the alert rules. For an existing cluster, those that need broker metrics are left out."""
+    text = (DATA / "alerts.yaml").read_text(encoding="utf-8")
+    text = text if has_bridge else _OF_BRIDGE.sub("", text)
     if are_own:
-        return (DATA / "alerts.yaml").read_text(encoding="utf-8")
-    rules = _read("alerts.yaml")
+        return text
+    rules = yaml.safe_load(text)
     for group in rules["groups"]:
         group["rules"] = [rule for rule in group["rules"] if not _OF_OWN_BROKERS.search(rule["expr"])]
     return _dumped({"groups": [group for group in rules["groups"] if group["rules"]]})

@@ -84,7 +84,7 @@ def test_restarts_repeat_nothing_not_even_a_retained_message(bridged, reader):
 
 
 def test_nothing_is_lost_while_the_bridge_is_killed_twice_and_kafka_restarts(
-    bridged, reader, record_property
+    bridged, reader, record_testsuite_property
 ):
     bridge, kafka = bridged.container(BRIDGE), bridged.container("kafka-dev")
     for start in (0, 15_000):
@@ -108,7 +108,7 @@ def test_nothing_is_lost_while_the_bridge_is_killed_twice_and_kafka_restarts(
     firsts = {device: list(dict.fromkeys(numbers)) for device, numbers in reader.numbers.items()}
     assert firsts == {f"d-{device}": list(range(device, 50_000, 500)) for device in range(500)}
     repeats = reader.written() - 50_000
-    record_property("repeats", repeats)
+    record_testsuite_property("repeats", repeats)
     assert repeats <= 3000
     assert "Kafka" in seen["bridge"]["problem"]
     assert '"bridge-' in json.dumps(seen)

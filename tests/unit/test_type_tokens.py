@@ -19,6 +19,7 @@ Base = TypeVar("Base")
 
 COMPONENTS = {
     "Backup": "messaging:index:Backup",
+    "Bridge": "messaging:index:Bridge",
     "Canary": "messaging:index:Canary",
     "Certificates": "messaging:index:Certificates",
     "Client": "messaging:index:Client",

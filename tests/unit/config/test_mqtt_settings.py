@@ -4,7 +4,9 @@ import json
 
 import pytest
 
+from components.plan import platform
 from messaging.config.settings import SettingsError
+from messaging.streams.model import Catalogue
 
 OPEN = {"listeners": '{"bindAddress": "0.0.0.0", "advertisedHost": "kafka.example.org"}'}
 URL = "mqtts://mqtt.example.org"
@@ -31,3 +33,13 @@ def test_it_is_off_unless_asked_for(load):
 def test_production_refuses(load, mqtt, more, told):
     with pytest.raises(SettingsError, match=told):
         load(environment="prod", mqtt=json.dumps(mqtt), **more)
+
+
+def test_only_a_stack_with_a_bridge_has_its_alerts_and_metrics(load):
+    for mqtt, count in (("false", 0), ("true", 2)):
+        settings = load(environment="prod", mqtt=f'{{"enabled": {mqtt}}}')
+        containers = platform.plan(settings, Catalogue(streams=())).containers
+        files = "".join(text for container in containers for text in container.files.values())
+
+        assert files.count("alert: Bridge") == count
+        assert ("mqtt-bridge:8080" in files) == bool(count)
