@@ -60,6 +60,7 @@ def services(settings: Settings, cluster: Topology, streams: Iterable[Stream]) -
                 "stream": stream.name,
                 "pattern": stream.mqtt_topic,
                 "queue": _queue(stream),
+                "has_key_schema": any(it.name == f"{stream.name}-key" for it in stream.subjects),
                 "limit": int(float(stream.settings.get("max.message.bytes", largest))),
             }
             for stream in streams

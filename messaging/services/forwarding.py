@@ -24,6 +24,10 @@ _RENEWAL_SECONDS, _RETRY_SECONDS = 60.0, 1.0
 """The age at which schemas are fetched again: in any case, and for a payload that does not fit them."""
 
 
+class _NoSchemaError(MessagingError):
+    """Says nothing about a payload."""
+
+
 @dataclass(slots=True)
 class Waiting:
     """A message of paho-mqtt that is not acknowledged yet."""
@@ -66,9 +70,13 @@ class Forwarder:
                 self._reject(waiting, route, TOO_LARGE, f"{route.stream} takes at most {route.limit} bytes")
             else:
                 try:
-                    self._send(waiting, WRITTEN, self._record(route, topic, payload))
-                except (WireError, ValueError, OverflowError, RecursionError) as error:
+                    record = self._record(route, topic, payload)
+                except _NoSchemaError:
+                    raise
+                except Exception as error:  # noqa: BLE001 - whatever a payload causes, it stops no other
                     self._reject(waiting, route, INVALID, str(error))
+                else:
+                    self._send(waiting, WRITTEN, record)
         self.waiting.append(waiting)
         self._bytes += len(payload)
 
@@ -101,14 +109,13 @@ class Forwarder:
             return known[1:]
         codec = Codec(self._registry)
         try:
-            # The key's schema is asked for last, and registered first.
             of_value, of_key = (codec.newest(f"{route.stream}-{part}") for part in ("value", "key"))
-            if of_value is None:
-                raise RegistryError(f"{route.stream} has no schema yet")  # noqa: TRY301 - as if it were away
+            if of_value is None or (of_key is None and route.has_key_schema):
+                raise RegistryError(f"{route.stream} has no schema yet")
             self._coders[route.stream] = (time.monotonic(), of_value, of_key)
-        except (RegistryError, WireError) as error:
+        except MessagingError as error:
             if not known:
-                raise MessagingError(str(error)) from None
+                raise _NoSchemaError(str(error)) from None
             # A registry that is away stops no device, and is not asked for each bad payload.
             self._coders[route.stream] = (time.monotonic() + _RENEWAL_SECONDS, *known[1:])
         return self._coders[route.stream][1:]

@@ -38,6 +38,8 @@ class Route:
     queue: str
     limit: int
     """The stream's ``max.message.bytes``."""
+    has_key_schema: bool = False
+    """Whether messages must wait for one: `pulumi up` may register it after the value's."""
 
     def record(self, topic: str, payload: bytes, of_value: Coder, of_key: Coder | None) -> Record:
         """Returns the record of a message whose topic matches; raises a WireError with the reason."""
