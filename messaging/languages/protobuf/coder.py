@@ -39,7 +39,9 @@ class ProtobufCoder(Coder):
         self._prefix = self._header + (b"\0" if indexes == (0,) else _zigzags(len(indexes), *indexes))
         self._read_json, self._read = (reader.of(self._class.DESCRIPTOR) for reader in self._readers)
         self.fields = [field.name for field in self._class.DESCRIPTOR.fields]
-        self._by_json_name = {field.json_name: field.name for field in self._class.DESCRIPTOR.fields}
+        self._by_json_name: dict[str, str] = {
+            field.json_name: field.name for field in self._class.DESCRIPTOR.fields
+        }
 
     def field_of(self, member: str) -> str:
         """JSON may spell a field in camel case, too."""
