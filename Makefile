@@ -36,7 +36,7 @@ tests_under = $(if $(ONLY),$(PYTEST) $(1) -k '$(ONLY)',$(RUNNER) proofs --under 
 ON_STACK = $(BIN)/python -m plugins.cli.stack $(STACK)
 
 .DEFAULT_GOAL := help
-.PHONY: help up destroy preview test proofs soak test-slow test-production test-hosts test-long parity public check format docs images ready tools host lock reclaim clean
+.PHONY: help up destroy preview test proofs soak test-slow test-production test-hosts test-long parity public check format docs site images ready tools host lock reclaim clean
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -91,6 +91,16 @@ check: $(VENV)/.installed ## format, lint, layers and types: what a change must 
 
 docs: $(VENV)/.installed ## write the documentation that follows from the stream catalogue
 	@$(BIN)/messaging docs
+
+# Its tools have an environment of their own: they read the sources, and import none.
+SITE := build/site-tools
+$(SITE)/.installed: docs/site/requirements.lock
+	@$(PYTHON) -m venv --clear $(SITE)
+	@$(SITE)/bin/python -m pip install --quiet --disable-pip-version-check --require-hashes -r $< && touch $@
+
+site: $(SITE)/.installed ## the manual as a site with search, in build/manual/site; a broken link is an error
+	@$(SITE)/bin/python docs/site/stage.py build/manual
+	@cd build/manual && ../../$(SITE)/bin/python -m zensical build --strict
 
 format: $(VENV)/.installed ## put the code into the project's format
 	@$(BIN)/ruff format .
@@ -182,6 +192,7 @@ lock: $(VENV)/.installed ## renew the lock files from pyproject.toml
 	@$(PIP_COMPILE) --extra dev --constraint requirements.lock --output-file requirements-dev.lock pyproject.toml
 	@$(PIP_COMPILE) --no-annotate --constraint requirements.lock --output-file images/python/requirements.lock \
 		images/python/requirements.in
+	@$(PIP_COMPILE) --no-annotate --output-file docs/site/requirements.lock docs/site/requirements.in
 
 clean: ## remove the virtual environment and caches, not the platform
 	rm -rf $(VENV) .cache build .mypy_cache .ruff_cache .pytest_cache *.egg-info

@@ -1,0 +1,30 @@
+# Publishes the manual. In the repository's settings, the source of Pages must be "GitHub Actions".
+name: site
+on:
+  push:
+    branches: [main]
+permissions:
+  contents: read
+concurrency:
+  group: site
+jobs:
+  publish:
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    permissions:
+      contents: read
+      pages: write
+      id-token: write
+    environment:
+      name: github-pages
+      url: ${{ steps.pages.outputs.page_url }}
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: make site
+      - uses: actions/upload-pages-artifact@v3
+        with:
+          path: build/manual/site
+      - uses: actions/deploy-pages@v4
+        id: pages
