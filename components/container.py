@@ -16,7 +16,7 @@ from components.plan.service import Service
 from components.runtime.options import component_options
 from messaging import tokens
 from messaging.config.settings import Settings
-from messaging.naming import DATA, Owner
+from messaging.naming import DATA, MQTT, Owner
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,6 +46,8 @@ class ServiceArgs:
             parent=parent,
             depends_on=self.depends_on if depends_on is None else depends_on,
             data=data,
+            # The queue of the MQTT broker has messages that are acknowledged.
+            protect=(blueprint.role == MQTT and self.settings.level.protect_data) or None,
             provider=self.providers.get(blueprint.host.name),
         )
 

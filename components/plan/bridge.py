@@ -26,6 +26,8 @@ allow_anonymous true
 max_queued_messages 0
 queue_qos0_messages true
 upgrade_outgoing_qos true
+# What is on its way to the bridge is in memory twice.
+max_inflight_bytes {LARGEST_PACKET}
 max_packet_size {LARGEST_PACKET}
 persistence true
 persistence_location {_DATA}/

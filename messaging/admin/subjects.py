@@ -38,7 +38,7 @@ def detail(
     shown = _version(registry, name, version or versions[-1])
     against = against or max((version for version in versions if version < shown["version"]), default=None)
     before = _version(registry, name, against) if against else shown
-    old, new = (side["text"].splitlines() for side in (before, shown))
+    old, new = ([*side["text"].splitlines(), *side["types"]] for side in (before, shown))
     return {
         "name": name,
         "versions": versions,
@@ -51,7 +51,8 @@ def detail(
 
 def _version(registry: RegistryClient, name: str, number: int) -> dict[str, Any]:
     if schema := registry.version(name, number):
-        return _shown(name, schema) | {"text": pretty(schema)}
+        types = [f"shared type {it.name}: version {it.version}" for it in schema.references]
+        return _shown(name, schema) | {"text": pretty(schema), "types": types}
     raise NotFoundError(f"the registry has no version {number} of {name}")
 
 

@@ -107,7 +107,7 @@ def register(ctx: typer.Context, name: Name, file: File) -> None:
     """Register a schema as a subject's newest version. Declare schemas of streams in the catalogue."""
     with _subject(ctx, name, new=True) as (registry, subject):
         new = subjects.compatible_schema(registry, subject, file)
-        schema = registry.register_as_newest(subject, new.text, kind=new.kind)
+        schema = subjects.register(registry, new)
     line = f"{subject} version {schema.version} has the id {schema.id}"
     output.show_result(line, subject=subject, version=schema.version, id=schema.id)
 

@@ -7,8 +7,8 @@ from typing import Any
 
 from messaging import languages
 from messaging.errors import CommandError, SchemaError, unknown
-from messaging.languages.interface import Schema
-from messaging.registry.check import message_of, refusal, registered_references, wanted_of
+from messaging.languages.interface import Language, Schema
+from messaging.registry.check import message_of, refusal, registered_references, wanted_of, with_types
 from messaging.registry.client import RegisteredSchema, RegistryClient
 from messaging.registry.subject import Subject
 from messaging.stack.project import text_in
@@ -49,16 +49,41 @@ def version(registry: RegistryClient, subject: str, number: int | None) -> Regis
     return schema
 
 
-def compatible_schema(registry: RegistryClient, subject: str, file: Path) -> Schema:
-    """Read a schema from a file, and check that it is compatible with the subject."""
+def compatible_schema(registry: RegistryClient, subject: str, file: Path) -> Subject:
+    """Read a schema from a file, and check that it is compatible with the subject.
+
+    Its shared types are the newest that the registry has.
+    """
     text = text_in(file)
+    language = languages.of_text(text, file.name)
+    types: dict[str, Schema] = {}
     try:
-        schema: Schema = languages.of_text(text, file.name).parse(text, {}, file.name)
+        for name in _references(language, text, file.name):
+            if (shared := registry.latest(name)) and shared.kind == language.kind:
+                types |= with_types(shared, lambda *version: registry.version(*version, hidden=True))[1]
+                types[name] = language.read(shared.text, types, name)
+        schema: Schema = language.parse(text, types, file.name)
     except SchemaError as error:
         raise CommandError("\n".join(f"{file}:{line}: {problem}" for line, problem in error.faults)) from None
     level, message = registry.compatibility(subject) or "NONE", message_of(registry, subject, schema)
-    if reason := refusal(
-        registry, Subject(name=subject, schema=schema, compatibility=level, message=message)
-    ):
+    wanted = Subject(name=subject, schema=schema, compatibility=level, message=message, references=types)
+    if reason := refusal(registry, wanted):
         raise CommandError(reason)
-    return schema
+    return wanted
+
+
+def _references(language: Language[Any], text: str, file: str) -> tuple[str, ...]:
+    try:
+        return language.outline(text, file)[1]
+    except SchemaError:  # not every schema could be shared; `parse` reports real faults
+        return ()
+
+
+def register(registry: RegistryClient, subject: Subject) -> RegisteredSchema:
+    """Register what `compatible_schema` has returned as the newest version."""
+    references = registered_references(registry, subject)
+    if references is None:
+        raise CommandError(f"{subject.name} has types that are not registered")
+    return registry.register_as_newest(
+        subject.name, subject.schema.text, references, kind=subject.schema.kind
+    )

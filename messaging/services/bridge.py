@@ -15,6 +15,7 @@ import sys
 import tempfile
 import threading
 import time
+import warnings
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from http import HTTPStatus
@@ -29,6 +30,7 @@ from paho.mqtt.subscribeoptions import SubscribeOptions
 from prometheus_client import CONTENT_TYPE_PLAIN_0_0_4, CollectorRegistry, Counter, Gauge, generate_latest
 
 from messaging import ports
+from messaging.avro.scalars import FractionWarning
 from messaging.client import Producer
 from messaging.errors import MessagingError
 from messaging.registry.client import RegistryClient
@@ -209,6 +211,7 @@ def _tls(mqtt: Mapping[str, str]) -> ssl.SSLContext | None:
 def main() -> int:
     """Forwards until SIGTERM or SIGINT; 2 if the settings cannot be used."""
     logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s %(message)s", stream=sys.stdout)
+    warnings.simplefilter("error", FractionWarning)  # 1.5 in a whole number is a bad payload
     stop = threading.Event()
     for number in (signal.SIGTERM, signal.SIGINT):
         signal.signal(number, lambda *_: stop.set())

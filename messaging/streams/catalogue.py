@@ -245,7 +245,9 @@ class Reader:
 
     def _refuse_wrong_mqtt(self, streams: tuple[Stream, ...]) -> None:
         for number, stream in enumerate(streams):
-            if stream.mqtt_topic:
+            if not stream.mqtt_topic and ("streams", stream.name, "mqtt") in self._lines:
+                self._fault(("streams", stream.name, "mqtt"), "needs a topic, such as devices/{id}/readings")
+            elif stream.mqtt_topic:
                 for problem in (*mqtt.faults(stream), *mqtt.overlaps(stream, streams[:number])):
                     self._fault(("streams", stream.name, "mqtt", "topic"), problem)
 
@@ -313,6 +315,12 @@ class Reader:
     def _text(self, file: str, at: tuple[str, ...]) -> str | None:
         if not (self._folder / file).is_file():
             self._fault(at, f"is {file}, but there is no {self._folder.name}/{file}")
+            return None
+        # Earlier releases followed the links of Avro files.
+        if not (
+            file.endswith(".avsc") or (self._folder / file).resolve().is_relative_to(self._folder.resolve())
+        ):
+            self._fault(at, f"is {file}, a link that leaves {self._folder.name}/. Copy the file there")
             return None
         try:
             self._texts[file] = self._texts.get(file) or read_text(self._folder / file)

@@ -12,6 +12,8 @@ from messaging.streams.model import Stream
 _NAME = re.compile(r"\{([^{}]+)\}")
 _RESERVED = re.compile(r"[{}+#\x00-\x1f\x7f-\x9f]")
 _LONGEST = 1000
+_NO_LEVEL = re.compile(r"(optional )?(bool|boolean|double|float|array|list|map|object|repeated)\b")
+"""How the languages describe types that take neither text nor a whole number."""
 
 
 @dataclass(frozen=True)
@@ -84,10 +86,14 @@ def faults(stream: Stream) -> Iterator[str]:
         return
     if "value" not in fields:
         return
+    value = stream.subjects[-1]
+    types = {name: kind for name, kind, _ in value.language.fields(value.whole())}
     for name in pattern.names:
         if name not in fields["value"]:
             known = ", ".join(fields["value"]) or "none"
             yield f"names {name}, which is no field of the value. It has: {known}"
+        elif _NO_LEVEL.match(types.get(name, "")):
+            yield f"names {name}, which has the type {types[name]}. A level is text or a whole number"
     if fields.get("key") and set(fields["key"]).isdisjoint(fields["value"]):
         yield f"cannot fill the key, because the value has none of its fields: {', '.join(fields['key'])}"
 

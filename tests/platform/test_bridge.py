@@ -49,7 +49,7 @@ def test_a_device_cannot_write_as_another_and_commands_know_the_bridge(bridged, 
 
 
 def test_bad_payloads_are_kept_and_stop_nothing(bridged, reader):
-    bad = [b"", b"\xff", b"[1]", b'{"value": "warm"}', b"[" * 100_000, b"x" * 3_000_000]
+    bad = [reading(1.5), b"", b"\xff", b"[1]", b'{"value": "warm"}', b"[" * 100_000, b"x" * 3_000_000]
 
     publish(bridged.port(1883), [*(("devices/bad/readings", it) for it in bad), *readings([2])])
 
@@ -113,6 +113,20 @@ def test_nothing_is_lost_while_the_bridge_is_killed_twice_and_kafka_restarts(
     assert "Kafka" in seen["bridge"]["problem"]
     assert '"bridge-' in json.dumps(seen)
     harness.wait_for(lambda: metrics(bridged)["behind_seconds"] < 5, "a bridge that has caught up")
+
+
+def test_mosquitto_keeps_a_queue_of_large_payloads_while_the_bridge_hangs(bridged, reader):
+    large = {"location": "x" * 900_000}
+    messages = [(topic, json.dumps(json.loads(text) | large)) for topic, text in readings(range(400))]
+
+    bridged.container(BRIDGE).pause()
+    try:
+        publish(bridged.port(1883), messages)
+    finally:
+        bridged.container(BRIDGE).unpause()
+
+    harness.wait_for(lambda: reader.written() >= 400, "all messages")
+    assert [bridged.container(name).attrs["RestartCount"] for name in (BRIDGE, MOSQUITTO)] == [0, 0]
 
 
 def test_health_names_a_broker_that_is_away(bridged):

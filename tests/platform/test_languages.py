@@ -347,6 +347,10 @@ def test_a_change_is_deployed_once_and_a_shared_type_reaches_its_streams(deploye
 
     deployed.up("--skip-preview")
 
+    for topic, file, shared in (("meters", "meter.proto", "geo"), ("visits", "visit.schema.json", "place")):
+        assert shared in deployed.command("messaging", "schema", "diff", topic).out
+        deployed.command("messaging", "schema", "check-compatibility", topic, f"schemas/{file}")
+        deployed.command("messaging", "schema", "register", topic, f"schemas/{file}")
     with Producer(**connection(deployed)) as producer:
         producer.send("meters", {"sensor_id": "new", "geo": {"lon": 2.0}})
         producer.send("visits", {"id": "new", "geo": {"lon": 2.0}})

@@ -110,6 +110,8 @@ function exact(json: string): unknown {
 /** Refuses what JSON would silently write as something else. */
 function writable(this: Record<string, unknown>, name: string, part: unknown): unknown {
   if (typeof part === "bigint") return `${LARGE}${part}`;
+  // JavaScript prints 2^62 with zeros at its end, which others read as another whole number.
+  if (Number.isInteger(part) && !Number.isSafeInteger(part) && Math.abs(part as number) < 1e21) return `${LARGE}${BigInt(part as number)}`;
   const given = this[name];
   const isOpaque = typeof given === "object" && given !== null && !Array.isArray(given) && !isObject(given) && typeof part !== "string";
   const isLost = (typeof part === "number" && !Number.isFinite(part)) || (part === undefined && (!name || Array.isArray(this)));

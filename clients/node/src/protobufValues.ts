@@ -75,7 +75,8 @@ export function messageOf(type: DescMessage, value: unknown): Message {
   }
 
   function filled(type: DescMessage, given: unknown, path: string, depth: number): Message {
-    if (type.typeName === TIMESTAMP || AS_JSON.test(type.typeName)) return fromJson(type, (types.isDate(given) ? given.toISOString() : given) as JsonValue);
+    if (type.typeName === TIMESTAMP) return fromJson(type, timeOf(given));
+    if (AS_JSON.test(type.typeName)) return fromJson(type, plainJson(given, depth));
     const members = isWrapperDesc(type) ? { value: given } : given;
     if (!isObject(members)) throw new Error(`it takes the fields of ${type.name}`);
     if (depth > DEEPEST) throw new Error("it is nested too deeply");
@@ -109,6 +110,23 @@ export function messageOf(type: DescMessage, value: unknown): Message {
   attempt("", value, () => (message = filled(type, value, "", 0)));
   if (faults.length) throw new Error(faults.slice(0, 20).join("; "));
   return message!;
+}
+
+/** The library would take 31 February for 3 March. */
+function timeOf(given: unknown): JsonValue {
+  if (types.isDate(given)) return given.toISOString();
+  const day = String(given).slice(0, 10);
+  if (typeof given === "string" && new Date(day).toJSON()?.slice(0, 10) !== day) throw new Error("it takes a time of a day that exists");
+  return given as JsonValue;
+}
+
+/** The library would take a Date, a Map or bytes for an object without members. */
+function plainJson(given: unknown, depth: number): JsonValue {
+  if (typeof given !== "object" || given === null) return given as JsonValue;
+  if (depth > DEEPEST) throw new Error("it is nested too deeply");
+  if (!Array.isArray(given) && !isObject(given)) throw new Error(`it takes only JSON, and has ${text(given)}`);
+  for (const part of Object.values(given)) plainJson(part, depth + 1);
+  return given as JsonValue;
 }
 
 /** The library checks types and ranges, but rounds large numbers and takes text for them. */

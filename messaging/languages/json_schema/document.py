@@ -160,7 +160,7 @@ def faults(whole: JsonFile) -> Iterator[tuple[str, str]]:
         if file and not _FILE.fullmatch(file):
             yield (
                 ref,
-                f"{pointer} refers to {ref}. Only .json files in the schemas' folder are read: copy it there",
+                f"{pointer} refers to {ref}. Only .json files beside streams.yaml are read: put it there",
             )
         elif file and file not in whole.types:
             problem = (
@@ -191,7 +191,7 @@ def _faults_of(pointer: str, node: dict[str, Any]) -> Iterator[tuple[str, str]]:
     names = node["patternProperties"] if isinstance(node.get("patternProperties"), dict) else ()
     for pattern in (node.get("pattern"), *names):
         if isinstance(pattern, str) and _NOT_JAVASCRIPT.search(
-            re.sub(r"\\[^AzZ]|\[(?!\[:)[^\]]*\]", "x", pattern)
+            re.sub(r"\\[pP]\{\w[\w=]*\}|\\[^AzZ]|\[(?!\[:)[^\]]*\]", "x", pattern)
         ):
             yield pattern, f"{pointer} has the pattern {pattern}. JSON Schema takes only JavaScript's syntax"
 

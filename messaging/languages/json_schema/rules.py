@@ -5,10 +5,12 @@ it is known to widen, and refused only if it is known to narrow. All others are 
 """
 
 import json
+import re
 from collections.abc import Iterator
+from itertools import combinations
 from typing import Any
 
-from messaging.languages.json_schema.document import BY_NAME, LOWER, NESTING, UPPER, WORDING, JsonFile
+from messaging.languages.json_schema.document import BY_NAME, LOWER, NESTING, UPPER, WORDING, JsonFile, parts
 from messaging.text import shown
 
 Part = tuple[Any, str]
@@ -18,6 +20,10 @@ _OPEN = (
     "old messages may hold any value under that name, as the object is open. Only an object with "
     '"additionalProperties": false can get new properties. Set that while the stream is new; later, '
     "deploy it once with the compatibility NONE"
+)
+_OVERLAP = (
+    "an old message may now fit two alternatives of `oneOf`, which refuses it. Give the alternatives "
+    "different types, or a required property with different constants"
 )
 
 
@@ -57,10 +63,50 @@ class Comparison:
         for keyword in changed if old[0] is not False else ():
             if keyword == "items" and all(isinstance(it.get(keyword), dict) for it in (now, was)):
                 self._waiting.append(((now[keyword], new[1]), (was[keyword], old[1]), f"{path}[]"))
+            elif trap := self._trap(keyword, now, new[1]) or _pattern_trap(keyword, now, was):
+                self.breaks.append(f"{_named(path)} has another `{keyword}`, and {trap}")
             elif keyword not in _OBJECT or "patternProperties" in {**now, **was}:
                 self._compare_keyword(keyword, now, was, _named(path), is_plain=is_plain)
         if {*_OBJECT} & {*changed} and "patternProperties" not in {**now, **was} and old[0] is not False:
             self._compare_properties((now, new[1]), (was, old[1]), path)
+
+    def _trap(self, keyword: str, now: Any, file: str) -> str:
+        """Why a change inside a keyword may narrow although it looks wider. Apicurio overlooks that."""
+        is_compared_further = keyword in _OBJECT and "patternProperties" not in now
+        waiting = [({keyword: now[keyword]}, file)] if keyword in now and not is_compared_further else []
+        seen = set()
+        try:
+            for schema, at in waiting:
+                for _, node in parts(schema):
+                    if "$ref" in node and id((target := self._reader.follow(node, at))[0]) not in seen:
+                        seen.add(id(target[0]))
+                        waiting.append(target)
+                    if node.keys() & {"not", "if"}:
+                        return (
+                            "with `not` or `if` a wider part may refuse old messages. Add a property instead"
+                        )
+                    if not all(self._are_apart(*two, at) for two in combinations(node.get("oneOf", ()), 2)):
+                        return _OVERLAP
+        except LookupError:
+            pass  # it is reported as not judged
+        return ""
+
+    def _are_apart(self, one: Any, other: Any, file: str) -> bool:
+        """Whether no value fits both: by their types, or by a required property with another constant."""
+        sides = [self._reader.follow(it, file) for it in (one, other)]
+        one, other = (_keywords(node) for node, _ in sides)
+        if "type" in one and "type" in other and _types(one["type"]).isdisjoint(_types(other["type"])):
+            return True
+        values = [[it["const"]] if "const" in it else it.get("enum") for it in (one, other)]
+        if values[0] and values[1]:
+            return not any(value in values[1] for value in values[0])
+        for name in {*one.get("required", ())} & {*other.get("required", ())}:
+            tags = [_keywords(it.get("properties", {}).get(name)) for it in (one, other)]
+            values = [[it["const"]] if "const" in it else it.get("enum") for it in tags]
+            is_object = "object" in (one.get("type"), other.get("type"))
+            if is_object and values[0] and values[1] and not any(it in values[1] for it in values[0]):
+                return True
+        return False
 
     def _compare_keyword(self, keyword: str, now: Any, was: Any, at: str, *, is_plain: bool) -> None:
         if narrower := next(_narrower(keyword, now, was), ""):
@@ -110,6 +156,26 @@ class Comparison:
                     waiting += [(word, now, was) for word in {**now[0], **was[0]} if word not in WORDING]
         self._equal |= assumed
         return True
+
+
+def _pattern_trap(keyword: str, now: Any, was: Any) -> str:
+    """Why a new property or pattern may restrict names that old messages have. Apicurio overlooks that."""
+    names, patterns = was.get("properties", {}), was.get("patternProperties", {})
+    added = (
+        [name for name in now.get(keyword, ()) if name not in was.get(keyword, ())]
+        if keyword in BY_NAME
+        else []
+    )
+    try:
+        if keyword == "properties":
+            taken = [name for name in added if any(re.search(pattern, name) for pattern in patterns)]
+        elif keyword == "patternProperties":
+            taken = [it for it in added if patterns or any(re.search(it, name) for name in names)]
+        else:
+            taken = []
+    except re.error:
+        taken = added
+    return f"old messages may hold other values under {taken[0]}. Choose another name" if taken else ""
 
 
 def _inner_pairs(keyword: str, now: Any, was: Any) -> list[tuple[Any, Any]] | None:

@@ -33,6 +33,8 @@ def unreadable(reader: ProtoFile, writer: ProtoFile) -> Iterator[str]:
         for value in old_enums[name].value:
             if (value.name, value.number) not in values:
                 yield f"the enum {name} has no {value.name} = {value.number}. Keep it, as deprecated"
+        if enums[name].value[0].number != (first := old_enums[name].value[0]).number:
+            yield f"the enum {name} no longer begins with {first.name}, its default. Keep that first"
     for call in _calls(writer.descriptor) - _calls(reader.descriptor):
         yield f"the call {call[0]} is gone, or has other messages. Keep it, or give services their own file"
 

@@ -263,8 +263,16 @@ def _fill_well_known(message: Any, value: Any, path: str) -> Iterator[str]:
     try:
         if is_time and isinstance(value, datetime) and value.tzinfo:
             message.FromDatetime(value)
+        elif _is_rounded(value):
+            yield f"{path} has a whole number beyond 2^53, which a {message.DESCRIPTOR.name} would round"
         else:
             json_format.ParseDict(value, message)
-    except (json_format.Error, TypeError, ValueError, AttributeError, OverflowError):
+    except (json_format.Error, TypeError, ValueError, AttributeError, OverflowError, RecursionError):
         takes = 'a time with its zone, such as "2026-01-31T12:00:00Z"' if is_time else ""
         yield f"{path} is {shown(value)}, and takes {takes or f'the JSON of a {message.DESCRIPTOR.name}'}"
+
+
+def _is_rounded(value: Any) -> bool:
+    if isinstance(value, Mapping | list | tuple):
+        return any(map(_is_rounded, value.values() if isinstance(value, Mapping) else value))
+    return isinstance(value, int) and float(value) != value

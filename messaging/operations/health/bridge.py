@@ -42,7 +42,7 @@ def plain(status: Mapping[str, Any] | NoAnswer) -> dict[str, Any]:
 def judge(answers: Answers, at_fault: Collection[str]) -> Iterator[Finding]:
     """Yields the fault of the bridge, unless its container is known to be `at_fault`."""
     status, name = answers.bridge, answers.bridge_container
-    finding = partial(Finding, subject="bridge", advice=f"`docker logs {name} --tail 50` shows more")
+    finding = partial(Finding, subject="bridge")
     if status is None or name in at_fault:
         return
     if isinstance(status, NoAnswer):

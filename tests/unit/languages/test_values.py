@@ -133,3 +133,40 @@ for call in (lambda: codec.write("visits", {{}}, None), *reads):
 
     first, second, *_, last = done.stdout.splitlines()
     assert (first, second, last) == ("SettingsError True", "UnusableError True", "Unreadable True")
+
+
+def closed(**more):
+    return json.dumps({"type": "object", "properties": {}, "additionalProperties": False} | more)
+
+
+def one_of(*alternatives, **more):
+    return closed(properties={"a": {"anyOf": [{"oneOf": alternatives}]}}, **more)
+
+
+INTEGER, REF, PATTERN = {"type": "integer"}, {"$ref": "#/definitions/d"}, {"^x": {"type": "string"}}
+
+
+@pytest.mark.parametrize(
+    ("kind", "old", "new", "is_refused"),
+    [
+        (JSON, one_of(INTEGER), one_of(INTEGER, {"type": "number"}), True),
+        (JSON, one_of(INTEGER), one_of(INTEGER, {"type": "string"}), False),
+        (JSON, *(one_of(REF, {"const": 2}, definitions={"d": {"enum": it}}) for it in ([1], [1, 2])), True),
+        (JSON, *(one_of(REF, {"const": 2}, definitions={"d": {"enum": it}}) for it in ([1], [1, 3])), False),
+        (JSON, *(closed(patternProperties=PATTERN, properties=it) for it in ({}, {"xa": INTEGER})), True),
+        (JSON, *(closed(patternProperties=PATTERN, properties=it) for it in ({}, {"a": INTEGER})), False),
+        (PROTOBUF, *(f"message M {{}} enum E {{ {it} }}" for it in ("A=1; B=2;", "B=2; A=1;")), True),
+    ],
+)
+def test_a_change_that_looks_wider_and_changes_old_messages_is_refused(kind, old, new, is_refused):
+    language = languages.of_kind(kind)
+    reader, writer = (language.whole(language.read(text), {}) for text in (new, old))
+
+    assert bool(language.unreadable(reader, writer)) == is_refused
+
+
+def test_a_struct_rounds_no_number():
+    text = 'syntax = "proto3"; import "google/protobuf/struct.proto"; message M { google.protobuf.Struct a = 1; }'
+
+    with pytest.raises(WireError, match="round"):
+        coder(PROTOBUF, text).write({"a": {"b": [2**53 + 1]}})

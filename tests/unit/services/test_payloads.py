@@ -101,3 +101,17 @@ def test_a_stream_of_a_program_is_checked_alike():
 
     assert read_stream("s", args | {"mqtt": {"topic": "d/{floor}"}})[1] == []
     assert "mqtt.topic names room" in read_stream("s", args | {"mqtt": {"topic": "d/{room}"}})[1][0]
+
+
+@pytest.mark.parametrize("value", [AVRO.replace('"int"', '"boolean"'), PROTO.replace("int32", "double")])
+def test_a_field_that_no_level_can_fill_is_refused(value):
+    args = {"owner": "lab", "purpose": "Readings.", "value": value, "mqtt": {"topic": "d/{floor}"}}
+
+    assert "names floor" in read_stream("s", args)[1][0]
+
+
+def test_an_empty_topic_is_refused(tmp_path):
+    (tmp_path / "readings.avsc").write_text(AVRO)
+    write(tmp_path, {"a": ENTRY | {"mqtt": {"topic": ""}}})
+
+    assert "streams.a.mqtt" in refusal(tmp_path)
