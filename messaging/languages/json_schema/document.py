@@ -160,7 +160,7 @@ def faults(whole: JsonFile) -> Iterator[tuple[str, str]]:
         if file and not _FILE.fullmatch(file):
             yield (
                 ref,
-                f"{pointer} refers to {ref}. Only .json files beside streams.yaml are read: put it there",
+                f"{pointer} refers to {ref}. Only .json files directly in the schemas' folder are read",
             )
         elif file and file not in whole.types:
             problem = (

@@ -171,14 +171,14 @@ def test_what_the_rules_cannot_judge_is_not_deployed_without_a_registry(write):
             UNJUDGED: unjudged,
         }
 
-    deployed = inputs(write({"v.json": visit(oneOf=[{"required": ["a"]}])}))
+    deployed = inputs(write({"v.json": visit(anyOf=[{"required": ["a"]}])}))
     assert schema_refusals({}, deployed) == []
-    folder = write({"v.json": visit(oneOf=[{"required": ["a"]}, {"required": ["b"]}])})
+    folder = write({"v.json": visit(anyOf=[{"required": ["a"]}, {"required": ["b"]}])})
     changed = inputs(folder)
 
     (reason,) = schema_refusals(deployed, changed)
 
-    assert "oneOf" in reason
+    assert "anyOf" in reason
     assert schema_refusals(changed, inputs(folder)) == [], "once it is deployed, it stops no run"
 
 

@@ -166,7 +166,7 @@ def test_a_change_that_looks_wider_and_changes_old_messages_is_refused(kind, old
 
 
 def test_a_struct_rounds_no_number():
-    text = 'syntax = "proto3"; import "google/protobuf/struct.proto"; message M { google.protobuf.Struct a = 1; }'
+    text = 'import "google/protobuf/struct.proto"; message M { optional google.protobuf.Struct a = 1; }'
 
     with pytest.raises(WireError, match="round"):
         coder(PROTOBUF, text).write({"a": {"b": [2**53 + 1]}})
