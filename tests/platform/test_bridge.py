@@ -130,6 +130,8 @@ def test_mosquitto_keeps_a_queue_of_large_payloads_while_the_bridge_hangs(bridge
 
 
 def test_health_names_a_broker_that_is_away(bridged):
+    # Docker calls a container that was paused unhealthy until its next check.
+    harness.wait_for(lambda: bridged.container(BRIDGE).health == "healthy", "a healthy bridge")
     bridged.container(MOSQUITTO).stop()
     try:
         harness.wait_for(lambda: not metrics(bridged)["connected"], "a bridge without a broker")
