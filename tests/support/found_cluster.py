@@ -61,6 +61,7 @@ OFTEN = ("cleanup.policy", "retention.ms")
 NOT_TAKEN = ({"min.insync.replicas": "2"}, {"segment.ms": "100"}, {"max.message.bytes": "0"})
 """Kafka allows these on a topic with one replica, and the catalogue does not."""
 STREAMS = (
+    "json",
     "value",
     "key and value",
     "shared type",
@@ -70,7 +71,7 @@ STREAMS = (
     "long key",
     "window key",
 )
-PLAIN = ("none", "topic and record name", "record name", "key only", "json")
+PLAIN = ("none", "topic and record name", "record name", "key only")
 REMARKS = {"long key", "window key", "twin", *PLAIN} - {"none"}
 """The uses of the registry that an import must remark on."""
 

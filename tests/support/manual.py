@@ -99,6 +99,12 @@ def apply(project, shown):
     for receiver in config.get("messaging:monitoring", {}).get("receivers", ()):
         path = f"messaging:receiverSecrets.{receiver}"
         project.pulumi("config", "set", "--secret", "--path", path, text="https://hooks.invalid/secret")
+    if "messaging:mqtt:" in (project.root / f"Pulumi.{project.stack}.yaml").read_text():
+        project.pulumi("config", "set", "--secret", "messaging:mqttPassword", text="of this test")
+
+
+_PROTO = 'syntax = "proto3"; message Meter { string id = 1; }'
+_JSON = '{"properties": {"id": {"type": "string"}}, "additionalProperties": false}'
 
 
 def _complete_catalogue(schemas):
@@ -108,7 +114,10 @@ def _complete_catalogue(schemas):
     document["deleted"] = [f"former-{name}" for name in document.get("deleted", ())]
     file.write_text(yaml.safe_dump(document, sort_keys=False))
     for name in (*(entry["value"] for entry in document["streams"].values()), *document.get("types", ())):
-        if not (schemas / name).exists():
+        if not (schemas / name).exists() and not name.endswith(".avsc"):
+            (schemas / name).parent.mkdir(exist_ok=True)
+            (schemas / name).write_text(_PROTO if name.endswith(".proto") else _JSON)
+        elif not (schemas / name).exists():
             field = {"name": "id", "type": "string", "doc": "Which one."}
             title = name.removesuffix(".avsc").title().replace("-", "")
             record = {"type": "record", "name": title, "doc": "An example.", "fields": [field]}
