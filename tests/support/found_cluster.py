@@ -61,7 +61,6 @@ OFTEN = ("cleanup.policy", "retention.ms")
 NOT_TAKEN = ({"min.insync.replicas": "2"}, {"segment.ms": "100"}, {"max.message.bytes": "0"})
 """Kafka allows these on a topic with one replica, and the catalogue does not."""
 STREAMS = (
-    "json",
     "value",
     "key and value",
     "shared type",
@@ -71,7 +70,7 @@ STREAMS = (
     "long key",
     "window key",
 )
-PLAIN = ("none", "topic and record name", "record name", "key only")
+PLAIN = ("none", "topic and record name", "record name", "key only", "json")
 REMARKS = {"long key", "window key", "twin", *PLAIN} - {"none"}
 """The uses of the registry that an import must remark on."""
 
@@ -104,7 +103,7 @@ def generate(seed, tag, count, odd_names):
         schemas = (STREAMS + PLAIN)[number % len(STREAMS + PLAIN)]
         if name in ("-", "...", "---"):
             schemas = "none"  # their subjects would begin like those of other topics
-        becomes = None if name in PULUMI_MARKERS else "stream" if schemas in STREAMS else "topic"
+        becomes = None if name in PULUMI_MARKERS else "stream" if schemas in (*STREAMS, "json") else "topic"
         topics.append(Found(name, chance.randint(1, 2), settings, schemas, becomes))
     topics += [Found(f"{tag}-Twin", 1, {}, "value", "stream"), Found(f"{tag}-twin", 1, {}, "twin", "topic")]
     return topics + [
