@@ -61,6 +61,15 @@ def packed() -> Iterator[Path]:
         yield from map(Path, line.split()[1:] if line.startswith("include ") else ())
 
 
+def installed(file: Path) -> Path:
+    """Where the package has a file of the checkout."""
+    if file.is_relative_to(FOLDERS["guardrails"]):
+        return PACKAGE / file.relative_to("policies")
+    if file.is_relative_to("policies"):  # for `messaging new`
+        return PACKAGE / "project" / file
+    return file if file.is_relative_to(PACKAGE) else PACKAGE / file
+
+
 class Package(build_py):
     """Copies the package's files, except for an editable install."""
 
@@ -69,8 +78,7 @@ class Package(build_py):
         if self.editable_mode:
             return
         for file in packed():
-            inside = file.relative_to("policies") if file.is_relative_to("policies") else file
-            target = Path(self.build_lib, inside if inside.is_relative_to(PACKAGE) else PACKAGE / inside)
+            target = Path(self.build_lib, installed(file))
             target.parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(file, target)
             if file.suffix == ".py":

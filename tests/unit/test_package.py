@@ -113,10 +113,7 @@ def test_nothing_of_who_builds_it_is_in_a_package(tmp_path, part):
 def test_new_projects_know_each_policy_that_this_one_has(unpacked):
     policies = unpacked / "messaging" / "project" / "policies"
 
-    def rows(file):
-        return [line for line in file.read_text().splitlines() if line.startswith("| ")]
-
-    assert rows(policies / "README.md") == rows(harness.ROOT / "policies" / "README.md")
+    assert (policies / "README.md").read_text() == (harness.ROOT / "policies" / "README.md").read_text()
     assert json.loads((policies / "exceptions.json").read_text()) == []
 
 
