@@ -7,6 +7,7 @@ import json
 import keyword
 import re
 from collections.abc import Iterator, Sequence
+from itertools import groupby
 from pathlib import Path
 
 from messaging.config import arguments
@@ -51,8 +52,11 @@ _TABLE = re.compile(r"(?<=\| --- \| --- \| --- \| --- \|\n)(\| .*\n)+")
 
 
 def page(text: str) -> str:
-    """Return the page with its table of keys regenerated."""
-    rows = [f"| `{key.path}` | {key.rule.kind} | {_default(key)} | {key.means} |\n" for key in KEYS]
+    """Return the page with its table of keys regenerated. Neighbours that mean the same share a row."""
+    rows = [
+        "| " + " | ".join((", ".join(f"`{key.path}`" for key in keys), *cells)) + " |\n"
+        for cells, keys in groupby(KEYS, lambda key: (key.rule.kind, _default(key), key.means))
+    ]
     return _TABLE.sub(lambda _: "".join(rows), text, count=1)
 
 

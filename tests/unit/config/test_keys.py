@@ -15,7 +15,8 @@ def test_the_documentation_has_each_key_as_it_is_read() -> None:
     text = reference.PAGE.read_text()
 
     assert reference.page(text) == text
-    assert all(text.count(f"\n| `{key.path}` |") == 1 for key in KEYS)
+    first_cells = "".join(line.split("|")[1] for line in text.splitlines() if line.startswith("| `"))
+    assert all(first_cells.count(f"`{key.path}`") == 1 for key in KEYS)
 
 
 @pytest.mark.parametrize("environment", LEVELS)
