@@ -6,6 +6,7 @@ use_directory_urls: false # streams.md and streams/ would collide
 theme:
   font: false
   features: [navigation.sections, navigation.footer, content.code.copy, search.highlight]
+extra_css: [manual.css]
 markdown_extensions:
   - tables
   - pymdownx.highlight

@@ -10,7 +10,12 @@ ROOT = Path(__file__).resolve().parents[2]
 _LINK = re.compile(r"(?<=\]\()[^):#\s]+(?=[)#])")
 _SHOWN = (".md", ".png", ".svg")
 _REFERENCE = {
-    "components": ("components.kafka_platform.KafkaPlatform", "components.stream", "components.client"),
+    "components": (
+        "components.kafka_platform.KafkaPlatform",
+        "components.stream",
+        "components.client",
+        "components.shared_platform.SharedPlatform",
+    ),
     "client": ("messaging.client",),
 }
 
@@ -36,6 +41,7 @@ def stage(target: Path) -> None:
         text = f"# The {name} in Python\n\n" + "".join(f"::: {it}\n\n" for it in objects)
         (target / "pages" / f"python-{name}.md").write_text(text, encoding="utf-8")
     shutil.copyfile(Path(__file__).with_name("mkdocs.yml"), target / "mkdocs.yml")
+    shutil.copyfile(Path(__file__).with_name("manual.css"), target / "pages" / "manual.css")
 
 
 if __name__ == "__main__":

@@ -6,6 +6,7 @@ from importlib.util import find_spec
 from pathlib import Path
 
 import pytest
+from markdown_it import MarkdownIt
 from typer.core import TyperGroup
 from typer.main import get_command
 
@@ -43,6 +44,16 @@ def test_every_link_leads_somewhere(document):
         led = document.parent / target if target else document
         assert led.exists(), target
         assert not anchor or anchor in anchors(led), f"{target}#{anchor}"
+
+
+@each_document
+def test_blocks_in_a_list_are_indented_as_the_site_needs_it(document):
+    """With fewer than four spaces, the site ends the list there, and numbers the next step 1 again."""
+    text = document.read_text()
+    blocks = [token for token in MarkdownIt().parse(text) if token.level == 2 and token.map]
+    first_lines = [text.splitlines()[block.map[0]] for block in blocks]
+
+    assert [line for line in first_lines if re.match(r" {1,3}\S", line)] == []
 
 
 def parsed(command, words):
