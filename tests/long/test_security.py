@@ -78,10 +78,12 @@ def production(tmp_path_factory):
 
 
 def secure(production, **said):
-    """Brings up another section `security`."""
+    """Brings up another section `security`. Its authorities stay unless it names others."""
     file = production.root / "Pulumi.prod.yaml"
     content = yaml.safe_load(file.read_text())
-    content["config"]["messaging:security"] = {"profile": "tls+scram", **said}
+    before = content["config"].get("messaging:security", {})
+    kept = {key: value for key, value in before.items() if key == "authorities"}
+    content["config"]["messaging:security"] = {"profile": "tls+scram", **kept, **said}
     file.write_text(yaml.safe_dump(content, sort_keys=False))
     production.up("--skip-preview", timeout=1200)
 
