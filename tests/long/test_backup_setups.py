@@ -160,8 +160,9 @@ def test_from_a_program_of_ones_own(installed, tmp_path, folder):  # noqa: F811
     root = shutil.copytree(EXAMPLE, tmp_path / "shop", ignore=shutil.ignore_patterns(".pulumi"))
     program = (EXAMPLE / "__main__.py").read_text().partition("application = ")[0]
     backup = json.dumps({"to": str(folder), "every": "5s"})
+    assert program.count("services=") == 1, "the example has no place for the backup's argument"
     workspace = programs.project(
-        root, installed, program.replace('"services":', f'"backup": {backup}, "services":'), stack="dev"
+        root, installed, program.replace("services=", f"backup={backup}, services="), stack="dev"
     )
     try:
         workspace.command("python", "-m", "messaging.plugins.cli")
