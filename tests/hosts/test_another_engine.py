@@ -22,6 +22,8 @@ ANY_CLI = (
     ("up",),
 )
 OUR_CLI = (("refresh", "--skip-preview"), ("refresh", "--target", "**Volume**"), ("up", "-rf"))
+BUILT_IN = "urn:pulumi:dev::messaging::pulumi:providers:pulumi::default"
+"""Pulumi's own entry for a program that reads the state. It is empty, and no guard can depend on it."""
 
 
 @pytest.fixture(scope="module")
@@ -64,6 +66,8 @@ def assert_all_is_refused(colleague):
         assert refused.code != 0, refused.text
         assert "another Docker engine" in refused.text, refused.text
         assert "Traceback" not in refused.text, refused.text
+        if "--continue-on-error" in arguments:
+            assert not before.pop(BUILT_IN, {}).keys() & {"inputs", "outputs"}
         assert resources(colleague) == before, refused.text
 
 
@@ -75,8 +79,10 @@ def test_another_way_to_the_same_engine_is_no_change(owner, hosts):
     using(owner, hosts[0]).pulumi("preview", "--refresh", "--expect-no-changes")
 
 
-def test_an_empty_engine_changes_nothing(colleague):
+def test_an_empty_engine_changes_nothing(colleague, owner):
     assert_all_is_refused(colleague)
+
+    owner.pulumi("preview", "--refresh", "--expect-no-changes")
 
 
 def test_an_engine_with_a_stack_of_the_same_name_changes_nothing(colleague, hosts):
