@@ -86,7 +86,10 @@ class Machine:
             subprocess.run(["cp", "-aT", theirs / path, self.data_root / path], check=True)
             return theirs / path
 
-        for name in images_in_use().values():
+        images = {*images_in_use().values()}
+        if not self.address:  # `pulumi up` copies nothing here, and .site.yaml lacks this image's second name
+            images |= {name.replace("/console:", "/services:") for name in images}
+        for name in images:
             image = str(engine.images.get(name).id)
             repositories.setdefault(name.rpartition(":")[0], {})[name] = image
             described = copy(store / "imagedb" / "content" / "sha256" / image.removeprefix("sha256:"))
