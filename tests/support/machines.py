@@ -130,6 +130,7 @@ class Machine:
     def stop(self) -> None:
         """Ends the engine in order, as its service is stopped."""
         self._end(signal.SIGTERM)
+        self._mount_layers()  # an engine that ends in order unmounts everything below its data
 
     def kill(self) -> None:
         """Ends the engine alone, as a crash does: what its containers run goes on."""
@@ -167,12 +168,7 @@ class Machine:
         )
         assert self._first.stdout is not None
         assert self._first.stdout.readline(), "the machine has started"
-        # Docker mounts these two over themselves, and so over the layers, unless somebody has done it before.
-        for folder in (self.data_root, self.data_root / "overlay2") if self._layers else ():
-            self.run("mount", "--bind", folder, folder)
-        for theirs, ours in self._layers.items():
-            # Read-only: an image that is removed here stays on this machine's engine.
-            self.run("mount", "--options=bind,ro", theirs, ours)
+        self._mount_layers()
         if self._client is None:
             return
         number = self.address.rpartition(".")[2]
@@ -191,6 +187,14 @@ class Machine:
             self._client.knows(self.address, self.folder / "host")
         shutil.copy(self._client.key.with_suffix(".pub"), self.folder / "key.pub")
         self.run("sh", "-c", SSH_SERVER, "sh", self.folder, self.data_root.name)
+
+    def _mount_layers(self) -> None:
+        # Docker mounts these two over themselves, and so over the layers, unless somebody has done it before.
+        for folder in (self.data_root, self.data_root / "overlay2") if self._layers else ():
+            self.run("mount", "--bind", folder, folder)
+        for theirs, ours in self._layers.items():
+            # Read-only: an image that is removed here stays on this machine's engine.
+            self.run("mount", "--options=bind,ro", theirs, ours)
 
     def _inside(self, *command: str | Path) -> list[str | Path]:
         assert self._first is not None
