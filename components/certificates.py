@@ -49,10 +49,16 @@ class Certificates(pulumi.ComponentResource):
     """Every container depends on these."""
 
     def __init__(
-        self, name: str, plan: Platform, users: Iterable[str], hosts: DockerHosts, prefix: str = ""
+        self,
+        name: str,
+        plan: Platform,
+        users: Iterable[str],
+        hosts: DockerHosts,
+        prefix: str = "",
+        opts: pulumi.ResourceOptions | None = None,
     ) -> None:
         """Declares the certificates of all containers, and a login for each of ``users``."""
-        super().__init__(tokens.CERTIFICATES, name, None, hosts.options)
+        super().__init__(tokens.CERTIFICATES, name, None, opts or hosts.options)
         self._providers, self._prefix = hosts.providers, prefix
         self._plan, self._child, self.files = plan, pulumi.ResourceOptions(parent=self), []
         self._security, self.profile = plan.settings.security, plan.settings.security.profile

@@ -31,7 +31,7 @@ from components.plan import client, existing_cluster, platform, topology
 from components.plan.haproxy_config import Config
 from components.plan.service_settings import FILE
 from components.runtime import calls, policy_check, program_end, unknown
-from components.runtime.options import component_options, is_protected
+from components.runtime.options import component_options, depending_on_later, is_protected
 from components.schema_registry import SchemaRegistry
 from messaging import tokens
 from messaging.config.argument_types import KafkaPlatformArgs
@@ -89,15 +89,15 @@ class KafkaPlatform(pulumi.ComponentResource):
             self.target = replace(self.target, protect_data=True)
         self.declarations = self._declarations(f"KafkaPlatform {name!r}")
         self.declarations.guard_removals()
-        self.register_outputs(
-            self.exports() | {"instance": settings.owner.instance, "environment": settings.environment}
-        )
+        names = {"instance": settings.owner.instance, "environment": settings.environment}
+        self.register_outputs(self._once_accepted(self._exports | names))
 
     @classmethod
     def as_stack(cls, settings: Settings, catalogue: Catalogue) -> Self:
         """Declares the platform as the whole stack: without a component around it, and without a prefix."""
         self = cls.__new__(cls)
         self._declare(settings, catalogue, (), prefix="", parent=None)
+        self._exports = self._once_accepted(self._exports)
         return self
 
     def exports(self) -> dict[str, Any]:
@@ -122,6 +122,13 @@ class KafkaPlatform(pulumi.ComponentResource):
     def docker_provider(self) -> docker.Provider | None:
         """The provider for containers beside the platform, on its first host. None without containers."""
         return self.hosts.providers[self.settings.host.name] if self.hosts else None
+
+    def _once_accepted(self, outputs: dict[str, Any]) -> dict[str, Any]:
+        """Keeps a refused change out of the outputs, from which commands learn how to connect.
+
+        Pulumi stores all outputs together, so it is enough that one waits for the identity's check.
+        """
+        return outputs | {"clusterId": self.cluster.identity.urn.apply(lambda _: outputs["clusterId"])}
 
     def _declare(
         self,
@@ -222,33 +229,37 @@ class KafkaPlatform(pulumi.ComponentResource):
 
         streams = StreamCatalogue(f"{prefix}streams", catalogue, plan.registry_access, parent=parent)
         self.hosts = hosts = DockerHosts(f"{prefix}docker", plan, parent)
-        if security.is_on:
-            self.certificates = Certificates(f"{prefix}certificates", plan, users, hosts, prefix)
-        certificates = self.certificates
-        files = certificates.files if certificates else []
-        # The load balancer must serve leaving brokers until they are empty.
-        after = [*hosts.ready, streams.checked]
-        drain = scaling.drain(f"{prefix}kafka", settings, plan.topology, parent=parent, after=after)
-        balancers = []
-        if LOAD_BALANCER in plan.services:
-            args = hosts.service(LOAD_BALANCER, *files, *([drain] if drain else []))
-            balancers = LoadBalancer(
-                f"{prefix}load-balancer", args, self._haproxy_configs(), hosts.options
-            ).ready
-        # In proxy mode, the gates reach the brokers only through the load balancer.
-        proxies = balancers if topology.is_proxied(settings) else []
-        cluster_args = KafkaClusterArgs(
-            settings=settings,
-            topology=plan.topology,
-            nodes=plan.nodes,
-            topics=plan.topics,
-            depends_on=[*hosts.ready, *files, streams.checked, *proxies],
-            certificates=certificates,
-            providers=hosts.providers,
-            drain=drain,
-            canary=next(iter(plan.containers_of(CANARY)), None),
-        )
-        self.cluster = cluster = KafkaCluster(f"{prefix}kafka", cluster_args, hosts.options)
+        # Certificates and load balancers change before the nodes do. Without a preview, they could lock
+        # applications out while the identity is still about to refuse the change.
+        with depending_on_later(hosts.options) as (checked, dependencies):
+            if security.is_on:
+                self.certificates = Certificates(f"{prefix}certificates", plan, users, hosts, prefix, checked)
+            certificates = self.certificates
+            files = certificates.files if certificates else []
+            # The load balancer must serve leaving brokers until they are empty.
+            after = [*hosts.ready, streams.checked]
+            drain = scaling.drain(f"{prefix}kafka", settings, plan.topology, parent=parent, after=after)
+            balancers = []
+            if LOAD_BALANCER in plan.services:
+                args = hosts.service(LOAD_BALANCER, *files, *([drain] if drain else []))
+                balancers = LoadBalancer(
+                    f"{prefix}load-balancer", args, self._haproxy_configs(), checked
+                ).ready
+            # In proxy mode, the gates reach the brokers only through the load balancer.
+            proxies = balancers if topology.is_proxied(settings) else []
+            cluster_args = KafkaClusterArgs(
+                settings=settings,
+                topology=plan.topology,
+                nodes=plan.nodes,
+                topics=plan.topics,
+                depends_on=[*hosts.ready, *files, streams.checked, *proxies],
+                certificates=certificates,
+                providers=hosts.providers,
+                drain=drain,
+                canary=next(iter(plan.containers_of(CANARY)), None),
+            )
+            self.cluster = cluster = KafkaCluster(f"{prefix}kafka", cluster_args, hosts.options)
+            dependencies.append(cluster.identity)
         hosts.pin_node_addresses(after=cluster.ready)
         logins = files
         if certificates and security.has_users:

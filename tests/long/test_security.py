@@ -140,6 +140,36 @@ def test_pages_ask_who_comes(production):
             client.register_schema("mine-value", Schema('"string"', "AVRO"))
 
 
+@pytest.mark.parametrize(
+    "refused",
+    [{"profile": "tls+scram", "authorities": ["other"]}, {"profile": "none"}],
+    ids=["authority", "open"],
+)
+def test_a_refused_step_locks_nobody_out_even_without_a_preview(production, refused):
+    def resources():
+        state = json.loads(production.pulumi("stack", "export").out)["deployment"]["resources"]
+        return {each["urn"]: each.get("id") for each in state}
+
+    client, _ = login(production, "sensor-gateway")
+    before = resources(), production.outputs()
+    file = production.root / "Pulumi.prod.yaml"
+    accepted = file.read_text()
+    content = yaml.safe_load(accepted)
+    content["config"]["messaging:security"] = refused
+    file.write_text(yaml.safe_dump(content, sort_keys=False))
+    try:
+        run = production.pulumi("up", "--yes", "--skip-preview", check=False)
+    finally:
+        file.write_text(accepted)
+
+    assert run.code != 0
+    assert "kafka-identity" in run.text
+    assert "Traceback" not in run.text
+    assert (resources(), production.outputs()) == before
+    with Writer(client):
+        pass
+
+
 def test_a_certificate_of_ones_own_takes_the_place_of_all_others_while_brokers_run(production):
     above = certificates.authority("Example", days=30)
     mine = certificates.issue(above, "kafka.example.org", ("localhost",), days=20)

@@ -80,6 +80,7 @@ def test_it_registers_the_same_resources_as_our_own_program(production, recordin
     for name, options in ours.items():
         assert theirs[name] == options, name
     assert engine.outputs["shop"] == production.outputs["messaging-prod"] | {
+        "clusterId": production.named("kafka-identity").inputs["clusterId"],  # the stack's is an Output
         "instance": "",
         "environment": "prod",
     }
