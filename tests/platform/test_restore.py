@@ -267,9 +267,16 @@ def test_the_rest_of_a_damaged_archive_is_restored_on_request(kafka, restore, mo
 def test_a_partition_whose_leader_is_just_being_elected_is_in_the_archive(kafka, monkeypatch):
     topic = kafka.topic(partitions=2)
     write(kafka, topic, [1], partition=1)
+    during_election = [((topic, 0),)] * 3
+
+    def online(described):
+        is_electing = described.name == topic and during_election
+        return during_election.pop() if is_electing else described.partition_ids
+
     with monkeypatch.context() as patch:
-        patch.setattr(Topic, "online_partitions", ((topic, 0),))
+        patch.setattr(Topic, "online_partitions", property(online))
         file = kafka.back_up(topic)
+    assert not during_election
     kafka.delete(topic)
 
     kafka.restore(file)
