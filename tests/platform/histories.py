@@ -389,10 +389,11 @@ class History:
         acknowledged = self._model.entries(COMMITTED)
         topics = (word for topic in self._kafka.with_queues for word in ("-t", topic))
         with _before_records(meanwhile):
-            code, _ = self._kafka.command(
+            code, answer = self._kafka.command(
                 "backup", "create", file, "--records", *topics, *words, may_fail=True
             )
         afterwards()
+        assert file.exists(), answer
         lost = self._kafka.command("backup", "inspect", file, may_fail=True)[1]["lost"]
         for stream in STREAMS:
             self._check_backup(file, stream, [entry for of, entry in acknowledged if of == stream], lost)
