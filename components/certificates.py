@@ -49,16 +49,11 @@ class Certificates(pulumi.ComponentResource):
     """Every container depends on these."""
 
     def __init__(
-        self,
-        name: str,
-        plan: Platform,
-        users: Iterable[str],
-        hosts: DockerHosts,
-        prefix: str = "",
-        opts: pulumi.ResourceOptions | None = None,
+        self, name: str, plan: Platform, users: Iterable[str], hosts: DockerHosts, prefix: str = ""
     ) -> None:
         """Declares the certificates of all containers, and a login for each of ``users``."""
-        super().__init__(tokens.CERTIFICATES, name, None, opts or hosts.options)
+        options = pulumi.ResourceOptions.merge(hosts.options, pulumi.ResourceOptions(depends_on=hosts.ready))
+        super().__init__(tokens.CERTIFICATES, name, None, options)
         self._providers, self._prefix = hosts.providers, prefix
         self._plan, self._child, self.files = plan, pulumi.ResourceOptions(parent=self), []
         self._security, self.profile = plan.settings.security, plan.settings.security.profile

@@ -58,6 +58,7 @@ class DockerHost(pulumi.ComponentResource):
         host: Host,
         depends_on: Sequence[pulumi.Resource] = (),
         parent: pulumi.Resource | None = None,
+        checks: pulumi.Output[list[pulumi.Resource]] | None = None,
     ) -> None:
         tolerant = pulumi.ResourceOptions(
             parent=parent, transformations=absent_engine.transformations(host.engine)
@@ -81,7 +82,7 @@ class DockerHost(pulumi.ComponentResource):
             labels=label_list(settings.owner.labels(NETWORK)),
             # Without the network, no container reaches another.
             opts=pulumi.ResourceOptions(
-                parent=self, provider=self.provider, protect=settings.level.protect_data
+                parent=self, provider=self.provider, protect=settings.level.protect_data, depends_on=checks
             ),
         )
         self.ready = [network]
@@ -171,8 +172,14 @@ class DockerHosts:
     guarded: list[pulumi.Resource]
     """`pulumi destroy` on the wrong engine stops before these. Streams and clients add themselves."""
 
-    def __init__(self, name: str, plan: Platform, parent: pulumi.Resource | None = None) -> None:
-        """Declares the hosts. The first one's names have no suffix, as on a single host."""
+    def __init__(
+        self,
+        name: str,
+        plan: Platform,
+        parent: pulumi.Resource | None = None,
+        checks: pulumi.Output[list[pulumi.Resource]] | None = None,
+    ) -> None:
+        """Declares the hosts, whose networks wait for ``checks``. The first one's names have no suffix."""
         self._plan, settings = plan, plan.settings
         self._hosts: dict[str, DockerHost] = {}
         # The first host's preflight checks all hosts, and needs an image on each of them.
@@ -191,7 +198,7 @@ class DockerHosts:
         ]
         for host in settings.hosts:
             self._hosts[host.name] = docker_host = DockerHost(
-                f"{name}{host.suffix}", plan, host, before, parent
+                f"{name}{host.suffix}", plan, host, before, parent, checks
             )
             before = [docker_host.preflight]
         self.ready = [resource for host in self._hosts.values() for resource in host.ready]

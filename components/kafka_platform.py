@@ -31,7 +31,7 @@ from components.plan import client, existing_cluster, platform, topology
 from components.plan.haproxy_config import Config
 from components.plan.service_settings import FILE
 from components.runtime import calls, policy_check, program_end, unknown
-from components.runtime.options import component_options, depending_on_later, is_protected
+from components.runtime.options import component_options, declared_later, is_protected
 from components.schema_registry import SchemaRegistry
 from messaging import tokens
 from messaging.config.argument_types import KafkaPlatformArgs
@@ -228,12 +228,12 @@ class KafkaPlatform(pulumi.ComponentResource):
             check_given_certificate(plan)
 
         streams = StreamCatalogue(f"{prefix}streams", catalogue, plan.registry_access, parent=parent)
-        self.hosts = hosts = DockerHosts(f"{prefix}docker", plan, parent)
-        # Certificates and load balancers change before the nodes do. Without a preview, they could lock
-        # applications out while the identity is still about to refuse the change.
-        with depending_on_later(hosts.options) as (checked, dependencies):
+        # Networks, certificates and load balancers change before the nodes do. Without a preview, they
+        # could lock applications out while a check is still about to refuse the change.
+        with declared_later() as (after_checks, checks):
+            self.hosts = hosts = DockerHosts(f"{prefix}docker", plan, parent, after_checks)
             if security.is_on:
-                self.certificates = Certificates(f"{prefix}certificates", plan, users, hosts, prefix, checked)
+                self.certificates = Certificates(f"{prefix}certificates", plan, users, hosts, prefix)
             certificates = self.certificates
             files = certificates.files if certificates else []
             # The load balancer must serve leaving brokers until they are empty.
@@ -243,7 +243,7 @@ class KafkaPlatform(pulumi.ComponentResource):
             if LOAD_BALANCER in plan.services:
                 args = hosts.service(LOAD_BALANCER, *files, *([drain] if drain else []))
                 balancers = LoadBalancer(
-                    f"{prefix}load-balancer", args, self._haproxy_configs(), checked
+                    f"{prefix}load-balancer", args, self._haproxy_configs(), hosts.options
                 ).ready
             # In proxy mode, the gates reach the brokers only through the load balancer.
             proxies = balancers if topology.is_proxied(settings) else []
@@ -259,7 +259,7 @@ class KafkaPlatform(pulumi.ComponentResource):
                 canary=next(iter(plan.containers_of(CANARY)), None),
             )
             self.cluster = cluster = KafkaCluster(f"{prefix}kafka", cluster_args, hosts.options)
-            dependencies.append(cluster.identity)
+            checks += [streams.checked, cluster.identity]
         hosts.pin_node_addresses(after=cluster.ready)
         logins = files
         if certificates and security.has_users:

@@ -105,9 +105,16 @@ def test_everything_in_the_cluster_waits_for_it_and_goes_with_it(program):
         assert "kafka-provider" in topic.options["provider"]
 
 
-def test_nothing_touches_a_node_or_the_load_balancer_before_the_clusters_identity_was_checked(production):
-    for name in ("kafka-1-container", "load-balancer-container", "load-balancer-config"):
-        assert "kafka-identity" in production.named(name).depends_on()
+def test_nothing_touches_a_node_before_the_clusters_identity_was_checked(program):
+    assert "kafka-identity" in program.named("kafka-1-container").depends_on()
+
+
+def test_the_network_and_with_it_every_container_waits_for_the_checks(production):
+    (catalogue,) = production.of_type("messaging:CatalogueCheck")
+
+    assert production.named("docker-network").depends_on() == {"kafka-identity", catalogue.name}
+    for container in production.of_type("container:Container"):
+        assert "docker-network" in container.depends_on(), container.name
 
 
 def test_the_outputs_are_few_and_named_as_pulumi_names_them(program):
