@@ -1,0 +1,73 @@
+"""A registry that reads a request and never answers it. The real one does so too rarely for a test."""
+
+import threading
+from contextlib import closing, contextmanager
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+
+import pytest
+
+from messaging.registry import client as schema_registry
+from messaging.registry.client import RegistryClient, UnreachableError
+
+SECONDS = 1.0
+
+
+@pytest.fixture
+def patient(monkeypatch):
+    monkeypatch.setattr(schema_registry, "ANSWER_SECONDS", SECONDS)
+
+
+@contextmanager
+def dropping(*numbers):
+    """A client of a registry that drops the requests with these numbers."""
+    seen = []
+
+    class Handler(BaseHTTPRequestHandler):
+        protocol_version = "HTTP/1.1"
+
+        def do_GET(self):
+            seen.append(self.path)
+            if len(seen) not in numbers:
+                self.wfile.write(b'HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\n["a"]')
+
+        def do_DELETE(self):
+            self.do_GET()
+
+    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        try:
+            with closing(RegistryClient(f"http://127.0.0.1:{server.server_port}", seconds=SECONDS)) as client:
+                yield client
+        finally:
+            server.shutdown()
+
+
+@pytest.mark.usefixtures("patient")
+def test_each_dropped_request_is_sent_again():
+    with dropping(2, 4) as client:
+        assert [client.subjects() for _ in range(3)] == [{"a"}] * 3
+
+
+@pytest.mark.usefixtures("patient")
+def test_a_registry_that_hangs_is_asked_again_only_once():
+    with dropping(2, 3, 4) as client:
+        client.subjects()
+        for _ in range(2):
+            with pytest.raises(UnreachableError):
+                client.subjects()
+        assert client.subjects() == {"a"}
+
+
+@pytest.mark.usefixtures("patient")
+def test_a_deletion_is_not_sent_again():
+    with dropping(2) as client:
+        client.subjects()
+        with pytest.raises(UnreachableError):
+            client.delete("a")
+
+
+def test_a_shorter_timeout_is_kept():
+    with dropping(2) as client:
+        client.subjects()
+        with pytest.raises(UnreachableError):
+            client.subjects()
