@@ -6,11 +6,11 @@ gives full control of the node. Keys are not written to disk if the system has a
 
 from __future__ import annotations
 
-import functools
 import os
 import ssl
 import tempfile
 from collections.abc import Callable, Mapping, Sequence
+from concurrent.futures import Future
 from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -196,8 +196,28 @@ def load(context: ssl.SSLContext, pair: str) -> None:
         context.load_cert_chain(file)
 
 
-@functools.cache
+_readings: dict[Login, Future[Credentials]] = {}
+
+
 def _of_node(login: Login) -> Credentials:
+    """Read once for all threads, and again only after a failure.
+
+    Docker locks the container for each copy. On a busy host, a queue of copies holds up all questions
+    about that container, and its health check.
+    """
+    mine: Future[Credentials] = Future()
+    reading = _readings.setdefault(login, mine)
+    if reading is mine:
+        try:
+            mine.set_result(_of_any_host(login))
+        except BaseException as error:
+            del _readings[login]
+            mine.set_exception(error)
+            raise
+    return reading.result()
+
+
+def _of_any_host(login: Login) -> Credentials:
     engines, containers = login.docker_host.split(","), login.container.split(",")
     nodes = [Login(engine, container) for engine, container in zip(engines, containers, strict=True)]
     return _read(nodes[0]) if len(nodes) == 1 else _first_to_answer(nodes)

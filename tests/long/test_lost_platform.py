@@ -86,7 +86,7 @@ class Site:
         return done.text
 
     def connect(self):
-        credentials._of_node.cache_clear()  # the new platform's broker has the old name
+        credentials._readings.clear()  # the new platform's broker has the old name
         with pytest.MonkeyPatch.context() as patch:
             for name, value in self.workspace.variables().items():
                 patch.setenv(name, value)

@@ -3,6 +3,8 @@
 import io
 import socket
 import tarfile
+import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -52,3 +54,25 @@ def test_a_host_without_the_container_leads_to_the_next(engine):
 def test_where_no_host_has_a_certificate_the_first_is_named(engine):
     with pytest.raises(NoCredentialsError, match="kafka-1"):
         Login(f"{engine},{engine}", "kafka-1,kafka-3").credentials()
+
+
+@pytest.mark.parametrize(("container", "reads"), [("kafka-2", 2), ("kafka-3", 1)], ids=["found", "missing"])
+def test_threads_that_ask_at_once_share_one_reading(container, reads):
+    asked, another = [], threading.Event()
+
+    def slowly(path):
+        if "/archive" in path:
+            asked.append(path)
+            if len(asked) > 1:
+                another.set()
+            another.wait(1)
+        return archive_of(path)
+
+    with docker_api.serve(slowly) as engine, ThreadPoolExecutor(8) as pool:
+        login = Login(engine, container)
+        errors = {each.exception() for each in [pool.submit(login.credentials) for _ in range(8)]}
+        assert len(asked) == reads
+        (error,) = errors
+
+        assert type(pool.submit(login.credentials).exception()) is type(error)
+        assert len(asked) == 2, "credentials are kept, a failure is not"
