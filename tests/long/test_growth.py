@@ -1,32 +1,17 @@
-"""A cluster that grows, shrinks and is upgraded while it is used.
+"""A cluster that grows and shrinks while it is used.
 
 Takes Docker, 12 GB of memory and a quarter of an hour.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter
-from typing import TYPE_CHECKING
 
 import requests
 
 from messaging.kafka import cluster as kafka
 from tests.support import harness
-from tests.support.cluster import (
-    CONTAINERS,
-    INSIDE,
-    UP_SECONDS,
-    assert_unnoticed,
-    broker,
-    change,
-    is_healthy,
-    killed,
-)
-
-if TYPE_CHECKING:
-    from tests.support.harness import Workspace
+from tests.support.cluster import CONTAINERS, UP_SECONDS, assert_unnoticed, broker, change, killed
 
 NEW_TOPIC = """
 topics:
@@ -178,24 +163,6 @@ def test_a_broker_of_an_earlier_release_leaves_although_its_volume_is_protected(
     assert_even(production, 3)
     assert ("delete", "kafka-4-data") in production.change()
     assert production.name("kafka-4-data") in production.remains()
-
-
-def test_an_upgrade_is_finished_by_one_command(production: Workspace) -> None:
-    """The image has one version of Kafka, so the cluster is first taken back to an older metadata version."""
-
-    def level() -> int:
-        return int(kafka.features(broker(production, 1)).finalized[kafka.METADATA_VERSION])
-
-    newest = level()
-    older = ("downgrade", "--feature", f"metadata.version={newest - 1}")
-    production.execute("kafka-1", "kafka-features", *INSIDE, *older)
-    sick = production.command("messaging", "health", "--stack", "prod", check=False)
-    production.command("messaging", "upgrade-metadata", "--stack", "prod", "--dry-run")
-    tried = level()
-    production.command("messaging", "upgrade-metadata", "--stack", "prod")
-
-    assert (sick.code, tried, level()) == (3, newest - 1, newest)
-    harness.wait_for(lambda: is_healthy(production), "a healthy cluster", 30)
 
 
 def test_the_volumes_of_present_and_former_brokers_go_only_when_the_data_is_given_up(production):

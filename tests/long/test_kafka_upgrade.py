@@ -7,6 +7,7 @@ import pytest
 import yaml
 
 from images.catalogue import IMAGES
+from messaging.kafka.cluster import METADATA_VERSION, features
 from messaging.kafka.release import kafka_release
 from tests.support import cluster, harness
 from tests.support.cluster import BROKERS, UP_SECONDS, assert_unnoticed, ids
@@ -18,6 +19,12 @@ pytestmark = pytest.mark.timeout(2400)
 
 def images_of(workspace):
     return {workspace.container(name).attrs["Config"]["Image"] for name in BROKERS}
+
+
+def metadata_versions(workspace):
+    """The level that the cluster uses, and the highest one that its first broker supports."""
+    levels = features(cluster.broker(workspace, 1))
+    return levels.finalized[METADATA_VERSION], levels.supported[METADATA_VERSION]
 
 
 def test_the_upgrade_is_announced_can_be_taken_back_and_loses_nothing(tmp_path):
@@ -48,9 +55,11 @@ def test_the_upgrade_is_announced_can_be_taken_back_and_loses_nothing(tmp_path):
                 assert images_of(today) == {image}
 
             roll_to(new)
-            assert (
-                "upgrade-metadata" in today.command(*messaging, "health", "--timeout", "60", check=False).text
-            )
+            health = today.command(*messaging, "health", "--timeout", "60", check=False)
+            assert health.code == 3, health.text
+            assert "upgrade-metadata" in health.text
+            level, newest = metadata_versions(today)
+            today.command(*messaging, "upgrade-metadata", "--dry-run")
 
             cluster.change(today, "images", {"kafka": old})
             assert today.pulumi("preview", check=False).code, "the way back needs an override"
@@ -62,7 +71,9 @@ def test_the_upgrade_is_announced_can_be_taken_back_and_loses_nothing(tmp_path):
             with traffic.stretch() as stretch:
                 finished = today.command(*messaging, "upgrade-metadata", "-o", "json").json()
             assert_unnoticed(stretch, nodes=0)
-            assert finished["after"] > finished["before"]
+            assert finished["before"] == level < newest == finished["after"], "a dry run changes nothing"
+            assert metadata_versions(today) == (newest, newest)
+
             assert traffic.gone() == 0
         harness.wait_for(lambda: cluster.is_healthy(today), "a healthy platform", 180, pause=3)
     finally:
