@@ -87,8 +87,8 @@ def refusals(olds: Mapping[str, Any], news: Mapping[str, Any]) -> Iterator[str]:
         if abs(after - before) > 1 and len(olds["data"]) > 1:
             following = STEPS[before + (1 if after > before else -1)]
             yield (
-                f"nodes are replaced one after another, and those at {STEPS[before]} have no listener in "
-                f"common with those at {STEPS[after]}. First set messaging:{key} to {following} and run "
+                "this change skips a step: nodes restart one after another, and the restarted ones would "
+                f"share no listener with the others. First set messaging:{key} to {following} and run "
                 f"`pulumi up`: docs/{page} has all steps"
             )
     old, new = olds.get("authorities"), news.get("authorities")

@@ -137,6 +137,7 @@ class Fields:
                 continue
             close = get_close_matches(key[:LONGEST_SHOWN], self._known, n=1)
             meant = f"Did you mean {close[0]}? " if close else ""
-            valid = ", ".join(sorted(self._known)) or "nothing"
-            problem = f"is not known. {meant}Valid here: {valid}"
+            problem = f"is not known. {meant}Valid here: {', '.join(sorted(self._known))}"
+            if not self._known:
+                problem = "has no effect in this stack's environment. Remove it"
             self._faults.append(Fault((*self._path, key), problem, is_useless=not self._known))
