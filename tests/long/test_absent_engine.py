@@ -7,7 +7,7 @@ from tests.support import harness
 
 PROGRAM = """
 import pulumi, pulumi_docker
-from components import absent_engine
+from components.runtime import absent_engine
 options = pulumi.ResourceOptions(transformations=absent_engine.transformations({engine!r}))
 provider = pulumi_docker.Provider("provider", host={engine!r}, opts=options)
 pulumi_docker.Volume("volume", name={name!r}, opts=pulumi.ResourceOptions(provider=provider))
