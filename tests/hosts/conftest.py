@@ -6,6 +6,7 @@ It takes root and 6 GB of memory. The tests are a story in their order.
 from __future__ import annotations
 
 import uuid
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -20,6 +21,21 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 MOVE = "test_a_platform_moves_from_one_host_to_three_while_clients_go_on"
+MACHINE_NICENESS = -6
+"""Weighs as much as four ordinary sessions, like the containers of one machine."""
+
+
+class OperatorWorkspace(harness.Workspace):
+    """A copy whose commands get as large a share of the processors as each host and the applications.
+
+    With an ordinary share, Pulumi gets a tenth of a processor while the applications write.
+    """
+
+    def start(self, *arguments, **options):
+        process = super().start(*arguments, **options)
+        with suppress(FileNotFoundError):  # not every kernel schedules by session
+            Path(f"/proc/{process.pid}/autogroup").write_text(str(MACHINE_NICENESS))
+        return process
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
@@ -39,12 +55,13 @@ def platform(
     hosts: list[machines.Machine], tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest
 ) -> harness.Workspace:
     """Production with encryption and logins: on all three, or on the first if a test is going to move it."""
-    workspace = harness.new_workspace(
+    copy = harness.new_workspace(
         tmp_path_factory.mktemp("hosts"),
         f"h{uuid.uuid4().hex[:6]}",
         stack="prod",
         environment={"PULUMI_CONFIG_PASSPHRASE": "correct horse battery staple"},
     )
+    workspace = OperatorWorkspace(**vars(copy))
     settings = {"broker.heartbeat.interval.ms": 1000}
     heap = {"heap": "384m", "memory": "768m", "readyTimeout": "300s", "settings": settings}
     cluster.change(workspace, "cluster", heap)
