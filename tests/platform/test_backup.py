@@ -2,6 +2,7 @@
 
 import json
 import os
+import socket
 import time
 import uuid
 from contextlib import closing
@@ -382,3 +383,21 @@ def test_a_subject_that_was_made_again_keeps_its_newest_schema(registry, history
     assert [registry.by_id(ids[one["id"]]).text for one in subject["versions"]] == [
         one["schema"] for one in subject["versions"]
     ]
+
+
+def test_a_backup_that_misses_the_registry_names_its_file_and_is_finished_later(
+    platform, run, topic, tmp_path
+):
+    file, brokers = tmp_path / "late.backup", ("--brokers", f"localhost:{platform.port(9092)}")
+    create = ("backup", "create", str(file), "-t", topic)
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        error = run(
+            *brokers, "--registry", f"http://127.0.0.1:{closed.getsockname()[1]}", *create, fails=True
+        )
+    [unfinished] = tmp_path.iterdir()
+    assert str(unfinished) in error
+
+    run(*brokers, "--registry", f"http://localhost:{platform.port(8081)}", *create)
+    assert list(tmp_path.iterdir()) == [file]
+    assert topic in run("backup", "inspect", str(file))

@@ -17,7 +17,7 @@ from messaging.operations.backup import contents, quotas, replays
 from messaging.operations.backup.archive import records as partitions
 from messaging.operations.backup.archive.archive import RECORDS, Reader, Writer
 from messaging.operations.backup.log.reader import watermarks
-from messaging.registry.client import RegistryClient
+from messaging.registry.client import RegistryClient, UnreachableError
 from messaging.stack.connection import Connection
 
 log = logging.getLogger(__name__)
@@ -48,9 +48,12 @@ def create(
             )
     try:
         with platform.registry_client() as registry, closing(Writer(file)) as writer:
-            counts = take(
-                cluster, registry, writer, chosen, records=records, declared=platform.topics, wait=wait
-            )
+            try:
+                counts = take(
+                    cluster, registry, writer, chosen, records=records, declared=platform.topics, wait=wait
+                )
+            except UnreachableError as error:
+                raise CommandError(f"{error}. Run the same command again to finish {file}.partial") from None
             writer.complete()
     except OSError as error:
         raise CommandError(f"{file} cannot be written: {error.strerror or error}") from None
