@@ -110,7 +110,7 @@ class RegistryClient:
         self._url, *self._fallback_urls = (address.strip().rstrip("/") for address in url.split(","))
         self._timeout = min(CONNECT_SECONDS, seconds), seconds
         self._is_patient = seconds >= ANSWER_SECONDS and not self._fallback_urls
-        self._has_answered = False
+        self._is_failing = False
         # Loaded late: the program only describes subjects in most runs.
         # The package, not its module: another thread may be importing it.
         from requests import auth
@@ -280,19 +280,25 @@ class RegistryClient:
         import requests  # see `__init__`
 
         # Apicurio now and then reads a request and never answers it, while it serves all others.
-        may_repeat = self._is_patient and self._has_answered and method != "DELETE"
+        # Each request is idempotent: a second soft deletion finds nothing.
+        may_repeat = self._is_patient and not self._is_failing
         try:
             answer = self._session.request(method, f"{self._url}{path}", json=body, timeout=self._timeout)
         except requests.RequestException as error:
-            self._has_answered = False
-            if may_repeat and isinstance(error, requests.ReadTimeout):
-                return self._send(method, path, body)
+            self._is_failing = True
             reason = root_error(error)
+            if isinstance(reason, TimeoutError) and not isinstance(error, requests.ConnectTimeout):
+                if may_repeat:
+                    return self._send(method, path, body)
+                raise UnreachableError(
+                    f"{self._url} does not answer: timed out. Check whether this Schema Registry is paused "
+                    "or overloaded"
+                ) from None
             if isinstance(reason, ssl.SSLCertVerificationError):
                 problem = "shows a certificate that is not trusted: name the authority that signed it"
                 raise UnreachableError(f"{self._url} {problem} ({reason.verify_message})") from None
             raise UnreachableError(f"{self._url} does not answer: {root_cause(error)}") from None
-        self._has_answered = True
+        self._is_failing = False
         return answer
 
     def _send_within_limit(self, method: str, path: str, body: dict[str, Any] | None) -> "Response":

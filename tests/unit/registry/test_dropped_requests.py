@@ -10,6 +10,7 @@ from messaging.registry import client as schema_registry
 from messaging.registry.client import RegistryClient, UnreachableError
 
 SECONDS = 1.0
+ANSWER = b'HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\n["a"]'
 
 
 @pytest.fixture
@@ -18,8 +19,8 @@ def patient(monkeypatch):
 
 
 @contextmanager
-def dropping(*numbers):
-    """A client of a registry that drops the requests with these numbers."""
+def dropping(*numbers, after=0):
+    """A client of a registry that stalls at the requests with these numbers, `after` so many bytes."""
     seen = []
 
     class Handler(BaseHTTPRequestHandler):
@@ -27,11 +28,7 @@ def dropping(*numbers):
 
         def do_GET(self):
             seen.append(self.path)
-            if len(seen) not in numbers:
-                self.wfile.write(b'HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\n["a"]')
-
-        def do_DELETE(self):
-            self.do_GET()
+            self.wfile.write(ANSWER[:after] if len(seen) in numbers else ANSWER)
 
     with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
         threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
@@ -43,8 +40,9 @@ def dropping(*numbers):
 
 
 @pytest.mark.usefixtures("patient")
-def test_each_dropped_request_is_sent_again():
-    with dropping(2, 4) as client:
+@pytest.mark.parametrize("after", [0, 20, len(ANSWER) - 1], ids=["at once", "in the headers", "in the body"])
+def test_each_dropped_request_is_sent_again(after):
+    with dropping(1, 3, after=after) as client:
         assert [client.subjects() for _ in range(3)] == [{"a"}] * 3
 
 
@@ -56,14 +54,6 @@ def test_a_registry_that_hangs_is_asked_again_only_once():
             with pytest.raises(UnreachableError):
                 client.subjects()
         assert client.subjects() == {"a"}
-
-
-@pytest.mark.usefixtures("patient")
-def test_a_deletion_is_not_sent_again():
-    with dropping(2) as client:
-        client.subjects()
-        with pytest.raises(UnreachableError):
-            client.delete("a")
 
 
 def test_a_shorter_timeout_is_kept():
