@@ -20,7 +20,10 @@ from tests.support.course import build_node_client
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-MOVE = "test_a_platform_moves_from_one_host_to_three_while_clients_go_on"
+ON_ONE_HOST = (
+    "test_a_move_that_skips_its_steps_is_refused_and_can_begin_with_the_first",
+    "test_a_platform_moves_from_one_host_to_three_while_clients_go_on",
+)
 MACHINE_NICENESS = -6
 """Weighs as much as four ordinary sessions, like the containers of one machine."""
 
@@ -68,7 +71,7 @@ def platform(
     cluster.change(workspace, "security", {"profile": "tls+scram"})
     cluster.change(workspace, "monitoring", {"enabled": False})
     cluster.change(workspace, "docker", {"freeDisk": "2g"})
-    if not any(item.name == MOVE for item in request.session.items):
+    if not any(item.name in ON_ONE_HOST for item in request.session.items):
         step(workspace, hosts, "")
         return workspace
     address = hosts[0].address
@@ -92,6 +95,12 @@ def load(node_client: None, platform: harness.Workspace) -> Load:
 
 def step(workspace: harness.Workspace, hosts: list[machines.Machine], transition: str) -> None:
     """One step of the way from one host to three, as docs/hosts.md tells it; none for a new platform."""
+    name_hosts(workspace, hosts, transition)
+    workspace.up("--skip-preview", timeout=1200)
+
+
+def name_hosts(workspace: harness.Workspace, hosts: list[machines.Machine], transition: str) -> None:
+    """Writes the three hosts and the transition into the stack's file."""
     file = workspace.root / f"Pulumi.{workspace.stack}.yaml"
     content = yaml.safe_load(file.read_text())
     config = content["config"]
@@ -101,4 +110,3 @@ def step(workspace: harness.Workspace, hosts: list[machines.Machine], transition
     if transition:
         config["messaging:listeners"] = {"transition": transition}
     file.write_text(yaml.safe_dump(content))
-    workspace.up("--skip-preview", timeout=1200)

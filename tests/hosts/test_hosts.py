@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import docker
 import pytest
 
-from tests.hosts.conftest import step
+from tests.hosts.conftest import name_hosts, step
 from tests.support import cluster, harness
 
 if TYPE_CHECKING:
@@ -39,6 +39,21 @@ def on(host: Machine) -> set[str]:
         return {container.name.partition("-")[2] for container in client.containers.list()}
     finally:
         client.close()
+
+
+def test_a_move_that_skips_its_steps_is_refused_and_can_begin_with_the_first(
+    platform: Workspace, hosts: list[Machine]
+) -> None:
+    before = [on(host) for host in hosts]
+    name_hosts(platform, hosts, "done")
+    refused = platform.up("--skip-preview", check=False, timeout=600)
+
+    assert refused.code != 0
+    assert "listeners.transition to prepare" in refused.text
+    assert [on(host) for host in hosts] == before
+
+    name_hosts(platform, hosts, "prepare")
+    platform.pulumi("preview", timeout=600)
 
 
 @pytest.mark.timeout(3600)
