@@ -111,7 +111,8 @@ class PreflightProvider(EmptyProvider):
         for host, facts in zip(hosts, answers, strict=True):
             if isinstance(facts, HostFacts):
                 seen.append((host, facts))
-                faults += map(host.prefixed, _faults(host, facts, to_build, previewing=previewing))
+                others = [other for other in answers if isinstance(other, HostFacts) and other is not facts]
+                faults += map(host.prefixed, _faults(host, facts, others, to_build, previewing=previewing))
             elif isinstance(facts, NoAnswerError) and previewing:
                 where = f"host {host.name}" if host.name else "the Docker host"
                 notify(f"{facts}. So this preview cannot check {where}")
@@ -184,10 +185,12 @@ def _claim_survivors(hosts: list[_Host], answers: list[HostFacts | EngineError])
     ]
 
 
-def _faults(host: _Host, facts: HostFacts, to_build: Mapping[str, str], *, previewing: bool) -> list[str]:
+def _faults(
+    host: _Host, facts: HostFacts, others: list[HostFacts], to_build: Mapping[str, str], *, previewing: bool
+) -> list[str]:
     """Return what one host lacks, and record its engine's id in the claim."""
     claim = host.claim
-    faults = host_requirements.faults(claim, host.held, facts, joining=host.joining)
+    faults = host_requirements.faults(claim, host.held, facts, joining=host.joining, others=others)
     is_new = stack_engine.is_given_up(claim["stack"]) or not claim["engine"]
     claim["engine"] = facts.engine if is_new else claim["engine"]
     if facts.unseen:

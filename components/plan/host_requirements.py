@@ -159,12 +159,17 @@ def has_any(claimed: Claim, facts: HostFacts) -> bool:
 
 
 def faults(
-    wanted: Claim, held: Claim | None, facts: HostFacts, *, joining: Collection[str] = ()
+    wanted: Claim,
+    held: Claim | None,
+    facts: HostFacts,
+    *,
+    joining: Collection[str] = (),
+    others: Collection[HostFacts] = (),
 ) -> list[str]:
-    """Returns a message for each requirement that the host does not meet."""
+    """Returns a message for each requirement that the host does not meet; `others` are the other hosts."""
     return [
         *_names(wanted, held, facts),
-        *_old_copies(wanted, held, facts, joining),
+        *_old_copies(wanted, held, facts, joining, others),
         *_ports(wanted, held, facts),
         *_capacity(wanted, held, facts),
     ]
@@ -228,6 +233,12 @@ def _named(wanted: Claim, facts: HostFacts) -> Iterator[tuple[str, str, Mapping[
                 yield kind, name, facts.labels[kind, name]
 
 
+def _containers(wanted: Claim, hosts: Iterable[HostFacts]) -> set[str]:
+    """Returns the claimed containers that the stack has on any of these hosts."""
+    named = (found for facts in hosts for found in _named(wanted, facts))
+    return {name for kind, name, labels in named if kind == "container" and _owner(wanted).owns(labels)}
+
+
 def _names(wanted: Claim, held: Claim | None, facts: HostFacts) -> Iterator[str]:
     stack = wanted["stack"]
     if held and not (is_at_home(held, facts) or was_replaced(wanted, held, facts) or is_given_up(stack)):
@@ -256,7 +267,11 @@ def _names(wanted: Claim, held: Claim | None, facts: HostFacts) -> Iterator[str]
 
 
 def _old_copies(
-    wanted: Claim, held: Claim | None, facts: HostFacts, joining: Collection[str]
+    wanted: Claim,
+    held: Claim | None,
+    facts: HostFacts,
+    joining: Collection[str],
+    others: Collection[HostFacts],
 ) -> Iterator[str]:
     """Yields a message for each stale volume, with which a node that moves back would start.
 
@@ -264,7 +279,9 @@ def _old_copies(
     """
     if held is None:
         return  # a new stack has moved no node
-    claimed = {data_volume(node) for node in wanted.get("nodes", ()) if node not in joining}
+    # A run records its claims first. If it was then refused or interrupted, the node has never left.
+    stayed = _containers(wanted, [facts]) - _containers(wanted, others) if held else set()
+    claimed = {data_volume(node) for node in set(wanted.get("nodes", ())).difference(joining, stayed)}
     for name in sorted(claimed.difference(held.get("volumes", ()))):
         if _owner(wanted).owns(facts.labels.get(("volume", name))):
             yield (

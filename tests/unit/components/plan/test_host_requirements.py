@@ -203,6 +203,16 @@ def test_an_old_copy_of_a_node_that_comes_back_is_refused(load):
     assert faults(second, second, left) == []
 
 
+def test_the_volume_of_a_node_that_never_left_is_no_old_copy(load):
+    second = on_several(load)["others"][0]
+    moved = second | {"volumes": []}
+    node = replace(ROOMY, labels={("volume", "kafka-dev-2-data"): OURS, ("container", "kafka-dev-2"): OURS})
+
+    assert faults(second, moved, node, others=[ROOMY]) == []
+    assert "kafka-dev-2-data" in only(faults(second, moved, node, others=[node])), "it has moved"
+    assert "kafka-dev-2-data" in only(faults(second, {}, node)), "a lost host has returned"
+
+
 def test_a_machine_that_was_replaced_is_no_fault_on_several_hosts(wanted, load):
     second = on_several(load)["others"][0]
     held, empty = second | {"engine": "lost"}, replace(ROOMY, engine="new")
