@@ -37,6 +37,7 @@ _RATE_LIMITED = 429
 _RATE_LIMIT_TIMEOUTS = 3
 """How long a request waits for a rate limit, in multiples of the time that an answer may take."""
 _FIRST_PAUSE_SECONDS, _LONGEST_PAUSE_SECONDS = 0.1, 5.0
+_DROPPED = (TimeoutError, ConnectionResetError, BrokenPipeError, ssl.SSLEOFError)
 _TRANSIENT = (502, 503, 504)
 _WITHOUT_LEADER = (50002, 50003, 50004)
 """Error codes of Confluent's registry while its leader is unavailable."""
@@ -287,12 +288,18 @@ class RegistryClient:
         except requests.RequestException as error:
             self._is_failing = True
             reason = root_error(error)
-            if isinstance(reason, TimeoutError) and not isinstance(error, requests.ConnectTimeout):
+            is_cut_off = isinstance(error, requests.exceptions.ChunkedEncodingError)
+            if is_cut_off or (
+                isinstance(reason, _DROPPED) and not isinstance(error, requests.ConnectTimeout)
+            ):
                 if may_repeat:
                     return self._send(method, path, body)
+                effect = (
+                    "" if method == "GET" else " The request may have taken effect, and is safe to repeat."
+                )
                 raise UnreachableError(
-                    f"{self._url} does not answer: timed out. Check whether this Schema Registry is paused "
-                    "or overloaded"
+                    f"{self._url} does not answer: {root_cause(error)}.{effect} Check whether this Schema "
+                    "Registry is starting, paused or overloaded"
                 ) from None
             if isinstance(reason, ssl.SSLCertVerificationError):
                 problem = "shows a certificate that is not trusted: name the authority that signed it"

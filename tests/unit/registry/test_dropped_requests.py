@@ -19,8 +19,8 @@ def patient(monkeypatch):
 
 
 @contextmanager
-def dropping(*numbers, after=0):
-    """A client of a registry that stalls at the requests with these numbers, `after` so many bytes."""
+def dropping(*numbers, after=0, closes=False):
+    """A client of a registry that drops the requests with these numbers, `after` so many bytes."""
     seen = []
 
     class Handler(BaseHTTPRequestHandler):
@@ -29,6 +29,7 @@ def dropping(*numbers, after=0):
         def do_GET(self):
             seen.append(self.path)
             self.wfile.write(ANSWER[:after] if len(seen) in numbers else ANSWER)
+            self.close_connection = closes
 
     with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
         threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
@@ -53,6 +54,13 @@ def test_a_registry_that_hangs_is_asked_again_only_once():
         for _ in range(2):
             with pytest.raises(UnreachableError):
                 client.subjects()
+        assert client.subjects() == {"a"}
+
+
+@pytest.mark.usefixtures("patient")
+@pytest.mark.parametrize("after", [0, len(ANSWER) - 1], ids=["at once", "in the body"])
+def test_a_request_whose_connection_closes_is_sent_again(after):
+    with dropping(1, after=after, closes=True) as client:
         assert client.subjects() == {"a"}
 
 
