@@ -7,6 +7,9 @@ waits, it moves partition leaders back to brokers that were already restarted
 
 Its check validates new settings with the new image first (:mod:`components.dynamic.start_check`). When a
 broker is removed for good, deleting its gate unregisters the broker from the cluster.
+
+A node that moves to another host starts with an empty volume, so its gate also requires that the others have
+all its data.
 """
 
 import socket
@@ -51,6 +54,8 @@ _NOT_SERVING = ("starting", "crashed", "hangs", "out-of-disk")
 
 _REASON = "restartedFor"
 """An output: why the node was last restarted, for the run after a killed one."""
+_MOVES_FROM = "movesFrom"
+"""An input that the check fills in while a node changes hosts: the Docker engine that it leaves."""
 CHOSEN = "chosen"
 """A check-only input: whether the stack has Kafka settings of its own."""
 _checked: dict[str, Mapping[str, Any]] = {}
@@ -61,7 +66,7 @@ class BrokerGateProvider(EmptyProvider):
     """Waits on create and update; unregisters the broker on delete."""
 
     id_format = "{node}"
-    ignored_inputs = ("previous", "timeoutSeconds")
+    ignored_inputs = ("previous", "timeoutSeconds", _MOVES_FROM)
     check_only = (PREVIEWING, CHOSEN, FROM_SITE)
 
     def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> Iterator[str]:
@@ -77,6 +82,9 @@ class BrokerGateProvider(EmptyProvider):
         if olds and not news["previous"]:
             _report_new_release(before.get("image", ""), news["settings"]["image"])
         yield from _unknown_hosts(olds, news)
+        if (former := _former_engine(olds, news)) is not None:
+            news[_MOVES_FROM] = former
+            yield from _move_refusals(olds, news)
         # A new node shows by itself whether it starts. One broker and one controller stand for all others.
         own = _own(news)
         first_of_kind = next(node for node in _nodes(news) if node.broker == own.broker)
@@ -85,6 +93,8 @@ class BrokerGateProvider(EmptyProvider):
 
     def changed(self, olds: dict[str, Any], news: dict[str, Any]) -> bool:
         """Whether the running container differs from the declared one."""
+        if stack_name() and _MOVES_FROM in news:
+            return True  # a controller's container can be the same on both hosts
         own = _own(news)
         running = observe.containers({own.name: _engines(olds, news)[own.name]})[own.name]
         if running is None:
@@ -96,22 +106,22 @@ class BrokerGateProvider(EmptyProvider):
 
     def apply(self, olds: dict[str, Any], news: dict[str, Any]) -> dict[str, Any]:
         """Wait until the node may stop; on create too, as its container may be older than its gate."""
-        nodes, wanted, engines = _nodes(news), _by_name(news), _engines(olds, news)
-        target = _own(news)
+        nodes, target, moves = _nodes(news), _own(news), _MOVES_FROM in news
+        decide = roll.decide_move if moves else roll.decide
         leaders = LeaderRebalance({node.name: node.id for node in nodes}, leaving=target.id)
         facts: dict[str, roll.Fact] = {}
 
         def ask() -> roll.Verdict:
-            containers = observe.containers(engines)
-            candidates = observe.candidate_addresses(wanted, containers)
-            current = observe.facts(candidates, containers, engines, cluster_id=str(news["clusterId"]))
+            current = _facts(olds, news)
             facts.update(current)
-            verdict = roll.decide(target, nodes, current)
+            if moves and (refusal := roll.move_refusal(target, nodes, current)):
+                raise Refusal(refusal)
+            verdict = decide(target, nodes, current)
             if verdict.passes:
                 return verdict
             answering = {node.id: address for node in nodes if (address := current[node.name].address)}
             views = [fact.view for fact in current.values() if isinstance(fact.view, View)]
-            return roll.decide(target, nodes, current, behind=observe.bytes_behind(answering, views))
+            return decide(target, nodes, current, behind=observe.bytes_behind(answering, views))
 
         wait_until_safe(
             ask,
@@ -119,7 +129,7 @@ class BrokerGateProvider(EmptyProvider):
             timeout=float(news["timeoutSeconds"]),
             prepare=lambda: leaders.move_batch(facts),
             diagnose=lambda: judge_nodes(nodes, facts, stack=stack_name()),
-            engine=engines[target.name][-1],
+            engine=_engines(olds, news)[target.name][-1],
         )
         container = facts[target.name].container
         if container and container.runs and not target.is_built(container):
@@ -159,6 +169,42 @@ class BrokerGate(DynamicResource, provider=BrokerGateProvider):
     ``wanted``, the hash of what its container is built from. ``previous`` is the id of the container that is
     replaced before this one. ``settings`` lets a preview show what changes.
     """
+
+
+def _facts(olds: Mapping[str, Any], news: Mapping[str, Any]) -> dict[str, roll.Fact]:
+    engines = _engines(olds, news)
+    containers = observe.containers(engines)
+    candidates = observe.candidate_addresses(_by_name(news), containers)
+    return observe.facts(candidates, containers, engines, cluster_id=str(news["clusterId"]))
+
+
+def _former_engine(olds: Mapping[str, Any], news: Mapping[str, Any]) -> str | None:
+    """Return the Docker engine that the node leaves for another one; None if it stays."""
+
+    def is_on(engine: str) -> bool:
+        container = observe.containers({news["node"]: (engine,)})[news["node"]]
+        return container is not None and container.state != roll.MISSING
+
+    # The only engine of a stack cannot change, but its address may differ between operators.
+    if not olds or not any("dockerHost" in node for node in (*olds["nodes"], *news["nodes"])):
+        return None
+    is_changed = olds["dockerHost"] != news["dockerHost"]
+    if not (is_changed or _MOVES_FROM in olds) or is_on(news["dockerHost"]):
+        return None
+    if _MOVES_FROM in olds and is_on(olds[_MOVES_FROM]):
+        return str(olds[_MOVES_FROM])  # an earlier update passed the gate, and then failed
+    return str(olds["dockerHost"]) if is_changed else None
+
+
+def _move_refusals(olds: Mapping[str, Any], news: Mapping[str, Any]) -> Iterator[str]:
+    """Refuse a move that would lose data, or else announce it."""
+    own, facts = _own(news), _facts(olds, news)
+    if not (facts[own.name].container or any(fact.answers for fact in facts.values())):
+        notify(f"cannot check yet whether {own.name} may move to another host: nothing answers")
+    elif refusal := roll.move_refusal(own, _nodes(news), facts):
+        yield refusal
+    elif news.get(PREVIEWING):
+        notify(f"moving {own.name} to an empty volume on another host, once the others have all its data")
 
 
 def _report_new_release(old: str, new: str) -> None:
@@ -255,6 +301,8 @@ def _engines(olds: Mapping[str, Any], news: Mapping[str, Any]) -> dict[str, tupl
         return {node["name"]: str(node.get("dockerHost", props["dockerHost"])) for node in props["nodes"]}
 
     before = by_node(olds) if olds else {}
+    if _MOVES_FROM in news:
+        before[news["node"]] = news[_MOVES_FROM]
     return {
         name: tuple(dict.fromkeys((engine, before.get(name, engine))))
         for name, engine in by_node(news).items()

@@ -285,7 +285,7 @@ def _old_copies(
     for name in sorted(claimed.difference(held.get("volumes", ()))):
         if _owner(wanted).owns(facts.labels.get(("volume", name))):
             yield (
-                f"the volume {name} is an old copy, which stayed when its Kafka node moved to another host. "
+                f"the volume {name} is out of date: an earlier move of its Kafka node has left it behind. "
                 "Remove it, the node then gets everything from the others: `messaging reclaim --volumes`"
             )
 

@@ -102,6 +102,15 @@ def obstacles(partitions: Iterable[Partition], broker: int) -> dict[str, str]:
     return reasons
 
 
+def only_on(partitions: Iterable[Partition], broker: int) -> list[Partition]:
+    """Partitions of a broker that no other one has in sync: they may lose messages with its disk."""
+    return sorted(
+        partition
+        for partition in partitions
+        if broker in partition.replicas and partition.is_needed and {*partition.in_sync} <= {broker}
+    )
+
+
 def interrupted(partitions: Iterable[Partition], broker: int) -> list[str]:
     """Partitions without a spare replica, which cannot serve ``acks=all`` while the broker is stopped."""
     return sorted(

@@ -165,7 +165,39 @@ def decide(target: Node, nodes: Sequence[Node], facts: Mapping[str, Fact], *, be
     return _safe(target, nodes, facts, behind)
 
 
-def _safe(target: Node, nodes: Sequence[Node], facts: Mapping[str, Fact], behind: int) -> Verdict:
+def decide_move(
+    target: Node, nodes: Sequence[Node], facts: Mapping[str, Fact], *, behind: int = 0
+) -> Verdict:
+    """Whether the target may leave its volume behind now. Even if it is down, others must have its data."""
+    return _safe(target, nodes, facts, behind, moves=True)
+
+
+def move_refusal(target: Node, nodes: Sequence[Node], facts: Mapping[str, Fact]) -> str:
+    """Why the target cannot move to another host, however long one waits; empty if no reason is known."""
+    single = {
+        partition.name
+        for fact in facts.values()
+        if isinstance(fact.view, View)
+        for partition in availability.only_on(fact.view.partitions, target.id)
+        if len(partition.replicas) == 1
+    }
+    if [node for node in nodes if node.voter] == [target]:
+        reason = "it is the only controller. Leave it where it is, or restore a backup into a new stack"
+    elif single:
+        reason = (
+            f"it has the only replica of {some(sorted(single), shown=SHOWN)}. Delete these topics, or copy "
+            "them first: `messaging rebalance --copies 3 --execute`"
+        )
+    elif all(fact.container and not fact.runs for fact in facts.values()):
+        reason = "no node runs from which it could copy its data. Run `messaging start` first"
+    else:
+        return ""
+    return f"{target.name} cannot move to another host, where it starts with an empty volume: {reason}"
+
+
+def _safe(
+    target: Node, nodes: Sequence[Node], facts: Mapping[str, Fact], behind: int, *, moves: bool = False
+) -> Verdict:
     others = [(node, facts[node.name]) for node in nodes if node != target]
     views = {name: fact.view for name, fact in facts.items() if isinstance(fact.view, View)}
     # If Docker does not answer, the quorum shows whether a controller runs.
@@ -198,6 +230,8 @@ def _safe(target: Node, nodes: Sequence[Node], facts: Mapping[str, Fact], behind
     in_danger: dict[str, str] = {}
     for view in views.values():
         in_danger = availability.obstacles(view.partitions, target.id) | in_danger
+        for partition in availability.only_on(view.partitions, target.id) if moves else ():
+            in_danger[partition.name] = f"{partition.name} is in sync on no other broker"
     obstacles = [*not_back, *silent, *unknown]
     reasons = [*map(str, obstacles), *quorums, *list(in_danger.values())[:SHOWN]]
     if len(in_danger) > SHOWN:

@@ -100,12 +100,12 @@ def step(workspace: harness.Workspace, hosts: list[machines.Machine], transition
 
 
 def name_hosts(workspace: harness.Workspace, hosts: list[machines.Machine], transition: str) -> None:
-    """Writes the three hosts and the transition into the stack's file."""
+    """Writes the hosts and the transition into the stack's file."""
     file = workspace.root / f"Pulumi.{workspace.stack}.yaml"
     content = yaml.safe_load(file.read_text())
     config = content["config"]
     config["messaging:hosts"] = {
-        name: {"docker": f"ssh://ops@{host.address}"} for name, host in zip("abc", hosts, strict=True)
+        name: {"docker": f"ssh://ops@{host.address}"} for name, host in zip("abcd", hosts, strict=False)
     }
     if transition:
         config["messaging:listeners"] = {"transition": transition}

@@ -7,7 +7,7 @@ import pytest
 from messaging.kafka.availability import Partition, Quorum
 from messaging.kafka.cluster import Broker, View
 from messaging.kafka.protocol import Address
-from messaging.kafka.roll import Container, Fact, Node, Patience, Verdict, decide
+from messaging.kafka.roll import Container, Fact, Node, Patience, Verdict, decide, decide_move, move_refusal
 
 NEW, OLD = "new", "old"
 NODES = [Node(id=number, name=f"kafka-{number}", broker=True, voter=True, wanted=NEW) for number in (1, 2, 3)]
@@ -247,3 +247,38 @@ def test_patience_lasts_as_long_as_anything_gets_better():
     assert patience.is_over(waiting(900), 111)
     assert not patience.is_over(waiting(899), 112), "it gets better again"
     assert patience.is_over(waiting(899, hopeless=True), 123), "nobody waits long for what a person must do"
+
+
+def with_replicas(replicas, in_sync):
+    [partition] = view(in_sync).partitions
+    return up(seen=replace(view(), partitions=(replace(partition, replicas=replicas),)))
+
+
+def named(*facts):
+    return {node.name: fact for node, fact in zip(NODES, facts, strict=True)}
+
+
+@pytest.mark.parametrize("runs", [True, False])
+@pytest.mark.parametrize(
+    ("replicas", "in_sync", "passes", "is_refused"),
+    [
+        ((3,), (3,), False, True),
+        ((2, 3), (3,), False, False),
+        ((2, 3), (2, 3), True, False),
+        ((1,), (1,), True, False),
+    ],
+    ids=["the only replica", "the other one still copies", "two in sync", "another broker's"],
+)
+def test_a_broker_moves_only_if_another_has_its_partitions(runs, replicas, in_sync, passes, is_refused):
+    other = with_replicas(replicas, in_sync)
+    facts = named(other, other, other if runs else down())
+
+    assert decide(NODES[2], NODES, facts).passes, "a restart keeps the volume"
+    assert decide_move(NODES[2], NODES, facts).passes is passes
+    assert ("orders-0" in move_refusal(NODES[2], NODES, facts)) is is_refused
+
+
+def test_no_node_moves_without_a_quorum_to_copy_from():
+    assert move_refusal(NODES[2], NODES, named(down(), down(), down()))
+    assert move_refusal(NODES[0], NODES[:1], {"kafka-1": up()})
+    assert not decide_move(NODES[2], NODES, named(replace(up(), quorum="timed out"), down(), down())).passes

@@ -401,3 +401,33 @@ def test_the_canary_is_asked_only_after_a_running_node_was_restarted(monkeypatch
     broker_gate.BrokerGateProvider().apply({}, inputs)
 
     assert ("all 9 probes" in canary_report.report("c", {})) == is_reported
+
+
+@pytest.mark.parametrize(
+    ("before", "found_on", "moves"),
+    [
+        ({"dockerHost": "c"}, {"c"}, True),
+        ({"dockerHost": "c"}, set(), True),
+        ({"dockerHost": "c"}, {"c", "d"}, False),
+        ({"movesFrom": "c"}, {"c"}, True),
+        ({"movesFrom": "c"}, {"d"}, False),
+        ({"movesFrom": "c"}, set(), False),
+    ],
+    ids=["another host", "no container", "another address", "stopped after the gate", "moved", "lost since"],
+)
+def test_a_move_is_checked_until_the_container_has_left(monkeypatch, before, found_on, moves):
+    def containers(engines):
+        states = {name: "exited" if found_on & {*where} else "missing" for name, where in engines.items()}
+        return {name: Container(state=state, built_from="") for name, state in states.items()}
+
+    def look(address, cluster_id):
+        raise NodeError(f"{address} does not answer")
+
+    monkeypatch.setattr(observe, "containers", containers)
+    monkeypatch.setattr(cluster, "look", look)
+    news = gate(2) | {"dockerHost": "d", "clusterId": "c"}
+    news["nodes"] = [node | {"dockerHost": "d"} for node in news["nodes"]]
+
+    failures = broker_gate.BrokerGateProvider().check(news | before, news).failures
+
+    assert ["cannot move" in failure.reason for failure in failures] == [True] * moves
