@@ -67,4 +67,4 @@ def test_each_change_takes_effect_once_and_deleted_schemas_stay_readable(registr
 
     registry.delete(name)
     assert name not in registry.subjects()
-    assert [registry.by_id(version.id).text for version in (first, second)] == [first.text, second.text]
+    assert all(registry.by_id(version.id).holds(version.text, ()) for version in (first, second))
