@@ -24,25 +24,26 @@ def run(platform):
     return command
 
 
-def assert_refused(platform, reason):
-    for command in (("preview",), ("up", "--yes", "--skip-preview")):
-        refused = platform.pulumi(*command, check=False, timeout=600)
-        assert refused.code != 0, refused.text
-        assert "kafka-3 cannot move" in refused.text, refused.text
-        assert reason in refused.text
+def refusal(platform, *command):
+    refused = platform.pulumi(*command, check=False, timeout=600)
+    assert refused.code != 0, refused.text
+    return "".join(line for line in refused.text.splitlines() if "kafka-3 cannot move" in line)
 
 
 def test_it_stays_while_the_platform_is_stopped(platform, run):
     run("stop")
-    assert_refused(platform, "messaging start")
+    reason = refusal(platform, "up", "--yes")
     run("start")
+
+    assert "messaging start" in reason
 
 
 def test_it_moves_only_after_its_only_replicas_were_copied(platform, run, hosts):
     run("topic", "create", "solo", "-p", "3", "-r", "1", "-c", "min.insync.replicas=1")
     lines = "".join(f"{key}:{message}\n" for key, message in enumerate(MESSAGES))
     run("topic", "produce", "solo", "--key-separator", ":", text=lines)
-    assert_refused(platform, "solo-")
+    assert "solo-" in refusal(platform, "preview")
+    assert "solo-" in refusal(platform, "up", "--yes", "--skip-preview")
 
     run("rebalance", "--copies", "3", "--execute")
     assert "empty volume" in platform.up(timeout=900).text
