@@ -98,6 +98,8 @@ class PreflightProvider(EmptyProvider):
         if CHECKED_WITH in news:
             news["engine"] = news["engine"] or preflight_facts.engine(news["dockerHost"])
             return []
+        if reassigned := list(host_requirements.reassigned(olds, news)):
+            return reassigned
         # A probe takes a second or two, so a preview runs one only if a claim has changed.
         probes = not previewing or any(host.is_changed for host in hosts)
         with ThreadPoolExecutor(len(hosts)) as pool:
@@ -195,9 +197,13 @@ def _faults(
     claim["engine"] = facts.engine if is_new else claim["engine"]
     if facts.unseen:
         notify(host.prefixed(f"cannot check its ports and its free disk space: {facts.unseen}"))
-    if host_requirements.was_replaced(claim, host.held, facts):
+    if host.held and host_requirements.was_replaced(claim, host.held, facts):
         problem = "its Docker engine is not the one that it had, and has nothing of this stack"
-        notify(host.prefixed(f"{problem}. If the machine was replaced: `messaging repair`"))
+        former = host.held["dockerHost"]
+        if former != claim["dockerHost"] and preflight_facts.engine(former) == host.held["engine"]:
+            faults.append(f"{problem}, while {former} still runs. Add the new machine under a new name")
+        else:
+            notify(host.prefixed(f"{problem}. If the machine was replaced: `messaging repair`"))
     missing = sorted(facts.missing_images.difference(claim["localImages"], to_build))
     absent = f"not on {f'host {host.name}' if host.name else 'the Docker host'} yet"
     if previewing and missing:

@@ -6,6 +6,7 @@ the new claim, ``held`` the one in the state. :mod:`components.dynamic.preflight
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
+from itertools import product
 from typing import Any, NamedTuple
 
 from components.plan.platform import Platform
@@ -127,6 +128,30 @@ def held_claim(wanted: Claim, olds: Claim) -> Claim | None:
             return dict(held)
     is_first = "others" in wanted or name is None
     return olds if is_first and not (name and olds.get("host")) else {}
+
+
+def reassigned(olds: Claim, news: Claim) -> Iterator[str]:
+    """Yields a message for each machine that would get another name, or gain or lose the first place.
+
+    Both are part of its resources' names, so Pulumi would change and delete them on the wrong machine.
+    """
+    if not olds or is_given_up(news["stack"]):
+        return
+    for old, new in product(*((claim, *claim.get("others", ())) for claim in (olds, news))):
+        if not any(old.get(key) and old[key] == new.get(key) for key in ("dockerHost", "address")):
+            continue
+        machine = new["dockerHost"]
+        if "host" in old and "host" in new and old["host"] != new["host"]:
+            yield (
+                f"{machine} is host {old['host']} and would become host {new['host']}, but a machine keeps "
+                "its name. Put messaging:hosts back; messaging:cluster.nodes.N.host moves a broker"
+            )
+        elif (old is olds) != (new is news):
+            yield (
+                f"{machine} would {'no longer be' if old is olds else 'become'} the stack's first host, "
+                f"which cannot change. Keep {olds['dockerHost']} in messaging:hosts, and set "
+                "messaging:docker.host to it"
+            )
 
 
 def ports(wanted: Claim) -> list[tuple[Port, str]]:
@@ -286,7 +311,8 @@ def _old_copies(
         if _owner(wanted).owns(facts.labels.get(("volume", name))):
             yield (
                 f"the volume {name} is out of date: an earlier move of its Kafka node has left it behind. "
-                "Remove it, the node then gets everything from the others: `messaging reclaim --volumes`"
+                "Remove it, the node then gets everything from the others: `messaging reclaim --volumes`. "
+                "If that does not list it, the move was interrupted: finish it before you take it back"
             )
 
 

@@ -1,6 +1,7 @@
 """A broker of production moves to a spare host, where it starts with an empty volume."""
 
 import pytest
+import yaml
 
 from tests.support import cluster, harness, machines
 
@@ -10,8 +11,8 @@ MESSAGES = [f"message-{number:02}" for number in range(60)]
 
 @pytest.fixture(scope="module")
 def hosts(tmp_path_factory):
-    with machines.reached_by_ssh(tmp_path_factory.mktemp("machines"), 4) as made:
-        yield made
+    with machines.reached_by_ssh(tmp_path_factory.mktemp("machines"), 5) as made:
+        yield made  # the last one is not in the stack
 
 
 @pytest.fixture
@@ -28,6 +29,29 @@ def refusal(platform, *command):
     refused = platform.pulumi(*command, check=False, timeout=600)
     assert refused.code != 0, refused.text
     return "".join(line for line in refused.text.splitlines() if "kafka-3 cannot move" in line)
+
+
+@pytest.mark.parametrize(
+    ("names", "reason"),
+    [("abzd", "keeps its name"), ("acbd", "keeps its name"), ("-bcd", "first host"), ("ab-dc", "still runs")],
+    ids=["renamed", "exchanged", "without the first", "another machine"],
+)
+def test_a_name_stays_with_its_machine(platform, hosts, names, reason):
+    file, outputs = platform.root / "Pulumi.prod.yaml", platform.outputs()
+    content = yaml.safe_load(before := file.read_text())
+    content["config"]["messaging:hosts"] = {
+        name: {"docker": f"ssh://ops@{host.address}"}
+        for name, host in zip(names, hosts, strict=False)
+        if name != "-"
+    }
+    file.write_text(yaml.safe_dump(content))
+    refused = platform.up("--skip-preview", check=False)
+    file.write_text(before)
+
+    assert refused.code != 0
+    assert reason in refused.text, refused.text
+    assert platform.outputs() == outputs
+    platform.up("--skip-preview")
 
 
 def test_it_stays_while_the_platform_is_stopped(platform, run):

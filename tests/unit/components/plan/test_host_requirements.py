@@ -12,6 +12,7 @@ from components.plan.host_requirements import (
     clocks_apart,
     faults,
     held_claim,
+    reassigned,
     unreached,
     was_replaced,
 )
@@ -188,6 +189,35 @@ def test_each_host_has_its_own_claim_in_the_state(wanted, load):
     assert held_claim(several, wanted) == wanted, "what ran on one host is on the first one now"
     assert held_claim(second, wanted) == {}
     assert held_claim(wanted, several) == several, "and the other way round"
+
+
+@pytest.mark.parametrize(
+    ("machines", "first", "refused"),
+    [
+        ({"b": "1", "c": "2", "d": "3"}, "", []),
+        ({"b": "1:22", "c": "2"}, "", []),
+        ({"b": "1", "d": "3"}, "", []),
+        ({"b": "1"}, "", []),
+        ({"a": "3", "b": "1", "c": "2"}, "1", []),
+        ({"a": "3", "b": "1", "c": "2"}, "", ["1"]),
+        ({"c": "2", "d": "3"}, "", ["2"]),
+        ({"b": "1", "z": "2:22"}, "", ["2:22"]),
+        ({"b": "2", "c": "1"}, "", ["1", "2"]),
+    ],
+    ids=str,
+)
+def test_a_machine_keeps_its_name_and_the_first_one_its_place(load, machines, first, refused):
+    network = "ssh://ops@10.0.0."
+
+    def claims(machines, first=""):
+        hosts = {name: {"docker": network + end} for name, end in machines.items()}
+        settings = load(site=SITE, hosts=hosts, docker={"host": network + first} if first else {})
+        own, *others = (claim(platform.plan(settings, NO_STREAMS), host) for host in settings.hosts)
+        return own | {"others": others}
+
+    messages = reassigned(claims({"b": "1", "c": "2"}), claims(machines, first))
+
+    assert [message.split()[0] for message in messages] == [network + end for end in refused]
 
 
 def test_an_old_copy_of_a_node_that_comes_back_is_refused(load):
