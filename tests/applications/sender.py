@@ -4,11 +4,11 @@ It ends with the numbers of the messages that were acknowledged, of those that w
 without any acknowledgement, as JSON. Without brokers and registry, its environment says where they are.
 """
 
+import faulthandler
 import json
 import math
 import signal
 import sys
-import threading
 import time
 from functools import partial
 
@@ -18,12 +18,20 @@ TICK_SECONDS = 0.1
 SENSORS = 50
 PAUSE_SECONDS = 0.5
 """Shorter ones are not told."""
+HANG_SECONDS = 60
+"""If it has not ended this long after SIGTERM, it prints where its threads are."""
 
 
 def main():
     topic, brokers, registry, rate = sys.argv[1:]
-    stop = threading.Event()
-    signal.signal(signal.SIGTERM, lambda *_: stop.set())
+    is_stopped = False  # not an Event: its `set` deadlocks if the signal interrupts its `wait`
+
+    def stop(*_):
+        nonlocal is_stopped
+        is_stopped = True
+        faulthandler.dump_traceback_later(HANG_SECONDS)
+
+    signal.signal(signal.SIGTERM, stop)
     # Only numbers are kept: the more deliveries there are, the longer Python's garbage collector stops all.
     acknowledged, refused = [], {}
     pauses, last = [], [math.inf]  # there is no pause before the first
@@ -41,7 +49,8 @@ def main():
     known = ({"bootstrap.servers": brokers}, {"url": registry}) if brokers else (None, None)
     producer = Producer(*known)
     began, sent = time.monotonic(), 0
-    while not stop.wait(TICK_SECONDS):
+    while not is_stopped:
+        time.sleep(TICK_SECONDS)
         due = int((time.monotonic() - began) * int(rate))
         for number in range(sent, due):
             reading = {
