@@ -8,7 +8,8 @@ import uuid
 from messaging.client import Producer
 
 stopped = threading.Event()
-signal.signal(signal.SIGTERM, lambda *_: stopped.set())
+# In another thread: the signal may interrupt `stopped.wait` while that holds the event's lock.
+signal.signal(signal.SIGTERM, lambda *_: threading.Thread(target=stopped.set, daemon=True).start())
 
 with Producer() as producer:
     while not stopped.is_set():

@@ -208,13 +208,20 @@ def _tls(mqtt: Mapping[str, str]) -> ssl.SSLContext | None:
     return context
 
 
+def stop_event() -> threading.Event:
+    """Returns an event that SIGTERM and SIGINT set."""
+    stop = threading.Event()
+    for number in (signal.SIGTERM, signal.SIGINT):
+        # In another thread: the signal may interrupt `stop.wait` while that holds the event's lock.
+        signal.signal(number, lambda *_: threading.Thread(target=stop.set, daemon=True).start())
+    return stop
+
+
 def main() -> int:
     """Forwards until SIGTERM or SIGINT; 2 if the settings cannot be used."""
     logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s %(message)s", stream=sys.stdout)
     warnings.simplefilter("error", FractionWarning)  # 1.5 in a whole number is a bad payload
-    stop = threading.Event()
-    for number in (signal.SIGTERM, signal.SIGINT):
-        signal.signal(number, lambda *_: stop.set())
+    stop = stop_event()
     try:
         file = SettingsFile(os.environ)
         routes = [Route(**it | {"pattern": Pattern(it["pattern"])}) for it in file.members.get("routes", ())]
