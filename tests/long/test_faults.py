@@ -245,7 +245,12 @@ def small_disk(production: Workspace, tmp_path: Path) -> Iterator[SmallDisk]:
 
 
 def fill(workspace: Workspace, disk: SmallDisk, topic: str) -> None:
-    """Writes to a topic with three copies until there is no room for the third."""
+    """Writes to a topic with three copies until kafka-3 has exited for lack of room."""
+
+    def restarts() -> int:
+        return workspace.container("kafka-3").attrs["RestartCount"]
+
+    before = restarts()
     admin = AdminClient({"bootstrap.servers": bootstrap(workspace)} | QUIET)
     settings = {"min.insync.replicas": "2", "segment.bytes": "16777216"}
     admin.create_topics([NewTopic(topic, 1, 3, config=settings)])[topic].result(30)
@@ -254,9 +259,11 @@ def fill(workspace: Workspace, disk: SmallDisk, topic: str) -> None:
         for _ in range(10):
             producer.produce(topic, os.urandom(100_000))
         assert producer.flush(60) == 0
-        if disk.free < MEGABYTE:
+        if restarts() > before:
+            # Its recovery cuts off half-written batches, which frees a little.
+            assert disk.free < 10 * MEGABYTE, "it exited for another reason"
             return
-    raise AssertionError(f"{disk.free} bytes are still free")
+    raise AssertionError(f"the broker still runs, with {disk.free} bytes free")
 
 
 @harness.needs("mount", "umount", root=True)
@@ -286,4 +293,5 @@ def test_a_full_disk_takes_one_broker_and_no_message_and_room_brings_it_back(
     assert production.name("kafka-3") in sick.out, sick.text
     assert_nothing_lost(stretch)
     assert_never_under_min(stretch)
+    # Kafka checks retention 30 s after a start, then every 5 minutes, and deletes files a minute later.
     harness.wait_for(lambda: small_disk.used < full / 2, "room on the disk", 180)
