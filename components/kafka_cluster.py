@@ -24,7 +24,7 @@ from components.plan.listeners import OPERATOR
 from components.runtime.options import component_options
 from components.runtime.transforms import NodeWatch
 from messaging import tokens
-from messaging.config.keys import COMBINED, DEDICATED, LOCAL
+from messaging.config.keys import COMBINED, DEDICATED
 from messaging.config.security import SWITCHED
 from messaging.kafka.release import kafka_release
 
@@ -275,13 +275,14 @@ def _gate_inputs(
 def _ready_inputs(
     args: KafkaClusterArgs, brokers: _Inputs, containers: Sequence[docker.Container]
 ) -> dict[str, Any]:
+    is_apicurio = not args.settings.images.registry_is_confluent
     return {
         "clusterId": args.topology.cluster_id,
         "nodes": _addresses(brokers, "name"),
         "voters": [node.id for node in args.topology.controllers],
         "containers": [container.id for container in containers],
         "timeoutSeconds": args.settings.cluster.ready_timeout_seconds,
-        "topics": _REGISTRY_TOPICS if args.settings.images.source == LOCAL and len(brokers) > 1 else [],
+        "topics": _REGISTRY_TOPICS if is_apicurio and len(brokers) > 1 else [],
         **({"canary": args.canary.reference} if args.canary else {}),
     }
 

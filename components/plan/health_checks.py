@@ -18,12 +18,17 @@ def kafka(port: int) -> tuple[str, ...]:
     return "CMD", "bash", "-c", script
 
 
-def http(port: int, path: str) -> tuple[str, ...]:
-    """Checks with bash alone that a page answers with status 200."""
+def http(port: int, path: str, *, reads_all: bool = False) -> tuple[str, ...]:
+    """Checks with bash that a page answers with status 200.
+
+    ``reads_all`` is for servers that log an error when a client hangs up after the status line. It is not
+    the default, because a changed check replaces its container.
+    """
+    drain = "cat <&3 >/dev/null && " if reads_all else ""
     request = rf"GET {path} HTTP/1.0\r\nHost: localhost\r\n\r\n"
     script = (
         f"exec 3<>/dev/tcp/127.0.0.1/{port} && printf '{request}' >&3 && "
-        "read -r line <&3 && [[ $line == *' 200'* ]]"
+        f"read -r line <&3 && {drain}[[ $line == *' 200'* ]]"
     )
     return "CMD", "bash", "-c", script
 

@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 from components.plan.platform import Platform
 from messaging import ports as numbers
 from messaging.config.hosts import Host
+from messaging.config.image_settings import is_confluent_registry
 from messaging.config.keys import LOCAL
 from messaging.engine.stack_engine import Finding, StackEngine, is_elsewhere, is_given_up
 from messaging.naming import LOAD_BALANCER, Owner, data_volume
@@ -339,6 +340,9 @@ def _ports(wanted: Claim, held: Claim | None, facts: HostFacts) -> Iterator[str]
 
 def _capacity(wanted: Claim, held: Claim | None, facts: HostFacts) -> Iterator[str]:
     for image in sorted(facts.missing_images.intersection(wanted["localImages"])):
+        if is_confluent_registry(image):
+            yield f"the image {image} is not on the Docker host. Pull it: `docker pull {image}`"
+            continue
         build = "`MESSAGING_IMAGE_SOURCE=local messaging ready`"
         yield f"the image {image} is not on the Docker host, nor in a registry. Build it: {build}"
     memory = {name: int(limit) for name, limit in wanted["memoryMib"].items()}

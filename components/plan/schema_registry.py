@@ -10,7 +10,6 @@ from components.plan.topology import Topology
 from messaging import ports
 from messaging.config.cluster_settings import round_robin
 from messaging.config.hosts import Host
-from messaging.config.keys import LOCAL, REGISTRY
 from messaging.config.security import SWITCHED
 from messaging.config.settings import Settings
 from messaging.naming import SCHEMA_REGISTRY, numbered
@@ -20,6 +19,12 @@ from messaging.streams.rights import Rule
 
 _SHORTEST_SESSION_MS = 6000
 """Kafka's default of ``group.min.session.timeout.ms``."""
+_STORE_TIMEOUT_MS = 8000
+"""How long Confluent's registry waits for Kafka, instead of 500 ms. A lost leader is replaced after 4 s."""
+_FORWARD_CONNECT_MS = 2000
+_FORWARD_READ_MS = 2 * _STORE_TIMEOUT_MS + 1000
+"""A write waits for its acknowledgement, and then until it is read back. With the time to connect, this stays
+below the 20 s of our client and the 60 s of the load balancer, so the client gets an error code."""
 _RULES = (
     *(
         Rule(own_users.REGISTRY, rights.TOPIC, "_schemas", operation, rights.PREFIXED)
@@ -65,7 +70,7 @@ def _skips_rebalance_delays(settings: Settings) -> bool:
     one whatever their tag says: after an upgrade from Kafka 3, it is off until the upgrade is finished.
     """
     return (
-        settings.images.source == LOCAL
+        not settings.images.registry_is_confluent
         and settings.level.rebalance_delay_ms > 0
         and not settings.images.kafka_is_chosen
         and "group.coordinator.rebalance.protocols" not in settings.cluster.kafka_settings
@@ -81,7 +86,7 @@ def _advertised(
     is a port of the follower's own load balancer, which has the route and the certificate for the other host.
     """
     others = [other for other in hosts if other.name != host.name]
-    if not others or settings.images.source != REGISTRY:
+    if not others or not settings.images.registry_is_confluent:
         return {"SCHEMA_REGISTRY_HOST_NAME": host.address if cluster.is_spread else name}
     (other,) = others
     return {
@@ -90,10 +95,29 @@ def _advertised(
     }
 
 
+def _confluent_timeouts(settings: Settings) -> dict[str, str]:
+    """Returns the variables that say how long Confluent's registry waits for Kafka and for its leader."""
+    variables = {"SCHEMA_REGISTRY_KAFKASTORE_TIMEOUT_MS": str(_STORE_TIMEOUT_MS)}
+    if settings.level.registries == 1:
+        return variables
+    # Only the leader writes. If it dies, another takes over after the shortest session timeout that the
+    # brokers allow, instead of 10 s.
+    least = int(settings.cluster.kafka_settings.get("group.min.session.timeout.ms", 0))
+    session = max(least, _SHORTEST_SESSION_MS)
+    return variables | {
+        "SCHEMA_REGISTRY_KAFKAGROUP_HEARTBEAT_INTERVAL_MS": str(session // 3),
+        "SCHEMA_REGISTRY_KAFKAGROUP_SESSION_TIMEOUT_MS": str(session),
+        # By default, a follower that forwards a write to a silent leader waits for a minute.
+        "SCHEMA_REGISTRY_LEADER_CONNECT_TIMEOUT_MS": str(_FORWARD_CONNECT_MS),
+        "SCHEMA_REGISTRY_LEADER_READ_TIMEOUT_MS": str(_FORWARD_READ_MS),
+    }
+
+
 def _registry(
     name: str, host: Host, advertised: Mapping[str, str], cluster: Topology, settings: Settings
 ) -> Blueprint:
     heap = settings.schema_registry.heap_mib
+    is_confluent = settings.images.registry_is_confluent
     secure = settings.security.step in SWITCHED
     variables = {
         "SCHEMA_REGISTRY_HEAP_OPTS": f"-Xms{heap}m -Xmx{heap}m",
@@ -105,15 +129,8 @@ def _registry(
         "SCHEMA_REGISTRY_LISTENERS": f"http://0.0.0.0:{ports.SCHEMA_REGISTRY}",
         "SCHEMA_REGISTRY_SCHEMA_COMPATIBILITY_LEVEL": "backward",
     }
-    if settings.images.source == REGISTRY and settings.level.registries > 1:
-        # Only the leader of Confluent's registries writes. If it dies, another takes over after the shortest
-        # session timeout that the brokers allow, instead of 10 s.
-        least = int(settings.cluster.kafka_settings.get("group.min.session.timeout.ms", 0))
-        session = max(least, _SHORTEST_SESSION_MS)
-        variables |= {
-            "SCHEMA_REGISTRY_KAFKAGROUP_HEARTBEAT_INTERVAL_MS": str(session // 3),
-            "SCHEMA_REGISTRY_KAFKAGROUP_SESSION_TIMEOUT_MS": str(session),
-        }
+    if is_confluent:
+        variables |= _confluent_timeouts(settings)
     if _skips_rebalance_delays(settings):
         variables["SCHEMA_REGISTRY_OPTS"] = "-Dapicurio.kafkasql.consumer.group.protocol=consumer"
     if secure:
@@ -125,10 +142,10 @@ def _registry(
         network=cluster.network,
         host=host,
         memory_mib=settings.schema_registry.memory_mib,
-        health=health_checks.http(ports.SCHEMA_REGISTRY, "/subjects"),
+        health=health_checks.http(ports.SCHEMA_REGISTRY, "/subjects", reads_all=is_confluent),
         environment=variables,
         ports={} if settings.load_balancer else pages.published(ports.SCHEMA_REGISTRY, settings),
         user=own_users.REGISTRY if settings.security.is_on else "",
-        is_confined=settings.images.source == LOCAL,
+        is_confined=not is_confluent,
         scratch=("/tmp", "/etc/schema-registry"),  # noqa: S108 - inside the container
     )

@@ -33,6 +33,16 @@ class Images:
     python: str = ""
     """The public image on which ``pulumi up`` builds the project's own; empty if it builds none."""
 
+    @property
+    def registry_is_confluent(self) -> bool:
+        """Whether the Schema Registry is Confluent's, and not Apicurio's, which the project builds."""
+        return self.source == REGISTRY or is_confluent_registry(self.schema_registry)
+
+
+def is_confluent_registry(image: str) -> bool:
+    """Whether an image has the name of Confluent's Schema Registry, in any mirror."""
+    return image.rpartition("/")[2].startswith("cp-schema-registry")
+
 
 def read_images(
     section: Section, sources: Sources, source: str, built: Section, roles: Sequence[str]

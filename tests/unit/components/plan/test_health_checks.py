@@ -81,3 +81,11 @@ def test_a_page_is_healthy_when_it_answers_200(serve, check, status, healthy):
 @pytest.mark.parametrize("check", [health_checks.kafka(1), health_checks.http(1, "/")])
 def test_nobody_listening_is_unhealthy(check):
     assert not is_healthy(check)
+
+
+@pytest.mark.parametrize(("status", "healthy"), [("200 OK", True), ("500 Server Error", False)])
+def test_a_check_that_reads_all_lets_the_server_finish_a_long_answer(serve, status, healthy):
+    # More than a socket buffers: if the check hangs up, the server's thread raises, which fails the test.
+    port = serve(f"HTTP/1.0 {status}\r\n\r\n".encode() + bytes(32 * 2**20))
+
+    assert is_healthy(health_checks.http(port, "/subjects", reads_all=True)) is healthy

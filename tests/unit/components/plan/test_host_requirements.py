@@ -149,6 +149,13 @@ def test_just_enough_is_enough_and_a_full_disk_does_not_stop_the_change_that_may
     assert faults(wanted, wanted, replace(ROOMY, free_disk_mib=100)) == []
 
 
+def test_confluents_registry_missing_among_built_images_is_refused_with_the_pull_command(wanted):
+    image = "confluentinc/cp-schema-registry:8.1.2"
+    facts = replace(ROOMY, missing_images=frozenset({image}))
+
+    assert f"`docker pull {image}`" in only(faults(wanted | {"localImages": [image]}, None, facts))
+
+
 def test_everything_that_is_wrong_is_said_at_once(wanted):
     facts = HostFacts(
         labels={("volume", "kafka-dev-data"): {}},

@@ -1,0 +1,60 @@
+"""The registry's containers are planned for the product that their image has."""
+
+import json
+from dataclasses import replace
+
+import pytest
+
+from components.plan import platform
+from messaging.naming import SCHEMA_REGISTRY
+from messaging.streams.model import Catalogue
+from tests.conftest import IMAGES, PRODUCTION_IMAGES
+from tests.unit.test_golden_containers import STACKS
+
+CONFLUENT = "confluentinc/cp-schema-registry:8.1.2"
+CLIENT_TIMEOUT_MS = 20_000
+
+
+def containers(settings, **images):
+    changed = replace(settings, images=replace(settings.images, **images))
+    return platform.plan(changed, Catalogue(streams=())).containers
+
+
+def registries(settings, **images):
+    return [container for container in containers(settings, **images) if container.role == SCHEMA_REGISTRY]
+
+
+@pytest.mark.parametrize("stack", STACKS)
+@pytest.mark.parametrize("image", [CONFLUENT, f"mirror:5000/cp-schema-registry@sha256:{'a' * 64}"])
+def test_planning_confluents_image_among_built_ones_gives_the_public_registry_alone(load, stack, image):
+    settings = load(**STACKS[stack])
+    built = containers(settings)
+
+    mixed = containers(settings, schema_registry=image)
+
+    changed = [container for container in mixed if container not in built]
+    assert changed == registries(settings, schema_registry=image, source="registry")
+
+
+def test_deploying_confluents_image_among_built_ones_leaves_its_topic_to_it(configure, recording_engine):
+    images = IMAGES | PRODUCTION_IMAGES | {"schemaRegistry": CONFLUENT}
+    configure({"environment": "prod", "images": json.dumps(images)})
+    engine = recording_engine("prod")
+
+    engine.run_project()
+
+    assert [
+        resource.name for resource in engine.registered if "_schemas" in resource.inputs.get("topics", ())
+    ] == []
+
+
+def test_a_write_to_confluents_registry_outlasts_a_lost_broker_and_ends_before_the_client_gives_up(prod):
+    variables = {}
+    for container in containers(prod, schema_registry=CONFLUENT):
+        variables |= container.environment
+    store = int(variables["SCHEMA_REGISTRY_KAFKASTORE_TIMEOUT_MS"])
+    connect = int(variables["SCHEMA_REGISTRY_LEADER_CONNECT_TIMEOUT_MS"])
+    read = int(variables["SCHEMA_REGISTRY_LEADER_READ_TIMEOUT_MS"])
+
+    assert store > int(variables["KAFKA_BROKER_SESSION_TIMEOUT_MS"])
+    assert 2 * store < read < CLIENT_TIMEOUT_MS - connect
