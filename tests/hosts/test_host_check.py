@@ -3,7 +3,7 @@
 import docker
 import pytest
 
-from tests.support import harness, machines
+from tests.support import harness, machines, site_images
 
 pytestmark = [
     harness.needs("dockerd", "unshare", "nsenter", "ip", "iptables", "sshd", root=True),
@@ -33,7 +33,7 @@ def test_a_preview_names_everything_that_is_wrong_on_any_host(hosts, workspace):
     taken, closed = workspace.port(9093), workspace.port(29094)
     client = docker.DockerClient(base_url=hosts["b"].engine)
     program = ["-c", LISTEN.format(port=taken)]
-    image = machines.images_in_use()["console"]
+    image = site_images.images_in_use()["console"]
     other = client.containers.run(image, program, entrypoint="python3", network_mode="host", detach=True)
     harness.wait_for(other.logs, "it listens")
     # Docker's own chain for the rules of people.

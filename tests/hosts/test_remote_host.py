@@ -8,7 +8,7 @@ import docker
 import pytest
 
 from host.tunnel import Tunnel
-from tests.support import harness, machines
+from tests.support import harness, machines, site_images
 
 pytestmark = [
     harness.needs("dockerd", "unshare", "nsenter", "ip", "sshd", root=True),
@@ -43,7 +43,7 @@ def workspace(machine, tmp_path_factory):
 
 
 def test_a_machine_that_was_lost_comes_back_and_takes_nothing_of_this_one(tmp_path):
-    image = machines.images_in_use()["loadBalancer"]
+    image = site_images.images_in_use()["loadBalancer"]
     volume = {"kept": {"bind": "/kept", "mode": "rw"}}
     with machines.in_place_of_this(tmp_path) as machine:
         options = {"entrypoint": "sh", "user": "0", "volumes": volume}
@@ -66,7 +66,7 @@ def running(engine):
 
 def test_a_platform_lives_on_a_machine_that_is_reached_by_ssh(machine, engine, workspace):
     containers = {workspace.name(name) for name in ("kafka-dev", "schema-registry-dev", "kafka-ui-dev")}
-    page = machines.images_in_use()["console"]
+    page = site_images.images_in_use()["console"]
     with contextlib.suppress(docker.errors.APIError):  # its layers are this machine's, and stay
         engine.images.remove(page, force=True)
 

@@ -1,11 +1,10 @@
 """Pulumi's options and Outputs in a user's program, on the real engine. One broker; about five minutes."""
 
 import json
-import shutil
 
 import pytest
 
-from tests.support import harness
+from tests.support import harness, site_images
 
 PROGRAM = """
 import pulumi
@@ -69,7 +68,7 @@ def shop(tmp_path_factory):
     (root / "__main__.py").write_text(PROGRAM)
     (root / "Pulumi.yaml").write_text(PROJECT)
     (root / ".venv").symlink_to(harness.BIN.parent)
-    shutil.copy(harness.ROOT / ".site.yaml", root)
+    site_images.copy_to(root)
     harness.make_home(root)
     offset = harness.free_offset()
     environment = {"PULUMI_BACKEND_URL": f"file://{root}", "PULUMI_CONFIG_PASSPHRASE": "test"}

@@ -17,7 +17,7 @@ from images.steps import Log
 from messaging import own_image
 from messaging.engine.docker_engine import EngineError, connected, pull_if_missing
 from tests.support import harness
-from tests.support.machines import images_in_use
+from tests.support.site_images import images_in_use
 
 
 @pytest.fixture

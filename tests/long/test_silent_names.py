@@ -14,7 +14,7 @@ from components.dynamic.haproxy import LoadBalancerConfigProvider
 from components.plan import haproxy_config, platform
 from messaging import ports
 from messaging.streams.model import Catalogue
-from tests.support import harness, machines
+from tests.support import harness, site_images
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -43,7 +43,7 @@ def network() -> Iterator[Any]:
 
 
 def test_it_takes_up_a_configuration_whose_names_nobody_knows(network: Any, prod: Settings) -> None:
-    containers, image = harness.client().containers, machines.images_in_use()["loadBalancer"]
+    containers, image = harness.client().containers, site_images.images_in_use()["loadBalancer"]
     silent = containers.run(
         image,
         ["bash", "-c", f"echo '{SILENT}' > /tmp/silent.cfg && exec haproxy -f /tmp/silent.cfg"],

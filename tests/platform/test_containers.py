@@ -11,7 +11,7 @@ from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic, Resourc
 from messaging.registry.check import refusal, wanted_of
 from messaging.registry.client import RegistryClient
 from tests.platform.conftest import CONTAINERS
-from tests.support import evolution
+from tests.support import evolution, site_images
 
 TOOLS = """
     acls broker-api-versions configs console-consumer console-producer consumer-groups delete-records
@@ -192,10 +192,10 @@ def test_clients_are_told_what_confluents_registry_tells_them(ask):
 
 
 @pytest.fixture
-def ours(platform, ask):
+def ours(ask):
     """Asks the registry that was built here. docs/streams.md has a row for each answer that differs."""
-    if not platform.container("schema-registry-dev").attrs["Config"]["Image"].startswith("iot-platform/"):
-        pytest.skip("the public image is Confluent's own")
+    if site_images.registry_is_confluent():
+        pytest.skip("these are Apicurio's answers, and the registry is Confluent's")
     return ask
 
 

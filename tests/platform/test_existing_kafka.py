@@ -26,7 +26,7 @@ from tests.platform import applications
 from tests.support import foreign_cluster, harness
 from tests.support.course import build_node_client
 from tests.support.foreign_cluster import PASSWORD, USER
-from tests.support.machines import images_in_use
+from tests.support.site_images import images_in_use
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -57,6 +57,7 @@ def registry(cluster: ForeignCluster, authority: Pair) -> Iterator[str]:
             "SCHEMA_REGISTRY_HEAP_OPTS": "-Xms192m -Xmx192m",
             "SCHEMA_REGISTRY_HOST_NAME": "localhost",
             "SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS": f"PLAINTEXT://{cluster.brokers('open')}",
+            "SCHEMA_REGISTRY_KAFKASTORE_TIMEOUT_MS": "8000",
             "SCHEMA_REGISTRY_KAFKASTORE_TOPIC_REPLICATION_FACTOR": "1",
             "SCHEMA_REGISTRY_LISTENERS": "http://0.0.0.0:8081",
         },

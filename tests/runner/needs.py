@@ -5,7 +5,7 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from tests.runner.table import ROOT, TABLE
+from tests.runner.table import TABLE, image_source
 
 # Tests of root run some programs as other users, who cannot enter root's home.
 _CACHE = Path("/var/cache" if os.geteuid() == 0 else os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache"))
@@ -24,10 +24,10 @@ def search_path(needs: list[str]) -> str:
 
 def provide(need: str) -> str:
     """Installs a need if it is missing; returns why it cannot be met, or nothing."""
-    row, site = TABLE["needs"][need], ROOT / ".site.yaml"
+    row = TABLE["needs"][need]
     if row.get("root") and os.geteuid():
         return "it needs root"
-    if "images" in row and not (site.exists() and f"imageSource: {row['images']}" in site.read_text()):
+    if "images" in row and row["images"] != image_source():
         return f"it needs built images: set MESSAGING_IMAGE_SOURCE={row['images']}"
     absent = [name for name in row.get("commands", ()) if not shutil.which(name, path=search_path([]))]
     if "conda" in row and (absent or "commands" not in row):

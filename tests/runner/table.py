@@ -1,6 +1,7 @@
 """The table of shards: which one has a test, and which files its result depends on."""
 
 import hashlib
+import os
 import re
 import subprocess
 import sys
@@ -13,6 +14,8 @@ ROOT = Path(__file__).resolve().parents[2]
 TABLE = tomllib.loads((ROOT / "tests" / "shards.toml").read_text(encoding="utf-8"))
 LOCKS = ("requirements.lock", "requirements-dev.lock")
 """Every test runs on these packages."""
+REGISTRY_IMAGE_VARIABLE = "MESSAGING_TEST_REGISTRY_IMAGE"
+"""Names the Schema Registry image of all platforms that tests start."""
 
 
 @dataclass(frozen=True)
@@ -43,8 +46,9 @@ class Shard:
         return {name for paths in pathspecs for name in git(*listing, "-z", "--", *paths).split("\0") if name}
 
     def fingerprint(self) -> str:
-        """Changes with its row, with Python, and with the content of its files, committed or not."""
+        """Changes with its row, Python, the choice of images, and its files, committed or not."""
         digest = hashlib.sha256(f"{self} {[*map(TABLE['needs'].get, self.needs)]} {sys.version}".encode())
+        digest.update(f"{image_source()} {os.environ.get(REGISTRY_IMAGE_VARIABLE, '')}".encode())
         for name in sorted(self.files("ls-files", "--cached", "--others", "--exclude-standard")):
             if (ROOT / name).is_file():
                 digest.update(name.encode() + hashlib.sha256((ROOT / name).read_bytes()).digest())
@@ -71,6 +75,12 @@ def owners(test: str, shards: Sequence[Shard] = SHARDS) -> list[Shard]:
 def names(entry: str, test: str) -> bool:
     """Whether an entry is that test, or its function, file or folder."""
     return test == entry or test.startswith((f"{entry}/", f"{entry}::", f"{entry}["))
+
+
+def image_source() -> str:
+    """The source of images that this machine has chosen."""
+    site = ROOT / ".site.yaml"
+    return "local" if site.exists() and "imageSource: local" in site.read_text() else "registry"
 
 
 def git(*words: str) -> str:

@@ -26,7 +26,7 @@ from confluent_kafka.admin import (
 
 from messaging.security import certificates
 from tests.support import harness
-from tests.support.machines import images_in_use
+from tests.support.site_images import images_in_use
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -26,6 +26,7 @@ import docker
 import pytest
 
 from host import context
+from tests.support import site_images
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -183,10 +184,15 @@ class Workspace:
         """`pulumi up`, as `make up` runs it."""
         return self.pulumi("up", "--yes", *arguments, **options)
 
-    def claim(self) -> None:
-        """Gives the stack its own names and ports, as a person edits its file."""
+    def claim(self, *, names_images: bool = True) -> None:
+        """Gives the stack its own names and ports, as a person edits its file.
+
+        It also names the images that this run has chosen: `make up` would overwrite them in the site file.
+        """
         with (self.root / f"Pulumi.{self.stack}.yaml").open("a") as config:
             config.write(f"  messaging:instance: {self.instance}\n  messaging:portOffset: {self.offset}\n")
+            if names_images and site_images.chosen():
+                config.write(f"  messaging:images: {json.dumps(site_images.chosen())}\n")
 
     def outputs(self) -> dict[str, Any]:
         """The stack's outputs."""
@@ -198,8 +204,7 @@ class Workspace:
 
     def use_console(self) -> None:
         """Runs the project's own web page: with public images, the default is Kafka UI."""
-        site = self.root / ".site.yaml"
-        if not site.exists() or "imageSource: local" not in site.read_text():
+        if not site_images.are_built():
             self.configure("ui.product", "console")
             self.up("--skip-preview")
 
@@ -314,7 +319,8 @@ def new_workspace(
     workspace = Workspace(
         root=root, instance=instance, offset=free_offset(), stack=stack, environment=environment or {}
     )
-    workspace.claim()
+    site_images.copy_to(root)
+    workspace.claim(names_images=False)  # a stack on an existing cluster may not have that key
     workspace.pulumi("stack", "select", "--create")
     return workspace
 

@@ -20,10 +20,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
-import yaml
 
 from host.daemon import Daemon, share_processors
 from tests.support import harness, ssh
+from tests.support.site_images import images_in_use
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -249,15 +249,6 @@ def share_of_processors() -> Iterator[list[str]]:
                 lambda group=group: not (group / "cgroup.procs").read_text(), "all have ended", 30
             )
             group.rmdir()
-
-
-def images_in_use() -> dict[str, str]:
-    """What this machine's platforms run on, by role."""
-    site = harness.ROOT / ".site.yaml"
-    noted = yaml.safe_load(site.read_text()) if site.exists() else {}
-    public = harness.ROOT / "images" / "registry.yaml"
-    found: dict[str, str] = noted.get("images") or yaml.safe_load(public.read_text())
-    return found
 
 
 @contextmanager

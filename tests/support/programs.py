@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import shutil
 import uuid
 from typing import TYPE_CHECKING
 
-from tests.support import harness
+from tests.support import harness, site_images
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -22,8 +21,7 @@ def project(
     (root / "__main__.py").write_text(program)
     runtime = f"runtime:\n  name: python\n  options:\n    virtualenv: {environment}\n"
     (root / "Pulumi.yaml").write_text(f"name: {root.name}\n{runtime}")
-    if (site := harness.ROOT / ".site.yaml").exists():
-        shutil.copy(site, root)
+    site_images.copy_to(root)
     harness.make_home(root)
     workspace = harness.Workspace(
         root=root,

@@ -92,11 +92,11 @@ class Repository:
         self.git("add", "--all")
         self.git("commit", "--message", "A change")
 
-    def run(self, *words):
+    def run(self, *words, **more):
         (self.root / "build" / "ran").unlink(missing_ok=True)
         command, variables = [sys.executable, "-m", "tests.runner", *words], {"PATH": os.environ["PATH"]}
         done = subprocess.run(
-            command, cwd=self.root, env=variables, capture_output=True, text=True, check=False
+            command, cwd=self.root, env=variables | more, capture_output=True, text=True, check=False
         )
         assert "Traceback" not in done.stderr, done.stderr
         return done
@@ -139,6 +139,18 @@ def test_a_test_belongs_to_the_entry_that_names_it_most_exactly():
     }
 
     assert {test: [shard.name for shard in owners(test, shards)] for test in expected} == expected
+
+
+def test_a_passed_proof_runs_again_with_another_registry_image_or_source(repository):
+    proof = ("proofs", "--only", "second")
+    repository.run(*proof)
+    for expected in (["second"], []):
+        repository.run(*proof, MESSAGING_TEST_REGISTRY_IMAGE="other/registry:1")
+        assert repository.ran == expected
+
+    repository.write(".site.yaml", "imageSource: local\n")
+    repository.run(*proof, MESSAGING_TEST_REGISTRY_IMAGE="other/registry:1")
+    assert repository.ran == ["second"]
 
 
 def test_a_second_run_continues_with_what_failed_or_was_changed(repository):

@@ -1,0 +1,55 @@
+"""Which images the tests' platforms run: those of this machine's source, or another registry image."""
+
+import os
+from pathlib import Path
+from typing import Any
+
+import yaml
+
+from messaging.config.image_settings import is_confluent_registry
+from messaging.config.keys import LOCAL, REGISTRY
+from messaging.config.sources import PINS_FILE, SITE_FILE
+from tests.runner.table import REGISTRY_IMAGE_VARIABLE, ROOT
+
+
+def are_built() -> bool:
+    """Whether this machine builds its images, and does not pull the public ones."""
+    return _site().get("imageSource") == LOCAL
+
+
+def chosen() -> dict[str, str]:
+    """The images that replace the source's in this run, by role."""
+    image = os.environ.get(REGISTRY_IMAGE_VARIABLE)
+    return {"schemaRegistry": image} if image else {}
+
+
+def images_in_use() -> dict[str, str]:
+    """The image of each role. The two sources do not have the same roles."""
+    offered = _site()["images"] if are_built() else yaml.safe_load((ROOT / PINS_FILE).read_text())
+    return {**offered, **chosen()}
+
+
+def registry_is_confluent() -> bool:
+    """Whether platforms run Confluent's registry, and not Apicurio's."""
+    return not are_built() or is_confluent_registry(images_in_use()["schemaRegistry"])
+
+
+def python_image() -> str:
+    """An image that has `python3`, and no entry point."""
+    return images_in_use()["console" if are_built() else "python"]
+
+
+def copy_to(project: Path) -> None:
+    """Makes these images the defaults of all stacks in a project folder."""
+    site = _site()
+    if are_built():
+        site["images"] = images_in_use()
+    elif chosen():
+        (project / PINS_FILE).parent.mkdir(exist_ok=True)
+        (project / PINS_FILE).write_text(yaml.safe_dump(images_in_use()))
+    (project / SITE_FILE).write_text(yaml.safe_dump(site, sort_keys=False))
+
+
+def _site() -> dict[str, Any]:
+    file = ROOT / SITE_FILE
+    return dict(yaml.safe_load(file.read_text())) if file.exists() else {"imageSource": REGISTRY}
