@@ -12,9 +12,9 @@ from functools import partial
 from typing import Any
 
 from components.dynamic.provider import DynamicResource, EmptyProvider, notify
-from components.dynamic.subject import open_registry
+from components.dynamic.subject import READ_SECONDS, open_registry
 from messaging.languages.compatibility import LEVELS
-from messaging.registry.check import is_version, refusal, wanted_of
+from messaging.registry.check import how_to_delete, is_version, refusal, wanted_of
 from messaging.registry.client import RateLimitError, RegistryClient, RegistryError, UnreachableError
 from messaging.streams.dead_letters import DeadLetterClass, queue_names
 
@@ -118,7 +118,7 @@ def _refused(olds: Mapping[str, Any], news: Mapping[str, Any]) -> list[str]:
         return None
 
     try:
-        with open_registry(news) as registry, ThreadPoolExecutor(8) as pool:
+        with open_registry(news, READ_SECONDS) as registry, ThreadPoolExecutor(8) as pool:
             registry.subjects()
             refusals += filter(None, pool.map(partial(check, registry), news["subjects"].values()))
     except UnreachableError as error:
@@ -153,9 +153,15 @@ def _refusal(registry: RegistryClient, values: Mapping[str, Any], deployed: str 
     if newest is None or is_version(registry, subject, newest, newest.references):
         return None
     if deployed or registry.find(name, subject.schema.text, kind=subject.schema.kind):
-        notify(
-            f"{name}: version {newest.version} (id {newest.id}) is the newest in the registry, and not that "
-            "in git. Clients use it, and it is left alone. To take it over, put it into the schema's file; "
-            f"to drop it, run `messaging schema delete {name} --version {newest.version}`"
+        problem = (
+            f"{name}: version {newest.version} (id {newest.id}) is the newest in the registry, "
+            "and not that in git"
         )
+        if subject.is_shared_type:
+            notify(f"{problem}. Streams use the one in git; the type's next change must fit the newest")
+        else:
+            notify(
+                f"{problem}. Clients use it, and it is left alone. To take it over, put it into the "
+                f"schema's file. {how_to_delete(registry, subject, [newest])}"
+            )
     return None

@@ -6,7 +6,6 @@ The resource owns only the versions that it registered: others' versions are nev
 
 from collections.abc import Callable, Mapping
 from contextlib import closing
-from functools import partial
 from typing import Any, TypeVar
 
 from pulumi.dynamic import DiffResult, ReadResult
@@ -20,10 +19,10 @@ from components.dynamic.provider import (
     without_traceback,
 )
 from messaging.errors import SchemaError
-from messaging.registry.check import is_version, registered_references, verdict, wanted_of
+from messaging.registry import changes
+from messaging.registry.check import wanted_of
 from messaging.registry.client import (
     REFERENCED,
-    UNPROCESSABLE,
     RegisteredSchema,
     RegistryClient,
     RegistryError,
@@ -37,16 +36,22 @@ Answer = TypeVar("Answer")
 READY_SECONDS = 180.0
 """A registry reads all its schemas from Kafka before it answers."""
 PROGRESS_SECONDS = 20.0
+READ_SECONDS = 5.0
+"""How long a preview or a refresh repeats a request. The update itself may be what starts the registry."""
 _ACCESS = ("registryUrl", "registryUser", "registryPassword", "registryLogin", "registryTrust")
 """A refresh and a deletion log in with what the state has of these, so the state must follow them."""
 _COMPARED = ("compatibility", "references", "message", *_ACCESS)
 
 
-def open_registry(props: Mapping[str, Any]) -> closing[RegistryClient]:
+def open_registry(props: Mapping[str, Any], outage_seconds: float = 0) -> closing[RegistryClient]:
     """Open a client of the registry that a resource's properties name."""
     name = props.get("registryUser")
     user = (name, props.get("registryPassword") or "") if name else None
-    return closing(RegistryClient(props["registryUrl"], user=user, login=of_registry(props)))
+    return closing(
+        RegistryClient(
+            props["registryUrl"], user=user, login=of_registry(props), outage_seconds=outage_seconds
+        )
+    )
 
 
 class SubjectProvider(EmptyProvider):
@@ -83,7 +88,7 @@ class SubjectProvider(EmptyProvider):
     @without_traceback
     def read(self, id_: str, props: dict[str, Any]) -> ReadResult:
         """Read whether the subject exists, and its level; others' versions are ignored."""
-        with open_registry(props) as registry:
+        with open_registry(props, READ_SECONDS) as registry:
             if registry.latest(props["subject"]) is None:
                 return ReadResult("", {})
             return ReadResult(id_, props | {"compatibility": registry.compatibility(props["subject"])})
@@ -148,36 +153,11 @@ def _register(props: Mapping[str, Any], *, as_newest: bool) -> RegisteredSchema:
     """
     subject, level = props["subject"], props["compatibility"]
     with open_registry(props) as registry:
-        wanted = wanted_of(props)
-        references = registered_references(registry, wanted)
-        if references is None:
-            raise Refusal(f"{subject} cannot be registered: a type that it references is not there")
         # The level decides which versions are taken; a registry may know no level of an unknown subject.
         before = registry.versions(subject)
         if before and registry.compatibility(subject) != level:
             registry.set_compatibility(subject, level)
-        newest = registry.latest(subject) if before else None
-        if (
-            newest
-            and is_version(registry, wanted, newest, references)
-            and len(newest.references) == len(references)
-        ):
-            return newest
-        register = partial(
-            registry.register_as_newest if as_newest else registry.register, kind=wanted.schema.kind
-        )
-        try:
-            version = register(subject, wanted.schema.text, references)
-        except RegistryError as error:
-            if error.status != UNPROCESSABLE or newest is None or any(verdict(registry, wanted, newest)):
-                raise
-            # Some registries read old versions with the new one's references, and cannot where these differ.
-            # An invalid schema is still rejected at the level NONE.
-            registry.set_compatibility(subject, "NONE")
-            try:
-                version = register(subject, wanted.schema.text, references)
-            finally:
-                registry.set_compatibility(subject, level)
+        version = changes.register(registry, wanted_of(props), as_newest=as_newest)
         if not before:
             registry.set_compatibility(subject, level)
         return version
@@ -188,6 +168,9 @@ def _soft_delete(props: Mapping[str, Any]) -> str:
     with open_registry(props) as registry:
         others = sorted({*registry.versions(props["subject"])} - _own_versions(props))
         if others:
-            return f"someone else registered its version {', '.join(map(str, others))}"
-        registry.delete(props["subject"])
+            return (
+                f"someone else registered its version {', '.join(map(str, others))}, or it was restored. "
+                f"If nobody uses the subject, run `messaging schema delete {props['subject']}`"
+            )
+        changes.delete(registry, props["subject"])
         return ""

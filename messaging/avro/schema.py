@@ -142,6 +142,24 @@ def marked(text: str, salt: str = "") -> str:
     return one_line({**document, **mark}) if isinstance(document, dict) else text
 
 
+def reworded(text: str) -> str:
+    """The schema with other documentation for its first named type; unchanged if it defines none."""
+    try:
+        document = json.loads(text)
+    except ValueError:
+        return text
+    waiting = [document]
+    for node in waiting:
+        if isinstance(node, list):
+            waiting += node
+        elif isinstance(node, dict) and node.get("type") in (*NAMED, "error"):
+            node["doc"] = hashlib.sha256(text.encode()).hexdigest()
+            return one_line(document)
+        elif isinstance(node, dict):
+            waiting += [node.get(inner) for inner in INSIDE.values()]
+    return text
+
+
 def describe(type_: Any) -> str:
     """A short description of a type."""
     if isinstance(type_, list):

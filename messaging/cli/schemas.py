@@ -14,7 +14,9 @@ from messaging.errors import CommandError
 from messaging.languages.compatibility import LEVELS
 from messaging.operations import subjects
 from messaging.operations.schema_files import SchemaFiles
+from messaging.registry import changes
 from messaging.registry.client import RegisteredSchema, RegistryClient
+from messaging.registry.transport import OUTAGE_SECONDS
 from messaging.stack import declared
 from messaging.stack.state_file import find_project
 
@@ -107,7 +109,7 @@ def register(ctx: typer.Context, name: Name, file: File) -> None:
     """Register a schema as a subject's newest version. Declare schemas of streams in the catalogue."""
     with _subject(ctx, name, new=True) as (registry, subject):
         new = subjects.compatible_schema(registry, subject, file)
-        schema = subjects.register(registry, new)
+        schema = changes.register(registry, new, as_newest=True)
     line = f"{subject} version {schema.version} has the id {schema.id}"
     output.show_result(line, subject=subject, version=schema.version, id=schema.id)
 
@@ -140,15 +142,12 @@ def diff(
 
 @app.command()
 def delete(ctx: typer.Context, name: Name, version: Number = None, yes: Yes = False) -> None:
-    """Delete a subject, or one version. Messages with its schemas can still be read."""
+    """Delete a subject, or one version, unless other schemas refer to it. Its schemas keep their ids."""
     with _subject(ctx, name) as (registry, subject):
         subjects.version(registry, subject, version)
         removed = subject if version is None else f"version {version} of {subject}"
         output.ask_for(subject, f"This hides {removed} in {context.platform(ctx).name}", yes=yes)
-        if version is None:
-            registry.delete(subject)
-        else:
-            registry.delete_version(subject, version)
+        changes.delete(registry, subject, version)
     output.show_result(f"deleted {removed}", subject=subject, deleted=version or "all")
 
 
@@ -181,7 +180,7 @@ def register_iot_schemas(ctx: typer.Context) -> None:
 
 @contextmanager
 def _registry(ctx: typer.Context) -> Iterator[RegistryClient]:
-    with context.platform(ctx).registry_client() as registry:
+    with context.platform(ctx).registry_client(OUTAGE_SECONDS) as registry:
         if registry is None:
             raise CommandError(
                 "no Schema Registry is known. Name it: messaging --registry http://host:8081 schema ..."

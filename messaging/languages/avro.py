@@ -50,6 +50,12 @@ class Avro(Language[AvroSchema]):
     def marked(self, text: str, salt: str = "") -> str:
         return avro.marked(text, salt)
 
+    def reworded(self, text: str) -> str:
+        return avro.reworded(text)
+
+    def standalone(self, whole: AvroSchema) -> str:
+        return whole.text
+
     def unreadable(self, reader: AvroSchema, writer: AvroSchema) -> list[str]:
         return compatibility.unreadable(reader, writer)
 

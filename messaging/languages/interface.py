@@ -131,6 +131,8 @@ class Language(ABC, Generic[S]):
     kind: ClassVar[str]
     has_forms: ClassVar[bool] = False
     """Whether a registry may hold a schema in another form than `Schema.text`."""
+    proves_compatibility: ClassVar[bool] = False
+    """Whether a change that is neither `unreadable` nor `unjudged` is safe, whatever a registry says."""
 
     @abstractmethod
     def read(self, text: str, known: Mapping[str, S] | None = None, file: str = "") -> S:
@@ -164,6 +166,18 @@ class Language(ABC, Generic[S]):
     def marked(self, text: str, salt: str = "") -> str:
         """The text with a mark that makes it a new version; unchanged if the language has none."""
         return text
+
+    def reworded(self, text: str) -> str:
+        """The text with other documentation; unchanged if no registry overlooks the language's."""
+        return text
+
+    def standalone(self, whole: S) -> str:
+        """A text without references, which a registry can check before it has them; empty for none."""
+        return ""
+
+    def undeliverable(self, reader: S, writer: S) -> list[str]:
+        """Why consumers with one whole schema could reject messages of another. `unreadable` may say more."""
+        return self.unreadable(reader, writer)
 
     @abstractmethod
     def unreadable(self, reader: S, writer: S) -> list[str]:

@@ -8,7 +8,8 @@ from typing import Any
 from messaging import languages
 from messaging.errors import CommandError, SchemaError, unknown
 from messaging.languages.interface import Language, Schema
-from messaging.registry.check import message_of, refusal, registered_references, wanted_of, with_types
+from messaging.registry import changes
+from messaging.registry.check import message_of, refusal, wanted_of, with_types
 from messaging.registry.client import RegisteredSchema, RegistryClient
 from messaging.registry.subject import Subject
 from messaging.stack.project import text_in
@@ -31,10 +32,7 @@ def register_missing(registry: RegistryClient, inputs: Iterable[Mapping[str, Any
     registered = registry.subjects()
     missing = [subject for subject in map(wanted_of, inputs) if subject.name not in registered]
     for subject in missing:
-        references = registered_references(registry, subject)
-        if references is None:
-            raise CommandError(f"{subject.name} has types that are not registered")
-        registry.register(subject.name, subject.schema.text, references, kind=subject.schema.kind)
+        changes.register(registry, subject, as_newest=False)
         registry.set_compatibility(subject.name, subject.compatibility)
         log.info("registered %s", subject.name)
     return {subject.name for subject in missing}
@@ -77,13 +75,3 @@ def _references(language: Language[Any], text: str, file: str) -> tuple[str, ...
         return language.outline(text, file)[1]
     except SchemaError:  # not every schema could be shared; `parse` reports real faults
         return ()
-
-
-def register(registry: RegistryClient, subject: Subject) -> RegisteredSchema:
-    """Register what `compatible_schema` has returned as the newest version."""
-    references = registered_references(registry, subject)
-    if references is None:
-        raise CommandError(f"{subject.name} has types that are not registered")
-    return registry.register_as_newest(
-        subject.name, subject.schema.text, references, kind=subject.schema.kind
-    )

@@ -4,7 +4,7 @@ The language's rules come first, as not every registry names field, rule and ver
 types. Then the registry decides.
 """
 
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import asdict
 from http import HTTPStatus
@@ -21,11 +21,12 @@ from messaging.registry.client import (
     RegistryClient,
     RegistryError,
     SchemaReference,
-    how_to_go_back,
 )
+from messaging.registry.referrers import would_erase
 from messaging.registry.subject import Pin, Subject, companion
 
 _NEW_STREAM = "Or use a new stream beside this one"
+_CLOSED_MODES = ("READONLY", "READONLY_OVERRIDE", "IMPORT")
 
 
 def wanted_inputs(subject: Subject) -> dict[str, Any]:
@@ -73,7 +74,7 @@ def refusal(registry: RegistryClient, subject: Subject, *, as_newest: bool = Tru
 
     Unless the schema must become the newest version, it is enough that an older version has it.
     """
-    level, text, kind = subject.compatibility, subject.schema.text, subject.schema.kind
+    kind = subject.schema.kind
     for name, pin in subject.pins.items():
         if not _has_pinned(registry, subject, name):
             return (
@@ -82,28 +83,120 @@ def refusal(registry: RegistryClient, subject: Subject, *, as_newest: bool = Tru
                 "`subject` and `version` there, so that the stack registers the type"
             )
     newest = registry.latest(subject.name)
-    if newest is None:
-        return None
-    if newest.kind != kind:
+    if newest and newest.kind != kind:
         return (
             f"{subject.name}: {compatibility.other_language(newest.kind, kind)}. Use a new stream beside it"
         )
     references = registered_references(registry, subject)
+    if newest is None:
+        return _unacceptable(registry, subject, references)
+    return _refusal_after(registry, subject, references, newest, as_newest=as_newest)
+
+
+def _refusal_after(
+    registry: RegistryClient,
+    subject: Subject,
+    references: tuple[SchemaReference, ...] | None,
+    newest: RegisteredSchema,
+    *,
+    as_newest: bool,
+) -> str | None:
+    """The refusal of a schema whose subject has versions."""
+    level = subject.compatibility
+    text = subject.schema.text
+    kind = subject.schema.kind
     is_newest = references is not None and is_version(registry, subject, newest, references)
     older = (
         None if references is None or is_newest else registry.find(subject.name, text, references, kind=kind)
     )
     if ((is_newest or older) and not as_newest) or (is_newest and not subject.message):
         return None
+    if older and subject.is_shared_type:
+        return None
+    if not is_newest and (reason := _unacceptable(registry, subject, references)):
+        return reason
     broken, unjudged = verdict(registry, subject, newest)
     reasons = "; ".join(broken)
     if not reasons and not is_newest:
         reasons = _registry_reason(registry, subject, references, newest.version, unjudged)
     if older and (reasons or subject.language.marked(text) == text):
-        advice = how_to_go_back(subject.name, older.version, registry.versions(subject.name))
+        advice = how_to_go_back(registry, subject, older.version)
         return f"{subject.name}: {advice}" + (f". It is not {level} compatible: {reasons}" if reasons else "")
     problem = f"{subject.name}: the schema is not {level} compatible with what is registered"
     return f"{problem}: {reasons}. {_NEW_STREAM}" if reasons else None
+
+
+def _unacceptable(
+    registry: RegistryClient, subject: Subject, references: tuple[SchemaReference, ...] | None
+) -> str | None:
+    """Why the registry would not take a schema, whichever versions come before it."""
+    if (mode := registry.mode(subject.name)) in _CLOSED_MODES:
+        return (
+            f"{subject.name}: the registry is in the mode {mode}, and takes no new version. "
+            "Ask its operators for the mode READWRITE"
+        )
+    if references is None:
+        text = subject.language.standalone(subject.whole())
+    else:
+        text = text_to_register(registry, subject, references)
+    # In a subject without versions, the registry can only object to the schema itself.
+    is_new = not registry.versions(subject.name)
+    empty_subject = subject.name if is_new else f"{subject.name}.preview"
+    try:
+        reason = text and registry.incompatibility(
+            empty_subject, text, references or (), kind=subject.schema.kind
+        )
+    except RegistryError as error:
+        if is_new or error.status != HTTPStatus.FORBIDDEN:  # a user's rights may name each subject
+            raise
+        return None
+    return f"{subject.name}: the registry rejects the schema: {reason}. Change its file" if reason else None
+
+
+def text_to_register(
+    registry: RegistryClient, subject: Subject, references: Sequence[SchemaReference]
+) -> str:
+    """The schema's text, marked if it would erase a deleted version; a RegistryError if it has no mark."""
+    text = subject.schema.text
+    erased = would_erase(registry, subject.name, text, references, subject.schema.kind)
+    if erased is None:
+        return text
+    marked = subject.language.marked(text, f"deleted {erased}")
+    if marked == text:
+        raise RegistryError(
+            f"the schema is the deleted version {erased} of {subject.name}, which older messages need, and "
+            "the registry would erase that version. Make the file differ from it: by a `description` in "
+            "JSON Schema, or by an option such as `java_package` in Protobuf"
+        )
+    return marked
+
+
+def how_to_go_back(registry: RegistryClient, subject: Subject, version: int) -> str:
+    """Says how an older version, which is the subject's schema, becomes the newest again."""
+    later = [each for each in _newest_first(registry, subject.name) if each.version > version]
+    advice = how_to_delete(registry, subject, later[::-1])
+    return f"the schema is version {version} of {subject.name}, but clients use the newest. {advice}"
+
+
+def how_to_delete(registry: RegistryClient, subject: Subject, later: Sequence[RegisteredSchema]) -> str:
+    """Says how to delete versions after the subject's schema, or why consumers need them."""
+    commands = ", ".join(
+        f"`messaging schema delete {subject.name} --version {each.version}`" for each in later
+    )
+    for version in later:
+        try:
+            reasons = subject.language.undeliverable(
+                subject.whole(), registered(registry, version, subject.name)
+            )
+        except SchemaError as error:
+            reasons = [str(error)]
+        if reasons:
+            return (
+                f"Keep version {version.version}, or change the schema so that it reads that version's "
+                f"messages: consumers would make dead letters of them ({reasons[0]}). Only if no such "
+                f"message was written, go back with {commands}"
+            )
+    return f"To go back, delete the later versions; their messages stay readable: {commands}"
 
 
 def _registry_reason(
@@ -118,7 +211,7 @@ def _registry_reason(
     if references is None or registry.compatibility(subject.name) != subject.compatibility:
         first = "its new shared types" if references is None else f"the level {subject.compatibility}"
         return only_registry and f"{only_registry}: deploy {first} first, and then this change"
-    is_transitive = unjudged and subject.compatibility.endswith("_TRANSITIVE")
+    is_transitive = subject.compatibility.endswith("_TRANSITIVE")
     for number in reversed(registry.versions(subject.name)) if is_transitive else (newest,):
         try:
             reason = registry.incompatibility(
@@ -151,9 +244,11 @@ def verdict(
         versions = [Version(each.version, registered(registry, each, subject.name)) for each in history]
         whole = subject.whole()
         return compatibility.breaches(level, whole, versions), compatibility.unjudged(level, whole, versions)
-    except SchemaError:
-        # The registry may hold schemas that our libraries reject; its own answer is requested, too.
-        return [], []
+    except SchemaError as error:
+        if level == "NONE":
+            return [], []
+        advice = "If you have checked the change yourself, deploy it at the level NONE"
+        return [f"a registered version cannot be read, so nothing can be compared ({error}). {advice}"], []
 
 
 def registered_references(registry: RegistryClient, subject: Subject) -> tuple[SchemaReference, ...] | None:
@@ -194,14 +289,11 @@ def is_version(
     schema, language = subject.schema, subject.language
     if version.kind != schema.kind or set(version.references) not in (set(references), set()):
         return False
-    if language.same(version.text, schema.text) or not language.has_forms:
-        return language.same(version.text, schema.text)
-    with suppress(SchemaError):
-        if language.read(version.text, subject.references) == schema:
-            return True
-    # Confluent's registry returns a text in its own order.
-    found = registry.find(subject.name, schema.text, version.references, kind=schema.kind, hidden=True)
-    return found is not None and found.version == version.version
+    if registry.is_version(subject.name, version, schema.text, version.references or (*references,)):
+        return True
+    with suppress(SchemaError):  # Apicurio's registry does not look for the same schema in another form
+        return language.has_forms and language.read(version.text, subject.references) == schema
+    return False
 
 
 def registered(registry: RegistryClient, schema: RegisteredSchema, subject: str = "") -> Schema:
@@ -210,7 +302,15 @@ def registered(registry: RegistryClient, schema: RegisteredSchema, subject: str 
     With its subject, it names the message that the subject's topic has.
     """
     language = languages.of_kind(schema.kind)
-    parsed, types = with_types(schema, lambda name, number: registry.version(name, number, hidden=True))
+
+    def without_source(entry: RegisteredSchema) -> RegisteredSchema:
+        return registry.compiled(entry) if entry.is_source else entry
+
+    def shared_type(name: str, number: int) -> RegisteredSchema | None:
+        entry = registry.version(name, number, hidden=True)
+        return entry and without_source(entry)
+
+    parsed, types = with_types(without_source(schema), shared_type)
     whole: Schema = language.whole(parsed, types, message_of(registry, subject, parsed))
     return whole
 
@@ -225,9 +325,14 @@ def with_types(
 
     def read(entry: RegisteredSchema, name: str) -> Schema:
         for reference in entry.references:
-            if reference.name not in seen and (other := version(reference.subject, reference.version)):
-                seen.add(reference.name)
-                types[reference.name] = read(other, reference.name)
+            if reference.name in seen:
+                continue
+            seen.add(reference.name)
+            other = version(reference.subject, reference.version)
+            if other is None:
+                place = f"version {reference.version} of {reference.subject}"
+                raise SchemaError([(1, f"it refers to {place}, which is gone")])
+            types[reference.name] = read(other, reference.name)
         parsed: Schema = language.read(entry.text, types if language.has_forms else None, name)
         return parsed
 

@@ -1,70 +1,46 @@
 """A client for the Schema Registry's REST API: subjects, versions, compatibility.
 
-Errors quote the registry's message. The client waits for a registry that limits its rate. Callers decide
-when to register or delete, and how long to wait for a registry that is starting.
+It does what it is asked. :mod:`messaging.registry.changes` registers and deletes without making any message
+unreadable.
 """
 
-import random
-import ssl
-import time
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, replace
-from typing import TYPE_CHECKING, Any
+from typing import Any
 from urllib.parse import quote
 
 from messaging import languages
-from messaging.errors import MessagingError, SchemaError
-from messaging.languages.interface import AVRO
-from messaging.security.credentials import Credentials, Files, Login, NoCredentialsError
-from messaging.text import root_cause, root_error
+from messaging.errors import SchemaError
+from messaging.languages.interface import AVRO, PROTOBUF
+from messaging.registry.transport import (
+    CONTENT_TYPE,
+    IncompatibleError,
+    RateLimitError,
+    RegistryError,
+    Transport,
+    UnreachableError,
+)
 
-if TYPE_CHECKING:
-    from requests import Response
-
-CONTENT_TYPE = "application/vnd.schemaregistry.v1+json"
-CONNECT_SECONDS = 3.0
-ANSWER_SECONDS = 20.0
+__all__ = [
+    "CONTENT_TYPE",
+    "REFERENCED",
+    "UNPROCESSABLE",
+    "IncompatibleError",
+    "RateLimitError",
+    "RegisteredSchema",
+    "RegistryClient",
+    "RegistryError",
+    "SchemaReference",
+    "UnreachableError",
+    "same",
+]
 
 UNPROCESSABLE = 422
 """The status for requests that a registry cannot parse or check."""
 REFERENCED = 42206
 """The error code if other schemas reference what is to be deleted."""
-
-_NOT_FOUND = 404
-_CONFLICT = 409
-_DENIED = (401, 403)
-_RATE_LIMITED = 429
-_RATE_LIMIT_TIMEOUTS = 3
-"""How long a request waits for a rate limit, in multiples of the time that an answer may take."""
-_FIRST_PAUSE_SECONDS, _LONGEST_PAUSE_SECONDS = 0.1, 5.0
-_DROPPED = (TimeoutError, ConnectionResetError, BrokenPipeError, ssl.SSLEOFError)
-_TRANSIENT = (502, 503, 504)
-_WITHOUT_LEADER = (50002, 50003, 50004)
-"""Error codes of Confluent's registry while its leader is unavailable."""
-_CODES_OF_ABSENCE = range(40400, 40500)
-"""Error codes for missing subjects, versions and schemas; a 404 without one comes from something else."""
-_MAX_MESSAGE_LENGTH = 300
-
-
-class RegistryError(MessagingError):
-    """The registry refused a request; the message has its code and text."""
-
-    def __init__(self, message: str, *, status: int = 0, code: int = 0) -> None:
-        super().__init__(message)
-        self.status = status
-        self.code = code
-
-
-class UnreachableError(RegistryError):
-    """No registry answers at this address, or it is not ready."""
-
-
-class RateLimitError(UnreachableError):
-    """The registry runs, but has kept answering that it gets too many requests."""
-
-
-class IncompatibleError(RegistryError):
-    """The schema breaks the subject's compatibility level."""
+_INVALID_SCHEMA = 42201
+_PAGE = 1000
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -86,52 +62,18 @@ class RegisteredSchema:
     references: tuple[SchemaReference, ...] = ()
     kind: str = AVRO
 
+    @property
+    def is_source(self) -> bool:
+        """Whether it is Protobuf that only a compiler can read. A descriptor is base64, without blanks."""
+        return self.kind == PROTOBUF and " " in self.text
+
     def holds(self, schema: str, references: Iterable[SchemaReference]) -> bool:
         """Returns whether it is this schema. Some registries leave references out of their answers."""
         return set(self.references) in (set(references), set()) and same(self.text, schema, self.kind)
 
 
-class RegistryClient:
+class RegistryClient(Transport):
     """A Schema Registry. All methods raise RegistryError."""
-
-    def __init__(
-        self,
-        url: str,
-        *,
-        user: tuple[str, str] | None = None,
-        login: Credentials | Files | Login | None = None,
-        seconds: float = ANSWER_SECONDS,
-    ) -> None:
-        """Does not connect yet.
-
-        The address may have a path, such as Apicurio's ``/apis/ccompat/v7``. Several addresses, separated by
-        commas, are tried in turn. ``user`` is a name with its password, ``login`` has
-        the CA and the client's certificate for TLS.
-        """
-        self._url, *self._fallback_urls = (address.strip().rstrip("/") for address in url.split(","))
-        self._timeout = min(CONNECT_SECONDS, seconds), seconds
-        self._is_patient = seconds >= ANSWER_SECONDS and not self._fallback_urls
-        self._is_failing = False
-        # Loaded late: the program only describes subjects in most runs.
-        # The package, not its module: another thread may be importing it.
-        from requests import auth
-
-        from messaging.security.http import session
-
-        try:
-            self._session = session(login)
-        except NoCredentialsError as error:
-            raise UnreachableError(f"{url} cannot be asked: {error}") from None
-        system = ssl.get_default_verify_paths()  # the CA bundle of requests lacks a site's own CAs
-        self._session.verify = system.cafile or system.capath or True
-        self._session.headers.update({"Accept": CONTENT_TYPE, "Content-Type": CONTENT_TYPE})
-        self._user = user[0] if user else ""
-        if user:
-            self._session.auth = auth.HTTPBasicAuth(user[0].encode(), user[1].encode())
-
-    def close(self) -> None:
-        """Closes the connections."""
-        self._session.close()
 
     def subjects(self) -> frozenset[str]:
         """The names of all subjects."""
@@ -152,6 +94,25 @@ class RegistryClient:
         """The schema with an id, as version 0 without a subject; None if there is none."""
         return self._schema("GET", f"/schemas/ids/{number}", id=number, version=0)
 
+    def compiled(self, schema: RegisteredSchema) -> RegisteredSchema:
+        """A Protobuf schema with its descriptor in place of its source, if the registry can compile it."""
+        answer = self._optional(f"/schemas/ids/{schema.id}?format=serialized")
+        return replace(schema, text=str(answer.get("schema") or schema.text))
+
+    def listed_schemas(self) -> dict[int, RegisteredSchema]:
+        """All schemas by id, deleted ones too; empty if the registry does not list them with their ids."""
+        schemas: dict[tuple[str, int], RegisteredSchema] = {}
+        while True:
+            count = len(schemas)
+            path = f"/schemas?deleted=true&offset={count}&limit={_PAGE}"
+            page = (self._request("GET", path) or {}) if count else self._optional(path)
+            for entry in page.get("items", ()):
+                if not {"id", "subject", "version"} <= entry.keys():
+                    return {}
+                schemas[entry["subject"], entry["version"]] = self._parsed(entry, path)
+            if len(schemas) == count:  # the end, or a registry that answers each page with everything
+                return {schema.id: schema for schema in schemas.values()}
+
     def versions(self, subject: str) -> tuple[int, ...]:
         """The versions of a subject, the oldest first; empty if there is no such subject."""
         answer = self._request("GET", f"{_path(subject)}/versions")
@@ -169,13 +130,40 @@ class RegistryClient:
         """The version of a subject with exactly this schema, with `hidden` also a deleted one."""
         path = f"{_path(subject)}{'?deleted=true' if hidden else ''}"
         for text in _texts(schema, kind):
-            if registered := self._schema("POST", path, _body(text, references, kind)):
-                # Karapace checks references, but leaves them out of its answer
-                registered = replace(registered, references=registered.references or tuple(references))
-                is_same = languages.of_kind(kind).has_forms or same(registered.text, schema, kind)
-                if set(registered.references) == set(references) and is_same:
-                    return registered
+            found = self._look_up(path, text, references, kind)
+            if found is None:
+                continue
+            # Confluent's registry rewrites what it stores, so another text may be this very schema. But
+            # Apicurio's answers with a schema whose documentation differs: it would find any documentation.
+            reworded = text if same(found.text, schema, kind) else languages.of_kind(kind).reworded(text)
+            if reworded == text or self._look_up(path, reworded, references, kind) is None:
+                return found
         return None
+
+    def _look_up(
+        self, path: str, text: str, references: Sequence[SchemaReference], kind: str
+    ) -> RegisteredSchema | None:
+        try:
+            found = self._schema("POST", path, _body(text, references, kind))
+        except RegistryError as error:
+            if error.code == _INVALID_SCHEMA:  # such as one whose references are not registered yet
+                return None
+            raise
+        # Karapace checks references, but leaves them out of its answer.
+        if found is None or set(found.references) not in (set(references), set()):
+            return None
+        return replace(found, references=found.references or tuple(references))
+
+    def is_version(
+        self, subject: str, version: RegisteredSchema, schema: str, references: Sequence[SchemaReference]
+    ) -> bool:
+        """Whether a version of a subject is this schema, however the registry has rewritten it."""
+        if version.holds(schema, references):
+            return True
+        found = self.find(subject, schema, references, kind=version.kind, hidden=True)
+        return found is not None and (
+            found.version == version.version or version.holds(found.text, references)
+        )
 
     def register(
         self, subject: str, schema: str, references: Sequence[SchemaReference] = (), *, kind: str = AVRO
@@ -194,18 +182,17 @@ class RegistryClient:
 
         A registry answers a known schema with its old version, and clients would go on using the newest.
         With an attribute that no reader uses, the schema becomes a new version, if its language has one.
+        If it has none, the older version is returned.
         """
         version = self.register(subject, schema, references, kind=kind)
         newest = self.latest(subject)
         if newest is None or newest.version <= version.version:
             return version
-        if not newest.holds(schema, references):
+        if not newest.holds(version.text, references):
             again = languages.of_kind(kind).marked(schema, str(newest.version))
             self._request("POST", f"{_path(subject)}/versions", _body(again, references, kind))
             newest = self.latest(subject)
-        if newest is None or not newest.holds(schema, references):
-            raise RegistryError(how_to_go_back(subject, version.version, self.versions(subject)))
-        return newest
+        return newest if newest and newest.holds(version.text, references) else version
 
     def incompatibility(
         self,
@@ -219,7 +206,7 @@ class RegistryClient:
         """Why the schema is incompatible with a version; None if it is compatible."""
         path = f"/compatibility{_path(subject)}/versions/{version}?verbose=true"
         answer = self._request("POST", path, _body(schema, references, kind))
-        if answer is None or answer.get("is_compatible", True):
+        if answer is None or answer.get("is_compatible"):
             return None
         reasons = "; ".join(str(message) for message in answer.get("messages") or [])
         return reasons or "the registry gives no reason"
@@ -239,6 +226,10 @@ class RegistryClient:
         answer = self._request("GET", f"/config{path}")
         return None if answer is None else str(answer.get("compatibilityLevel"))
 
+    def mode(self, subject: str) -> str:
+        """The mode that applies to a subject, such as ``READONLY``; empty if the registry does not say."""
+        return str(self._optional(f"/mode/{quote(subject, safe='')}?defaultToGlobal=true").get("mode", ""))
+
     def delete(self, subject: str) -> None:
         """Deletes a subject softly: its schemas keep their ids, so that messages can still be read."""
         self._request("DELETE", _path(subject))
@@ -251,9 +242,9 @@ class RegistryClient:
         self, method: str, path: str, body: dict[str, Any] | None = None, **fields: int
     ) -> RegisteredSchema | None:
         answer = self._request(method, path, body)
-        if answer is None:
-            return None
-        answer = fields | answer
+        return None if answer is None else self._parsed(fields | answer, path)
+
+    def _parsed(self, answer: Mapping[str, Any], path: str) -> RegisteredSchema:
         try:
             return RegisteredSchema(
                 id=int(answer["id"]),
@@ -268,113 +259,14 @@ class RegistryClient:
         except KeyError as error:
             raise RegistryError(f"{self._url} is no Schema Registry: {path} has no {error}") from None
 
-    def _request(self, method: str, path: str, body: dict[str, Any] | None = None) -> dict[str, Any] | None:
-        """The response as JSON, from the first registry that answers; None for a missing object."""
-        for _ in self._fallback_urls:
-            try:
-                return self._request_current_url(method, path, body)
-            except UnreachableError:
-                self._url, *self._fallback_urls = (*self._fallback_urls, self._url)
-        return self._request_current_url(method, path, body)
-
-    def _send(self, method: str, path: str, body: dict[str, Any] | None) -> "Response":
-        import requests  # see `__init__`
-
-        # Apicurio now and then reads a request and never answers it, while it serves all others.
-        # Each request is idempotent: a second soft deletion finds nothing.
-        may_repeat = self._is_patient and not self._is_failing
+    def _optional(self, path: str) -> dict[str, Any]:
+        """The answer to a request that not every registry serves, or not to every login; else empty."""
         try:
-            answer = self._session.request(method, f"{self._url}{path}", json=body, timeout=self._timeout)
-        except requests.RequestException as error:
-            self._is_failing = True
-            reason = root_error(error)
-            is_cut_off = isinstance(error, requests.exceptions.ChunkedEncodingError)
-            if is_cut_off or (
-                isinstance(reason, _DROPPED) and not isinstance(error, requests.ConnectTimeout)
-            ):
-                if may_repeat:
-                    return self._send(method, path, body)
-                effect = (
-                    "" if method == "GET" else " The request may have taken effect, and is safe to repeat."
-                )
-                raise UnreachableError(
-                    f"{self._url} does not answer: {root_cause(error)}.{effect} Check whether this Schema "
-                    "Registry is starting, paused or overloaded"
-                ) from None
-            if isinstance(reason, ssl.SSLCertVerificationError):
-                problem = "shows a certificate that is not trusted: name the authority that signed it"
-                raise UnreachableError(f"{self._url} {problem} ({reason.verify_message})") from None
-            raise UnreachableError(f"{self._url} does not answer: {root_cause(error)}") from None
-        self._is_failing = False
-        return answer
-
-    def _send_within_limit(self, method: str, path: str, body: dict[str, Any] | None) -> "Response":
-        """Sends a request again for as long as the registry asks for that, up to a deadline."""
-        timeout = _RATE_LIMIT_TIMEOUTS * self._timeout[1]
-        deadline, pause = time.monotonic() + timeout, _FIRST_PAUSE_SECONDS
-        while (answer := self._send(method, path, body)).status_code == _RATE_LIMITED:
-            # At random, so that threads that were refused together do not return together.
-            seconds = _retry_after(answer) + pause * random.uniform(0.5, 1)  # noqa: S311 - no secret
-            if time.monotonic() + seconds > deadline:
-                raise RateLimitError(
-                    f"{self._url} limits the rate of requests (status 429), and accepts none within "
-                    f"{timeout:g} s. Try again later",
-                    status=_RATE_LIMITED,
-                )
-            time.sleep(seconds)
-            pause = min(2 * pause, _LONGEST_PAUSE_SECONDS)
-        return answer
-
-    def _request_current_url(
-        self, method: str, path: str, body: dict[str, Any] | None
-    ) -> dict[str, Any] | None:
-        answer = self._send_within_limit(method, path, body)
-        status = answer.status_code
-        try:
-            content = answer.json()
-        except ValueError:
-            content = {"message": answer.text.strip()[:_MAX_MESSAGE_LENGTH] or answer.reason}
-            if answer.ok:
-                raise RegistryError(f"{self._url} is no Schema Registry: no JSON at {path}") from None
-        document: dict[str, Any] = content if isinstance(content, dict) else {"items": content}
-        if answer.ok:
-            return document
-        code, message = document.get("error_code", 0), document.get("message", document)
-        if status == _NOT_FOUND and code in _CODES_OF_ABSENCE:
-            return None
-        if status in _TRANSIENT:
-            raise UnreachableError(f"{self._url} is not ready: status {status}")
-        if code in _WITHOUT_LEADER:
-            raise UnreachableError(f"{self._url} cannot write now: {message}")
-        if status in _DENIED:
-            problem = (
-                f"refuses the login of {self._user}: correct its name or its password"
-                if self._user
-                else "serves nobody without a login: set its user and password, basic.auth.user.info"
-            )
-            raise RegistryError(f"{self._url} {problem} (status {status}, {message})", status=status)
-        kind = IncompatibleError if status == _CONFLICT else RegistryError
-        number = f", error {code}" if code and code != status else ""
-        raise kind(f"{self._url} answers {status}{number}: {message}", status=status, code=code)
-
-
-def how_to_go_back(subject: str, version: int, versions: Iterable[int]) -> str:
-    """Says which versions must be deleted for an older one to be the newest again."""
-    later = [f"`messaging schema delete {subject} --version {n}`" for n in versions if n > version]
-    return (
-        f"the schema is version {version} of {subject}, but clients use the newest. To go back to it, delete "
-        f"the later ones; their messages stay readable: {', '.join(later)}"
-    )
-
-
-def _retry_after(answer: "Response") -> float:
-    """Returns the seconds that an answer asks to wait; 0 if it does not say."""
-    from urllib3 import Retry, exceptions  # comes with requests
-
-    try:
-        return Retry().parse_retry_after(answer.headers.get("Retry-After", "0"))
-    except exceptions.InvalidHeader:
-        return 0
+            return self._request("GET", path) or {}
+        except UnreachableError:
+            raise
+        except RegistryError:
+            return {}
 
 
 def _path(subject: str) -> str:

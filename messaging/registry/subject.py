@@ -40,6 +40,11 @@ class Subject:
         """The language of its schema."""
         return languages.of_kind(self.schema.kind)
 
+    @property
+    def is_shared_type(self) -> bool:
+        """Whether it is named after its type. Schemas refer to one of its versions, and not to the newest."""
+        return self.name == self.schema.name
+
     def whole(self) -> Schema:
         """Its schema including the types that it references."""
         whole: Schema = self.language.whole(self.schema, self.references, self.message)

@@ -119,7 +119,7 @@ class Platform:
             raise CommandError(f"Kafka does not listen at {bootstrap}. {advice}")
         return Connection(self, _StackReader(bootstrap, login, advice))
 
-    def registry_client(self) -> AbstractContextManager[RegistryClient | None]:
+    def registry_client(self, outage_seconds: float = 0) -> AbstractContextManager[RegistryClient | None]:
         """Return a client for the Schema Registry, to be closed by `with`; None if there is no registry."""
         if not self.registry:
             return nullcontext()
@@ -129,7 +129,7 @@ class Platform:
             user = str(name), self.stack.secrets.get(_REGISTRY_PASSWORD, "")
         if self.stack and (trust := registry_trust(self.stack)):
             login = Credentials(trust=trust, trusts_system=True)
-        return closing(RegistryClient(self.registry, user=user, login=login))
+        return closing(RegistryClient(self.registry, user=user, login=login, outage_seconds=outage_seconds))
 
 
 class Connection(NamedTuple):

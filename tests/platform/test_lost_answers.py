@@ -9,7 +9,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 import pytest
 import requests
 
-from messaging.registry import client as schema_registry
+from messaging.registry import transport as schema_registry
 from messaging.registry.client import CONTENT_TYPE, RegistryClient
 
 SECONDS = 3.0

@@ -39,6 +39,8 @@ export class Codec {
   /** The subjects of the topics' keys. */
   readonly #keySubjects = new Map<string, string>();
   readonly #absent = new Map<number, string>();
+  /** Why the schemas with these ids could not be used when they were last fetched. */
+  readonly #unusable = new Map<number, string>();
   #absentSince = -Infinity;
 
   constructor(
@@ -159,7 +161,7 @@ export class Codec {
 
   #known(id: number): Coder {
     const schema = this.#schemas.get(id);
-    if (!schema) throw new Unreadable(`no schema has the id ${id}`);
+    if (!schema) throw new Unreadable(this.#unusable.get(id) ?? `no schema has the id ${id}`);
     return schema;
   }
 
@@ -180,7 +182,11 @@ export class Codec {
     if (known && this.now() - this.#absentSince < MEMORY) throw new Unreadable(known);
     const found = await this.#registry.byId(id);
     if (found) {
-      this.#schemas.set(id, await this.#coder(found));
+      const coder = await this.#coder(found).catch((error: unknown) => {
+        if (error instanceof Unreadable) this.#unusable.set(id, error.message);
+        throw error;
+      });
+      this.#schemas.set(id, coder);
       return;
     }
     const now = this.now();
@@ -223,8 +229,8 @@ export class Codec {
       for (const { name, subject, version } of references ?? []) {
         if (added.has(name)) continue;
         added.add(name);
-        const other = await this.#registry.version(subject, version);
-        if (!other) throw new Unreadable(`schema ${found.id} builds on ${subject}, which is gone`);
+        const other = await this.#registry.referenced(subject, version);
+        if (!other) throw new Unreadable(`schema ${found.id} refers to version ${version} of ${subject}, which is gone`);
         await add(other);
         shared.set(name, other.schema);
       }

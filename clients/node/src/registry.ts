@@ -10,6 +10,7 @@ import { authorities } from "./authorities";
 import { RegistryError } from "./errors";
 
 const ANSWER_MS = 5_000;
+const INVALID_SCHEMA = 42201;
 const TOO_MANY_REQUESTS = 429;
 /** How long a request waits in all while the registry limits its clients. */
 const LONGEST_WAIT_MS = 60_000;
@@ -73,19 +74,26 @@ export class Registry {
     return this.#ask(`/subjects/${encodeURIComponent(subject)}/versions/${version}`);
   }
 
+  /** A version that a schema refers to. It may be marked as deleted, and messages still need it. */
+  referenced(subject: string, version: number): Promise<Registered | undefined> {
+    return this.#ask(`/subjects/${encodeURIComponent(subject)}/versions/${version}?deleted=true`);
+  }
+
   async #ask(path: string, known: { id?: number } = {}, query = ""): Promise<Registered | undefined> {
     const { url, status, text } = await this.#getInTurn(path + query);
     const said = parsed(text);
     const code = typeof said["error_code"] === "number" ? said["error_code"] : undefined;
     // A 404 without such a code comes from something else, a proxy say.
     if (status === 404 && code !== undefined && code >= 40400 && code < 40500) return undefined;
+    // The registry cannot compile a schema whose reference is gone, and waiting would not change that.
+    if (query && code === INVALID_SCHEMA) return undefined;
     const found: Record<string, unknown> = { ...known, ...said };
     if (status !== 200 || typeof found["schema"] !== "string" || typeof found["id"] !== "number") {
       throw new RegistryError(`${url} answers ${path} with ${status}: ${text.slice(0, 300)}`, code, status);
     }
     // Confluent's registry returns the source of Protobuf, unless it is asked for the descriptor.
     const isSource = found["schemaType"] === "PROTOBUF" && found["schema"].includes(" ");
-    if (isSource && !query) return this.#ask(path, known, "?format=serialized");
+    if (isSource && !query) return (await this.#ask(path, known, `${path.includes("?") ? "&" : "?"}format=serialized`)) ?? (found as unknown as Registered);
     return found as unknown as Registered;
   }
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from messaging.registry import client as schema_registry
+from messaging.registry import transport as schema_registry
 from messaging.registry.client import (
     IncompatibleError,
     RegistryClient,
@@ -108,7 +108,7 @@ def test_a_registry_that_does_not_get_ready_is_unreachable(
         client.subjects()
 
 
-@pytest.mark.parametrize("code", [50002, 50003, 50004])
+@pytest.mark.parametrize("code", [50001, 50002, 50003, 50004])
 def test_a_registry_that_cannot_write_while_its_leader_is_gone_is_told_from_one_that_refuses(
     registry: FakeRegistry, client: RegistryClient, code: int
 ) -> None:

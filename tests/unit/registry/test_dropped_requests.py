@@ -6,7 +6,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 
-from messaging.registry import client as schema_registry
+from messaging.registry import transport as schema_registry
 from messaging.registry.client import RegistryClient, UnreachableError
 
 SECONDS = 1.0

@@ -157,9 +157,9 @@ def test_a_default_of_null_reaches_a_registry_that_adds_it_by_itself(registry: F
     usual = registry._find
 
     def find(subject: str, body: dict[str, Any]) -> int | None:
-        """A text, else one that differs in such a default alone."""
+        """A text, else one that differs in such a default or in its documentation alone."""
         there = [text.replace(',"default":null', "") for text in registry.versions.get(subject, [])]
-        plain = body["schema"].replace(',"default":null', "")
+        plain = re.sub(r',"default":null|,"doc":"\w*"', "", body["schema"])
         return usual(subject, body) or (there.index(plain) + 1 if plain in there else None)
 
     registry._find = find  # type: ignore[method-assign]
