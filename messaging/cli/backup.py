@@ -45,7 +45,7 @@ def create(
 ) -> None:
     """Back up a running platform. To continue an interrupted backup, run the same command again.
 
-    Exit code 3: the backup was written, but lacks the messages that it names.
+    Exit code 3: the backup was written, but lacks the messages or schemas that it names.
     """
     if file.exists():
         raise CommandError(f"{file} already exists: choose another name")
@@ -57,7 +57,7 @@ def create(
     output.show_result(
         f"{file}: {done['topics']} topics, {size:,} bytes{lacks}", file=str(file), bytes=size, **done
     )
-    if done["lost"]:
+    if done["lost"] or done.get("lostSchemas"):
         raise typer.Exit(INCOMPLETE)
 
 
@@ -73,3 +73,5 @@ def inspect(file: File) -> None:
     output.note(f"of {contents['madeAt']}, as it was written; {counts}")
     for gap in contents["lost"]:
         output.note(explain(gap))
+    for warning in contents["lostSchemas"]:
+        output.note(warning)

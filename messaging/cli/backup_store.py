@@ -9,8 +9,9 @@ from messaging.admin import formats
 from messaging.cli import output
 from messaging.cli.output import Form, options
 from messaging.cli.store_options import Authority, Endpoint, Region, Where, open_store
+from messaging.operations.backup import missing_types
 from messaging.operations.backup import store as stores
-from messaging.operations.backup.store import Point
+from messaging.operations.backup.store import DamagedError, Point
 
 app = typer.Typer()
 
@@ -28,7 +29,7 @@ def status(
 ) -> None:
     """Show the newest and oldest point of a continuous backup, its size and its gaps.
 
-    Exit code 3: the backup lacks the messages that it names. 4: its service has found damage.
+    Exit code 3: the backup lacks the messages or schemas that it names. 4: its service has found damage.
     """
     store = open_store(ctx, location, endpoint, region, authority)
     with output.working(f"listing {store.location}"):
@@ -39,6 +40,7 @@ def status(
     complete = min((span.complete_at for span in newest.spans), default=newest.time)
     unsaved = [f"{span.topic}-{span.partition}" for span in newest.spans if not span.complete_at]
     damage = [fault.text for fault in newest.damage if not 0 < fault.until <= time.time() * 1000]
+    lost_schemas = _lost_schemas(store, newest)
     if options.output is Form.JSON:
         gaps = [
             {"topic": gap.topic, "partition": gap.partition, "from": gap.first, "to": gap.next - 1}
@@ -57,6 +59,7 @@ def status(
                 "bytes": report.bytes,
                 "topics": topics,
                 "gaps": gaps,
+                "lostSchemas": lost_schemas,
             }
         )
     elif options.output is Form.NAME:
@@ -71,10 +74,11 @@ def status(
             ("topics", str(len(topics))),
             ("size", formats.size(report.bytes)),
             *([("gap", str(gap)) for gap in report.gaps] or [("gaps", "none")]),
+            *(("schema", text) for text in lost_schemas),
             *(("damage", text) for text in damage),
         ]
         output.say("\n".join(f"{name:<16}{text}" for name, text in lines))
-    if damage or report.gaps or unsaved:
+    if damage or report.gaps or unsaved or lost_schemas:
         raise typer.Exit(DAMAGED if damage else HAS_GAPS)
 
 
@@ -111,6 +115,14 @@ def verify(
     )
     if verdict.damage:
         raise typer.Exit(DAMAGED)
+
+
+def _lost_schemas(store: stores.Store, point: Point) -> list[str]:
+    names = (point.documents.get(kind) for kind in ("schemas", "deleted"))
+    try:
+        return missing_types.warnings(*(store.document(name) if name else [] for name in names))
+    except DamagedError as error:
+        return [f"the schemas cannot be restored: {error}"]
 
 
 def _facts(point: Point) -> dict[str, Any]:

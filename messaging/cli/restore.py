@@ -17,6 +17,7 @@ from messaging.operations.backup.archive.archive import Reader
 from messaging.operations.backup.contents import SKIP_DAMAGED
 from messaging.operations.backup.restore import points, restoring, source
 from messaging.operations.backup.store import DamagedError
+from messaging.registry.transport import OUTAGE_SECONDS
 
 app = typer.Typer(add_completion=False)
 
@@ -62,7 +63,7 @@ def restore(
 ) -> None:
     """Restore a backup; existing data stays. To continue an interrupted restore, run the command again.
 
-    Exit code 3: all else is restored, but not the messages that it names.
+    Exit code 3: all else is restored, but not the messages and schemas that it names.
     """
     parts, chosen = {part.strip() for part in only.split(",") if part.strip()}, topic or []
     if unknown := sorted(parts - set(restoring.PARTS)):
@@ -92,7 +93,10 @@ def restore(
             content = source.of_archive(
                 opened.enter_context(closing(Reader(file, skips_damaged=skip_damaged)))
             )
-        registry, admin = opened.enter_context(platform.registry_client()), connection.admin_client()
+        registry, admin = (
+            opened.enter_context(platform.registry_client(OUTAGE_SECONDS)),
+            connection.admin_client(),
+        )
         work = restoring.Restore(
             content,
             cluster,

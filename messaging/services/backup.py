@@ -32,6 +32,9 @@ REGISTRY_SECONDS = 30.0
 UPKEEP_SECONDS = 3600.0
 VERIFY_SECONDS = 24 * 3600.0
 
+_REPEAT_SECONDS = 5.0
+"""How long a request to the registry is repeated. Then the round reports it, and the next asks again."""
+
 Problem = TypeVar("Problem", str, stores.Damage)
 
 log = logging.getLogger("backup")
@@ -46,7 +49,12 @@ class Service:
         self._store = stores.Store.open(stores.Location(**settings.store))
         registry = None
         if access.registry:
-            registry = RegistryClient(access.registry, user=access.registry_user, login=access.registry_login)
+            registry = RegistryClient(
+                access.registry,
+                user=access.registry_user,
+                login=access.registry_login,
+                outage_seconds=_REPEAT_SECONDS,
+            )
         self._registry = registry
         cluster = KafkaReader(access.brokers, access.login, call_seconds=brokers.SECONDS)
         self._rounds = Rounds(

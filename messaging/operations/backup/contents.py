@@ -12,7 +12,9 @@ from messaging.admin.model import Topic
 from messaging.admin.timed_reads import Deadline
 from messaging.errors import MessagingError
 from messaging.kafka.protocol import call, first
+from messaging.operations.backup import saved_schemas
 from messaging.registry.client import RegisteredSchema, RegistryClient, RegistryError, UnreachableError
+from messaging.registry.referrers import other_schemas
 
 log = logging.getLogger(__name__)
 
@@ -27,8 +29,6 @@ OF_SERVICES = ("__", "_schemas", "_messaging-", "_confluent", "_redpanda")
 """Prefixes of the internal topics of Kafka, registries and this project."""
 _SECONDS = 60.0
 _MOST_GROUPS = 100_000
-_GAP = 50
-"""After this many ids in a row without a schema, the search for more ends."""
 
 
 def of_each(
@@ -98,7 +98,9 @@ def subjects_in(registry: RegistryClient) -> list[dict[str, Any]]:
     schemas = []
     for subject in sorted(registry.subjects()):
         history = (registry.version(subject, number) for number in registry.versions(subject))
-        versions = [{"version": each.version, "id": each.id, **_content(each)} for each in history if each]
+        versions = [
+            {"version": each.version, "id": each.id, **_content(registry, each)} for each in history if each
+        ]
         level = registry.compatibility(subject)
         schemas.append({"subject": subject, "compatibility": level, "versions": versions})
     return schemas
@@ -115,20 +117,25 @@ def registry_settings(registry: RegistryClient) -> dict[str, Any]:
 
 
 def deleted_schemas(registry: RegistryClient, subjects: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
-    """Schemas without a subject, found by their ids, which a registry counts up."""
-    live = {version["id"] for subject in subjects for version in subject["versions"]}
-    schemas: list[dict[str, Any]] = []
-    number = last = max(0, min(live, default=1) - _GAP)
-    while number < max(live, default=0) or number - last < _GAP:
-        number += 1
-        if number in live:
-            last = number
-        elif schema := registry.by_id(number):
-            last = number
-            schemas.append({"id": number, **_content(schema)})
-    return schemas
+    """Return the schemas that no subject shows, and the deleted versions that any schema refers to."""
+    live = saved_schemas.by_place(subjects, ())
+    found = other_schemas(registry, {version["id"] for version in live.values()})
+    schemas = {schema.id: {"id": schema.id, **_content(registry, schema)} for schema in found}
+    seen = {*live}
+    waiting = [*live.values(), *schemas.values()]
+    for place in (place for schema in waiting for place in saved_schemas.referenced_places(schema)):
+        if place not in seen and (version := registry.version(*place, hidden=True)):
+            if version.id not in schemas:  # another subject shows the same schema
+                schemas[version.id] = {"id": version.id, **_content(registry, version)}
+                waiting.append(schemas[version.id])
+            schemas[version.id].setdefault("places", []).append([*place])
+        seen.add(place)
+    return [schemas[number] for number in sorted(schemas)]
 
 
-def _content(schema: RegisteredSchema) -> dict[str, Any]:
+def _content(registry: RegistryClient, schema: RegisteredSchema) -> dict[str, Any]:
     references = [[used.name, used.subject, used.version] for used in schema.references]
-    return {"type": schema.kind, "schema": schema.text, "references": references}
+    content = {"type": schema.kind, "schema": schema.text, "references": references}
+    if schema.is_source and not (compiled := registry.compiled(schema)).is_source:
+        content["descriptor"] = compiled.text
+    return content

@@ -13,11 +13,12 @@ from messaging.admin import formats, lookup
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.timed_reads import Deadline
 from messaging.errors import CommandError, MessagingError
-from messaging.operations.backup import contents, quotas, replays
+from messaging.operations.backup import contents, missing_types, quotas, replays
 from messaging.operations.backup.archive import records as partitions
 from messaging.operations.backup.archive.archive import RECORDS, Reader, Writer
 from messaging.operations.backup.log.reader import watermarks
 from messaging.registry.client import RegistryClient, UnreachableError
+from messaging.registry.transport import OUTAGE_SECONDS
 from messaging.stack.connection import Connection
 
 log = logging.getLogger(__name__)
@@ -47,7 +48,7 @@ def create(
                 f"{name} is not backed up: it is internal to a service, which creates it again"
             )
     try:
-        with platform.registry_client() as registry, closing(Writer(file)) as writer:
+        with platform.registry_client(OUTAGE_SECONDS) as registry, closing(Writer(file)) as writer:
             try:
                 counts = take(
                     cluster, registry, writer, chosen, records=records, declared=platform.topics, wait=wait
@@ -77,6 +78,7 @@ def inspect(file: Path) -> dict[str, Any]:
             "subjects": [schema["subject"] for schema in archive.document(SCHEMAS)],
             "groups": list(archive.document(GROUPS)),
             "lost": partitions.lost(archive.members),
+            "lostSchemas": missing_types.warnings(archive.document(SCHEMAS), archive.document(DELETED, [])),
         }
 
 
@@ -174,4 +176,8 @@ def take(
     for gap in gaps:
         log.info(partitions.explain(gap))
     gone = sum(gap["to"] - gap["from"] + 1 for gap in gaps)
-    return {"topics": len(wanted), "partitions": len(partition_ids), "lost": gone}
+    lost_schemas = missing_types.warnings(writer.documents[SCHEMAS], writer.documents[DELETED])
+    for warning in lost_schemas:
+        log.info(warning)
+    counts = {"topics": len(wanted), "partitions": len(partition_ids), "lost": gone}
+    return counts | ({"lostSchemas": len(lost_schemas)} if lost_schemas else {})

@@ -20,11 +20,12 @@ from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline
 from messaging.errors import MessagingError
 from messaging.kafka.availability import is_internal
-from messaging.operations.backup import contents, quotas
+from messaging.operations.backup import contents, missing_types, quotas
 from messaging.operations.backup.log.reader import watermarks
 from messaging.operations.backup.restore import moving, new_topics, notes, retention
-from messaging.operations.backup.restore.schema_ids import SchemaIds, subjects_of
-from messaging.operations.backup.restore.schemas import NewIds, Schemas, needed
+from messaging.operations.backup.restore.needed_schemas import needed
+from messaging.operations.backup.restore.schema_ids import NewIds, SchemaIds, subjects_of
+from messaging.operations.backup.restore.schemas import Schemas
 from messaging.operations.backup.restore.source import SavedTopic, Source
 from messaging.operations.backup.restore.target import Target
 from messaging.registry.client import RegistryClient
@@ -109,7 +110,8 @@ class Restore:
                 f"the backup has no topic {', '.join(unknown)}. It has: {', '.join(self._every)}"
             )
         self._topics = {name: self._every[saved] | {"name": name} for name, saved in self._names.items()}
-        self._ids = SchemaIds(source.subjects, source.deleted)
+        self._deleted = missing_types.with_places(source.subjects, source.deleted)
+        self._ids = SchemaIds(source.subjects, self._deleted)
         self._saved, self._used = cache(self._saved_as), cache(self._used_by)
 
     def _saved_as(self, name: str) -> SavedTopic:
@@ -136,7 +138,8 @@ class Restore:
     def _schemas(self) -> Schemas | None:
         if self._registry is None:
             return None
-        subjects, deleted = self._source.subjects, self._source.deleted
+        subjects = self._source.subjects
+        deleted = self._deleted
         if self._is_whole:
             return Schemas(self._registry, subjects, deleted, level=self._source.level)
 
@@ -199,7 +202,7 @@ class Restore:
                 f"the registry lacks schemas of {subject}: restore schemas, too" for subject in lacking
             )
             keys, values, _ = self._used(name)
-            if not lacking and (keys | values) - self._schemas.ids.keys():
+            if not lacking and (keys | values) - self._schemas.ids.keys() - self._schemas.lost.keys():
                 yield f"the registry lacks schemas of the messages in {name}: restore schemas, too"
 
     def _plan_topic(self, name: str, steps: list[Step], offsets: dict[str, int]) -> list[str]:
@@ -315,12 +318,16 @@ class Restore:
         return {old: new[old] for old in self._used(name)[side] if new[old] != old}
 
     def execute(self) -> list[str]:
-        """Carries out the plan. Returns a sentence for all saved messages that are not in their topics."""
+        """Carries out the plan. Returns a sentence for all saved messages and schemas that are left out."""
         if "topics" in self._parts:
             self._create_topics()
+        lacks: list[str] = []
         if "schemas" in self._parts and self._schemas:
             self._schemas.register()
-        lacks: list[str] = []
+            lacks += [
+                f"the deleted schema {number} is not restored, so its messages cannot be read: {reason}"
+                for number, reason in self._schemas.lost.items()
+            ]
         for name in self._names if {"records", "offsets"} & {*self._parts} else ():
             lacks += self._restore_topic(name)
         if "quotas" in self._parts:  # last, or they would slow down the restore itself

@@ -6,7 +6,7 @@ data, such as a 64-bit number: there they count only if the rest of most such re
 
 import re
 from collections import Counter
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import cache
 from itertools import groupby
@@ -14,17 +14,35 @@ from typing import Any
 
 from messaging import languages
 from messaging.errors import SchemaError
+from messaging.operations.backup import saved_schemas
 from messaging.operations.backup.log import batches, raw_records
 from messaging.operations.backup.log.batches import Batch
-from messaging.operations.backup.restore.schemas import kind_of
 from messaging.registry import wire
-from messaging.registry.check import with_types
-from messaging.registry.client import RegisteredSchema, SchemaReference
 from messaging.streams.dead_letters import stream_of
 
 _SAMPLE = 200
 """Records of each id that are decoded."""
 _LONG = 8
+_UNUSED_IDS = 1 << 30
+"""Above all ids that registries give: a record with such an id has no schema."""
+
+
+class NewIds(Mapping[int, int]):
+    """New schema ids by old ones; an id that the backup does not know becomes one that no schema has."""
+
+    def __init__(self, known: Mapping[int, int]) -> None:
+        self._known = known
+
+    def __getitem__(self, old: int) -> int:
+        if old in self._known:
+            return self._known[old]
+        return old + _UNUSED_IDS if 0 < old < _UNUSED_IDS else old
+
+    def __iter__(self) -> Iterator[int]:
+        return iter(self._known)
+
+    def __len__(self) -> int:
+        return len(self._known)
 
 
 def subjects_of(topic: str) -> tuple[str, str]:
@@ -39,15 +57,12 @@ class SchemaIds:
     def __init__(self, subjects: Sequence[dict[str, Any]], deleted: Sequence[dict[str, Any]]) -> None:
         """Takes the backup's subjects, and its schemas without one."""
         self.subjects = {subject["subject"] for subject in subjects}
-        self._versions = {
-            (subject["subject"], version["version"]): version
-            for subject in subjects
-            for version in subject["versions"]
-        }
-        self.by_id = {version["id"]: version for version in (*deleted, *self._versions.values())}
+        versions = saved_schemas.by_place(subjects, ())
+        self._places = saved_schemas.by_place(subjects, deleted)
+        self.by_id = {version["id"]: version for version in (*deleted, *versions.values())}
         self._of_records = {
             version["id"]
-            for (subject, _), version in self._versions.items()
+            for (subject, _), version in versions.items()
             if not subject.endswith(("-key", "-value"))
         }
         """Ids in subjects named after a record, as with RecordNameStrategy and TopicRecordNameStrategy."""
@@ -104,21 +119,7 @@ class SchemaIds:
     def _check_of(self, number: int) -> Callable[[bytes], object]:
         """Return a function that raises an error for a message of another schema."""
         with suppress(SchemaError, wire.WireError):
-            entry = _registered(self.by_id[number])
-            language = languages.of_kind(entry.kind)
-            coder = language.coder(number, language.whole(*with_types(entry, self._version)))
+            whole = saved_schemas.whole(self.by_id[number], self._places)
+            coder = languages.of_kind(whole.kind).coder(number, whole)
             return lambda part: coder.read(part, logical=False)
         return len  # a schema that cannot be read here contradicts no message
-
-    def _version(self, subject: str, number: int) -> RegisteredSchema | None:
-        version = self._versions.get((subject, number))
-        return _registered(version) if version else None
-
-
-def _registered(saved: dict[str, Any]) -> RegisteredSchema:
-    references = (
-        SchemaReference(name=name, subject=subject, version=n) for name, subject, n in saved["references"]
-    )
-    return RegisteredSchema(
-        id=saved["id"], version=0, text=saved["schema"], references=(*references,), kind=kind_of(saved)
-    )

@@ -5,6 +5,9 @@ their ids, with a filler for each unused one: that works in every registry that 
 
 A subject gets its whole history, whatever its compatibility level. A subject that already has a different
 history stays as it is: the missing schemas are registered and deleted again, so that their ids stay readable.
+
+A version that others refer to is never deleted. If it was deleted before, or cannot return to its subject, it
+is set apart: it gets a subject of its own, and the references to it are changed.
 """
 
 import json
@@ -18,6 +21,10 @@ from itertools import accumulate, pairwise
 from typing import Any
 
 from messaging.languages.interface import AVRO, JSON, PROTOBUF
+from messaging.operations.backup import missing_types
+from messaging.operations.backup.restore import protobuf_forms
+from messaging.operations.backup.saved_schemas import Place, by_place, kind_of, referenced_places
+from messaging.registry import changes
 from messaging.registry.client import (
     REFERENCED,
     RegisteredSchema,
@@ -27,6 +34,7 @@ from messaging.registry.client import (
     UnreachableError,
     same,
 )
+from messaging.registry.referrers import would_erase
 
 log = logging.getLogger(__name__)
 
@@ -35,72 +43,30 @@ DELETED = "messaging-deleted-schemas"
 _NONE = "NONE"
 _MOST_SKIPPED = 500
 """No more ids or version numbers in a row are used up to reach a saved one."""
-_UNUSED_IDS = 1 << 30
-"""Above all ids that registries give: a record with such an id has no schema."""
-
-
-class NewIds(Mapping[int, int]):
-    """New schema ids by old ones; an id that the backup does not know becomes one that no schema has."""
-
-    def __init__(self, known: Mapping[int, int]) -> None:
-        self._known = known
-
-    def __getitem__(self, old: int) -> int:
-        if old in self._known:
-            return self._known[old]
-        return old + _UNUSED_IDS if 0 < old < _UNUSED_IDS else old
-
-    def __iter__(self) -> Iterator[int]:
-        return iter(self._known)
-
-    def __len__(self) -> int:
-        return len(self._known)
-
-
-def needed(
-    subjects: Sequence[dict[str, Any]],
-    deleted: Sequence[dict[str, Any]],
-    names: Collection[str],
-    ids: Collection[int],
-) -> tuple[list[dict[str, Any]], list[dict[str, Any]]]:
-    """The subjects and deleted schemas of a backup with these names or ids, and all that they reference."""
-    histories = {subject["subject"]: subject["versions"] for subject in subjects}
-    of_ids = {version["id"]: subject for subject, versions in histories.items() for version in versions}
-    chosen = {name for name in names if name in histories}
-    # A topic's further subject with the same schema says which of its messages the topic has.
-    newest = {
-        name.rpartition("-")[0]: histories[name][-1]["id"]
-        for name in chosen
-        if name.endswith("-value") and histories[name]
-    }
-    chosen |= {
-        name
-        for name, versions in histories.items()
-        for version in versions[-1:]
-        if newest.get(name.rpartition("-")[0]) == version["id"]
-    }
-    known = {version["id"] for name in chosen for version in histories[name]}
-    chosen |= {of_ids[number] for number in ids if number in of_ids and number not in known}
-    gone = [schema for schema in deleted if schema["id"] in ids]
-    waiting = [*gone, *(version for name in chosen for version in histories[name])]
-    while waiting:
-        for _, subject, _ in waiting.pop()["references"]:
-            if subject in histories and subject not in chosen:
-                chosen.add(subject)
-                waiting += histories[subject]
-    return [subject for subject in subjects if subject["subject"] in chosen], gone
-
-
-def kind_of(version: dict[str, Any]) -> str:
-    """Return the language of a schema, which early backups do not name."""
-    text = version["schema"]
-    guessed = AVRO if text.lstrip()[:1] in {"{", "[", '"'} else PROTOBUF
-    return str(version.get("type") or (JSON if guessed == AVRO and '"$schema"' in text else guessed))
 
 
 def _hidden_subject(kind: str) -> str:
     """Apicurio gives all schemas of a subject the language of its first."""
     return DELETED if kind == AVRO else f"{DELETED}-{kind.lower()}"
+
+
+def _in_order(
+    subjects: Sequence[dict[str, Any]], deleted: Sequence[dict[str, Any]]
+) -> list[tuple[str, dict[str, Any]]]:
+    """Return each version with its subject, in the order in which they were registered."""
+    histories = [(subject["subject"], subject["versions"]) for subject in subjects]
+    histories += [
+        (subject, [schema | {"version": number}])
+        for schema in deleted
+        for subject, number in schema.get("places") or [(DELETED, schema["id"])]
+    ]
+    # A version may have a lower id than the one before it, if another subject had its schema first.
+    ranked = [
+        (highest, subject, version)
+        for subject, versions in histories
+        for highest, version in zip(accumulate((each["id"] for each in versions), max), versions, strict=True)
+    ]
+    return [(subject, version) for _, subject, version in sorted(ranked, key=lambda row: row[:2])]
 
 
 class _UnusableError(RegistryError):
@@ -133,37 +99,40 @@ class Schemas:
         self._registry, self._by_id = registry, cache(registry.by_id)
         self._level = level if level and level != registry.compatibility() else None
         self._levels = {subject["subject"]: subject["compatibility"] for subject in subjects}
-        histories = [(subject["subject"], subject["versions"]) for subject in subjects]
-        histories += [(DELETED, [schema | {"version": schema["id"]}]) for schema in deleted]
-        # A version may have a lower id than the one before it, if another subject had its schema first.
-        ranked = [
-            (highest, subject, version)
-            for subject, versions in histories
-            for highest, version in zip(
-                accumulate((each["id"] for each in versions), max), versions, strict=True
-            )
-        ]
-        self._versions = [
-            (subject, version) for _, subject, version in sorted(ranked, key=lambda row: row[:2])
-        ]
-        self._spare = {**(spare or {}), **{version["id"]: version for _, version in self._versions}}
+        deleted = missing_types.with_places(subjects, deleted)
+        self.lost = missing_types.unrestorable(subjects, deleted)
+        """Why a deleted schema is not restored, by its id."""
+        self._versions = _in_order(subjects, [schema for schema in deleted if schema["id"] not in self.lost])
+        self._spare = {number: schema for number, schema in (spare or {}).items() if number not in self.lost}
+        self._spare |= {version["id"]: version for _, version in self._versions}
+        self._descriptors = protobuf_forms.descriptors(
+            registry, [*self._spare.values()], by_place(subjects, deleted)
+        )
         self._known = registry.subjects()
-        self._keeps = {subject["subject"] for subject in subjects if self._has_another_history(subject)} | {
-            *untouched
-        }
+        self._keeps = {subject["subject"] for subject in subjects if self._has_another_history(subject)}
         """Subjects that are not changed."""
+        self._keeps.update(untouched)
+        self._deleted_types = {*by_place((), deleted)}
+        referenced = {place for _, version in self._versions for place in referenced_places(version)}
+        self._apart = self._deleted_types | {
+            place for place in referenced if place[0] in (*self._keeps, DELETED)
+        }
         self.missing: Counter[str] = Counter()
         """Number of versions that the registry lacks, by subject."""
-        self._locations: dict[tuple[str, int], tuple[str, int]] = {}
+        self._locations: dict[Place, Place] = {}
         """Subject and version in the registry, by subject and version in the backup."""
         self.ids: dict[int, int] = {}
         """Schema ids in the registry, by those in the backup."""
         self._hidden: set[str] = set()
+        self._refused: set[Place] = set()
         for subject, version in self._versions:
+            if self._would_erase(subject, version):
+                self._apart.add((subject, version["version"]))
             if (match := self._find(subject, version)) and not self._is_half_done(subject, version, match[1]):
                 self._note(subject, version, *match)
             else:
-                self.missing[subject] += 1
+                is_apart = (subject, version["version"]) in self._apart
+                self.missing[self._target(subject, version) if is_apart else subject] += 1
         self._new = sorted(
             {
                 version["id"]
@@ -202,6 +171,7 @@ class Schemas:
                 else f"register {subject}",
                 count,
             )
+        yield from ((f"leave out the deleted schema {number}: {why}", 1) for number, why in self.lost.items())
         yield from ((f"set {subject} to {level}", 1) for subject, level in self.open_levels.items())
         yield f"set the global level to {self._level}", int(bool(self._level))
         yield "take other ids than in the backup; their messages get these, too", len(self.changing)
@@ -222,7 +192,7 @@ class Schemas:
         """Registers the missing schemas, the oldest first."""
         levels = self.open_levels
         for subject in self.missing.keys() - self._keeps - {DELETED}:
-            levels[subject] = self._levels[subject]
+            levels[subject] = self._levels.get(subject, _NONE)
             if subject in self._known and (today := self._registry.compatibility(subject)) != _NONE:
                 levels[subject] = today or levels[subject]
             self._registry.set_compatibility(subject, _NONE)
@@ -243,11 +213,13 @@ class Schemas:
         last: dict[str, int] = {}
         for subject, version in self._versions:
             number, before = version["version"], last.get(subject, 0)
-            last[subject] = number
+            is_apart = (subject, number) in self._apart
+            last[subject] = before if is_apart else number
             if self._next and version["id"] >= self._next and (subject, number) not in self._locations:
                 for _, *place in version["references"]:
                     self._register_up_to(*place)
-                is_next = number == before + 1 and (not before or (subject, before) in self._locations)
+                follows = number == before + 1 and (not before or (subject, before) in self._locations)
+                is_next = is_apart or follows
                 self._count_up_to(version["id"] + (not is_next))
                 if is_next:
                     self._register(subject, version)
@@ -279,14 +251,12 @@ class Schemas:
 
     def _register(self, subject: str, version: dict[str, Any]) -> None:
         try:
-            target, new = self._add(self._target(subject), version)
+            target, new = self._add(self._target(subject, version), version)
         except _UnusableError as error:
-            if subject != DELETED:
+            if subject != DELETED and (subject, version["version"]) not in self._deleted_types:
                 raise
-            # A schema that it references may be deleted for good.
-            log.info(
-                "deleted schema %s was not restored, so its messages cannot be read: %s", version["id"], error
-            )
+            self.lost[version["id"]] = str(error)
+            self._refused.add((subject, version["version"]))
             return
         # A schema that is deleted and registered again keeps its id, and gets the next version number.
         for _ in range(
@@ -300,11 +270,13 @@ class Schemas:
     def _add(self, subject: str, version: dict[str, Any]) -> tuple[str, RegisteredSchema]:
         """Registers a schema; returns its subject and its entry there."""
         kind = kind_of(version)
+        for name, number in self._refused.intersection(referenced_places(version)):
+            raise _UnusableError(f"it needs version {number} of {name}, which the registry has refused")
         if subject == DELETED and (subject := _hidden_subject(kind)) not in self._hidden:
             self._registry.set_compatibility(subject, _NONE)
             self._hidden.add(subject)
         try:
-            new = self._registry.register(subject, version["schema"], self._references(version), kind=kind)
+            new = self._registry.register(subject, self._text(version), self._references(version), kind=kind)
         except UnreachableError:
             raise
         except RegistryError as error:
@@ -320,7 +292,7 @@ class Schemas:
         finally:
             for subject in self._hidden | ({*map(_hidden_subject, (AVRO, JSON, PROTOBUF))} & self._known):
                 try:
-                    self._registry.delete(subject)
+                    changes.delete(self._registry, subject)
                 except RegistryError as error:
                     if error.code != REFERENCED:  # other schemas reference it, so it stays visible
                         raise
@@ -329,16 +301,37 @@ class Schemas:
         """Return whether a restore was killed before it had given this version its saved number."""
         return (
             found.version < version["version"]
-            and self._target(subject) != DELETED
+            and self._target(subject, version) == subject != DELETED
             and self._registry.versions(subject)[-1:] == (found.version,)
             and self._registry.compatibility(subject) == _NONE
         )
 
     def _has(self, version: dict[str, Any]) -> bool:
         """Return whether the registry has a schema under its saved id, with or without a subject."""
-        old, kind = self._by_id(version["id"]), kind_of(version)
-        is_same = old is not None and old.kind == kind and same(old.text, version["schema"], kind)
-        return is_same and old is not None and set(old.references) == set(self._references(version))
+        old = self._by_id(version["id"])
+        if old is None or set(old.references) != set(self._references(version)):
+            return False
+        return self._is_same(_hidden_subject(old.kind), old, version)
+
+    def _is_same(self, subject: str, registered: RegisteredSchema, version: dict[str, Any]) -> bool:
+        """Return whether a schema of the registry has a saved one's text, which it may have rewritten."""
+        text = self._text(version)
+        if registered.kind != kind_of(version):
+            return False
+        if same(registered.text, text, registered.kind):
+            return True
+        found = self._registry.find(subject, text, registered.references, kind=registered.kind, hidden=True)
+        return found is not None and found.id == registered.id
+
+    def _would_erase(self, subject: str, version: dict[str, Any]) -> bool:
+        """Return whether the subject has this schema as a deleted version that others refer to."""
+        if subject == DELETED or self._target(subject, version) != subject:
+            return False
+        return bool(
+            would_erase(
+                self._registry, subject, self._text(version), self._references(version), kind_of(version)
+            )
+        )
 
     def _has_another_history(self, subject: dict[str, Any]) -> bool:
         """Return whether the registry's history is anything but the beginning of the backup's."""
@@ -348,19 +341,32 @@ class Schemas:
         registered = [self._registry.version(name, number) for number in self._registry.versions(name)]
         kept = subject["versions"]
         return len(registered) > len(kept) or any(
-            registered is None or not same(registered.text, version["schema"], kind_of(version))
+            registered is None or not self._is_same(name, registered, version)
             for registered, version in zip(registered, kept, strict=False)
         )
 
-    def _target(self, subject: str) -> str:
+    def _target(self, subject: str, version: dict[str, Any]) -> str:
+        if (subject, version["version"]) in self._apart:
+            return f"{subject}.restored-{version['id']}"
         return DELETED if subject in self._keeps else subject
+
+    def _text(self, version: dict[str, Any]) -> str:
+        return self._descriptors.get(version.get("id", 0)) or str(version["schema"])
 
     def _find(self, subject: str, version: dict[str, Any]) -> tuple[str, RegisteredSchema] | None:
         """Return the subject that has the schema in the registry, and its entry there."""
-        text, references, kind = version["schema"], self._references(version), kind_of(version)
-        if subject in self._known and (schema := self._registry.find(subject, text, references, kind=kind)):
-            return subject, schema
-        if self._target(subject) != DELETED:
+        text = self._text(version)
+        references = self._references(version)
+        kind = kind_of(version)
+        target = self._target(subject, version)
+        is_deleted_type = (subject, version["version"]) in self._deleted_types
+        for name in dict.fromkeys((subject, target) if target == DELETED else (target, subject)):
+            may_have = name in self._known or is_deleted_type
+            if may_have and (
+                schema := self._registry.find(name, text, references, kind=kind, hidden=is_deleted_type)
+            ):
+                return name, schema
+        if target != DELETED:
             return None
         if self._has(version) and (old := self._by_id(version["id"])):
             return subject, replace(old, version=version["version"])

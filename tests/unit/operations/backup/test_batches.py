@@ -7,7 +7,7 @@ import pytest
 from kafka.record import MemoryRecords, MemoryRecordsBuilder
 
 from messaging.operations.backup.log import batches
-from messaging.operations.backup.restore.schemas import NewIds
+from messaging.operations.backup.restore.schema_ids import NewIds
 
 SCHEMA_7 = b"\0\0\0\0\7data"
 

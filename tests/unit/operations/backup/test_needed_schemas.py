@@ -1,6 +1,6 @@
 """Which schemas of a backup some records need: those of their subjects, of their ids, and what these name."""
 
-from messaging.operations.backup.restore.schemas import needed
+from messaging.operations.backup.restore.needed_schemas import needed
 
 
 def subject(name, *ids, references=()):

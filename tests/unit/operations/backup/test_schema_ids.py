@@ -6,8 +6,7 @@ import pytest
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
 from messaging.operations.backup.log import batches
-from messaging.operations.backup.restore.schema_ids import SchemaIds, subjects_of
-from messaging.operations.backup.restore.schemas import NewIds
+from messaging.operations.backup.restore.schema_ids import NewIds, SchemaIds, subjects_of
 from tests.unit.operations.backup.test_batches import read
 
 ORDER = json.dumps({"type": "record", "name": "Order", "fields": [{"name": "n", "type": "long"}]})
