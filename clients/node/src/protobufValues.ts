@@ -2,11 +2,12 @@
 
 import { types } from "node:util";
 
-import { create, type DescField, type DescMessage, fromJson, type JsonValue, type Message, ScalarType, toJson } from "@bufbuild/protobuf";
+import { create, type DescField, type DescMessage, fromJson, type Message, ScalarType, toJson } from "@bufbuild/protobuf";
 import { reflect } from "@bufbuild/protobuf/reflect";
 import { FeatureSet_FieldPresence as Presence, isWrapperDesc, type Timestamp } from "@bufbuild/protobuf/wkt";
 
 import { whole } from "./binary";
+import { jsonOf } from "./protobufWellKnown";
 import { isObject, setOwn, text } from "./values";
 
 export type Read = (value: any) => unknown;
@@ -49,7 +50,8 @@ function fieldReader(field: DescField, known: Map<DescMessage, Read>, isLogical:
   if (field.fieldKind === "list") return (message) => message[localName].map(read);
   if (field.fieldKind === "map") return (message) => Object.fromEntries(Object.entries(message[localName]).map(([key, item]) => [key, read(item)]));
   if (oneof) return (message) => (message[oneof.localName].case === localName ? read(message[oneof.localName].value) : null);
-  const fallback = field.fieldKind === "message" ? undefined : field.getDefaultValue();
+  const declared = field.fieldKind === "message" ? undefined : field.getDefaultValue();
+  const fallback = field.scalar === ScalarType.FLOAT && typeof declared === "number" ? Math.fround(declared) : declared;
   return (message) => {
     if (Object.hasOwn(message, localName)) return read(message[localName]);
     if (field.presence === Presence.LEGACY_REQUIRED) throw new Error(`it lacks ${field.name}`);
@@ -75,17 +77,20 @@ export function messageOf(type: DescMessage, value: unknown): Message {
   }
 
   function filled(type: DescMessage, given: unknown, path: string, depth: number): Message {
-    if (type.typeName === TIMESTAMP) return fromJson(type, timeOf(given));
-    if (AS_JSON.test(type.typeName)) return fromJson(type, plainJson(given, depth));
+    if (depth > DEEPEST) throw new Error("it is nested too deeply");
+    if (type.typeName === TIMESTAMP || AS_JSON.test(type.typeName)) return fromJson(type, jsonOf(type.name, given, DEEPEST - depth));
+    if (isWrapperDesc(type) && (given ?? null) === null) throw new Error("it takes a value");
     const members = isWrapperDesc(type) ? { value: given } : given;
     if (!isObject(members)) throw new Error(`it takes the fields of ${type.name}`);
-    if (depth > DEEPEST) throw new Error("it is nested too deeply");
     const message = reflect(type, create(type));
     for (const [name, part] of Object.entries(members)) {
       const field = type.fields.find((each) => each.name === name) ?? type.fields.find(({ jsonName }) => jsonName === name);
       const inner = path ? `${path}.${name}` : name;
       if (!field) faults.push(`there is no field ${inner}`);
       if (!field || part === null || part === undefined) continue;
+      if (name !== field.name && Object.hasOwn(members, field.name) && (members[field.name] ?? null) !== null) {
+        faults.push(`${inner} and ${field.name} exclude each other: give one`);
+      }
       const item = (each: unknown, at: string): unknown => (field.message ? reflect(field.message, filled(field.message, each, at, depth + 1)) : scalarOf(field, each));
       attempt(inner, part, () => {
         if (field.fieldKind === "list") {
@@ -94,7 +99,7 @@ export function messageOf(type: DescMessage, value: unknown): Message {
         } else if (field.fieldKind === "map") {
           if (!isObject(part) && !types.isMap(part)) throw new Error("it takes an object or a Map");
           for (const [key, each] of types.isMap(part) ? part : Object.entries(part)) {
-            attempt(`${inner}[${text(key)}]`, each, () => message.get(field).set(keyOf(field.mapKey, String(key)), item(each, `${inner}[${text(key)}]`)));
+            attempt(`${inner}[${text(key)}]`, each, () => message.get(field).set(keyOf(field.mapKey, key), item(each, `${inner}[${text(key)}]`)));
           }
         } else {
           const other = field.oneof && message.oneofCase(field.oneof);
@@ -112,25 +117,9 @@ export function messageOf(type: DescMessage, value: unknown): Message {
   return message!;
 }
 
-/** The library would take 31 February for 3 March. */
-function timeOf(given: unknown): JsonValue {
-  if (types.isDate(given)) return given.toISOString();
-  const day = String(given).slice(0, 10);
-  if (typeof given === "string" && new Date(day).toJSON()?.slice(0, 10) !== day) throw new Error("it takes a time of a day that exists");
-  return given as JsonValue;
-}
-
-/** The library would take a Date, a Map or bytes for an object without members. */
-function plainJson(given: unknown, depth: number): JsonValue {
-  if (typeof given !== "object" || given === null) return given as JsonValue;
-  if (depth > DEEPEST) throw new Error("it is nested too deeply");
-  if (!Array.isArray(given) && !isObject(given)) throw new Error(`it takes only JSON, and has ${text(given)}`);
-  for (const part of Object.values(given)) plainJson(part, depth + 1);
-  return given as JsonValue;
-}
-
 /** The library checks types and ranges, but rounds large numbers and takes text for them. */
-function scalarOf({ enum: symbols, scalar }: DescField, given: unknown): unknown {
+function scalarOf({ enum: symbols, scalar }: Pick<DescField, "enum" | "scalar">, given: unknown): unknown {
+  if (typeof given === "bigint" && !LONG.has(scalar!) && Number.isFinite(Number(given))) given = Number(given);
   if (symbols) {
     const symbol = symbols.values.find(({ name, number }) => name === given || number === given);
     if (symbol || (symbols.open && Number.isInteger(given))) return symbol?.number ?? given;
@@ -141,9 +130,12 @@ function scalarOf({ enum: symbols, scalar }: DescField, given: unknown): unknown
   throw new Error("it takes a whole number, as a BigInt beyond 2^53");
 }
 
-function keyOf(type: ScalarType, key: string): unknown {
+function keyOf(type: ScalarType, key: unknown): unknown {
+  if (typeof key !== "string") return scalarOf({ scalar: type, enum: undefined }, key);
   if (type === ScalarType.BOOL) return key === "true" || (key === "false" ? false : key);
-  return type === ScalarType.STRING || !/^-?\d+$/.test(key) ? key : LONG.has(type) ? BigInt(key) : Number(key);
+  if (type === ScalarType.STRING) return key;
+  if (!/^-?\d{1,20}$/.test(key)) throw new Error("its key takes a whole number");
+  return keyOf(type, BigInt(key));
 }
 
 /** Refuses a message of generated code that has another type, or fields that would be dropped. */

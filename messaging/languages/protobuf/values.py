@@ -10,7 +10,7 @@ import re
 import threading
 from collections.abc import Callable, Iterator, Mapping
 from ctypes import c_float
-from datetime import UTC, datetime
+from datetime import UTC
 from decimal import Decimal
 from difflib import get_close_matches
 from typing import Any
@@ -18,6 +18,7 @@ from typing import Any
 from google.protobuf import json_format
 from google.protobuf.descriptor import FieldDescriptor as Field
 
+from messaging.languages.protobuf import well_known
 from messaging.text import shown
 
 Convert = Callable[[Any], Any]
@@ -29,6 +30,7 @@ _AS_JSON = frozenset(
 )
 _WRAPPERS = "google/protobuf/wrappers.proto"
 _WHOLE = re.compile(r"-?[0-9]{1,20}")
+_NUMBER = re.compile(r"-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]{1,4})?")
 _NOT_FINITE = ("NaN", "Infinity", "-Infinity")
 _TAKES = {
     Field.CPPTYPE_BOOL: "true or false",
@@ -83,7 +85,7 @@ class Reader:
             defaults[field.name] = None
             if _is_repeated(field):
                 empty.append((field.name, dict if _is_map(field) else list))
-            elif not field.has_presence or field.has_default_value:
+            elif not field.has_presence or (field.has_default_value and not field.containing_oneof):
                 defaults[field.name] = convert(field.default_value) if convert else field.default_value
         return read
 
@@ -141,7 +143,7 @@ class Writer:
         if descriptor.file.name == _WRAPPERS:
             yield from self._set(message, "value", descriptor.fields[0], value, path, depth)
         elif descriptor.full_name == _TIMESTAMP or descriptor.full_name in _AS_JSON:
-            yield from _fill_well_known(message, value, path)
+            yield from well_known.fill(message, value, path, MAX_DEPTH - depth, is_json=self._is_json)
         elif isinstance(value, Mapping):
             yield from self._fill_fields(message, value, f"{path}." if path else "", depth + 1)
         else:
@@ -205,15 +207,15 @@ class Writer:
             return
         of_key, of_value = field.message_type.fields
         for name, item in items.items():
-            is_truth = of_key.type == Field.TYPE_BOOL and name in ("true", "false")
             try:
-                key = self._scalar(of_key, name == "true" if is_truth else name)
+                key = self._scalar(of_key, _key(of_key, name))
                 slot = target[key]  # makes the entry, and checks the key's range
             except (TypeError, ValueError, OverflowError):
                 yield self._misfit(of_key, name, f"a key of {path}")
                 continue
             try:
                 if of_value.message_type:
+                    slot.Clear()  # the key may have come in another spelling
                     yield from self.fill(slot, item, f"{path}[{name!r}]", depth)
                 else:
                     target[key] = self._scalar(of_value, item)
@@ -231,22 +233,14 @@ class Writer:
             if is_text == (field.type == Field.TYPE_BYTES):
                 raise TypeError
             return bytes(value) if isinstance(value, bytearray | memoryview) else value
-        if kind in (Field.CPPTYPE_FLOAT, Field.CPPTYPE_DOUBLE):
-            if not (isinstance(value, int | float | Decimal) or (self._is_json and value in _NOT_FINITE)):
-                raise TypeError
-            if kind == Field.CPPTYPE_FLOAT and math.isinf(c_float(float(value)).value) != math.isinf(
-                float(value)
-            ):
-                raise OverflowError
-            return float(value)
-        if is_text and field.enum_type and value in field.enum_type.values_by_name:
+        # The look-up itself fails at half a surrogate pair, and ends a name at a zero byte.
+        if is_text and field.enum_type and value.isidentifier() and value in field.enum_type.values_by_name:
             return field.enum_type.values_by_name[value].number
-        is_whole = isinstance(value, float) and value.is_integer() and abs(value) <= 2**53
-        if is_whole or (is_text and self._is_json and _WHOLE.fullmatch(value)):
-            return int(value)
-        if not isinstance(value, int):
-            raise TypeError
-        return value
+        if is_text and self._is_json and (_NUMBER.fullmatch(value) or value in _NOT_FINITE):
+            value = Decimal(value)
+        if kind in (Field.CPPTYPE_FLOAT, Field.CPPTYPE_DOUBLE):
+            return _float(value, is_single=kind == Field.CPPTYPE_FLOAT)
+        return _integer(value)
 
     def _misfit(self, field: Any, value: Any, path: str) -> str:
         if field.enum_type:
@@ -258,21 +252,29 @@ class Writer:
         return f"{path} is {shown(value)}, and takes {takes}"
 
 
-def _fill_well_known(message: Any, value: Any, path: str) -> Iterator[str]:
-    is_time = message.DESCRIPTOR.full_name == _TIMESTAMP
-    try:
-        if is_time and isinstance(value, datetime) and value.tzinfo:
-            message.FromDatetime(value)
-        elif _is_rounded(value):
-            yield f"{path} has a whole number beyond 2^53, which a {message.DESCRIPTOR.name} would round"
-        else:
-            json_format.ParseDict(value, message)
-    except (json_format.Error, TypeError, ValueError, AttributeError, OverflowError, RecursionError):
-        takes = 'a time with its zone, such as "2026-01-31T12:00:00Z"' if is_time else ""
-        yield f"{path} is {shown(value)}, and takes {takes or f'the JSON of a {message.DESCRIPTOR.name}'}"
+def _key(field: Any, name: Any) -> Any:
+    """Takes a map's key as text, too: JSON and JavaScript's objects have no other keys."""
+    if not isinstance(name, str) or field.type == Field.TYPE_STRING:
+        return name
+    return int(name) if _WHOLE.fullmatch(name) else {"true": True, "false": False}.get(name, name)
 
 
-def _is_rounded(value: Any) -> bool:
-    if isinstance(value, Mapping | list | tuple):
-        return any(map(_is_rounded, value.values() if isinstance(value, Mapping) else value))
-    return isinstance(value, int) and float(value) != value
+def _float(value: Any, *, is_single: bool) -> float:
+    if not isinstance(value, int | float | Decimal):
+        raise TypeError
+    number = c_float(float(value)).value if is_single else float(value)
+    if math.isinf(number) and value != number:
+        raise OverflowError
+    return number
+
+
+def _integer(value: Any) -> int:
+    if isinstance(value, int):
+        return value
+    # From 2^53 on, a float may have been rounded.
+    limit = 2**64 if isinstance(value, Decimal) else 2**53
+    if not isinstance(value, float | Decimal) or math.isnan(value) or not -limit < value < limit:
+        raise TypeError
+    if int(value) != value:
+        raise ValueError
+    return int(value)

@@ -90,7 +90,8 @@ def test_json_that_breaks_its_schema_is_not_written(value):
 
 def test_a_consumer_sorts_what_it_cannot_take():
     registry = Registry()
-    meter, visit = registry.add("meters-value", METER, PROTOBUF), registry.add("visits-value", VISIT, JSON)
+    meter = registry.add("meters-value", languages.of_kind(PROTOBUF).read(METER).text, PROTOBUF)
+    visit = registry.add("visits-value", VISIT, JSON)
     later = registry.add("later", VISIT | {"additionalProperties": True}, JSON)
     other = registry.add("other", {}, JSON)
     codec = Codec(registry)
@@ -170,3 +171,32 @@ def test_a_struct_rounds_no_number():
 
     with pytest.raises(WireError, match="round"):
         coder(PROTOBUF, text).write({"a": {"b": [2**53 + 1]}})
+
+
+@pytest.mark.parametrize(
+    ("field", "text", "number"),
+    [
+        ("level", "21.5", 21.5),
+        ("level", "-Infinity", float("-inf")),
+        ("count", "1e3", 1000),
+        ("count", "-7.0", -7),
+        ("battery", "9.007199254740993E+15", 2**53 + 1),
+    ],
+)
+def test_writing_json_with_a_number_in_quotes_keeps_it_exact(field, text, number):
+    meter = coder(PROTOBUF, METER)
+
+    assert meter.read(meter.write_json({field: text}))[field] == number
+
+
+@pytest.mark.parametrize(
+    ("field", "text"),
+    [
+        *(("level", text) for text in ("", " 1", "1_0", "21,5", "inf", "1e39", "1e9999")),
+        *(("count", text) for text in ("1.5", "1e10", "NaN", "Infinity", "0x1", "1e999999999")),
+        *(("kind", text) for text in ("\ud800", "GAS\0")),
+    ],
+)
+def test_writing_json_with_a_text_that_does_not_fit_names_the_field(field, text):
+    with pytest.raises(WireError, match=field):
+        coder(PROTOBUF, METER).write_json({field: text})
