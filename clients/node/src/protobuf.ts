@@ -6,6 +6,8 @@ import * as wkt from "@bufbuild/protobuf/wkt";
 
 import { InvalidMessage } from "./errors";
 import { type Coder, HEADER, Mismatch, OnlySource, type Source } from "./language";
+import { BUILT_IN } from "./protobufBuiltIn";
+import { complete } from "./protobufDescriptors";
 import { checkGenerated, messageOf, type Read, readerOf } from "./protobufValues";
 
 const BASE64 = /^[A-Za-z0-9+/]+={0,2}$/;
@@ -20,13 +22,14 @@ export async function coder(source: Source): Promise<Coder> {
     return new ProtobufCoder(source, BASE64.test(source.schema) ? namesOf(described(source.schema, "")) : namesIn(source.schema));
   }
   const files = new Map(WELL_KNOWN.map((file) => [file.name, file]));
-  for (const [name, schema] of source.shared) files.set(name, described(schema, name));
+  for (const [name, schema] of [...BUILT_IN, ...source.shared]) files.set(name, described(schema, name));
   const main = described(source.schema, "the stream.proto");
   // Each file after its imports. The library's own order is wrong where two files import a third.
   const ordered = new Set<wkt.FileDescriptorProto>();
   const add = (file?: wkt.FileDescriptorProto): void => {
     if (!file || ordered.has(file)) return;
     for (const name of file.dependency) add(files.get(name));
+    if (!WELL_KNOWN.includes(file)) complete(file, files);
     ordered.add(file);
   };
   add(main);

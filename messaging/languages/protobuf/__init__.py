@@ -5,12 +5,17 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
+from google.protobuf.descriptor_pb2 import FileDescriptorProto
+
 from messaging.errors import SchemaError
 from messaging.languages.interface import PROTOBUF, Language, referenced
-from messaging.languages.protobuf import files, rules
+from messaging.languages.protobuf import files, portability, rules
+from messaging.languages.protobuf.built_in import BUILT_IN
 from messaging.languages.protobuf.coder import ProtobufCoder
+from messaging.languages.protobuf.descriptors import all_messages
 from messaging.languages.protobuf.files import ProtoFile
 from messaging.languages.protobuf.printing import type_of
+from messaging.languages.protobuf.registry_source import compilable, with_meta_import
 
 _SAVED = re.compile(r"\n//// (import|message) (\S+)\n((?://\|.*\n)*)")
 """The comments after a version in git: each file that it imported, and the stream's message."""
@@ -56,6 +61,9 @@ class Protobuf(Language[ProtoFile]):
     def unreadable(self, reader: ProtoFile, writer: ProtoFile) -> list[str]:
         return sorted(rules.unreadable(reader, writer))
 
+    def undeliverable(self, reader: ProtoFile, writer: ProtoFile) -> list[str]:
+        return sorted(rules.undeliverable(reader, writer))
+
     def advice(self, level: str) -> str:
         if level.startswith("BACKWARD"):
             return ""
@@ -63,6 +71,14 @@ class Protobuf(Language[ProtoFile]):
             f"At {level}, Apicurio's registry takes an addition to Protobuf for a removal. Use "
             "BACKWARD_TRANSITIVE: old consumers skip new fields, so it protects them, too"
         )
+
+    def unportable(self, schema: ProtoFile, earlier: ProtoFile | None = None) -> list[str]:
+        """What a registry would refuse or damage. `parse` allows it, as it also gets deployed schemas."""
+        before = earlier.descriptor if earlier else FileDescriptorProto()
+        return list(portability.problems(schema.descriptor, before))
+
+    def remarks(self, schema: ProtoFile) -> list[str]:
+        return self.unportable(schema)
 
     def saved(self, text: str, schema: ProtoFile, whole: ProtoFile) -> str:
         parts = [
@@ -84,13 +100,17 @@ class Protobuf(Language[ProtoFile]):
 
     def shown(self, text: str) -> str:
         try:
-            return self.read(text).source.rstrip() if files.is_descriptor(text) else text
-        except (SchemaError, LookupError, ValueError):  # a registry may hold anything
+            if files.is_descriptor(text):
+                return self.read(text).source.rstrip()
+            # Another import might define Confluent's options.
+            is_alone = files.imports(text).keys() <= BUILT_IN.keys()
+            return compilable(with_meta_import(text) if is_alone else text)
+        except (SchemaError, LookupError, TypeError, ValueError):  # a registry may hold anything
             return text
 
     def fields(self, whole: ProtoFile) -> Iterator[tuple[str, str, str]]:
         for file in (whole, *whole.types.values()):
-            for name, indexes, message in files.all_messages(file.descriptor):
+            for name, indexes, message in all_messages(file.descriptor):
                 # The numbers are those of the fields in descriptor.proto.
                 place = (4, indexes[0], *(number for index in indexes[1:] for number in (3, index)))
                 prefix = "" if name == whole.message else f"{message.name}."

@@ -9,7 +9,8 @@ from google.protobuf.message import DecodeError, EncodeError, Message
 from messaging.errors import ResolutionError
 from messaging.languages.interface import HEADER, PROTOBUF, Coder, WireError
 from messaging.languages.protobuf import values
-from messaging.languages.protobuf.files import ProtoFile, all_messages, with_well_known
+from messaging.languages.protobuf.descriptors import all_messages
+from messaging.languages.protobuf.files import ProtoFile, with_built_in
 
 
 class ProtobufCoder(Coder):
@@ -27,7 +28,7 @@ class ProtobufCoder(Coder):
         self._readers = values.Reader(is_json=True), values.Reader(is_json=False)
         self._of_programs, self._of_json = values.Writer(is_json=False), values.Writer(is_json=True)
         try:
-            for file in with_well_known(file.descriptor for file in (*schema.types.values(), schema)):
+            for file in with_built_in(file.descriptor for file in (*schema.types.values(), schema)):
                 self._pool.AddSerializedFile(file.SerializeToString())
             self._choose(schema.message)
         except (TypeError, KeyError, RecursionError) as error:  # a registry may hold anything

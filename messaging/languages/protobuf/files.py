@@ -7,7 +7,7 @@ import re
 import shutil
 import subprocess
 import threading
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Container, Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import lru_cache
 from itertools import accumulate
@@ -15,12 +15,15 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import ClassVar
 
-from google.protobuf.descriptor_pb2 import DescriptorProto, FileDescriptorProto, FileDescriptorSet
+from google.protobuf.descriptor_pb2 import FileDescriptorProto, FileDescriptorSet
 from google.protobuf.message import DecodeError
 
 from messaging.errors import SchemaError
 from messaging.languages.interface import PROTOBUF, MissingLibraryError, referenced, refuse_large
+from messaging.languages.protobuf.built_in import BUILT_IN
+from messaging.languages.protobuf.descriptors import all_fields, comparable, complete, full_name
 from messaging.languages.protobuf.printing import json_name, printed
+from messaging.languages.protobuf.registry_source import compilable, with_meta_import
 
 MAX_DEPTH = 30
 """Brackets inside each other."""
@@ -38,6 +41,7 @@ _TOKEN = re.compile(
 """Comments, imports with their file, strings, opening and closing brackets."""
 _MAIN = "the-schema.proto"
 _COMPLAINT = re.compile(rf"{_MAIN}(?::(\d+):\d+)?: (?!warning)(.*?)\.?$", re.MULTILINE)
+_NEITHER = "not Protobuf: neither its source nor a descriptor"
 _COMPILER = threading.Lock()
 
 
@@ -47,9 +51,11 @@ class ProtoFile:
 
     kind: ClassVar[str] = PROTOBUF
     content: bytes
-    """The descriptor without its name."""
+    """The descriptor in the form in which it is compared."""
     descriptor: FileDescriptorProto = field(compare=False)
     """As generated code has it, so that serializers which look for their schema find this one."""
+    references: tuple[str, ...] = field(compare=False)
+    """The files that it imports. One that registries have built in counts only if it is a shared type."""
     written: str = field(default="", compare=False)
     """Its source, if it comes from one."""
     comments: Mapping[tuple[int, ...], str] = field(default_factory=dict, compare=False)
@@ -75,11 +81,6 @@ class ProtoFile:
         return self.descriptor.name
 
     @property
-    def references(self) -> tuple[str, ...]:
-        """The files that it imports."""
-        return tuple(name for name in self.descriptor.dependency if not WELL_KNOWN.fullmatch(name))
-
-    @property
     def messages(self) -> list[str]:
         """The full names of its top-level messages."""
         return [full_name(self.descriptor.package, part.name) for part in self.descriptor.message_type]
@@ -94,20 +95,20 @@ def read(text: str, known: Mapping[str, ProtoFile], name: str) -> ProtoFile:
     """Parses either form; raises a SchemaError."""
     if not is_descriptor(text):
         text = text.replace("\r\n", "\n")
-        names = imports(text)
-        if missing := [other for other in names if other not in known]:
+        lines = imports(text)
+        if missing := [other for other in _references(lines, known) if other not in known]:
             problem = "which is no shared type. Add its path from the schemas' folder to `types`"
-            raise SchemaError([(names[other], f"imports {other}, {problem}") for other in missing])
-        files = {other: known[other] for other in names}
-        for file in [*files.values()]:
-            files |= referenced(file, known)
-        return _compiled(text, name or _MAIN, tuple((other, file.text) for other, file in files.items()))
+            raise SchemaError([(lines[other], f"imports {other}, {problem}") for other in missing])
+        texts = tuple((other, file.text) for other, file in _imported(lines, known).items())
+        return _compiled(text, name or _MAIN, texts)
+    descriptor = _decoded(text)
     try:
-        descriptor = FileDescriptorProto.FromString(base64.b64decode(text))
-    except (ValueError, DecodeError):
-        raise SchemaError([(1, "not Protobuf: neither its source nor a descriptor")]) from None
-    descriptor.name = name or descriptor.name
-    return _file(descriptor)
+        shared = (file.descriptor for file in _imported(descriptor.dependency, known).values())
+        complete(descriptor, _visible(descriptor, with_built_in(shared, descriptor.dependency)))
+        descriptor.name = name or descriptor.name
+        return _file(descriptor, known)
+    except (TypeError, ValueError):  # a name that is no UTF-8 arrives as bytes
+        raise SchemaError([(1, _NEITHER)]) from None
 
 
 def is_descriptor(text: str) -> bool:
@@ -125,70 +126,94 @@ def imports(source: str) -> dict[str, int]:
     return {name: source.count("\n", 0, token.start()) + 1 for name, token in named.items()}
 
 
-def with_well_known(
+def with_built_in(
     files: Iterable[FileDescriptorProto], more: Iterable[str] = ()
 ) -> list[FileDescriptorProto]:
-    """The files, after the well-known ones that they import or that are in `more`."""
-    ordered: dict[str, FileDescriptorProto] = {}
+    """The files, with the built-in ones that they import or that are in `more`, each after its imports."""
+    given = {file.name: file for file in files}
+    ordered: list[FileDescriptorProto] = []
+    seen: set[str] = set()
 
     def add(names: Iterable[str]) -> None:
-        for name in filter(WELL_KNOWN.fullmatch, names):
-            module = importlib.import_module(f"{name.removesuffix('.proto').replace('/', '.')}_pb2")
-            descriptor = FileDescriptorProto.FromString(module.DESCRIPTOR.serialized_pb)
-            add(descriptor.dependency)
-            ordered.setdefault(name, descriptor)
+        for name in names:
+            if name not in seen and (file := given.get(name) or _built_in(name)):
+                seen.add(name)
+                add(file.dependency)
+                ordered.append(file)
 
-    add(more)
-    for file in files:
-        add(file.dependency)
-        ordered[file.name] = file
-    return list(ordered.values())
+    add((*given, *more))
+    return ordered
 
 
-def all_messages(file: FileDescriptorProto) -> Iterator[tuple[str, tuple[int, ...], DescriptorProto]]:
-    """Each message, also nested ones, with its full name and its indexes."""
-    waiting: list[tuple[str, tuple[int, ...], DescriptorProto]] = [
-        (full_name(file.package, part.name), (index,), part) for index, part in enumerate(file.message_type)
-    ]
-    for name, indexes, message in waiting:
-        yield name, indexes, message
-        waiting += [
-            (f"{name}.{part.name}", (*indexes, n), part) for n, part in enumerate(message.nested_type)
-        ]
+def _built_in(name: str) -> FileDescriptorProto | None:
+    if WELL_KNOWN.fullmatch(name):
+        module = importlib.import_module(f"{name.removesuffix('.proto').replace('/', '.')}_pb2")
+        return FileDescriptorProto.FromString(module.DESCRIPTOR.serialized_pb)
+    return _decoded(BUILT_IN[name]) if name in BUILT_IN else None
 
 
-def full_name(scope: str, name: str) -> str:
-    """A name in a package, which may be empty."""
-    return f"{scope}.{name}" if scope else name
+def _decoded(text: str, name: str = "") -> FileDescriptorProto:
+    try:
+        descriptor = FileDescriptorProto.FromString(base64.b64decode(text))
+    except (ValueError, DecodeError):
+        raise SchemaError([(1, _NEITHER)]) from None
+    if name:
+        descriptor.name = name
+    return descriptor
 
 
-def _file(descriptor: FileDescriptorProto, source: str = "") -> ProtoFile:
+def _references(names: Iterable[str], known: Container[str]) -> tuple[str, ...]:
+    return tuple(
+        name for name in names if not WELL_KNOWN.fullmatch(name) and (name in known or name not in BUILT_IN)
+    )
+
+
+def _imported(names: Iterable[str], known: Mapping[str, ProtoFile]) -> dict[str, ProtoFile]:
+    """The shared types with these names, and those that they import."""
+    files = {name: known[name] for name in names if name in known}
+    for file in [*files.values()]:
+        files |= referenced(file, known)
+    return files
+
+
+def _visible(file: FileDescriptorProto, others: list[FileDescriptorProto]) -> list[FileDescriptorProto]:
+    """Those whose types a file may name: its imports, and what they import publicly."""
+    names = set(file.dependency)
+    for other in reversed(others):
+        if other.name in names:
+            names |= {name for index, name in enumerate(other.dependency) if index in other.public_dependency}
+    return [other for other in others if other.name in names]
+
+
+def _file(descriptor: FileDescriptorProto, known: Container[str], source: str = "") -> ProtoFile:
     comments = {
         tuple(place.path): text
         for place in descriptor.source_code_info.location
         if (text := str(place.leading_comments or place.trailing_comments).strip("*/ \n"))
     }
     descriptor.ClearField("source_code_info")
-    inner = (
-        part for *_, message in all_messages(descriptor) for part in (*message.field, *message.extension)
-    )
-    for part in (*descriptor.extension, *inner):
+    for _, part in all_fields(descriptor):
         if part.json_name == json_name(part.name):
             part.ClearField("json_name")
-    nameless = FileDescriptorProto.FromString(descriptor.SerializeToString())
-    nameless.ClearField("name")
-    if nameless.syntax == "proto2":
-        nameless.ClearField("syntax")
     return ProtoFile(
-        content=nameless.SerializeToString(), descriptor=descriptor, written=source, comments=comments
+        content=comparable(descriptor),
+        descriptor=descriptor,
+        references=_references(descriptor.dependency, known),
+        written=source,
+        comments=comments,
     )
 
 
 @lru_cache(maxsize=1024)
 def _compiled(source: str, name: str, imported: tuple[tuple[str, str], ...]) -> ProtoFile:
     """The compiler gets its imports as descriptors, and a folder with nothing but the source."""
-    well_known = (token[1] for token in _TOKEN.finditer(source) if token[1])
-    others = with_well_known((read(text, {}, other).descriptor for other, text in imported), well_known)
+    shared = [_decoded(text, other) for other, text in imported]
+    source = compilable(source)
+    direct = FileDescriptorProto(dependency=imports(source))
+    if all(file.package != "confluent" for file in _visible(direct, with_built_in(shared))):
+        source = with_meta_import(source)
+    names = (token[1] for token in _TOKEN.finditer(source) if token[1])
+    others = with_built_in(shared, names)
     with TemporaryDirectory() as temporary:
         folder = Path(temporary)
         (folder / "source").mkdir()
@@ -204,7 +229,7 @@ def _compiled(source: str, name: str, imported: tuple[tuple[str, str], ...]) -> 
             )
         (descriptor,) = FileDescriptorSet.FromString((folder / "out").read_bytes()).file
     descriptor.name = name
-    return _file(descriptor, source)
+    return _file(descriptor, dict(imported), source)
 
 
 def _protoc(arguments: list[str], errors: Path) -> None:

@@ -1,7 +1,7 @@
 """Prints a descriptor as a ``.proto`` file, without comments and custom options. Pure."""
 
 import json
-from collections.abc import Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator
 from typing import Any
 
 from google.protobuf.descriptor_pb2 import DescriptorProto, EnumDescriptorProto, FileDescriptorProto
@@ -18,16 +18,19 @@ def printed(file: FileDescriptorProto) -> str:
     for index, name in enumerate(file.dependency):
         lines.append(f"import {'public ' if index in file.public_dependency else ''}{json.dumps(name)};")
     lines += _statements(file.options)
-    blocks = [_message(message, is_proto3=is_proto3) for message in file.message_type]
+    hidden = {*file.package.split(".")[1:], *_inner_names(file.message_type, is_inner=bool(file.package))}
+    blocks = [_message(message, hidden, is_proto3=is_proto3) for message in file.message_type]
     blocks += [*map(_enum, file.enum_type), *map(_service, file.service)]
     return "\n\n".join(map("\n".join, [lines, *blocks])) + "\n"
 
 
-def type_of(field: Field, message: DescriptorProto) -> str:
-    """A field's type with its label, such as ``repeated string``."""
+def type_of(field: Field, message: DescriptorProto, hidden: Container[str] = ()) -> str:
+    """A field's type with its label, such as ``repeated string``. A `hidden` name keeps its first dot."""
     if entry := _map_entry(field, message):
-        return f"map<{', '.join(type_of(part, entry) for part in entry.field)}>"
+        return f"map<{', '.join(type_of(part, entry, hidden) for part in entry.field)}>"
     name = field.type_name.removeprefix(".") or Field.Type.Name(field.type).removeprefix("TYPE_").lower()
+    if name.partition(".")[0] in hidden:
+        name = field.type_name or name
     label = {Field.LABEL_REPEATED: "repeated ", Field.LABEL_REQUIRED: "required "}.get(field.label)
     return (label or ("optional " if field.proto3_optional else "")) + name
 
@@ -49,28 +52,39 @@ def _map_entry(field: Field, message: DescriptorProto) -> DescriptorProto | None
     return next((part for part in message.nested_type if part.options.map_entry and part.name == name), None)
 
 
-def _message(message: DescriptorProto, *, is_proto3: bool) -> list[str]:
+def _inner_names(messages: Iterable[DescriptorProto], *, is_inner: bool) -> Iterator[str]:
+    """The names that hide a package or a type of the outermost scope."""
+    for message in messages:
+        if is_inner:
+            yield message.name
+        yield from (enum.name for enum in message.enum_type)
+        yield from _inner_names(message.nested_type, is_inner=True)
+
+
+def _message(message: DescriptorProto, hidden: Container[str], *, is_proto3: bool) -> list[str]:
     lines, done = _statements(message.options), set()
     # Nested messages and maps have their indexes in the order of the source.
     nested = list(message.nested_type)
     for field in message.field:
         if (entry := _map_entry(field, message)) in nested:
             while (part := nested.pop(0)) != entry:
-                lines += _message(part, is_proto3=is_proto3)
+                lines += _message(part, hidden, is_proto3=is_proto3)
         if not (oneof := oneof_of(field, message)):
             is_optional = not is_proto3 and field.label == Field.LABEL_OPTIONAL
-            lines.append(("optional " if is_optional else "") + _field(field, message))
+            lines.append(("optional " if is_optional else "") + _field(field, message, hidden))
         elif oneof not in done:
             done.add(oneof)
-            members = (_field(part, message) for part in message.field if oneof_of(part, message) == oneof)
+            members = (
+                _field(part, message, hidden) for part in message.field if oneof_of(part, message) == oneof
+            )
             lines += _block(f"oneof {oneof}", members)
-    lines += [line for part in nested for line in _message(part, is_proto3=is_proto3)]
+    lines += [line for part in nested for line in _message(part, hidden, is_proto3=is_proto3)]
     lines += [line for enum in message.enum_type for line in _enum(enum)]
     lines += [f"extensions {span.start} to {span.end - 1};" for span in message.extension_range]
     return _block(f"message {message.name}", [*lines, *_reserved(message, beyond=1)])
 
 
-def _field(field: Field, message: DescriptorProto) -> str:
+def _field(field: Field, message: DescriptorProto, hidden: Container[str]) -> str:
     options = list(_options(field.options))
     if field.HasField("json_name") and field.json_name != json_name(field.name):
         options.append(f"json_name = {json.dumps(field.json_name, ensure_ascii=False)}")
@@ -78,7 +92,7 @@ def _field(field: Field, message: DescriptorProto) -> str:
         value = field.default_value
         quoted = {Field.TYPE_STRING: json.dumps(value, ensure_ascii=False), Field.TYPE_BYTES: f'"{value}"'}
         options.append(f"default = {quoted.get(field.type, value)}")
-    return f"{type_of(field, message)} {field.name} = {field.number}{_bracketed(options)};"
+    return f"{type_of(field, message, hidden)} {field.name} = {field.number}{_bracketed(options)};"
 
 
 def _enum(enum: EnumDescriptorProto) -> list[str]:

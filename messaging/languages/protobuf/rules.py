@@ -9,7 +9,8 @@ from collections.abc import Iterator
 from google.protobuf.descriptor_pb2 import DescriptorProto, EnumDescriptorProto, FileDescriptorProto
 from google.protobuf.descriptor_pb2 import FieldDescriptorProto as Field
 
-from messaging.languages.protobuf.files import ProtoFile, all_messages, full_name
+from messaging.languages.protobuf.descriptors import all_messages, default_of, full_name
+from messaging.languages.protobuf.files import WELL_KNOWN, ProtoFile, with_built_in
 from messaging.languages.protobuf.printing import oneof_of, type_of
 
 
@@ -39,6 +40,32 @@ def unreadable(reader: ProtoFile, writer: ProtoFile) -> Iterator[str]:
         yield f"the call {call[0]} is gone, or has other messages. Keep it, or give services their own file"
 
 
+def undeliverable(reader: ProtoFile, writer: ProtoFile) -> Iterator[str]:
+    """Yields why consumers could reject or misread the writer's messages. They skip unknown fields."""
+    if reader.message != writer.message:
+        yield f"the messages are {writer.message}, and consumers expect {reader.message}"
+    messages, enums = _parts(_files(reader))
+    written_messages, written_enums = _parts(_files(writer))
+    for name in messages.keys() & written_messages.keys():
+        written = {field.number: field for field in written_messages[name].field}
+        for field in messages[name].field:
+            at = f"field {name}.{field.name}"
+            other = written.get(field.number)
+            expected = type_of(field, messages[name]).removeprefix("optional ")
+            if (
+                other
+                and (given := type_of(other, written_messages[name]).removeprefix("optional ")) != expected
+            ):
+                yield f"{at} is {given} in the messages, and consumers expect {expected}"
+            elif field.label == Field.LABEL_REQUIRED and not other:
+                yield f"{at} is required, and the messages lack it"
+            elif field.label == Field.LABEL_REQUIRED and (enum := enums.get(field.type_name[1:])):
+                numbers = {value.number for value in enum.value}
+                for value in written_enums.get(field.type_name[1:], enum).value:
+                    if value.number not in numbers:
+                        yield f"{at} is required, and its enum lacks {value.name}"
+
+
 def _fields(owner: str, reader: DescriptorProto, writer: DescriptorProto) -> Iterator[str]:
     fields, numbers = (
         {field.number: field for field in reader.field},
@@ -57,7 +84,7 @@ def _fields(owner: str, reader: DescriptorProto, writer: DescriptorProto) -> Ite
             yield f"{at} was {type_of(was, writer)} and is {type_of(now, reader)}. Add a new field instead"
         elif oneof_of(now, reader) != oneof_of(was, writer):
             yield f"{at} has entered or left a oneof. Add a new field instead"
-        elif now.default_value != was.default_value:
+        elif default_of(now) != default_of(was):
             yield f"{at} has another default, which changes what old messages say. Keep it"
     for number, now in fields.items():
         if number not in numbers and now.label == Field.LABEL_REQUIRED:
@@ -77,7 +104,11 @@ def _is_reserved(start: int, end: int, message: DescriptorProto) -> bool:
 
 
 def _files(schema: ProtoFile) -> list[FileDescriptorProto]:
-    return [file.descriptor for file in (schema, *schema.types.values())]
+    """Includes built-in files, as a shared type may take the place of one."""
+    imported = with_built_in(
+        (file.descriptor for file in schema.types.values()), schema.descriptor.dependency
+    )
+    return [schema.descriptor, *(file for file in imported if not WELL_KNOWN.fullmatch(file.name))]
 
 
 def _parts(

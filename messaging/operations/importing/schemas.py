@@ -32,6 +32,7 @@ class FoundSchemas:
         self._known = {
             type_.name: type_ for type_ in (*catalogue.types, *(type_ for type_, _ in catalogue.pinned))
         }
+        self._built_in = {name for each in catalogue.subjects for name in _built_in_imports(each.schema)}
         self._files = {file.lower() for file in files}
         self._latest = cache(lambda name: (registry.latest(name), registry.compatibility(name)))
         self.types: dict[str, Subject] = {}
@@ -54,9 +55,9 @@ class FoundSchemas:
         newest, level = self._latest(name)
         if newest is None:
             raise UnfitError(f"the registry has no schema {name}")
-        file = self._unused_name(stem + languages.SUFFIXES.get(newest.kind, ""))
+        file = stem + languages.SUFFIXES.get(newest.kind, "")
         subject = self._subject_of(name, newest, level, file)
-        if name.endswith("-key") and not languages.KEY_FILE.fullmatch(file):
+        if name.endswith("-key") and not languages.KEY_FILE.fullmatch(subject.file):
             raise UnfitError(
                 f"{name} is {languages.TITLES[newest.kind]}, and keys of streams are text or Avro"
             )
@@ -74,6 +75,7 @@ class FoundSchemas:
         for reference in version.references:
             shared = self._shared(reference)
             types |= {**shared.references, shared.name: shared.schema}
+        file = self._unused_name(file)  # after its imports, which must keep their names
         try:
             schema = languages.of_kind(version.kind).parse(version.text, types, file)
         except SchemaError as error:
@@ -83,11 +85,23 @@ class FoundSchemas:
         if (listed := {reference.name for reference in version.references}) != set(schema.references):
             odd = ", ".join(sorted(listed ^ set(schema.references)))
             raise UnfitError(f"the references of {name} are not exactly the types that it names: {odd}")
+        self._note_built_in(name, schema)
         return Subject(name=name, schema=schema, compatibility=level, file=file, references=types)
+
+    def _note_built_in(self, name: str, schema: Schema) -> None:
+        """Refuses an import without a reference, if the catalogue would add one and so a new version."""
+        imported = _built_in_imports(schema)
+        if shared := sorted(imported & {*self._known, *self.types}):
+            raise UnfitError(
+                f"{name} imports the registry's built-in {shared[0]}, which is a shared type in the catalogue"
+            )
+        self._built_in |= imported
 
     def _shared(self, reference: SchemaReference) -> Subject:
         """Return a referenced type. The catalogue has one version of each."""
         name, pin = reference.name, Pin(subject=reference.subject, version=reference.version)
+        if name in self._built_in:
+            raise UnfitError(f"it references {name}, and other schemas import the registry's built-in file")
         newest, level = self._latest(pin.subject)
         is_newest = newest is not None and newest.version == pin.version
         is_managed = is_newest and pin.subject == name
@@ -103,7 +117,7 @@ class FoundSchemas:
         if version is None:
             raise UnfitError(f"the registry has no version {pin.version} of {pin.subject}")
         file = languages.of_kind(version.kind).file_of(name) if version.kind in languages.TITLES else name
-        shared = self._subject_of(name, version, level, self._unused_name(file))
+        shared = self._subject_of(name, version, level, file)
         if shared.schema.name != name or (file != name and name not in shared.schema.types):
             problem = (
                 f"holds the type {shared.schema.name}, not {name}"
@@ -126,3 +140,12 @@ class FoundSchemas:
             name = f"{stem}.{number}.{suffix}"
         self._files.add(name.lower())
         return name
+
+
+def _built_in_imports(schema: Schema) -> set[str]:
+    """Return the files that a schema imports without a reference, although they could be shared types."""
+    language = languages.of_kind(schema.kind)
+    if not language.has_forms:
+        return set()
+    _, imported = language.outline(schema.source, "")
+    return set(imported) - set(schema.references)
