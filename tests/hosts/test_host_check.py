@@ -33,7 +33,7 @@ def test_a_preview_names_everything_that_is_wrong_on_any_host(hosts, workspace):
     taken, closed = workspace.port(9093), workspace.port(29094)
     client = docker.DockerClient(base_url=hosts["b"].engine)
     program = ["-c", LISTEN.format(port=taken)]
-    image = site_images.images_in_use()["console"]
+    image = site_images.python_image()
     other = client.containers.run(image, program, entrypoint="python3", network_mode="host", detach=True)
     harness.wait_for(other.logs, "it listens")
     # Docker's own chain for the rules of people.

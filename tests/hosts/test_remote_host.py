@@ -66,13 +66,16 @@ def running(engine):
 
 def test_a_platform_lives_on_a_machine_that_is_reached_by_ssh(machine, engine, workspace):
     containers = {workspace.name(name) for name in ("kafka-dev", "schema-registry-dev", "kafka-ui-dev")}
-    page = site_images.images_in_use()["console"]
-    with contextlib.suppress(docker.errors.APIError):  # its layers are this machine's, and stay
-        engine.images.remove(page, force=True)
+    if site_images.are_built():  # only these are copied to a host
+        page = site_images.images_in_use()["console"]
+        with contextlib.suppress(docker.errors.APIError):  # its layers are this machine's, and stay
+            engine.images.remove(page, force=True)
 
-    first = workspace.up().text
-    assert f"not on ssh://ops@{machine.address} yet: {page}. `pulumi up --stack" in first
-    assert f"copying 1 image to ssh://ops@{machine.address}: {page}" in first
+        first = workspace.up().text
+        assert f"not on ssh://ops@{machine.address} yet: {page}. `pulumi up --stack" in first
+        assert f"copying 1 image to ssh://ops@{machine.address}: {page}" in first
+    else:
+        workspace.up()
     assert running(engine) == containers
     assert not workspace.remains(), "nothing is on this machine"
     assert workspace.outputs()["bootstrapServers"] == f"{machine.address}:{workspace.port(9092)}"

@@ -11,7 +11,7 @@ import requests
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from tests.support import cluster, harness
+from tests.support import cluster, harness, site_images
 
 LISTENER = """
 import http.server, sys
@@ -42,6 +42,7 @@ def production(tmp_path_factory):
                 },
             },
         )
+        cluster.change(workspace, "ui", {"product": "console"})  # it measures lag, and a test stops it
         for name in ("team", "heartbeat"):
             address = f"http://{workspace.name('listener')}:8000/"
             workspace.pulumi(
@@ -49,7 +50,7 @@ def production(tmp_path_factory):
             )
         workspace.up(timeout=cluster.UP_SECONDS)
         harness.client().containers.run(
-            workspace.container("kafka-ui").image.id,
+            site_images.python_image(),
             ["-c", LISTENER],
             entrypoint=["python3"],
             name=workspace.name("listener"),

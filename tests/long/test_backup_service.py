@@ -229,7 +229,7 @@ def test_an_older_copy_of_the_volume_is_noticed_although_its_leader_epochs_repea
     written = {"longer": (100, 130), "as-long": (100, 110), "compacted": (100, 130)}
     topics = {name: site.topic(f"-{name}", COMPACTED if name == "compacted" else {}) for name in written}
     whole, rounds, broker = site.topic("-whole"), site.start(), platform.container("kafka-dev")
-    copy, mounted = "/copy/data.tar", {"volumes": [f"{tmp_path}:/copy"], "user": "root"}
+    copy, mounted = "/copy/data", {"volumes": [f"{tmp_path}:/copy"], "user": "root"}
 
     def write(topic, *numbers):
         site.write(topic, [(value, value) for value in numbered(*numbers)], {"batch.num.messages": 5})
@@ -243,11 +243,11 @@ def test_an_older_copy_of_the_volume_is_noticed_although_its_leader_epochs_repea
 
     for topic in (*topics.values(), whole):
         write(topic, 0, 10)
-    while_stopped(f"tar cSf {copy} -C {DATA_FOLDER} .")
+    while_stopped(f"cp -a {DATA_FOLDER} {copy}")
     for topic in topics.values():
         write(topic, 10, 20)
     before = rounds.take().point
-    while_stopped(f"rm -r {DATA_FOLDER}/* && tar xf {copy} -C {DATA_FOLDER} && rm {copy}")
+    while_stopped(f"rm -r {DATA_FOLDER}/* && cp -aT {copy} {DATA_FOLDER} && rm -r {copy}")
     for name, numbers in written.items():
         write(topics[name], *numbers)
     after = (site.start() if is_restarted else rounds).take()

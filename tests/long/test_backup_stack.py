@@ -12,7 +12,7 @@ import uuid
 import pytest
 import yaml
 
-from tests.support import harness
+from tests.support import harness, site_images
 from tests.support.backends import NEEDS_S3
 
 SERVICE = "kafka-backup-dev"
@@ -42,15 +42,14 @@ def bucket(platform, tmp_path_factory):
     }
     config = tmp_path_factory.mktemp("s3") / "s3.json"
     config.write_text(json.dumps({"identities": [identity]}))
-    page = platform.container("kafka-ui-dev")
     server = harness.client().containers.run(
-        page.attrs["Config"]["Image"],
+        site_images.python_image(),
         [
             *("/weed", "server", "-dir=/tmp", "-ip=127.0.0.1", "-ip.bind=0.0.0.0", "-master.telemetry=false"),
             *("-s3", "-s3.config=/s3.json", "-master.volumeSizeLimitMB=64", "-volume.max=32"),
         ],
         name=platform.name("s3"),
-        network=next(iter(page.attrs["NetworkSettings"]["Networks"])),
+        network=platform.name("iot-platform-dev"),
         volumes=[f"{shutil.which('weed')}:/weed:ro", f"{config}:/s3.json:ro"],
         detach=True,
     )

@@ -1,6 +1,6 @@
 """The command line on a cluster of Kafka 3.6, the oldest release that it works with.
 
-Takes Docker, Maven, 50 MB of downloads and three minutes.
+Takes built images, Maven, 50 MB of downloads and three minutes.
 """
 
 from __future__ import annotations
@@ -11,6 +11,8 @@ from typing import TYPE_CHECKING
 import pytest
 from confluent_kafka import Consumer
 
+from messaging.kafka.cluster import METADATA_VERSION, features
+from messaging.kafka.protocol import Address
 from tests.support import foreign_cluster, harness
 
 if TYPE_CHECKING:
@@ -22,6 +24,8 @@ if TYPE_CHECKING:
 pytestmark = harness.needs("mvn")
 
 RELEASE = "3.6.2"
+METADATA_LEVEL = 14
+"""3.6-IV2, the highest that this release supports. Kafka tells a client no version."""
 PROJECT = f"""
 <project>
   <modelVersion>4.0.0</modelVersion>
@@ -47,6 +51,8 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ForeignCluster
     subprocess.run(["mvn", "--batch-mode", "--quiet", *options, GOAL], cwd=folder, check=True)
     folder.chmod(0o755)
     with foreign_cluster.running(libraries) as made:
+        supported = features(Address(host="localhost", port=made.ports["open"])).supported
+        assert supported[METADATA_VERSION] == METADATA_LEVEL, f"the broker is not Kafka {RELEASE}"
         yield made
 
 

@@ -26,7 +26,7 @@ from confluent_kafka.admin import (
 
 from messaging.security import certificates
 from tests.support import harness
-from tests.support.site_images import images_in_use
+from tests.support.site_images import are_built, images_in_use
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -197,6 +197,7 @@ def _in_one_line(text: str) -> str:
 
 def _other_release(libraries: Path) -> dict[str, dict[str, str]]:
     """Puts other jar files in the place of the image's own."""
+    assert are_built(), "the public image would ignore them, and run its own release"
     (libraries / "classpath").write_text("/other-release:/other-release/*")
     return {
         str(libraries): {"bind": "/other-release", "mode": "ro"},

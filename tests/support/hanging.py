@@ -12,12 +12,12 @@ import uuid
 from collections import defaultdict
 from contextlib import contextmanager
 
-from tests.support import cluster, harness
+from tests.support import cluster, harness, site_images
 
 APPLICATIONS = harness.ROOT / "tests" / "applications"
 LIBRARIES = ("python", "node", "confluent-kafka", "java")
 BROKERS = {number: f"kafka-dev-{number}" for number in (1, 2, 3)}
-_JARS = "cd /opt/kafka/libs || cd /usr/share/java/kafka; tar ch kafka-clients* slf4j-api* snappy-java*"
+_JARS = "kafka-clients* slf4j-api* snappy-java*"
 
 
 def three_brokers(folder):
@@ -44,8 +44,9 @@ def prepare(workspace, folder):
     for language in ("python", "java"):
         printed = workspace.command("messaging", *brokers, "client-config", "--for", language)
         (folder / f"{language}.config").write_text(printed.out)
-    jars = subprocess.check_output(["docker", "exec", workspace.name(BROKERS[1]), "sh", "-c", _JARS])
-    subprocess.run(["tar", "x", "-C", folder], input=jars, check=True)
+    libraries = "/opt/kafka/libs" if site_images.are_built() else "/usr/share/java/kafka"
+    for jar in workspace.execute(BROKERS[1], "bash", "-c", f"cd {libraries} && realpath {_JARS}").split():
+        subprocess.run(["docker", "cp", f"{workspace.name(BROKERS[1])}:{jar}", folder], check=True)
     subprocess.run(["javac", "-cp", f"{folder}/*", "-d", folder, APPLICATIONS / "Timed.java"], check=True)
 
 

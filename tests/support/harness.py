@@ -328,7 +328,8 @@ def new_workspace(
 def make_home(root: Path) -> None:
     """Pulumi's home for a copy: it selects its own stack, and shares the plugins that Pulumi downloaded."""
     (root / ".home").mkdir()
-    (root / ".home" / "plugins").symlink_to(Path.home() / ".pulumi" / "plugins")
+    shared = Path(os.environ.get("PULUMI_HOME") or Path.home() / ".pulumi")
+    (root / ".home" / "plugins").symlink_to(shared / "plugins")
 
 
 def free_offset() -> int:

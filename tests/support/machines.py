@@ -22,8 +22,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from host.daemon import Daemon, share_processors
-from tests.support import harness, ssh
-from tests.support.site_images import images_in_use
+from tests.support import harness, site_images, ssh
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -86,7 +85,7 @@ class Machine:
             subprocess.run(["cp", "-aT", theirs / path, self.data_root / path], check=True)
             return theirs / path
 
-        images = {*images_in_use().values()}
+        images = site_images.provide_all()  # a machine reaches no registry
         if not self.address:  # `pulumi up` copies nothing here, and .site.yaml lacks this image's second name
             images |= {name.replace("/console:", "/services:") for name in images}
         for name in images:
@@ -221,6 +220,7 @@ def _ip(line: str) -> None:
 @contextmanager
 def reached_by_ssh(folder: Path, count: int) -> Iterator[list[Machine]]:
     """Machines on a network with this thread and whatever it starts; ``ssh ops@ADDRESS`` logs in to each."""
+    site_images.provide_all()  # while pip still reaches its index
     with _own_network(), ssh.client() as client, ExitStack() as made:
         _ip("link add switch up type bridge")
         _ip(f"address add {NETWORK}.1/24 dev switch")

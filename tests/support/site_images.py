@@ -6,9 +6,12 @@ from typing import Any
 
 import yaml
 
+from images import on_public
+from messaging import own_image
 from messaging.config.image_settings import is_confluent_registry
 from messaging.config.keys import LOCAL, REGISTRY
 from messaging.config.sources import PINS_FILE, SITE_FILE
+from messaging.engine.docker_engine import connected, has_image, pull_if_missing
 from tests.runner.table import REGISTRY_IMAGE_VARIABLE, ROOT
 
 
@@ -37,6 +40,20 @@ def registry_is_confluent() -> bool:
 def python_image() -> str:
     """An image that has `python3`, and no entry point."""
     return images_in_use()["console" if are_built() else "python"]
+
+
+def provide_all() -> set[str]:
+    """Gives the engine every image that `pulumi up` would pull or build; returns all images in use."""
+    images = set(images_in_use().values())
+    if are_built():
+        return images
+    services = own_image.on_public(python_image()).sources
+    with connected() as engine:
+        for image in sorted(images):
+            pull_if_missing(engine, image)
+        if not has_image(engine, services):
+            on_public.build(engine, python_image())
+    return images | {services}
 
 
 def copy_to(project: Path) -> None:
