@@ -1,11 +1,22 @@
-# Public images and Pulumi's official plugins, which no other job uses on purpose: every week, and where a pin changes.
+# Public images and Pulumi's official plugins: every week, and where a pin or our use of the Schema Registry changes.
 name: public
 on:
   schedule:
     - cron: "41 3 * * 1"
   workflow_dispatch:
   pull_request:
-    paths: [.ci/preview, .ci/public, images/registry.yaml, requirements.lock]
+    paths:
+      - .ci/preview
+      - .ci/public
+      - components/dynamic/subject.py
+      - components/plan/schema_registry.py
+      - images/registry.yaml
+      - messaging/languages/**
+      - messaging/operations/backup/restore/schemas.py
+      - messaging/registry/**
+      - requirements.lock
+      - tests/platform/test_registry_contract.py
+      - tests/platform/test_schema_story.py
 permissions:
   contents: read
 concurrency:

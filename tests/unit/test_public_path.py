@@ -17,7 +17,7 @@ case "$(basename "$0") $*" in "$BROKEN"*) echo "it is broken"; exit 1 ;; esac
 MAKEFILE = """
 ready:
 \t@mkdir -p .venv/bin $$PULUMI_HOME/plugins/resource-docker-v1 $$PULUMI_HOME/plugins/resource-kafka-v1
-\t@for name in make pulumi messaging; do cp noting .venv/bin/$$name; done
+\t@for name in make pulumi messaging pytest; do cp noting .venv/bin/$$name; done
 up destroy parity:
 \t@.venv/bin/make $@
 """
@@ -72,6 +72,8 @@ def test_every_step_is_reported_and_nothing_is_left(run, tmp_path):
             "ready",
             "plugins",
             "preview",
+            "contract",
+            "schemas",
             "up",
             "health",
             "message",
@@ -86,7 +88,9 @@ def test_every_step_is_reported_and_nothing_is_left(run, tmp_path):
     assert list((tmp_path / "scratch").iterdir()) == []
 
 
-@pytest.mark.parametrize(("broken", "step"), [("make up", "up"), ("messaging upgrade", "upgrade")])
+@pytest.mark.parametrize(
+    ("broken", "step"), [("make up", "up"), ("messaging upgrade", "upgrade"), ("pytest", "schemas")]
+)
 def test_a_step_that_fails_says_why_and_the_platform_goes_all_the_same(run, broken, step):
     done, asked, results = run(broken)
 
