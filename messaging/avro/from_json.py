@@ -12,6 +12,8 @@ from messaging.avro.scalars import Encode, MisfitError, misfit, name_of, varint
 
 _AMOUNT = re.compile(r"\d[.,]\d\d", re.ASCII)
 """Matches amounts such as "£12.34", and hardly ever a decimal's bytes."""
+_NO_TIME = re.compile(r"[\d.,]+\Z|\d{9}|\d{4}-\d\d-\d\d[\d+]", re.ASCII)
+"""Python would read a number as ISO text without separators, and a digit or + after the day as the T."""
 
 
 class JsonEncoder(Encoder):
@@ -20,7 +22,7 @@ class JsonEncoder(Encoder):
     def _defined(self, type_: Mapping[str, Any]) -> Encode:
         encode = super()._defined(type_)
         if parse := _TIMES.get(logical_type(type_)):
-            return prepared(type_, lambda value: parse(value) if isinstance(value, str) else value, encode)
+            return prepared(type_, lambda value: parse(value) if _may_be_iso(value) else value, encode)
         return encode
 
 
@@ -57,6 +59,10 @@ class AvroJsonEncoder(Encoder):
             encode_inner(out, inner)
 
         return encode
+
+
+def _may_be_iso(value: Any) -> bool:
+    return isinstance(value, str) and not _NO_TIME.match(value)
 
 
 def _utc(text: str) -> datetime:

@@ -148,5 +148,7 @@ def _date(days: int) -> date | int:
 
 
 def _days(value: Any) -> Any:
+    if isinstance(value, str) and value[:8].isdigit() and value[8:]:
+        raise ValueError(value)  # Python would read the first eight digits of Unix seconds as a date
     day = date.fromisoformat(value) if isinstance(value, str) else value
     return day.toordinal() - _EPOCH_DAY if isinstance(day, date) else day
