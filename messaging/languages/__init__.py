@@ -15,6 +15,7 @@ FILE = re.compile(r"[^/\\]+\.(avsc|json)|([A-Za-z0-9_][A-Za-z0-9_.-]*/)*[A-Za-z0
 """A schema's file, from the schemas' folder. Imports of Protobuf have folders, so its files may, too."""
 KEY_FILE = re.compile(r"[^/\\]+\.avsc")
 """A key's bytes choose its partition, and only Avro gives equal values equal bytes."""
+_OF_JSON_SCHEMA = {"$schema", "properties", "$ref", "$defs", "definitions", "allOf", "anyOf", "oneOf"}
 _LIKE_PROTOBUF = re.compile(r'(?m)^[ \t]*(syntax\s*=|edition\s*=|package\s+\w|message\s+\w|import\s+")')
 
 
@@ -53,8 +54,6 @@ def of_text(text: str, file: str = "") -> Language[Any]:
     with suppress(ValueError):
         document = load_json(text)
         is_avro = not isinstance(document, dict) or document.keys() & {"fields", "symbols", "values", "size"}
-        is_json = not is_avro and (
-            document.keys() & {"$schema", "properties"} or document.get("type") == "object"
-        )
+        is_json = not is_avro and (document.keys() & _OF_JSON_SCHEMA or document.get("type") == "object")
         return of_kind(JSON if is_json else AVRO)
     return of_kind(PROTOBUF if _LIKE_PROTOBUF.search(text) else JSON if '"$schema"' in text else AVRO)

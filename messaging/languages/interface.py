@@ -167,6 +167,10 @@ class Language(ABC, Generic[S]):
         """The text with a mark that makes it a new version; unchanged if the language has none."""
         return text
 
+    def earlier_text(self, schema: S) -> str:
+        """The text that earlier releases have registered for a schema."""
+        return schema.text
+
     def reworded(self, text: str) -> str:
         """The text with other documentation; unchanged if no registry overlooks the language's."""
         return text

@@ -5,15 +5,14 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
-from jsonschema_rs import meta
-
 from messaging.documents import DocumentError, read_json
 from messaging.errors import SchemaError
 from messaging.languages.interface import JSON, Language, referenced, refuse_large
-from messaging.languages.json_schema import document
-from messaging.languages.json_schema.coder import JsonCoder, first_line, validator
+from messaging.languages.json_schema import document, forms
+from messaging.languages.json_schema.coder import JsonCoder, first_line
 from messaging.languages.json_schema.document import JsonFile
-from messaging.languages.json_schema.rules import Comparison
+from messaging.languages.json_schema.rules import Finding, compare
+from messaging.languages.json_schema.validation import check
 
 _SAVED = "x-shared-types"
 """In a version in git: the schemas that it referred to, by name."""
@@ -23,11 +22,12 @@ class JsonSchema(Language[JsonFile]):
     """Draft-07: the newest of which all registries compare versions."""
 
     kind = JSON
+    proves_compatibility = True
 
     def read(self, text: str, known: Mapping[str, JsonFile] | None = None, file: str = "") -> JsonFile:
         del known  # others' schemas may refer to anything, and their messages can still be shown
         refuse_large(text)
-        return _file(_json(text, document.MAX_DEPTH), file)
+        return forms.file_from(_json(text, document.MAX_DEPTH), file)
 
     def parse(self, text: str, known: Mapping[str, JsonFile], file: str = "") -> JsonFile:
         schema = self.read(text, known, file)
@@ -35,15 +35,12 @@ class JsonSchema(Language[JsonFile]):
         faults = list(document.faults(whole))
         try:
             if not faults:
-                meta.validate(schema.document | {"$schema": document.DRAFT})
-                validator(whole)
+                check(whole)
         except ValueError as error:
             path = [*map(str, getattr(error, "instance_path", ()))]
             faults = [("".join(path[-1:]), f"not JSON Schema: {'/'.join(['#', *path])}: {first_line(error)}")]
         if faults:
-            places = (
-                (text.find(json.dumps(shown, ensure_ascii=False)), problem) for shown, problem in faults[:100]
-            )
+            places = ((_position(shown, text), problem) for shown, problem in faults[:100])
             raise SchemaError([(text.count("\n", 0, max(at, 0)) + 1, problem) for at, problem in places])
         return schema
 
@@ -57,21 +54,44 @@ class JsonSchema(Language[JsonFile]):
         except SchemaError:
             return False
 
+    def earlier_text(self, schema: JsonFile) -> str:
+        return schema.source
+
+    def standalone(self, whole: JsonFile) -> str:
+        return forms.without_shared_types(whole).text
+
+    def undeliverable(self, reader: JsonFile, writer: JsonFile) -> list[str]:
+        if not any(finding.is_break for finding in _compared(reader, writer)):
+            return []
+        return [str(finding) for finding in _compared(forms.opened(reader), writer) if finding.is_break]
+
     def unreadable(self, reader: JsonFile, writer: JsonFile) -> list[str]:
-        comparison = _compared(reader, writer)
+        findings = _compared(reader, writer)
+        breaks = [str(finding) for finding in findings if finding.is_break]
+        unjudged = [str(finding) for finding in findings if not finding.is_break]
         changed = [name for name, file in reader.types.items() if writer.types.get(name, file) != file]
-        if changed and comparison.unjudged:
+        if changed and unjudged:
             reason = f"That cannot be judged here, and a registry overlooks the change of {changed[0]}"
-            return [*comparison.breaks, f"{'; '.join(comparison.unjudged)}. {reason}"]
-        return comparison.breaks
+            return [*breaks, f"{'; '.join(unjudged)}. {reason}"]
+        return breaks
 
     def unjudged(self, reader: JsonFile, writer: JsonFile) -> list[str]:
-        return _compared(reader, writer).unjudged
+        return [str(finding) for finding in _compared(reader, writer) if not finding.is_break]
 
     def remarks(self, schema: JsonFile) -> list[str]:
         remarks = list(document.ignored(schema.document))
-        if "properties" in schema.document and "additionalProperties" not in schema.document:
-            remarks.append('without "additionalProperties": false, it cannot get new properties at BACKWARD')
+        for pointer, node in document.parts(schema.document):
+            is_object = "properties" in node and (pointer == "#" or node.get("type") == "object")
+            if is_object and "additionalProperties" not in node:
+                place = "it" if pointer == "#" else pointer
+                remarks.append(
+                    f'without "additionalProperties": false, {place} cannot get new properties at BACKWARD'
+                )
+            if keywords := forms.unloadable(node):
+                remarks.append(
+                    f"{pointer} has a `{keywords[0]}` that a registry cannot load, so only the "
+                    "platform's clients check it: docs/streams.md, «What is registered»"
+                )
         return remarks
 
     def saved(self, text: str, schema: JsonFile, whole: JsonFile) -> str:
@@ -83,7 +103,9 @@ class JsonSchema(Language[JsonFile]):
     def restored(self, text: str) -> JsonFile:
         content = _json(text, document.MAX_DEPTH + 2)
         shared = content.pop(_SAVED, {}) if isinstance(content, dict) else {}
-        return self.whole(_file(content, ""), {name: _file(part, name) for name, part in shared.items()})
+        return self.whole(
+            forms.file_from(content, ""), {name: forms.file_from(part, name) for name, part in shared.items()}
+        )
 
     def fields(self, whole: JsonFile) -> Iterator[tuple[str, str, str]]:
         waiting, seen = [("", (whole.document, ""))], set()
@@ -105,7 +127,8 @@ class JsonSchema(Language[JsonFile]):
 
     def asyncapi(self, whole: JsonFile, file: str) -> tuple[str, dict[str, Any]]:
         has_refs = any("$ref" in node for _, node in document.parts(whole.document))
-        schema = {"$ref": file} if has_refs else whole.document  # they would start at the other document
+        # References would start at the other document.
+        schema = {"$ref": file} if has_refs else json.loads(whole.source)
         payload = {"schemaFormat": "application/schema+json;version=draft-07", "schema": schema}
         return "", {"contentType": "application/json", "payload": payload}
 
@@ -120,13 +143,13 @@ def _json(text: str, depth: int) -> Any:
         raise SchemaError([(1, str(error))]) from None
 
 
-def _file(content: Any, name: str) -> JsonFile:
-    return JsonFile(content=json.dumps(content, sort_keys=True), document=content, name=name)
+def _position(shown: str, text: str) -> int:
+    return max(text.find(json.dumps(spelled, ensure_ascii=False)) for spelled in (shown, f"./{shown}"))
 
 
-def _compared(reader: JsonFile, writer: JsonFile) -> Comparison:
+def _compared(reader: JsonFile, writer: JsonFile) -> list[Finding]:
     try:
-        return Comparison(reader, writer)
+        return compare(reader, writer)
     except (TypeError, AttributeError) as error:  # a registry may hold anything
         raise SchemaError([(1, f"not JSON Schema: {error}")]) from None
 

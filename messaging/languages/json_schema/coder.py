@@ -1,47 +1,23 @@
 """JSON in the wire format: after the schema's id comes UTF-8 text, which is validated in both directions."""
 
 import json
-from collections.abc import Mapping
+import math
+from collections.abc import Callable, Mapping
 from decimal import Decimal
 from functools import cached_property
 from itertools import islice
 from typing import Any, Self
 
-import jsonschema_rs
-
 from messaging.documents import load_json
 from messaging.errors import ResolutionError
 from messaging.languages.interface import HEADER, JSON, Coder, ContentError, WireError
-from messaging.languages.json_schema.document import DRAFT, DRAFTS, JsonFile, parts
+from messaging.languages.json_schema.document import JsonFile
+from messaging.languages.json_schema.forms import opened
+from messaging.languages.json_schema.validation import Dialect, judged, validator
 from messaging.text import shown
 
 MAX_DEPTH = 100
 """Of a message."""
-_BASE = "messaging:///"
-
-
-def validator(whole: JsonFile, *, is_open: bool = False) -> Any:
-    """The validator of a whole schema; raises a ValueError. It fetches nothing, and `format` is only a hint.
-
-    With `is_open`, it takes properties that the schema does not know.
-    """
-
-    def prepared(file: JsonFile) -> Any:
-        document = json.loads(file.text)
-        for _, node in parts(document):
-            node.pop("$id", None)  # references go by the names of files
-            if is_open and node.get("additionalProperties") is False:
-                del node["additionalProperties"]
-        if isinstance(document, dict) and DRAFTS.fullmatch(str(document.get("$schema", DRAFT))):
-            document["$schema"] = DRAFT
-        return document
-
-    def retrieve(address: str) -> Any:
-        return prepared(whole.types[address.removeprefix(_BASE)])
-
-    return jsonschema_rs.validator_for(
-        prepared(whole), validate_formats=False, retriever=retrieve, base_uri=_BASE
-    )
 
 
 class JsonCoder(Coder):
@@ -52,6 +28,7 @@ class JsonCoder(Coder):
     def __init__(self, number: int, schema: JsonFile) -> None:
         super().__init__(number)
         self._schema = schema
+        self._for_reading: dict[tuple[Dialect, bool], Any] = {}
         try:
             root = schema.follow(schema.document, "")[0]
             self.fields = list(root["properties"])
@@ -65,48 +42,77 @@ class JsonCoder(Coder):
         except ValueError as error:
             raise WireError(f"schema {self.id} cannot be used: {first_line(error)}") from None
 
-    @cached_property
-    def _open_validator(self) -> Any:
-        return self._validator and validator(self._schema, is_open=True)
-
     def read(self, data: bytes, reader: Self | None = None, *, logical: bool = True) -> Any:
         """A reader takes properties that it does not know: a newer version may have added them."""
-        try:
-            text = data[HEADER:].decode()
-            is_flat = text.count("{") + text.count("[") <= MAX_DEPTH
-            value = _DECODER.decode(text) if is_flat and logical else _loaded(text, is_valid=logical)
-        except ValueError as error:
-            raise WireError(f"no JSON, though schema {self.id} is a JSON Schema: {error}") from None
-        if logical:
-            self._check(value)
-        if reader and reader is not self and not reader.takes(value):
+        text, value, checked = self._parsed(data, is_valid=logical)
+        if logical and not self.takes(text, checked):
+            raise self._faults(checked)
+        if reader and reader is not self and not reader.takes(text, checked, is_open=True):
             raise ResolutionError
         return value
 
-    def takes(self, value: Any) -> bool:
-        """Whether a value is valid, but for properties that the schema does not know."""
-        return bool(self._validator.is_valid(value) or self._open_validator.is_valid(value))
+    def takes(self, text: str, checked: Any, *, is_open: bool = False) -> bool:
+        """Whether JSON is valid in any dialect; with `is_open`, but for properties that the schema lacks."""
+        if self._validator.is_valid(checked):
+            return True
+        for dialect in Dialect:
+            value = judged(text, dialect) if dialect is Dialect.DOUBLES else checked
+            if any(self._validator_of(dialect, is_open=each).is_valid(value) for each in {is_open, False}):
+                return True
+        return False
 
     def write(self, value: Any) -> bytes:
         """Validates what a reader gets, and not the value that became it."""
-        try:
-            data = self._header + _ENCODER.encode(value).encode()
-        except (TypeError, ValueError, RecursionError) as error:
-            raise WireError(f"the message is no JSON: {error}") from None
+        data = self._encoded(value, errors="strict")
+        checked = self._parsed(data, is_valid=True)[2]
+        if not self._validator.is_valid(checked):
+            raise self._faults(checked)
+        return data
+
+    def write_saved(self, value: Any) -> bytes:
+        """A copy keeps all that a reader takes."""
+        data = self._encoded(value, errors="backslashreplace")
         self.read(data)
         return data
 
-    def _check(self, value: Any) -> None:
+    def _validator_of(self, dialect: Dialect, *, is_open: bool) -> Any:
+        if (dialect, is_open) not in self._for_reading:
+            try:
+                schema = opened(self._schema) if is_open else self._schema
+                self._for_reading[dialect, is_open] = validator(schema, dialect)
+            except ValueError:  # so no client has written by these rules
+                self._for_reading[dialect, is_open] = self._validator
+        return self._for_reading[dialect, is_open]
+
+    def _encoded(self, value: Any, errors: str) -> bytes:
         try:
-            if self._validator.is_valid(value):
-                return
-            errors = islice(self._validator.iter_errors(value), 20)
-            faults = [
-                f"{'.'.join(map(str, e.instance_path)) or 'the message'}: {e.message[:200]}" for e in errors
-            ]
-        except ValueError as error:  # half of a character
-            faults = [first_line(error)]
-        raise ContentError("; ".join(faults))
+            return self._header + _ENCODER.encode(value).encode(errors=errors)
+        except (TypeError, ValueError, RecursionError) as error:
+            raise WireError(f"the message is no JSON: {error}") from None
+
+    def _parsed(self, data: bytes, *, is_valid: bool) -> tuple[str, Any, Any]:
+        """The text of a message, its value, and that value for a validator."""
+        try:
+            text = data[HEADER:].decode()
+            try:
+                is_flat = text.count("{") + text.count("[") <= MAX_DEPTH
+                value = (
+                    _DECODER.decode(text)
+                    if is_flat and is_valid
+                    else _loaded(text, _finite, is_valid=is_valid)
+                )
+            except OverflowError:
+                return text, _loaded(text, float, is_valid=is_valid), judged(text, Dialect.CURRENT)
+        except ValueError as error:
+            raise WireError(f"no JSON, though schema {self.id} is a JSON Schema: {error}") from None
+        return text, value, judged(text, Dialect.CURRENT) if r"\ud" in text or r"\uD" in text else value
+
+    def _faults(self, checked: Any) -> ContentError:
+        errors = islice(self._validator.iter_errors(checked), 20)
+        faults = [
+            f"{'.'.join(map(str, e.instance_path)) or 'the message'}: {e.message[:200]}" for e in errors
+        ]
+        return ContentError("; ".join(faults))
 
 
 def first_line(error: Exception) -> str:
@@ -114,8 +120,16 @@ def first_line(error: Exception) -> str:
     return str(error).partition("\n")[0][:300]
 
 
-def _loaded(text: str, *, is_valid: bool) -> Any:
-    return load_json(text, depth=MAX_DEPTH, parse_constant=_refuse) if is_valid else load_json(text)
+def _loaded(text: str, parse_float: Callable[[str], float], *, is_valid: bool) -> Any:
+    if is_valid:
+        return load_json(text, depth=MAX_DEPTH, parse_constant=_refuse, parse_float=parse_float)
+    return load_json(text, parse_float=parse_float)
+
+
+def _finite(digits: str) -> float:
+    if math.isinf(number := float(digits)):
+        raise OverflowError
+    return number
 
 
 def _refuse(name: str) -> None:
@@ -130,5 +144,5 @@ def _plain(value: Any) -> Any:
     raise TypeError(f"it has {shown(value)}, and JSON has no {type(value).__name__}")
 
 
-_DECODER = json.JSONDecoder(parse_constant=_refuse)
+_DECODER = json.JSONDecoder(parse_constant=_refuse, parse_float=_finite)
 _ENCODER = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), allow_nan=False, default=_plain)

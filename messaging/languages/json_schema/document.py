@@ -1,6 +1,5 @@
 """JSON Schemas of draft-07: their parts, their references, and what makes one unusable. Pure."""
 
-import json
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
@@ -9,14 +8,25 @@ from typing import Any, ClassVar
 from urllib.parse import unquote
 
 from messaging.languages.interface import JSON
+from messaging.languages.json_schema.patterns import is_javascript
 
 DRAFT = "http://json-schema.org/draft-07/schema#"
 MAX_DEPTH = 100
 """Objects and lists inside each other."""
-BY_NAME = ("properties", "patternProperties", "dependencies", "definitions", "$defs")
+BY_NAME = ("properties", "patternProperties", "dependencies", "definitions", "$defs", "dependentSchemas")
 IN_PLACE = ("allOf", "anyOf", "oneOf", "not", "if", "then", "else")
 """Keywords whose schemas apply to the value itself."""
-NESTING = (*IN_PLACE, "items", "additionalItems", "contains", "additionalProperties", "propertyNames")
+NESTING = (
+    *IN_PLACE,
+    "items",
+    "additionalItems",
+    "contains",
+    "additionalProperties",
+    "propertyNames",
+    *("prefixItems", "unevaluatedItems", "unevaluatedProperties"),
+)
+_LATER = ("dependentSchemas", "prefixItems", "unevaluatedItems", "unevaluatedProperties")
+"""These hold schemas in later drafts."""
 LOWER = ("minimum", "exclusiveMinimum", "minLength", "minItems", "minProperties")
 UPPER = ("maximum", "exclusiveMaximum", "maxLength", "maxItems", "maxProperties")
 WORDING = frozenset(
@@ -38,11 +48,9 @@ _KEYWORDS = WORDING | {
         "pattern",
     ),
     *("uniqueItems", "format", "readOnly", "writeOnly", "deprecated", "contentEncoding", "contentMediaType"),
-}
+} - {*_LATER}
 DRAFTS = re.compile(r"https?://json-schema\.org/draft-0[67]/schema#?")
 _FILE = re.compile(r"[^/\\:]+\.json")
-_NOT_JAVASCRIPT = re.compile(r"\(\?[a-zA-Z#>-]|\\[AzZ]|\[\[:|[*+?}]\+")
-"""Flags, atomic groups, anchors, classes and possessive quantifiers of other dialects."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -53,16 +61,14 @@ class JsonFile:
     content: str
     """With sorted keys, since Python takes 1 and true for equal."""
     document: Any = field(compare=False)
+    """As the platform reads it: see :mod:`messaging.languages.json_schema.forms`."""
+    source: str = field(compare=False)
+    """As it was written, on one line."""
+    text: str = field(compare=False)
+    """As it is registered."""
     name: str = field(compare=False)
     types: Mapping[str, "JsonFile"] = field(default_factory=dict)
     """In a whole schema: all that it refers to."""
-
-    @property
-    def text(self) -> str:
-        """On one line."""
-        return json.dumps(self.document, separators=(",", ":"), ensure_ascii=False)
-
-    source = text
 
     @property
     def references(self) -> tuple[str, ...]:
@@ -109,23 +115,26 @@ class JsonFile:
 
 def file_of(ref: str) -> str:
     """The file in a ``$ref``; empty for its own."""
-    return ref.partition("#")[0].removeprefix("./")
+    return ref.partition("#")[0]
 
 
 def parts(document: Any) -> Iterator[tuple[str, dict[str, Any]]]:
     """The schema and all schemas inside it, each with its JSON pointer."""
+    is_later = isinstance(document, dict) and "/draft/20" in str(document.get("$schema"))
+    keywords = tuple(word for word in (*BY_NAME, *NESTING) if is_later or word not in _LATER)
     waiting = [("#", document)]
     for pointer, node in waiting:
         if isinstance(node, dict):
             yield pointer, node
-            waiting += [(f"{pointer}/{step}", part) for step, part in _inside(node, (*BY_NAME, *NESTING))]
+            waiting += [(f"{pointer}/{step}", part) for step, part in _inside(node, keywords)]
 
 
 def _inside(node: dict[str, Any], keywords: tuple[str, ...]) -> Iterator[tuple[str, Any]]:
     for keyword in filter(node.__contains__, keywords):
         value = node[keyword]
         if keyword in BY_NAME and isinstance(value, dict):
-            yield from ((f"{keyword}/{name}", part) for name, part in value.items())
+            for name, part in value.items():
+                yield f"{keyword}/{name.replace('~', '~0').replace('/', '~1')}", part
         elif isinstance(value, list):
             yield from ((f"{keyword}/{index}", part) for index, part in enumerate(value))
         else:
@@ -142,12 +151,9 @@ def faults(whole: JsonFile) -> Iterator[tuple[str, str]]:
     if not isinstance(document, dict) or "fields" in document:
         yield "", "is no JSON Schema, which is an object. An Avro schema's file ends with .avsc"
         return
-    if not DRAFTS.fullmatch(str(document.get("$schema", DRAFT if "properties" in document else ""))):
-        given = f"has the draft {document['$schema']}" if "$schema" in document else "names no draft"
-        yield (
-            "$schema",
-            f'{given}, of which not all registries take a second version. Use "$schema": "{DRAFT}"',
-        )
+    if document["$schema"] != DRAFT:
+        problem = f"has the draft {document['$schema']}, of which not all registries take a second version"
+        yield "$schema", f'{problem}. Use "$schema": "{DRAFT}"; in zod, the option target: "draft-7"'
         return
     own = {id(part) for file in (whole, *whole.types.values()) for _, part in parts(file.document)}
     applied: dict[int, list[int]] = {}
@@ -190,9 +196,7 @@ def _faults_of(pointer: str, node: dict[str, Any]) -> Iterator[tuple[str, str]]:
         yield "nullable", f'{pointer} has `nullable`, which is OpenAPI. Add "null" to its `type`'
     names = node["patternProperties"] if isinstance(node.get("patternProperties"), dict) else ()
     for pattern in (node.get("pattern"), *names):
-        if isinstance(pattern, str) and _NOT_JAVASCRIPT.search(
-            re.sub(r"\\[pP]\{\w[\w=]*\}|\\[^AzZ]|\[(?!\[:)[^\]]*\]", "x", pattern)
-        ):
+        if isinstance(pattern, str) and not is_javascript(pattern):
             yield pattern, f"{pointer} has the pattern {pattern}. JSON Schema takes only JavaScript's syntax"
 
 

@@ -1,240 +1,309 @@
 """Whether a JSON Schema takes all that another one took. Pure.
 
-The general question has no practical answer, and registries differ in theirs. So a change is accepted only if
-it is known to widen, and refused only if it is known to narrow. All others are left to the registry.
+The general question has no practical answer, and registries err in both directions. So a change is accepted
+only if these rules prove that it widens. A registry decides about keywords that the clients do not check.
 """
 
 import json
-import re
-from collections.abc import Iterator
-from itertools import combinations
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, replace
+from itertools import islice
 from typing import Any
 
-from messaging.languages.json_schema.document import BY_NAME, LOWER, NESTING, UPPER, WORDING, JsonFile, parts
+from messaging.languages.json_schema.cases import OF_SCALARS, Case, Equality, Part, cases_of, constants, meets
+from messaging.languages.json_schema.document import DRAFT, JsonFile
+from messaging.languages.json_schema.validation import Dialect, is_multiple
 from messaging.text import shown
 
-Part = tuple[Any, str]
-"""A part of a schema, and its file."""
-_OBJECT = ("properties", "additionalProperties")
+_MAX_STEPS = 300_000
+_MAX_FINDINGS = 20
+_NOTHING = Part(node=False)
+_TEXT = Part({"type": "string"})
+_OF_NUMBERS = ("minimum", "exclusiveMinimum", "exclusiveMaximum", "maximum")
+_LIMITS = {
+    "number": _OF_NUMBERS,
+    "integer": _OF_NUMBERS,
+    "string": ("minLength", "maxLength"),
+    "array": ("minItems", "maxItems"),
+    "object": ("minProperties", "maxProperties"),
+}
+_UNCHECKED = (
+    *("format", "contentEncoding", "contentMediaType", "contentSchema", "minContains", "maxContains"),
+    *("dependentRequired", "dependentSchemas", "unevaluatedItems", "unevaluatedProperties"),
+)
+"""Other applications' validators may check these."""
 _OPEN = (
-    "old messages may hold any value under that name, as the object is open. Only an object with "
-    '"additionalProperties": false can get new properties. Set that while the stream is new; later, '
-    "deploy it once with the compatibility NONE"
+    "is not in the writer's schema: old messages may hold any value under that name, as the object is open. "
+    'Only an object with "additionalProperties": false can get new properties (in pydantic: extra="forbid"). '
+    "Set that while the stream is new; later, deploy it once with the compatibility NONE"
 )
 _OVERLAP = (
-    "an old message may now fit two alternatives of `oneOf`, which refuses it. Give the alternatives "
-    "different types, or a required property with different constants"
+    "has another `oneOf`, and an old message may now fit two alternatives, so it would be refused. Give the "
+    "alternatives different types, or a required property with different constants"
 )
 
 
-class Comparison:
-    """Compares the whole schema of a reader with that of a writer."""
+@dataclass(frozen=True, slots=True)
+class Finding:
+    """Why a reader may refuse what a writer's schema allows."""
 
-    def __init__(self, reader: JsonFile, writer: JsonFile) -> None:
-        self._reader, self._writer = reader, writer
-        self.breaks: list[str] = []
-        self.unjudged: list[str] = []
-        self._equal: set[tuple[int, int]] = set()
-        self._waiting = [((reader.document, ""), (writer.document, ""), "")]
-        seen = set()
-        for new, old, path in self._waiting:
-            try:
-                now, was = reader.follow(*new), writer.follow(*old)
-            except LookupError:
-                self.unjudged.append(f"{_named(path)} has a $ref that cannot be followed")
-                continue
-            if isinstance(now[0], bool) or isinstance(was[0], bool) or (id(now[0]), id(was[0])) not in seen:
-                seen.add((id(now[0]), id(was[0])))
-                self._compare(now, was, path)
+    problem: str
+    path: str = ""
+    is_break: bool = True
+    """If not, a registry decides."""
 
-    def _compare(self, new: Part, old: Part, path: str) -> None:
-        if old[0] is False and new[0] is not False:
-            self.unjudged.append(f"{_named(path)} was not allowed")
-        elif new[0] is False and old[0] is not False:
-            self.breaks.append(f"{_named(path)} is no longer allowed")
-        now, was = _keywords(new[0]), _keywords(old[0])
-        changed = [
-            keyword
-            for keyword in {**was, **now}
-            if keyword not in WORDING and not self._is_equal(keyword, (now, new[1]), (was, old[1]))
-        ]
-        # Registries compare an object by other rules if it has keywords that they combine with it.
-        is_plain = not (now.keys() | was.keys()) & {"patternProperties", *NESTING} - {"items", *_OBJECT}
-        for keyword in changed if old[0] is not False else ():
-            if keyword == "items" and all(isinstance(it.get(keyword), dict) for it in (now, was)):
-                self._waiting.append(((now[keyword], new[1]), (was[keyword], old[1]), f"{path}[]"))
-            elif trap := self._trap(keyword, now, new[1]) or _pattern_trap(keyword, now, was):
-                self.breaks.append(f"{_named(path)} has another `{keyword}`, and {trap}")
-            elif keyword not in _OBJECT or "patternProperties" in {**now, **was}:
-                self._compare_keyword(keyword, now, was, _named(path), is_plain=is_plain)
-        if {*_OBJECT} & {*changed} and "patternProperties" not in {**now, **was} and old[0] is not False:
-            self._compare_properties((now, new[1]), (was, old[1]), path)
-
-    def _trap(self, keyword: str, now: Any, file: str) -> str:
-        """Why a change inside a keyword may narrow although it looks wider. Apicurio overlooks that."""
-        is_compared_further = keyword in _OBJECT and "patternProperties" not in now
-        waiting = [({keyword: now[keyword]}, file)] if keyword in now and not is_compared_further else []
-        seen = set()
-        try:
-            for schema, at in waiting:
-                for _, node in parts(schema):
-                    if "$ref" in node and id((target := self._reader.follow(node, at))[0]) not in seen:
-                        seen.add(id(target[0]))
-                        waiting.append(target)
-                    if node.keys() & {"not", "if"}:
-                        return (
-                            "with `not` or `if` a wider part may refuse old messages. Add a property instead"
-                        )
-                    if not all(self._are_apart(*two, at) for two in combinations(node.get("oneOf", ()), 2)):
-                        return _OVERLAP
-        except LookupError:
-            pass  # it is reported as not judged
-        return ""
-
-    def _are_apart(self, one: Any, other: Any, file: str) -> bool:
-        """Whether no value fits both: by their types, or by a required property with another constant."""
-        sides = [self._reader.follow(it, file) for it in (one, other)]
-        one, other = (_keywords(node) for node, _ in sides)
-        if "type" in one and "type" in other and _types(one["type"]).isdisjoint(_types(other["type"])):
-            return True
-        values = [[it["const"]] if "const" in it else it.get("enum") for it in (one, other)]
-        if values[0] and values[1]:
-            return not any(value in values[1] for value in values[0])
-        for name in {*one.get("required", ())} & {*other.get("required", ())}:
-            tags = [_keywords(it.get("properties", {}).get(name)) for it in (one, other)]
-            values = [[it["const"]] if "const" in it else it.get("enum") for it in tags]
-            is_object = "object" in (one.get("type"), other.get("type"))
-            if is_object and values[0] and values[1] and not any(it in values[1] for it in values[0]):
-                return True
-        return False
-
-    def _compare_keyword(self, keyword: str, now: Any, was: Any, at: str, *, is_plain: bool) -> None:
-        if narrower := next(_narrower(keyword, now, was), ""):
-            self.breaks.append(f"{at} {narrower}")
-        elif not (is_plain and _is_wider(keyword, now, was)):
-            self.unjudged.append(f"{at} has another `{keyword}`")
-
-    def _compare_properties(self, new: Part, old: Part, path: str) -> None:
-        now, was = (part[0].get("properties", {}) for part in (new, old))
-        others, old_others = (part[0].get("additionalProperties", True) for part in (new, old))
-        for name in {**was, **now}:
-            inner = f"{path}.{name}" if path else name
-            if name in now and name in was:
-                self._waiting.append(((now[name], new[1]), (was[name], old[1]), inner))
-            elif name in now and old_others is True and _keywords(now[name]).keys() - WORDING:
-                self.breaks.append(f"property {inner} is not in the writer's schema: {_OPEN}")
-            elif name in was and others is False and was[name] is not False:
-                self.breaks.append(f"property {inner} is not in the reader's schema, whose object is closed")
-            elif (old_others is not False) if name in now else (others is not True):
-                self.unjudged.append(f"property {inner} is in only one version")
-        if isinstance(others, dict) and isinstance(old_others, dict):
-            self._waiting.append(((others, new[1]), (old_others, old[1]), f"{path}.*"))
-        elif others is False and old_others is not False:
-            self.breaks.append(f"{_named(path)} no longer allows other properties")
-        elif others is not True and others is not old_others:
-            self.unjudged.append(f"{_named(path)} has other `additionalProperties`")
-
-    def _is_equal(self, keyword: str, new: Part, old: Part) -> bool:
-        """Whether a keyword says the same in both, also in the schemas that it holds or refers to."""
-        waiting, assumed = [(keyword, new, old)], set()
-        for name, (parent, file), (old_parent, old_file) in waiting:
-            if (name in parent) != (name in old_parent):
-                return False
-            pairs = _inner_pairs(name, parent[name], old_parent[name])
-            if pairs is None:
-                return False
-            for inner, old_inner in pairs:
-                try:
-                    now, was = self._reader.follow(inner, file), self._writer.follow(old_inner, old_file)
-                except LookupError:
-                    return False
-                if not (isinstance(now[0], dict) and isinstance(was[0], dict)):
-                    if now[0] != was[0]:
-                        return False
-                elif (pair := (id(now[0]), id(was[0]))) not in assumed and pair not in self._equal:
-                    assumed.add(pair)
-                    waiting += [(word, now, was) for word in {**now[0], **was[0]} if word not in WORDING]
-        self._equal |= assumed
-        return True
+    def __str__(self) -> str:
+        place = f"property {self.path.removeprefix('.')}" if self.path else "the message"
+        return f"{place} {self.problem}"
 
 
-def _pattern_trap(keyword: str, now: Any, was: Any) -> str:
-    """Why a new property or pattern may restrict names that old messages have. Apicurio overlooks that."""
-    names, patterns = was.get("properties", {}), was.get("patternProperties", {})
-    added = (
-        [name for name in now.get(keyword, ()) if name not in was.get(keyword, ())]
-        if keyword in BY_NAME
-        else []
-    )
+def compare(reader: JsonFile, writer: JsonFile) -> list[Finding]:
+    """Compares two whole schemas; without a finding, the reader takes all that the writer does."""
+    files = [file for whole in (reader, writer) for file in (whole, *whole.types.values())]
+    drafts = {str(file.document["$schema"]) for file in files if isinstance(file.document, dict)}
+    findings = [Finding(f"has the draft {draft}", is_break=False) for draft in sorted(drafts - {DRAFT})]
     try:
-        if keyword == "properties":
-            taken = [name for name in added if any(re.search(pattern, name) for pattern in patterns)]
-        elif keyword == "patternProperties":
-            taken = [it for it in added if patterns or any(re.search(it, name) for name in names)]
-        else:
-            taken = []
-    except re.error:
-        taken = added
-    return f"old messages may hold other values under {taken[0]}. Choose another name" if taken else ""
+        return findings + _Proof().value(Part(reader.document, reader), [Part(writer.document, writer)])
+    except LookupError:
+        return [Finding("has a $ref that cannot be followed", is_break=False)]
+    except ValueError:
+        return [Finding("has a pattern or a limit that cannot be used", is_break=False)]
+    except RecursionError:
+        return [Finding("has too many alternatives or levels to compare", is_break=False)]
 
 
-def _inner_pairs(keyword: str, now: Any, was: Any) -> list[tuple[Any, Any]] | None:
-    """The schemas in a keyword's two values, side by side; None if the values differ otherwise."""
-    if keyword in BY_NAME and isinstance(now, dict) and isinstance(was, dict):
-        return [(now[name], was[name]) for name in now] if now.keys() == was.keys() else None
-    if keyword in NESTING and isinstance(now, list) and isinstance(was, list):
-        # Apicurio counts two equal alternatives as one.
-        is_paired = len(now) == len(was) and len(_texts(now)) == len(_texts(was))
-        return list(zip(now, was, strict=True)) if is_paired else None
-    return [(now, was)] if keyword in NESTING else [] if _texts([now]) == _texts([was]) else None
+class _Proof:
+    """Its methods return or yield why the schema `new` may refuse values of the old one."""
 
+    def __init__(self) -> None:
+        self._equality = Equality()
+        self._results: dict[tuple[Part, frozenset[Part]], list[Finding]] = {}
+        self._steps = 0
 
-def _narrower(keyword: str, now: Any, was: Any) -> Iterator[str]:
-    """Yields how a keyword refuses values that were allowed."""
-    if keyword not in now:
-        return
-    value, before = now[keyword], was.get(keyword)
-    if keyword == "required" and (added := [name for name in value if name not in (before or ())]):
-        yield f"requires {', '.join(added)}, which the writer's schema does not. Leave it optional"
-    elif keyword == "type" and before and _types(before) - _types(value):
-        yield f"was written as {shown(before)} and would be read as {shown(value)}"
-    elif keyword == "enum" and before and (lost := _texts(before) - _texts(value)):
-        yield f"no longer allows {', '.join(sorted(lost))}. Keep the values of an enum"
-    elif keyword in (*LOWER, *UPPER) and before is not None:
-        if value > before if keyword in LOWER else value < before:
-            yield f"has the {keyword} {value}, which was {before}. A limit can only get wider"
-    elif keyword == "const" or (
-        before is None and keyword in (*LOWER, *UPPER, "enum", "pattern", "multipleOf")
-    ):
-        yield f"has the {keyword} {shown(value)}, which old messages may not meet"
+    def value(self, new: Part, olds: list[Part], path: str = "") -> list[Finding]:
+        """For the message, or a value inside it, that meets all of `olds`."""
+        key = (new, frozenset(olds))
+        if key not in self._results:
+            # A recursive schema meets this question again for a smaller value, and may assume the answer.
+            self._results[key] = []
+            count = len(self._results)
+            if new.node is not True and not any(self._equality.holds(new, old) for old in olds):
+                self._results[key] = self._cases(new, cases_of(dict.fromkeys(olds)))
+            if _breaks(self._results[key]):
+                for later in list(islice(reversed(self._results), len(self._results) - count)):
+                    if not _breaks(self._results[later]):
+                        del self._results[later]
+        return [replace(finding, path=path + finding.path) for finding in self._results[key]]
 
+    def _cases(self, new: Part, cases: Iterable[Case]) -> list[Finding]:
+        """Divides a case only if it fails as a whole, and ends at the first that breaks."""
+        findings: list[Finding] = []
+        for case in cases:
+            own = list(self._case(new, case))
+            if own and not self._is_empty(case):
+                findings += self._cases(new, case.divided()) if case.choices else own
+            if _breaks(findings):
+                break
+        return sorted(dict.fromkeys(findings), key=lambda finding: not finding.is_break)[:_MAX_FINDINGS]
 
-def _is_wider(keyword: str, now: Any, was: Any) -> bool:
-    """Whether all registries take a change that is not narrower."""
-    if keyword in ("type", "enum"):
-        is_number = (was.get("type"), now.get("type")) == ("integer", "number") and "enum" not in {
-            **now,
-            **was,
+    def _is_empty(self, case: Case) -> bool:
+        """Whether a case is known to have no value."""
+        if case.is_scalar_constant and any(_breaks(_constant(part, case)) for part in case.parts):
+            return True
+        if limits := _LIMITS.get(case.type):
+            lowest, is_above = case.bound(limits[0])
+            negated_highest, is_below = case.bound(limits[-1])
+            if (lowest, is_above or is_below) > (-negated_highest, False):
+                return True
+        if case.type == "object" and any(self._lacks(case, name) for name in case.names("required")):
+            return True
+        return any(not _breaks(self._case(part, replace(case, excluded=()))) for part in case.excluded)
+
+    def _lacks(self, case: Case, name: str) -> bool:
+        return not self.value(_NOTHING, case.of_property(name))
+
+    def _is_apart(self, case: Case, part: Part) -> bool:
+        return not self._cases(_NOTHING, case.within(part))
+
+    def _is_kept(self, new: Part, case: Case, *keywords: str) -> bool:
+        """Whether the first keyword is absent, or the old schema has all of them alike."""
+        return keywords[0] not in new.keywords or any(
+            self._equality.holds(new, part, keywords) for part in case.parts
+        )
+
+    def _case(self, new: Part, case: Case) -> Iterator[Finding]:
+        self._steps += 1
+        if self._steps > _MAX_STEPS:
+            raise RecursionError
+        if problem := _mismatch(new, case):
+            yield Finding(problem)
+            return
+        yield from _constant(new, case) if case.is_scalar_constant else _limits(new, case)
+        if case.type == "object":
+            yield from self._properties(new, case)
+            yield from self._other_properties(new, case)
+            yield from self._names(new, case)
+        elif case.type == "array":
+            yield from self._items(new, case)
+        yield from self._combinations(new, case)
+        for keyword in _UNCHECKED:
+            if not self._is_kept(new, case, keyword):
+                yield Finding(f"has another `{keyword}`", is_break=False)
+
+    def _combinations(self, new: Part, case: Case) -> Iterator[Finding]:
+        for part in new.listed("allOf"):
+            yield from self._case(part, case)
+        for keyword in ("anyOf", "oneOf"):
+            if not self._is_kept(new, case, keyword):
+                yield from self._alternatives(new, case, keyword)
+        if not self._is_kept(new, case, "not") and not self._is_apart(case, new.under("not")):
+            yield Finding("has another `not`, which may refuse old messages. Add a property instead")
+        if not self._is_kept(new, case, "if", "then", "else"):
+            yield from self._cases(new.under("then"), case.within(new.under("if")))
+            yield from self._cases(new.under("else"), [case.without(new.under("if"))])
+
+    def _alternatives(self, new: Part, case: Case, keyword: str) -> list[Finding]:
+        """The findings of the alternative that comes closest."""
+        alternatives = new.listed(keyword)
+        candidates = {
+            index: part
+            for index, part in enumerate(alternatives)
+            if not _mismatch(part, case) and part.keywords.get("not") != {}
         }
-        return is_number if keyword == "type" else keyword in now
-    has_type = isinstance(now.get("type"), str) and now["type"] == was.get("type")
-    return has_type and (
-        keyword in (*LOWER, *UPPER, "required") or (keyword == "pattern" and keyword not in now)
-    )
+        fitting = next((index for index, part in candidates.items() if not any(self._case(part, case))), None)
+        results = {
+            index: list(self._case(part, case))
+            for index, part in candidates.items()
+            if fitting in (None, index)
+        }
+        if not results:
+            return [Finding(f"no longer allows {case.constant or case.type}. Keep it in `{keyword}`")]
+        best = min(results, key=lambda index: (_breaks(results[index]), len(results[index])))
+        del alternatives[best]
+        if keyword == "anyOf" or _breaks(results[best]):
+            return results[best]
+        return (
+            results[best] if all(self._is_apart(case, part) for part in alternatives) else [Finding(_OVERLAP)]
+        )
+
+    def _properties(self, new: Part, case: Case) -> Iterator[Finding]:
+        required = case.names("required")
+        if added := [name for name in new.keywords.get("required", ()) if name not in required]:
+            yield Finding(
+                f"requires {', '.join(added)}, which the writer's schema does not. Leave it optional"
+            )
+        old_names = case.names("properties")
+        new_names = new.keywords.get("properties", {})
+        for name in old_names | new_names:
+            olds = case.of_property(name)
+            for part in new.of_property(name):
+                findings = self.value(part, olds, f".{name}")
+                if not _breaks(findings):
+                    yield from findings
+                elif name not in old_names and all(old.node in (True, {}) for old in olds):
+                    yield Finding(_OPEN, f".{name}")
+                elif name not in new_names and part.node is False:
+                    yield Finding("is not in the reader's schema, whose object is closed", f".{name}")
+                else:
+                    yield from findings
+
+    def _other_properties(self, new: Part, case: Case) -> Iterator[Finding]:
+        """For the properties that neither schema names. It is enough that one old part restricts them."""
+        by_pattern = new.by_pattern()
+        for pattern, part in (*by_pattern.items(), (None, new.under("additionalProperties"))):
+            results = []
+            for old in case.parts or (Part(node=True),):
+                before = old.by_pattern()
+                sources = [before[key] for key in before if pattern is not None or key not in by_pattern]
+                sources = (
+                    [before[pattern]] if pattern in before else [*sources, old.under("additionalProperties")]
+                )
+                results.append(
+                    [finding for source in sources for finding in self.value(part, [source], ".*")]
+                )
+            findings = min(reversed(results), key=lambda result: (_breaks(result), len(result)))
+            yield from (
+                [Finding("no longer allows other properties")]
+                if findings and part.node is False
+                else findings
+            )
+
+    def _names(self, new: Part, case: Case) -> Iterator[Finding]:
+        if "propertyNames" in new.keywords:
+            olds = [_TEXT, *(part.under("propertyNames") for part in case.parts)]
+            olds += [
+                Part({"enum": [*part.keywords.get("properties", ())]})
+                for part in case.parts
+                if part.under("additionalProperties").node is False and not part.by_pattern()
+            ]
+            yield from self.value(new.under("propertyNames"), olds, ".(name)")
+        for name in () if self._is_kept(new, case, "dependencies") else new.keywords["dependencies"]:
+            having = case.within(Part({"required": [name]}), *(part.dependency(name) for part in case.parts))
+            yield from self._cases(new.dependency(name), having)
+
+    def _items(self, new: Part, case: Case) -> Iterator[Finding]:
+        longest = -case.bound("maxItems")[0]
+        listed = max(len(part.listed("items")) for part in (new, *case.parts))
+        for index in range(int(min(listed + 1, longest))):
+            olds = [part.of_item(index) for part in case.parts]
+            yield from self.value(new.of_item(index), olds, f"[{index}]" if index < listed else "[]")
+        if new.keywords.get("uniqueItems") and not any(case.given("uniqueItems")) and longest > 1:
+            yield Finding("has `uniqueItems`, which old messages may not meet")
+        if "contains" in new.keywords and all(
+            _breaks(self.value(new.under("contains"), [part.under("contains")]))
+            for part in case.parts
+            if "contains" in part.keywords
+        ):
+            yield Finding("has another `contains`, which old messages may not meet")
+        # Draft-07 ignores pydantic's tuples, but a consumer's model does not.
+        for index, item in enumerate(new.listed("prefixItems")):
+            olds = [old for part in case.parts for old in part.listed("prefixItems")[index : index + 1]]
+            yield from self.value(item, olds, f"[{index}]") if olds else ()
 
 
-def _keywords(schema: Any) -> dict[str, Any]:
-    return schema if isinstance(schema, dict) else {}
+def _breaks(findings: Iterable[Finding]) -> bool:
+    return any(finding.is_break for finding in findings)
 
 
-def _types(value: Any) -> set[str]:
-    names = {value} if isinstance(value, str) else set(value)
-    return names | {"integer"} if "number" in names else names
+def _mismatch(new: Part, case: Case) -> str:
+    """Why the type or the constants of a schema refuse a case; empty if they do not."""
+    if new.node is False:
+        return "is no longer allowed"
+    if not new.takes_type(case.type):
+        return f"was written as {shown(case.type)} and would be read as {shown(new.keywords['type'])}"
+    allowed = constants(new)
+    if allowed is None or case.constant in allowed:
+        return ""
+    if case.constant:
+        return f"no longer allows {case.constant}. Keep the values of an enum"
+    keyword = "const" if "const" in new.keywords else "enum"
+    return _unmet(keyword, new.keywords[keyword])
 
 
-def _texts(values: Any) -> set[str]:
-    return {json.dumps(value, sort_keys=True, ensure_ascii=False) for value in values}
+def _constant(new: Part, case: Case) -> Iterator[Finding]:
+    for keyword in filter(new.keywords.__contains__, OF_SCALARS):
+        if not meets(keyword, new.keywords[keyword], json.loads(str(case.constant))):
+            yield Finding(f"has the {keyword} {shown(new.keywords[keyword])}, which refuses {case.constant}")
 
 
-def _named(path: str) -> str:
-    return f"property {path}" if path else "the message"
+def _limits(new: Part, case: Case) -> Iterator[Finding]:
+    for keyword in filter(new.keywords.__contains__, _LIMITS[case.type]):
+        limit = new.keywords[keyword]
+        if case.tightness(keyword, limit) <= case.bound(keyword):
+            continue
+        if before := case.given(keyword):
+            yield Finding(f"has the {keyword} {limit}, which was {before[0]}. A limit can only get wider")
+        else:
+            yield Finding(_unmet(keyword, limit))
+    pattern = new.keywords.get("pattern")
+    if case.type == "string" and pattern and pattern not in case.given("pattern"):
+        yield Finding(_unmet("pattern", pattern))
+    step = new.keywords.get("multipleOf")
+    if case.type in ("number", "integer") and step:
+        steps = [*case.given("multipleOf"), *([1] if case.type == "integer" else [])]
+        if not any(is_multiple(old, step, Dialect.EXACT) for old in steps):
+            yield Finding(_unmet("multipleOf", step))
+
+
+def _unmet(keyword: str, restriction: Any) -> str:
+    return f"has the {keyword} {shown(restriction)}, which old messages may not meet"

@@ -141,6 +141,12 @@ def test_a_file_gives_the_same_state_however_it_is_saved(write, saved):
             {"v.json": visit(anyOf=[{"$ref": "geo.json"}]), "geo.json": visit()},
             {"v.json": visit(anyOf=[{"$ref": "geo.json"}]), "geo.json": visit(required=["id"])},
             {},
+            "requires id",
+        ),
+        (
+            {"v.json": visit(anyOf=[{"$ref": "geo.json"}]), "geo.json": visit()},
+            {"v.json": visit(anyOf=[{"$ref": "geo.json"}]), "geo.json": visit(format="point")},
+            {},
             "geo.json",
         ),
     ],
@@ -171,14 +177,14 @@ def test_what_the_rules_cannot_judge_is_not_deployed_without_a_registry(write):
             UNJUDGED: unjudged,
         }
 
-    deployed = inputs(write({"v.json": visit(anyOf=[{"required": ["a"]}])}))
+    deployed = inputs(write({"v.json": visit(properties={"id": {"format": "uuid"}})}))
     assert schema_refusals({}, deployed) == []
-    folder = write({"v.json": visit(anyOf=[{"required": ["a"]}, {"required": ["b"]}])})
+    folder = write({"v.json": visit(properties={"id": {"format": "uri"}})})
     changed = inputs(folder)
 
     (reason,) = schema_refusals(deployed, changed)
 
-    assert "anyOf" in reason
+    assert "format" in reason
     assert schema_refusals(changed, inputs(folder)) == [], "once it is deployed, it stops no run"
 
 
