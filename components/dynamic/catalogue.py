@@ -14,7 +14,7 @@ from typing import Any
 from components.dynamic.provider import DynamicResource, EmptyProvider, notify
 from components.dynamic.subject import READ_SECONDS, open_registry
 from messaging.languages.compatibility import LEVELS
-from messaging.registry.check import how_to_delete, is_version, refusal, wanted_of
+from messaging.registry.check import find_version, how_to_delete, is_version, refusal, wanted_of
 from messaging.registry.client import RateLimitError, RegistryClient, RegistryError, UnreachableError
 from messaging.streams.dead_letters import DeadLetterClass, queue_names
 
@@ -152,7 +152,7 @@ def _refusal(registry: RegistryClient, values: Mapping[str, Any], deployed: str 
     newest = None if is_edited else registry.latest(name)
     if newest is None or is_version(registry, subject, newest, newest.references):
         return None
-    if deployed or registry.find(name, subject.schema.text, kind=subject.schema.kind):
+    if deployed or find_version(registry, subject):
         problem = (
             f"{name}: version {newest.version} (id {newest.id}) is the newest in the registry, "
             "and not that in git"

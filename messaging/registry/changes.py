@@ -1,6 +1,7 @@
 """Registers and deletes versions so that each message that was written stays readable."""
 
 from functools import partial
+from http import HTTPStatus
 
 from messaging.registry.check import (
     how_to_go_back,
@@ -20,6 +21,7 @@ from messaging.registry.referrers import referrers
 from messaging.registry.subject import Subject
 
 _MOST_NAMED = 10
+_MISJUDGED = (HTTPStatus.CONFLICT, UNPROCESSABLE, HTTPStatus.INTERNAL_SERVER_ERROR)
 
 
 def register(registry: RegistryClient, subject: Subject, *, as_newest: bool) -> RegisteredSchema:
@@ -50,9 +52,11 @@ def register(registry: RegistryClient, subject: Subject, *, as_newest: bool) -> 
     try:
         version = send()
     except RegistryError as error:
-        if error.status != UNPROCESSABLE or newest is None or any(verdict(registry, subject, newest)):
+        statuses = _MISJUDGED if subject.language.proves_compatibility else (UNPROCESSABLE,)
+        if error.status not in statuses or newest is None or any(verdict(registry, subject, newest)):
             raise
         # Some registries read old versions with the new one's references, and cannot where these differ.
+        # They also refuse harmless changes of JSON Schema, or fail on an old version without a draft.
         # An invalid schema is still rejected at the level NONE.
         registry.set_compatibility(subject.name, "NONE")
         try:

@@ -1,12 +1,13 @@
 """Asks a Schema Registry whether it would accept a schema, before anything is changed.
 
 The language's rules come first, as not every registry names field, rule and version, or looks into shared
-types. Then the registry decides.
+types. Then the registry decides, unless the rules have proved the change.
 """
 
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import asdict
+from functools import partial
 from http import HTTPStatus
 from typing import Any
 
@@ -21,6 +22,7 @@ from messaging.registry.client import (
     RegistryClient,
     RegistryError,
     SchemaReference,
+    UnreachableError,
 )
 from messaging.registry.referrers import would_erase
 from messaging.registry.subject import Pin, Subject, companion
@@ -104,11 +106,8 @@ def _refusal_after(
     """The refusal of a schema whose subject has versions."""
     level = subject.compatibility
     text = subject.schema.text
-    kind = subject.schema.kind
     is_newest = references is not None and is_version(registry, subject, newest, references)
-    older = (
-        None if references is None or is_newest else registry.find(subject.name, text, references, kind=kind)
-    )
+    older = None if references is None or is_newest else find_version(registry, subject, references)
     if ((is_newest or older) and not as_newest) or (is_newest and not subject.message):
         return None
     if older and subject.is_shared_type:
@@ -117,7 +116,7 @@ def _refusal_after(
         return reason
     broken, unjudged = verdict(registry, subject, newest)
     reasons = "; ".join(broken)
-    if not reasons and not is_newest:
+    if not reasons and not is_newest and (unjudged or not subject.language.proves_compatibility):
         reasons = _registry_reason(registry, subject, references, newest.version, unjudged)
     if older and (reasons or subject.language.marked(text) == text):
         advice = how_to_go_back(registry, subject, older.version)
@@ -153,11 +152,27 @@ def _unacceptable(
     return f"{subject.name}: the registry rejects the schema: {reason}. Change its file" if reason else None
 
 
+def find_version(
+    registry: RegistryClient, subject: Subject, references: Sequence[SchemaReference] = ()
+) -> RegisteredSchema | None:
+    """The version that is the subject's schema, also if an earlier release has registered it."""
+    text = _known_text(registry, subject, references)
+    return registry.find(subject.name, text, references, kind=subject.schema.kind)
+
+
+def _known_text(registry: RegistryClient, subject: Subject, references: Sequence[SchemaReference]) -> str:
+    """The schema's text; that of an earlier release if the subject has only that one."""
+    text = subject.schema.text
+    earlier = subject.language.earlier_text(subject.schema)
+    find = partial(registry.find, subject.name, references=references, kind=subject.schema.kind)
+    return earlier if earlier != text and find(earlier, hidden=True) and not find(text) else text
+
+
 def text_to_register(
     registry: RegistryClient, subject: Subject, references: Sequence[SchemaReference]
 ) -> str:
     """The schema's text, marked if it would erase a deleted version; a RegistryError if it has no mark."""
-    text = subject.schema.text
+    text = _known_text(registry, subject, references)
     erased = would_erase(registry, subject.name, text, references, subject.schema.kind)
     if erased is None:
         return text
@@ -222,6 +237,13 @@ def _registry_reason(
                 version=number if is_transitive else "latest",
             )
         except RegistryError as error:
+            if (
+                unjudged
+                and error.status == HTTPStatus.INTERNAL_SERVER_ERROR
+                and not isinstance(error, UnreachableError)
+            ):
+                advice = "If you have checked the change yourself, deploy it at the level NONE"
+                return f"{only_registry}, and it fails on version {number}: {error}. {advice}"
             # some registries cannot check schemas with references, but register them
             is_unable = error.status == UNPROCESSABLE and (references or "compatibility rule" in str(error))
             if is_unable or (references and "Unresolved JSON Schema reference" in str(error)):

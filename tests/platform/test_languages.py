@@ -6,7 +6,7 @@ import subprocess
 import sys
 import uuid
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
+from contextlib import closing, suppress
 from importlib.resources import files
 from runpy import run_path
 
@@ -22,9 +22,12 @@ from components.dynamic.subject import SubjectProvider
 from messaging.client import Consumer, InvalidMessage, Producer
 from messaging.client.codec import Codec
 from messaging.registry.check import refusal, registered, wanted_inputs
-from messaging.registry.client import RegistryClient
+from messaging.registry.client import RegistryClient, RegistryError
+from messaging.registry.subject import Subject
 from messaging.streams import catalogue
-from tests.schema_cases.languages import DRAFT, cases
+from tests.schema_cases.json_schemas import FROM_GENERATORS, parsed
+from tests.schema_cases.languages import cases
+from tests.schema_cases.meters_and_visits import GEO, METER, PLACE, VISIT
 from tests.support import backups, harness, seeds
 from tests.support.course import build_node_client
 from tests.unit.streams.catalogues import ENTRY
@@ -36,33 +39,16 @@ pytestmark = [
 
 APPLICATIONS = harness.ROOT / "tests" / "applications"
 LARGE = 2**53 + 1
-GEO = 'syntax = "proto3";\npackage lab;\nmessage Geo { double lat = 1; }\n'
-METER = """syntax = "proto3";
-package lab;
-import "google/protobuf/timestamp.proto";
-import "lab/geo.proto";
-message Alarm { string text = 1; }
-// A meter's reading.
-message Meter {
-  string sensor_id = 1;
-  int64 count = 2;
-  Geo geo = 3;
-  google.protobuf.Timestamp at = 4;
-  map<string, string> tags = 5;
-}
-"""
-CLOSED = {"$schema": DRAFT, "type": "object", "additionalProperties": False}
-PLACE = CLOSED | {"title": "Place", "properties": {"lat": {"type": "number"}}}
-VISIT = CLOSED | {
-    "title": "Visit",
-    "required": ["id"],
-    "properties": {"id": {"type": "string"}, "geo": {"$ref": "place.json"}},
-}
 
 
 @pytest.fixture
 def url(platform):
     return f"http://localhost:{platform.port(8081)}"
+
+
+def through_node(url, messages):
+    command = ["node", APPLICATIONS / "languages.js", url]
+    return json.loads(subprocess.check_output(command, input=json.dumps(messages), text=True))
 
 
 @pytest.mark.parametrize("language", ["protobuf", "json"])
@@ -101,20 +87,44 @@ def test_the_registry_takes_each_generated_change_that_a_preview_does_and_node_r
             if reasons or level != "FORWARD":
                 written += [(case.name, data) for data in messages]
 
-        given = json.dumps([(topic, data.hex()) for topic, data in written])
-        done = subprocess.run(
-            ["node", APPLICATIONS / "languages.js", url],
-            input=given,
-            capture_output=True,
-            text=True,
-            check=True,
-        )
-        again, codec = iter(json.loads(done.stdout)), Codec(registry)
+        rewritten = through_node(url, [(topic, data.hex()) for topic, data in written])
+        again, codec = iter(rewritten), Codec(registry)
         for topic, data in written:
             for text in (next(again), next(again)):
                 assert text.startswith("00"), (topic, codec.value(topic, data), text)
                 assert codec.value(topic, bytes.fromhex(text)) == codec.value(topic, data), topic
     assert accepted >= 10
+
+
+@pytest.mark.parametrize("is_from_earlier_release", [False, True])
+def test_deploying_a_generators_changed_model_succeeds_only_if_it_widens(url, is_from_earlier_release):
+    def deploy(subject, state):
+        return (
+            SubjectProvider().update(subject.name, state, {"registryUrl": url} | wanted_inputs(subject)).outs
+        )
+
+    with closing(RegistryClient(url)) as registry:
+        for case in FROM_GENERATORS:
+            name = f"t{uuid.uuid4().hex[:8]}-value"
+            title = (case["generator"], case["change"])
+            old, new = (
+                Subject(name=name, schema=parsed(case[age]), compatibility="BACKWARD_TRANSITIVE")
+                for age in ("old", "new")
+            )
+            if is_from_earlier_release:
+                with suppress(RegistryError):  # registries refuse some of them as they are written
+                    registry.register(name, old.schema.source, kind="JSON")
+            assert refusal(registry, old) is None, title
+            state = deploy(old, {})
+            assert registry.versions(name) == (1,), title
+
+            reason = refusal(registry, new)
+
+            assert (reason is None) == case["isWider"], (title, reason)
+            if case["isWider"]:
+                assert deploy(new, state)["version"] == 2, title
+                assert registry.compatibility(name) == new.compatibility, title
+                assert registered(registry, registry.latest(name)) == new.whole(), title
 
 
 @pytest.fixture(scope="module")
@@ -265,17 +275,10 @@ def test_a_source_that_javas_serializer_registers_stops_nobody(deployed, url):
         }
         data = register("meters-value", METER, geo).to_bytes(5, "big") + b"\x02\x02\x0a\x04java"
         codec = Codec(registry)
-        given = json.dumps([("meters", data.hex())])
-        done = subprocess.run(
-            ["node", APPLICATIONS / "languages.js", url],
-            input=given,
-            capture_output=True,
-            text=True,
-            check=True,
-        )
+        rewritten = through_node(url, [("meters", data.hex())])
 
         assert codec.value("meters", data)["sensor_id"] == "java"
-        assert codec.value("meters", bytes.fromhex(json.loads(done.stdout)[0]))["sensor_id"] == "java"
+        assert codec.value("meters", bytes.fromhex(rewritten[0]))["sensor_id"] == "java"
     assert deployed.operations() == []
 
 
