@@ -212,6 +212,7 @@ def _identity_inputs(args: KafkaClusterArgs) -> dict[str, Any]:
         "brokers": {str(node.id): node.name for node in topology.brokers},
         "data": {node.name: {node.data_folder: node.data_volume} for node in args.nodes},
         "imageSource": settings.images.source,
+        "registryProduct": "Confluent" if settings.images.registry_is_confluent else "Apicurio",
         "kafkaRelease": kafka_release(args.nodes[0].image),
         "topics": {
             topic.name: {"partitions": topic.partitions, "replicationFactor": topic.replication_factor}

@@ -141,6 +141,12 @@ def _another_cluster(olds: Mapping[str, Any], news: Mapping[str, Any]) -> Iterat
             f"images come from {old!r} and would come from {new!r}. The new Schema Registry cannot "
             f"read the schemas that the old one has stored. Set messaging:images to source: {old}"
         )
+    elif "registryProduct" in olds and olds["registryProduct"] != news["registryProduct"]:
+        yield (
+            f"the Schema Registry is {olds['registryProduct']}'s and would be {news['registryProduct']}'s, "
+            "which cannot read the stored schemas. Put messaging:images.schemaRegistry back, or restore a "
+            "backup into a new stack"
+        )
 
 
 def _overridable(olds: Mapping[str, Any], news: Mapping[str, Any]) -> Iterator[tuple[str, str]]:

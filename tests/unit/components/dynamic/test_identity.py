@@ -19,6 +19,7 @@ FACTS = {
         "kafka-3": {"/data": "kafka-3-data"},
     },
     "imageSource": "local",
+    "registryProduct": "Apicurio",
     "kafkaRelease": "4.1",
     "topics": {"readings": {"partitions": 6, "replicationFactor": 3}},
     "overrides": {},
@@ -53,6 +54,7 @@ def topics(partitions, replicas):
             ("broker 1 is kafka-1 and would become kafka",),
         ),
         ({"imageSource": "registry"}, ("'local'", "'registry'", "source: local")),
+        ({"registryProduct": "Confluent"}, ("Apicurio", "Confluent", "images.schemaRegistry")),
         (
             {"kafkaRelease": "3.9"},
             (
