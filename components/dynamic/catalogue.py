@@ -14,7 +14,7 @@ from typing import Any
 from components.dynamic.provider import DynamicResource, EmptyProvider, notify
 from components.dynamic.subject import READ_SECONDS, open_registry
 from messaging.languages.compatibility import LEVELS
-from messaging.registry.check import find_version, how_to_delete, is_version, refusal, wanted_of
+from messaging.registry.check import find_version, how_to_delete, is_version, refusal, unportable, wanted_of
 from messaging.registry.client import RateLimitError, RegistryClient, RegistryError, UnreachableError
 from messaging.streams.dead_letters import DeadLetterClass, queue_names
 
@@ -129,6 +129,7 @@ def _refused(olds: Mapping[str, Any], news: Mapping[str, Any]) -> list[str]:
         refusals.append(f"the schemas could not be checked: {unreachable[0]}")
     elif unreachable and olds:
         notify(f"{unreachable[0]}: schemas are compared with the versions in git only")
+    refusals += _unportable(news["subjects"], deployed) if unreachable else ()
     for name, changes in (news.get(UNJUDGED) or {}).items():
         if _is_edited(news["subjects"][name], deployed.get(name)):
             reason = f"{name}: {'; '.join(changes)}. Only the registry can judge that"
@@ -137,6 +138,16 @@ def _refused(olds: Mapping[str, Any], news: Mapping[str, Any]) -> list[str]:
             elif not any(text.startswith(f"{name}: ") for text in refusals):
                 notify(f"{reason}, and it accepts the change")
     return refusals
+
+
+def _unportable(subjects: Mapping[str, Any], deployed: Mapping[str, str]) -> list[str]:
+    """Returns what is known to fail in new subjects, when no registry can say whether it has them."""
+    new = (wanted_of(values) for name, values in subjects.items() if name not in deployed)
+    return [
+        f"{reason}. If a restore will bring this very schema, use `compatibility: NONE` until then"
+        for subject in new
+        if subject.compatibility != "NONE" and (reason := unportable(subject))
+    ]
 
 
 def _is_edited(values: Mapping[str, Any], deployed: str | None) -> bool:

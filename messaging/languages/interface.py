@@ -179,6 +179,10 @@ class Language(ABC, Generic[S]):
         """A text without references, which a registry can check before it has them; empty for none."""
         return ""
 
+    def unportable(self, schema: S, earlier: S | None = None) -> list[str]:
+        """What a registry would refuse or damage, with advice, but not what an earlier version has too."""
+        return []
+
     def undeliverable(self, reader: S, writer: S) -> list[str]:
         """Why consumers with one whole schema could reject messages of another. `unreadable` may say more."""
         return self.unreadable(reader, writer)

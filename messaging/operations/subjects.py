@@ -9,8 +9,9 @@ from messaging import languages
 from messaging.errors import CommandError, SchemaError, unknown
 from messaging.languages.interface import Language, Schema
 from messaging.registry import changes
-from messaging.registry.check import message_of, refusal, wanted_of, with_types
+from messaging.registry.check import refusal, wanted_of
 from messaging.registry.client import RegisteredSchema, RegistryClient
+from messaging.registry.reading import message_of, with_types
 from messaging.registry.subject import Subject
 from messaging.stack.project import text_in
 

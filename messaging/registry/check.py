@@ -4,7 +4,7 @@ The language's rules come first, as not every registry names field, rule and ver
 types. Then the registry decides, unless the rules have proved the change.
 """
 
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import asdict
 from functools import partial
@@ -24,10 +24,13 @@ from messaging.registry.client import (
     SchemaReference,
     UnreachableError,
 )
+from messaging.registry.reading import registered
 from messaging.registry.referrers import would_erase
-from messaging.registry.subject import Pin, Subject, companion
+from messaging.registry.subject import Pin, Subject
 
 _NEW_STREAM = "Or use a new stream beside this one"
+_CANNOT_COMPARE = ("compatibility rule", "Syntax violation for Protobuf")
+"""Apicurio's words for an old version with other references, and for some imports that it has built in."""
 _CLOSED_MODES = ("READONLY", "READONLY_OVERRIDE", "IMPORT")
 
 
@@ -91,7 +94,7 @@ def refusal(registry: RegistryClient, subject: Subject, *, as_newest: bool = Tru
         )
     references = registered_references(registry, subject)
     if newest is None:
-        return _unacceptable(registry, subject, references)
+        return unportable(subject) or _unacceptable(registry, subject, references)
     return _refusal_after(registry, subject, references, newest, as_newest=as_newest)
 
 
@@ -114,6 +117,10 @@ def _refusal_after(
         return None
     if not is_newest and (reason := _unacceptable(registry, subject, references)):
         return reason
+    if not is_newest and unportable(subject):
+        with suppress(SchemaError):  # `verdict` refuses a version that cannot be read
+            if reason := unportable(subject, registered(registry, newest)):
+                return reason
     broken, unjudged = verdict(registry, subject, newest)
     reasons = "; ".join(broken)
     if not reasons and not is_newest and (unjudged or not subject.language.proves_compatibility):
@@ -123,6 +130,12 @@ def _refusal_after(
         return f"{subject.name}: {advice}" + (f". It is not {level} compatible: {reasons}" if reasons else "")
     problem = f"{subject.name}: the schema is not {level} compatible with what is registered"
     return f"{problem}: {reasons}. {_NEW_STREAM}" if reasons else None
+
+
+def unportable(subject: Subject, earlier: Schema | None = None) -> str | None:
+    """Returns which new parts of a schema a registry would not keep as they are. It asks none."""
+    problems = subject.language.unportable(subject.schema, earlier)
+    return f"{subject.name}: {'; '.join(problems)}" if problems else None
 
 
 def _unacceptable(
@@ -245,7 +258,9 @@ def _registry_reason(
                 advice = "If you have checked the change yourself, deploy it at the level NONE"
                 return f"{only_registry}, and it fails on version {number}: {error}. {advice}"
             # some registries cannot check schemas with references, but register them
-            is_unable = error.status == UNPROCESSABLE and (references or "compatibility rule" in str(error))
+            is_unable = error.status == UNPROCESSABLE and (
+                references or any(text in str(error) for text in _CANNOT_COMPARE)
+            )
             if is_unable or (references and "Unresolved JSON Schema reference" in str(error)):
                 return only_registry and f"{only_registry}, and it cannot: {error}"
             raise
@@ -316,62 +331,6 @@ def is_version(
     with suppress(SchemaError):  # Apicurio's registry does not look for the same schema in another form
         return language.has_forms and language.read(version.text, subject.references) == schema
     return False
-
-
-def registered(registry: RegistryClient, schema: RegisteredSchema, subject: str = "") -> Schema:
-    """A registered schema including the types that it references; raises a SchemaError.
-
-    With its subject, it names the message that the subject's topic has.
-    """
-    language = languages.of_kind(schema.kind)
-
-    def without_source(entry: RegisteredSchema) -> RegisteredSchema:
-        return registry.compiled(entry) if entry.is_source else entry
-
-    def shared_type(name: str, number: int) -> RegisteredSchema | None:
-        entry = registry.version(name, number, hidden=True)
-        return entry and without_source(entry)
-
-    parsed, types = with_types(without_source(schema), shared_type)
-    whole: Schema = language.whole(parsed, types, message_of(registry, subject, parsed))
-    return whole
-
-
-def with_types(
-    schema: RegisteredSchema, version: Callable[[str, int], RegisteredSchema | None]
-) -> tuple[Schema, dict[str, Schema]]:
-    """Parses a registered schema, and the types that it references, which `version` finds."""
-    language = languages.of_kind(schema.kind)
-    types: dict[str, Schema] = {}
-    seen: set[str] = set()
-
-    def read(entry: RegisteredSchema, name: str) -> Schema:
-        for reference in entry.references:
-            if reference.name in seen:
-                continue
-            seen.add(reference.name)
-            other = version(reference.subject, reference.version)
-            if other is None:
-                place = f"version {reference.version} of {reference.subject}"
-                raise SchemaError([(1, f"it refers to {place}, which is gone")])
-            types[reference.name] = read(other, reference.name)
-        parsed: Schema = language.read(entry.text, types if language.has_forms else None, name)
-        return parsed
-
-    return read(schema, ""), types
-
-
-def message_of(registry: RegistryClient, subject: str, schema: Schema) -> str:
-    """Which message a subject stands for; empty for the first. See `Subject.with_companion`."""
-    for message in languages.of_kind(schema.kind).messages(schema)[1:] if subject else ():
-        try:
-            is_named = subject == message or subject.endswith(f"-{message}")
-            if is_named or (subject.endswith("-value") and registry.latest(companion(subject, message))):
-                return message
-        except RegistryError as error:
-            if error.status != HTTPStatus.FORBIDDEN:  # a user's rights may cover only subjects that exist
-                raise
-    return ""
 
 
 def _has_pinned(registry: RegistryClient, subject: Subject, name: str) -> bool:

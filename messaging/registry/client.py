@@ -4,6 +4,7 @@ It does what it is asked. :mod:`messaging.registry.changes` registers and delete
 unreadable.
 """
 
+import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, replace
 from typing import Any
@@ -41,6 +42,7 @@ REFERENCED = 42206
 """The error code if other schemas reference what is to be deleted."""
 _INVALID_SCHEMA = 42201
 _PAGE = 1000
+_GROUP = re.compile(r"\bgroup \w+ = \d+ \{")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -96,6 +98,8 @@ class RegistryClient(Transport):
 
     def compiled(self, schema: RegisteredSchema) -> RegisteredSchema:
         """A Protobuf schema with its descriptor in place of its source, if the registry can compile it."""
+        if _GROUP.search(schema.text):  # Confluent's descriptor would lack that field
+            return schema
         answer = self._optional(f"/schemas/ids/{schema.id}?format=serialized")
         return replace(schema, text=str(answer.get("schema") or schema.text))
 

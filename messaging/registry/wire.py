@@ -6,8 +6,8 @@ from messaging import languages
 from messaging.errors import SchemaError
 from messaging.languages.avro import AvroCoder as Schema
 from messaging.languages.interface import HEADER, Coder, MissingLibraryError, WireError, id_of
-from messaging.registry.check import registered
 from messaging.registry.client import RegisteredSchema, RegistryClient
+from messaging.registry.reading import registered
 
 __all__ = ["HEADER", "Codec", "Coder", "Schema", "WireError", "id_of"]
 

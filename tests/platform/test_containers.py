@@ -104,39 +104,6 @@ def subject(platform):
         requests.delete(f"http://localhost:{platform.port(8081)}/subjects/{name}{permanent}", timeout=30)
 
 
-def test_a_schema_has_one_id_whatever_its_subject_and_comes_back_with_it(registry, subject):
-    text = json.dumps({"type": "record", "name": f"R{uuid.uuid4().hex[:8]}", "fields": []})
-    first = registry.register(subject, text)
-
-    assert registry.register(subject, text) == first
-    assert registry.register(f"other-{subject}", text).id == first.id
-    registry.delete(f"other-{subject}")
-    registry.delete(subject)
-    assert registry.latest(subject) is None
-    assert registry.register(subject, text).id == first.id
-
-
-def test_errors_have_the_codes_that_clients_go_by(platform, subject):
-    root = f"http://localhost:{platform.port(8081)}"
-    versions = f"/subjects/{subject}/versions"
-    headers = {"Content-Type": "application/vnd.schemaregistry.v1+json"}
-
-    def ask(method, path, body=None):
-        answer = requests.request(method, root + path, json=body, headers=headers, timeout=30)
-        return answer.status_code, answer.json().get("error_code")
-
-    reading = {"type": "record", "name": "R", "fields": []}
-    assert ask("GET", f"{versions}/1") == (404, 40401)
-    assert ask("POST", versions, {"schema": json.dumps(reading)}) == (200, None)
-    assert ask("GET", f"{versions}/9") == (404, 40402)
-    assert ask("GET", "/schemas/ids/99999") == (404, 40403)
-    assert ask("POST", versions, {"schema": '{"type": "no-such-type"}'}) == (422, 42201)
-    assert ask("PUT", "/config", {"compatibility": "SOMETIMES"}) == (422, 42203)
-    reading["fields"] = [{"name": "one", "type": "string"}]
-    status, code = ask("POST", versions, {"schema": json.dumps(reading)})
-    assert (status, code in {409, 40901}) == (409, True), "the documented code, or that of release 8.1"
-
-
 def test_the_registry_refuses_what_the_preview_refuses(registry, subject):
     """Of the changes that the unit tests judge, one for each reason."""
     rows = {(row.backward, row.forward): row for row in evolution.ROWS}.values()
@@ -185,6 +152,7 @@ def test_clients_are_told_what_confluents_registry_tells_them(ask):
     for number in ("0", "abc"):
         status, said = ask(f"GET /{{s}}/versions/{number}")
         assert (status, said["error_code"]) == (422, 42202)
+    assert ask("PUT /config", compatibility="SOMETIMES")[1]["error_code"] == 42203
     assert ask("DELETE /{s}?permanent=true")[0] == 404, "not before it was deleted"
     status, said = ask("POST /{s}/versions", schema=record(namespace="plant-a"))
     assert status == 422

@@ -21,8 +21,9 @@ from confluent_kafka.serialization import SerializationContext
 from components.dynamic.subject import SubjectProvider
 from messaging.client import Consumer, InvalidMessage, Producer
 from messaging.client.codec import Codec
-from messaging.registry.check import refusal, registered, wanted_inputs
+from messaging.registry.check import refusal, wanted_inputs
 from messaging.registry.client import RegistryClient, RegistryError
+from messaging.registry.reading import registered
 from messaging.registry.subject import Subject
 from messaging.streams import catalogue
 from tests.schema_cases.json_schemas import FROM_GENERATORS, parsed

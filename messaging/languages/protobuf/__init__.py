@@ -12,7 +12,7 @@ from messaging.languages.interface import PROTOBUF, Language, referenced
 from messaging.languages.protobuf import files, portability, rules
 from messaging.languages.protobuf.built_in import BUILT_IN
 from messaging.languages.protobuf.coder import ProtobufCoder
-from messaging.languages.protobuf.descriptors import all_messages
+from messaging.languages.protobuf.descriptors import all_messages, without_imports
 from messaging.languages.protobuf.files import ProtoFile
 from messaging.languages.protobuf.printing import type_of
 from messaging.languages.protobuf.registry_source import compilable, with_meta_import
@@ -57,6 +57,9 @@ class Protobuf(Language[ProtoFile]):
 
     def same(self, text: str, other: str) -> bool:
         return text.split() == other.split()
+
+    def standalone(self, whole: ProtoFile) -> str:
+        return replace(whole, descriptor=without_imports(whole.descriptor)).text
 
     def unreadable(self, reader: ProtoFile, writer: ProtoFile) -> list[str]:
         return sorted(rules.unreadable(reader, writer))

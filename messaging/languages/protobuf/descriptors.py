@@ -115,6 +115,23 @@ def comparable(original: FileDescriptorProto) -> bytes:
     return file.SerializeToString()
 
 
+def without_imports(original: FileDescriptorProto) -> FileDescriptorProto:
+    """A copy that needs no other file: foreign types become text, and extensions and services go."""
+    file = FileDescriptorProto.FromString(original.SerializeToString())
+    for part in (file.dependency, file.public_dependency, file.weak_dependency, file.extension, file.service):
+        del part[:]
+    file.DiscardUnknownFields()  # custom options
+    own_types = dict(_declared_types(file))
+    for *_, message in all_messages(file):
+        del message.extension[:]
+        for field in message.field:
+            if field.type_name and field.type_name not in own_types:
+                field.type = Field.TYPE_STRING
+                field.ClearField("type_name")
+                field.ClearField("options")
+    return file
+
+
 def default_of(field: Field) -> str:
     """A field's default, with one spelling for each number; empty if it has none."""
     if field.type in (Field.TYPE_FLOAT, Field.TYPE_DOUBLE):

@@ -5,14 +5,15 @@ a later number. Ids tell the order of registration: a version comes after the on
 schema that refers to it. A schema is taken only if no other fits, since a wrong one would garble messages.
 """
 
-from collections.abc import Mapping, Sequence
+import json
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from itertools import islice, product
 from typing import Any
 
 from messaging import languages
 from messaging.errors import SchemaError
-from messaging.languages.interface import AVRO, WireError
+from messaging.languages.interface import AVRO, JSON, WireError
 from messaging.operations.backup.saved_schemas import (
     Place,
     SavedSchema,
@@ -53,6 +54,20 @@ def unrestorable(subjects: Sequence[dict[str, Any]], deleted: Sequence[SavedSche
                 break
             needed += [other for other in referenced_places(places[place]) if other not in needed]
     return reasons
+
+
+def usable(deleted: Sequence[SavedSchema], lost: Collection[int]) -> Iterator[SavedSchema]:
+    """Yield the schemas to register. JSON can be read without its types, so it only loses its references."""
+    for schema in deleted:
+        if schema["id"] not in lost:
+            yield schema
+        elif kind_of(schema) == JSON:
+            language = languages.of_kind(JSON)
+            with suppress(SchemaError):
+                document = json.loads(language.standalone(language.read(schema["schema"])))
+                # Versions that differed only in their types must not become one schema with one id.
+                document["$comment"] = f"Schema {schema['id']}, restored without its shared types."
+                yield {"id": schema["id"], "type": JSON, "schema": json.dumps(document), "references": []}
 
 
 def warnings(subjects: Sequence[dict[str, Any]], deleted: Sequence[SavedSchema]) -> list[str]:

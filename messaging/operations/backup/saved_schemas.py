@@ -10,8 +10,8 @@ from typing import Any
 
 from messaging import languages
 from messaging.languages.interface import AVRO, JSON, PROTOBUF, Schema
-from messaging.registry.check import with_types
 from messaging.registry.client import RegisteredSchema, SchemaReference
+from messaging.registry.reading import with_types
 
 Place = tuple[str, int]
 """A subject, and the number of a version."""

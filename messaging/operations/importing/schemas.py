@@ -9,8 +9,9 @@ from messaging import languages
 from messaging.errors import MessagingError, SchemaError
 from messaging.languages.compatibility import LEVELS
 from messaging.languages.interface import Schema
-from messaging.registry.check import is_version, message_of
+from messaging.registry.check import is_version
 from messaging.registry.client import RegisteredSchema, RegistryClient, SchemaReference
+from messaging.registry.reading import message_of
 from messaging.registry.subject import Pin, Subject
 from messaging.streams.model import Catalogue
 

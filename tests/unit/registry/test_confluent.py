@@ -169,6 +169,21 @@ def test_the_preview_shows_the_registry_a_schema_that_comes_with_a_new_level(sta
     assert "cannot parse string" in reason
 
 
+def test_the_preview_refuses_protobuf_that_a_registry_damages_unless_it_is_registered(start):
+    def file(fields):
+        schema = languages.of_kind("PROTOBUF").read(f'syntax = "proto2"; message Door {{ {fields} }}')
+        return Subject(name="doors-value", schema=schema, compatibility="BACKWARD")
+
+    key = 'optional bytes key = 1 [default = "a b"];'
+    stack = Stack(start().url)
+    for previewed in (stack, Stack("http://127.0.0.1:1")):
+        assert "Door.key" in previewed.up(file(key))[0]
+
+    stack.registry.register("doors-value", file(key).schema.text, kind="PROTOBUF")
+    assert "Door.pin" in stack.up(file(key + 'optional bytes pin = 2 [default = "a b"];'))[0]
+    assert stack.up(file(key + "optional bytes pin = 2;")) == []
+
+
 def test_the_preview_refuses_only_changes_while_the_registry_is_read_only(start):
     fake = start()
     stack = Stack(fake.url)
@@ -248,6 +263,34 @@ def test_a_restore_into_the_same_registry_leaves_a_deleted_type_as_it_is(start, 
     assert_readable(trips.url, trips)
 
 
+def test_a_restore_adds_no_version_for_json_that_an_update_has_registered_with_its_draft(start):
+    old = RegistryClient(url := start().url)
+    new = RegistryClient(start().url)
+    text = '{"type":"object","properties":{}}'
+    old.register("doors-value", text, kind="JSON")
+    new.register("doors-value", languages.of_kind("JSON").read(text).text, kind="JSON")
+
+    Schemas(new, *back_up(url)).register()
+
+    assert new.versions("doors-value") == (1,)
+
+
+@each_language
+def test_a_restore_beside_the_topic_gives_messages_their_erased_type_again(start, kind):
+    trips = changed_once(start().url, kind)
+    trips.take_back_unguarded()
+    trips.registry.register(trips.type, trips.subjects("lat", "lon")[0].schema.text, kind=kind)
+
+    schemas = Schemas(trips.registry, *back_up(trips.url), untouched=trips.registry.subjects())
+    schemas.register()
+
+    trips.written = {
+        schemas.ids[wire.id_of(data)].to_bytes(wire.HEADER) + data[wire.HEADER :]: value
+        for data, value in trips.written.items()
+    }
+    assert_readable(trips.url, trips)
+
+
 def test_a_restore_of_one_topic_brings_the_deleted_type_of_its_messages(start):
     trips = changed_once(start().url, "AVRO")
     trips.take_back_unguarded()
@@ -281,6 +324,21 @@ def test_an_early_backup_gets_no_guessed_type_if_two_would_fit(start):
 
     assert len(missing_types.unrestorable(*back_up(trips.url, is_early=True))) == 1
     assert not missing_types.unrestorable(*back_up(trips.url))
+
+
+def test_json_stays_readable_if_an_early_backup_does_not_tell_which_type_it_had(start):
+    old = start().url
+    streams = [changed_once(old, "JSON", name) for name in ("first", "second")]
+    for trips in streams:
+        trips.up()
+        trips.registry.delete(trips.type)
+    new = start().url
+
+    schemas = Schemas(RegistryClient(new), *back_up(old, is_early=True))
+    schemas.register()
+
+    assert {*schemas.lost} == {wire.id_of(data) for data in streams[1].written}
+    assert_readable(new, *streams)
 
 
 def test_a_backup_finds_deleted_schemas_far_below_the_first_visible_id(start):

@@ -324,10 +324,13 @@ class Restore:
         lacks: list[str] = []
         if "schemas" in self._parts and self._schemas:
             self._schemas.register()
-            lacks += [
-                f"the deleted schema {number} is not restored, so its messages cannot be read: {reason}"
-                for number, reason in self._schemas.lost.items()
-            ]
+            for number, reason in self._schemas.lost.items():
+                effect = (
+                    "are read without that part's checks" if number in self._schemas.ids else "cannot be read"
+                )
+                lacks.append(
+                    f"the deleted schema {number} cannot be restored: {reason}. Its messages {effect}"
+                )
         for name in self._names if {"records", "offsets"} & {*self._parts} else ():
             lacks += self._restore_topic(name)
         if "quotas" in self._parts:  # last, or they would slow down the restore itself

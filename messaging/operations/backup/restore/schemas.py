@@ -54,12 +54,12 @@ def _in_order(
     subjects: Sequence[dict[str, Any]], deleted: Sequence[dict[str, Any]]
 ) -> list[tuple[str, dict[str, Any]]]:
     """Return each version with its subject, in the order in which they were registered."""
-    histories = [(subject["subject"], subject["versions"]) for subject in subjects]
-    histories += [
+    histories = [
         (subject, [schema | {"version": number}])
         for schema in deleted
         for subject, number in schema.get("places") or [(DELETED, schema["id"])]
     ]
+    histories += [(subject["subject"], subject["versions"]) for subject in subjects]
     # A version may have a lower id than the one before it, if another subject had its schema first.
     ranked = [
         (highest, subject, version)
@@ -101,8 +101,8 @@ class Schemas:
         self._levels = {subject["subject"]: subject["compatibility"] for subject in subjects}
         deleted = missing_types.with_places(subjects, deleted)
         self.lost = missing_types.unrestorable(subjects, deleted)
-        """Why a deleted schema is not restored, by its id."""
-        self._versions = _in_order(subjects, [schema for schema in deleted if schema["id"] not in self.lost])
+        """Why a deleted schema is not restored as it was, by its id."""
+        self._versions = _in_order(subjects, [*missing_types.usable(deleted, self.lost)])
         self._spare = {number: schema for number, schema in (spare or {}).items() if number not in self.lost}
         self._spare |= {version["id"]: version for _, version in self._versions}
         self._descriptors = protobuf_forms.descriptors(
@@ -171,7 +171,9 @@ class Schemas:
                 else f"register {subject}",
                 count,
             )
-        yield from ((f"leave out the deleted schema {number}: {why}", 1) for number, why in self.lost.items())
+        yield from (
+            (f"cannot restore the deleted schema {number}: {why}", 1) for number, why in self.lost.items()
+        )
         yield from ((f"set {subject} to {level}", 1) for subject, level in self.open_levels.items())
         yield f"set the global level to {self._level}", int(bool(self._level))
         yield "take other ids than in the backup; their messages get these, too", len(self.changing)
@@ -367,7 +369,9 @@ class Schemas:
             ):
                 return name, schema
         if target != DELETED:
-            return None
+            # An update may have registered the same schema in today's spelling.
+            present = self._registry.version(target, version["version"]) if target in self._known else None
+            return (target, present) if present and present.holds(text, references) else None
         if self._has(version) and (old := self._by_id(version["id"])):
             return subject, replace(old, version=version["version"])
         schema = self._registry.find(_hidden_subject(kind), text, references, kind=kind, hidden=True)
