@@ -1,4 +1,4 @@
-"""Production of the last release gets today's Kafka under load: there, back, there again, and for good.
+"""Production of 0.3.0 gets today's Kafka under load: there, back, there again, and for good.
 
 Takes Docker, a clone with its history, Maven and twenty minutes.
 """
@@ -11,7 +11,7 @@ from messaging.kafka.cluster import METADATA_VERSION, features
 from messaging.kafka.release import kafka_release
 from tests.support import cluster, harness
 from tests.support.cluster import BROKERS, UP_SECONDS, assert_unnoticed, ids
-from tests.support.releases import LAST_RELEASE, install
+from tests.support.releases import THIRD_VERSION, install
 from tests.support.traffic import Traffic
 
 pytestmark = pytest.mark.timeout(2400)
@@ -31,7 +31,7 @@ def test_the_upgrade_is_announced_can_be_taken_back_and_loses_nothing(tmp_path):
     today = cluster.make(tmp_path)
     messaging = ("messaging", "--stack", "prod")
     try:
-        earlier = install(LAST_RELEASE, tmp_path / "released", today)
+        earlier = install(THIRD_VERSION, tmp_path / "released", today)
         earlier.command(str(earlier.root / ".venv/bin/python"), "-m", "images", "build", "kafka", timeout=900)
         old = yaml.safe_load((earlier.root / ".site.yaml").read_text())["images"]["kafka"]
         new = IMAGES["kafka"].reference

@@ -18,6 +18,7 @@ from tests.support.releases import (
     OWN_ENGINE,
     PULUMI_CLI,
     SECOND_VERSION,
+    THIRD_VERSION,
     install,
 )
 
@@ -42,7 +43,14 @@ def deploy(release: str, earlier: Workspace) -> None:
 
 @pytest.mark.parametrize(
     "release",
-    [OWN_ENGINE, PULUMI_CLI, FIRST_VERSION, SECOND_VERSION, pytest.param(LAST_RELEASE, id="last_release")],
+    [
+        OWN_ENGINE,
+        PULUMI_CLI,
+        FIRST_VERSION,
+        SECOND_VERSION,
+        THIRD_VERSION,
+        pytest.param(LAST_RELEASE, id="last_release"),
+    ],
 )
 def test_a_stack_of_an_earlier_release_opens_whole(release: str, tmp_path: Path) -> None:
     today = harness.new_workspace(tmp_path, f"u{uuid.uuid4().hex[:6]}")

@@ -15,7 +15,9 @@ OWN_ENGINE, PULUMI_CLI = "392a704", "6fd6768"
 """The last release that brought a Pulumi engine of its own, and the first one without."""
 FIRST_VERSION, SECOND_VERSION = "f21dfea", "534faf1"
 """The last commits of 0.1.0 and 0.2.0."""
-LAST_RELEASE = "d45656f4"
+THIRD_VERSION = "d45656f4"
+"""The last commit of 0.3.0, the last version with Kafka 4.1."""
+LAST_RELEASE = "6d190590"
 """The last commit of the version before this one. The gate upgrades from it."""
 
 
