@@ -77,9 +77,10 @@ async function run({ name, writer, reader, shared, values }, host) {
 }
 
 async function main() {
-  const registry = createServer(({ url }, response) =>
-    answers.has(url) ? response.end(answers.get(url)) : response.writeHead(404).end('{"error_code": 40401}'),
-  );
+  const registry = createServer(({ url }, response) => {
+    const [path] = url.split("?");
+    return answers.has(path) ? response.end(answers.get(path)) : response.writeHead(404).end('{"error_code": 40401}');
+  });
   await once(registry.listen(0, "127.0.0.1"), "listening");
   const results = [];
   for (const given of JSON.parse(readFileSync(0, "utf8"))) {

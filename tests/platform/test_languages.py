@@ -218,6 +218,8 @@ def test_confluents_python_serializers_and_our_client_read_each_other(deployed, 
                     ProtobufSerializer(meter_class, client, mode)(meter, of_meters),
                     JSONSerializer(schema, client, conf=mode)(visit, of_visits),
                 ]
+            # Another client: the first has cached source, which Confluent's own deserializer cannot read.
+            with SchemaRegistryClient({"url": url}) as client:
                 assert ProtobufDeserializer(meter_class, None, client)(ours[0], of_meters) == meter
                 assert JSONDeserializer(None, schema_registry_client=client)(ours[1], of_visits) == visit
             assert [data[:5] for data in theirs] == [data[:5] for data in ours], mode

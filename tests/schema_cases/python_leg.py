@@ -13,6 +13,7 @@ import pytest
 from messaging.avro import schema
 from messaging.avro.compatibility import unreadable
 from messaging.client.codec import Codec
+from messaging.registry.client import RegisteredSchema
 from tests.schema_cases import binary
 
 OWN_RULES = ("DECIMAL_MISMATCH", "TIME_UNIT_MISMATCH")
@@ -76,7 +77,7 @@ def _codec(case, newest):
 
     def version(number, text):
         used = [SimpleNamespace(name=name, subject=name, version=1) for name in schema.read(text).references]
-        return SimpleNamespace(id=number, kind="AVRO", text=text, references=used)
+        return RegisteredSchema(id=number, version=1, text=text, references=used)
 
     schemas = {1: version(1, case.shared[-1]), 2: version(2, case.reader)}
     return Codec(

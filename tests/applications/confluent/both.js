@@ -20,9 +20,12 @@ const registry = () => new confluent.SchemaRegistryClient({ baseURLs: [host] });
 async function generated() {
   const files = new Map([[wkt.file_google_protobuf_timestamp.proto.name, wkt.file_google_protobuf_timestamp.proto]]);
   const described = async (subject) => {
-    const { schema, references = [] } = await (await fetch(`${host}/subjects/${encodeURIComponent(subject)}/versions/1`)).json();
+    const { schema, references = [] } = await (await fetch(`${host}/subjects/${encodeURIComponent(subject)}/versions/1?format=serialized`)).json();
     for (const { name } of references) files.set(name, await described(name));
-    return fromBinary(wkt.FileDescriptorProtoSchema, Buffer.from(schema, "base64"));
+    const file = fromBinary(wkt.FileDescriptorProtoSchema, Buffer.from(schema, "base64"));
+    // Confluent's registry forgets the names of files.
+    if (file.name === "default") file.name = subject;
+    return file;
   };
   return createFileRegistry(await described(`${meters}-value`), (name) => files.get(name)).getMessage("lab.Meter");
 }
