@@ -14,8 +14,9 @@ from typing import Any
 from components.dynamic.provider import DynamicResource, EmptyProvider, notify
 from components.dynamic.subject import READ_SECONDS, open_registry
 from messaging.languages.compatibility import LEVELS
-from messaging.registry.check import find_version, how_to_delete, is_version, refusal, unportable, wanted_of
+from messaging.registry.check import find_version, is_version, refusal, unportable, wanted_of
 from messaging.registry.client import RateLimitError, RegistryClient, RegistryError, UnreachableError
+from messaging.registry.reverts import how_to_delete
 from messaging.streams.dead_letters import DeadLetterClass, queue_names
 
 REGISTRY_MUST_ANSWER = "registryMustAnswer"

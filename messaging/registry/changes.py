@@ -4,7 +4,6 @@ from functools import partial
 from http import HTTPStatus
 
 from messaging.registry.check import (
-    how_to_go_back,
     is_version,
     registered_references,
     text_to_register,
@@ -18,6 +17,7 @@ from messaging.registry.client import (
     RegistryError,
 )
 from messaging.registry.referrers import referrers
+from messaging.registry.reverts import how_to_go_back
 from messaging.registry.subject import Subject
 
 _MOST_NAMED = 10

@@ -26,6 +26,7 @@ from messaging.registry.client import (
 )
 from messaging.registry.reading import registered
 from messaging.registry.referrers import would_erase
+from messaging.registry.reverts import conflict_with_reverted, how_to_go_back
 from messaging.registry.subject import Pin, Subject
 
 _NEW_STREAM = "Or use a new stream beside this one"
@@ -129,7 +130,13 @@ def _refusal_after(
         advice = how_to_go_back(registry, subject, older.version)
         return f"{subject.name}: {advice}" + (f". It is not {level} compatible: {reasons}" if reasons else "")
     problem = f"{subject.name}: the schema is not {level} compatible with what is registered"
-    return f"{problem}: {reasons}. {_NEW_STREAM}" if reasons else None
+    if reasons and subject.is_shared_type:
+        reasons += f". Keep what version {newest.version} has, also if it was reverted: messages may have it"
+    return (
+        f"{problem}: {reasons}. {_NEW_STREAM}"
+        if reasons
+        else conflict_with_reverted(registry, subject, newest)
+    )
 
 
 def unportable(subject: Subject, earlier: Schema | None = None) -> str | None:
@@ -197,34 +204,6 @@ def text_to_register(
             "JSON Schema, or by an option such as `java_package` in Protobuf"
         )
     return marked
-
-
-def how_to_go_back(registry: RegistryClient, subject: Subject, version: int) -> str:
-    """Says how an older version, which is the subject's schema, becomes the newest again."""
-    later = [each for each in _newest_first(registry, subject.name) if each.version > version]
-    advice = how_to_delete(registry, subject, later[::-1])
-    return f"the schema is version {version} of {subject.name}, but clients use the newest. {advice}"
-
-
-def how_to_delete(registry: RegistryClient, subject: Subject, later: Sequence[RegisteredSchema]) -> str:
-    """Says how to delete versions after the subject's schema, or why consumers need them."""
-    commands = ", ".join(
-        f"`messaging schema delete {subject.name} --version {each.version}`" for each in later
-    )
-    for version in later:
-        try:
-            reasons = subject.language.undeliverable(
-                subject.whole(), registered(registry, version, subject.name)
-            )
-        except SchemaError as error:
-            reasons = [str(error)]
-        if reasons:
-            return (
-                f"Keep version {version.version}, or change the schema so that it reads that version's "
-                f"messages: consumers would make dead letters of them ({reasons[0]}). Only if no such "
-                f"message was written, go back with {commands}"
-            )
-    return f"To go back, delete the later versions; their messages stay readable: {commands}"
 
 
 def _registry_reason(

@@ -117,9 +117,9 @@ class RegistryClient(Transport):
             if len(schemas) == count:  # the end, or a registry that answers each page with everything
                 return {schema.id: schema for schema in schemas.values()}
 
-    def versions(self, subject: str) -> tuple[int, ...]:
-        """The versions of a subject, the oldest first; empty if there is no such subject."""
-        answer = self._request("GET", f"{_path(subject)}/versions")
+    def versions(self, subject: str, *, hidden: bool = False) -> tuple[int, ...]:
+        """The versions of a subject, with `hidden` also deleted ones, the oldest first."""
+        answer = self._request("GET", f"{_path(subject)}/versions{'?deleted=true' if hidden else ''}")
         return () if answer is None else tuple(sorted(int(number) for number in answer["items"]))
 
     def find(

@@ -93,6 +93,8 @@ def test_a_deleted_version_is_found_by_its_id_and_comes_back_with_it(api):
     api("DELETE", f"{api.subject}/versions/2")
 
     assert api("GET", f"{api.subject}/versions/latest").body["version"] == 1
+    assert api("GET", f"{api.subject}/versions?deleted=true").body == [1, 2]
+    assert api("GET", f"{api.subject}/versions/2?deleted=true").body["id"] == number
     assert "mine" in api("GET", f"/schemas/ids/{number}").body["schema"]
     assert api("POST", api.subject, api.record(mine=1)).status == 404
     assert api("POST", f"{api.subject}?deleted=true", api.record(mine=1)).body["id"] == number

@@ -79,6 +79,11 @@ class Stack:
             SubjectProvider().delete(name, self._states.pop(name))
         return []
 
+    def follow(self, advice):
+        """Deletes the versions that the advice names."""
+        for subject, number in re.findall(r"`messaging schema delete (\S+) --version (\d+)`", advice):
+            changes.delete(self.registry, subject, int(number))
+
 
 class Trips(Stack):
     """One stream. Each deployment writes a message."""
@@ -105,9 +110,7 @@ class Trips(Stack):
 
     def deploy(self, *fields):
         """Follows the preview's advice, if it gives any."""
-        advice = " ".join(self.up(*self.subjects(*fields)))
-        for subject, number in re.findall(r"`messaging schema delete (\S+) --version (\d+)`", advice):
-            changes.delete(self.registry, subject, int(number))
+        self.follow(" ".join(self.up(*self.subjects(*fields))))
         assert self.up(*self.subjects(*fields)) == []
         value = {"place": dict.fromkeys(fields, 1.5), "tags": {"turn": str(len(self.written))}}
         self.written[Codec(self.registry).write(self.topic, value, "k")[0]] = value

@@ -57,6 +57,8 @@ def undeliverable(reader: ProtoFile, writer: ProtoFile) -> Iterator[str]:
                 and (given := type_of(other, written_messages[name]).removeprefix("optional ")) != expected
             ):
                 yield f"{at} is {given} in the messages, and consumers expect {expected}"
+            elif other and other.name != field.name:
+                yield f"{at} has the number {field.number}, which is {other.name} in the messages"
             elif field.label == Field.LABEL_REQUIRED and not other:
                 yield f"{at} is required, and the messages lack it"
             elif field.label == Field.LABEL_REQUIRED and (enum := enums.get(field.type_name[1:])):
@@ -64,6 +66,16 @@ def undeliverable(reader: ProtoFile, writer: ProtoFile) -> Iterator[str]:
                 for value in written_enums.get(field.type_name[1:], enum).value:
                     if value.number not in numbers:
                         yield f"{at} is required, and its enum lacks {value.name}"
+    for name in enums.keys() & written_enums.keys():
+        yield from _renamed_values(name, enums[name], written_enums[name])
+
+
+def _renamed_values(name: str, reader: EnumDescriptorProto, writer: EnumDescriptorProto) -> Iterator[str]:
+    """Of several names for one number, consumers get the first."""
+    names = {value.number: value.name for value in reversed(reader.value)}
+    for number, written in {value.number: value.name for value in reversed(writer.value)}.items():
+        if names.get(number, written) != written:
+            yield f"{name}.{names[number]} has the number {number}, which is {written} in the messages"
 
 
 def _fields(owner: str, reader: DescriptorProto, writer: DescriptorProto) -> Iterator[str]:

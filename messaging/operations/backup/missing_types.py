@@ -49,7 +49,7 @@ def unrestorable(subjects: Sequence[dict[str, Any]], deleted: Sequence[SavedSche
             if place not in places:
                 subject, number = place
                 reasons[schema["id"]] = (
-                    f"it needs version {number} of {subject}, which the backup does not have"
+                    f"it needs version {number} of {subject}, which the backup lacks or does not identify"
                 )
                 break
             needed += [other for other in referenced_places(places[place]) if other not in needed]

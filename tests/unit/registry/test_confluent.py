@@ -120,6 +120,49 @@ def test_the_way_back_from_a_new_optional_field_warns_of_no_dead_letters(start, 
     assert "dead letters" not in " ".join(trips.up(*trips.subjects("lat")))
 
 
+TEMPLATES = {
+    "AVRO": '{"type":"record","name":"Door","fields":[%s]}',
+    "JSON": '{"type":"object","additionalProperties":false,"properties":{%s}}',
+    "PROTOBUF": 'syntax = "proto3"; message First {} message Door { string id = 1; %s }',
+}
+
+
+@pytest.mark.parametrize(
+    ("kind", "reverted", "conflicting", "harmless"),
+    [
+        ("PROTOBUF", "int32 battery = 2;", "int32 celsius = 2;", "int32 celsius = 3;"),
+        ("PROTOBUF", "enum E { A = 0; B = 1; }", "enum E { A = 0; C = 1; }", "enum E { A = 0; C = 2; }"),
+        ("JSON", '"a":{"type":"integer"}', '"a":{"type":"string"}', '"b":{"type":"string"}'),
+        (
+            "AVRO",
+            '{"name":"a","type":"int","default":0}',
+            '{"name":"a","type":"string","default":""}',
+            '{"name":"b","type":"string","default":""}',
+        ),
+    ],
+)
+def test_a_change_after_a_revert_is_refused_if_it_misreads_the_reverted_messages(
+    start, kind, reverted, conflicting, harmless
+):
+    stack = Stack(start().url)
+
+    def up(part):
+        schema = languages.of_kind(kind).parse(TEMPLATES[kind] % part, {})
+        message = "Door" if kind == "PROTOBUF" else ""
+        door = Subject(name="doors-value", schema=schema, compatibility="BACKWARD", message=message)
+        return " ".join(stack.up(*door.with_companion()))
+
+    up("")
+    up(reverted)
+    advice = up("")
+    assert "dead letters" not in advice
+    stack.follow(advice)
+    assert up("") == ""
+
+    assert "version 2" in up(conflicting)
+    assert up(harmless) == ""
+
+
 def test_protobuf_is_read_without_a_compiler(start, monkeypatch):
     trips = changed_once(start().url, "PROTOBUF")
     program = f"""
