@@ -47,11 +47,12 @@ def test_an_early_backup_of_confluents_registry_with_maps_and_deleted_types_rest
 
 def test_backup_and_restore_outlast_a_slow_registry_and_end_with_3_for_a_lost_schema(platform, kafka):
     file = str(kafka.folder / "trips.backup")
+    brokers = kafka.servers["bootstrap.servers"]
 
     def messaging(registry, *words):
         registry.errors = chain([50001, 0, 0, 0, 50002], repeat(0))
         return platform.command(
-            "messaging", "--brokers", kafka.servers, "--registry", registry.url, *words, check=False
+            "messaging", "--brokers", brokers, "--registry", registry.url, *words, check=False
         )
 
     with confluent_registry.running() as old, confluent_registry.running() as new:
