@@ -39,5 +39,8 @@ class Registry:
     def latest(self, subject):
         return self._newest.get(subject)
 
+    def compiled(self, schema):
+        return schema
+
     def by_id(self, number):
         return self._schemas[number - 1] if number <= len(self._schemas) else None
