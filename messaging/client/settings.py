@@ -58,8 +58,19 @@ CONSUMER: dict[str, Any] = {
     # A single message may be larger than all that is fetched otherwise.
     "receive.message.max.bytes": 2_147_483_647,
 }
-FIXED: dict[str, Any] = {"enable.auto.commit": True, "enable.auto.offset.store": False}
+FIXED: dict[str, Any] = {
+    "enable.auto.commit": True,
+    "enable.auto.offset.store": False,
+    "enable.partition.eof": True,
+}
 """Settings that at-least-once delivery requires."""
+_WITHOUT_EFFECT = {
+    "on_delivery": "send() returns the delivery: wait for it, or use its add_done_callback",
+    "delivery.report.only.error": "this client needs a report on each message",
+    "transactional.id": "this client has no transactions",
+}
+"""Settings that this client cannot honour, each with the reason."""
+_OF_SASL = ("sasl.username", "sasl.password", "sasl.oauthbearer.client.id", "oauth_cb")
 _OF_PRODUCERS = {"acks", "retries", "enable.idempotence", "compression.type", "partitioner", "linger.ms"}
 _OF_CONSUMERS = {
     *("auto.offset.reset", "session.timeout.ms", "heartbeat.interval.ms", "max.poll.interval.ms"),
@@ -123,7 +134,14 @@ def consumer(kafka: Mapping[str, Any], group: str) -> dict[str, Any]:
     shared = {} if own.get("group.protocol") == "consumer" else cooperative
     # librdkafka refuses a fetch.max.bytes below message.max.bytes.
     fetches = {} if "message.max.bytes" in own else {"fetch.max.bytes": FETCH_BYTES}
-    return CONSUMER | fetches | shared | own | FIXED | {"group.id": group, "enable.partition.eof": True}
+    return CONSUMER | fetches | shared | own | FIXED | {"group.id": group}
+
+
+def other_group(kafka: Mapping[str, Any], group: str) -> str:
+    """The fault of settings that name another consumer group; empty if they do not."""
+    if kafka.get("group.id") in (None, group):
+        return ""
+    return f"group.id is {kafka['group.id']}, but the group is {group}: remove group.id, or make them equal"
 
 
 def dead_letter_producer(kafka: Mapping[str, Any]) -> dict[str, Any]:
@@ -161,6 +179,7 @@ def check(kafka: Mapping[str, Any], registry: Mapping[str, str], *other_faults: 
         for name, needed in FIXED.items()
         if str(kafka.get(name, needed)).lower() != str(needed).lower()
     ]
+    faults += _ignored(kafka)
     addresses = [urlsplit(address.strip()) for address in registry.get("url", "").split(",")]
     if any(address.scheme not in ("http", "https") or not address.netloc for address in addresses):
         faults.append(f"the registry's url must look like http://localhost:8081, got {registry.get('url')!r}")
@@ -169,10 +188,26 @@ def check(kafka: Mapping[str, Any], registry: Mapping[str, str], *other_faults: 
         raise SettingsError("; ".join(faults))
 
 
+def _ignored(kafka: Mapping[str, Any]) -> list[str]:
+    faults = [
+        f"remove {name}: {reason}"
+        for name, reason in _WITHOUT_EFFECT.items()
+        if kafka.get(name) and kafka[name] != "false"
+    ]
+    protocol = str(kafka.get("security.protocol", "PLAINTEXT")).upper()
+    login = [name for name in _OF_SASL if kafka.get(name)]
+    if login and not protocol.startswith("SASL"):
+        faults.append(
+            f"security.protocol is {protocol}, which ignores {' and '.join(login)}: "
+            "set it to SASL_SSL or SASL_PLAINTEXT, or remove the login"
+        )
+    return faults
+
+
 def create_client(client: Callable[..., Any], kafka: dict[str, Any]) -> Any:
     """Creates a client of confluent-kafka; raises a SettingsError if it rejects a setting."""
     try:
-        return client(kafka, logger=logging.getLogger("messaging.client.kafka"))
+        return client(kafka, logger=kafka.get("logger") or logging.getLogger("messaging.client.kafka"))
     except (confluent_kafka.KafkaException, ValueError, TypeError) as error:
         first = error.args[0] if error.args else error
         reason = first.str() if isinstance(first, confluent_kafka.KafkaError) else first

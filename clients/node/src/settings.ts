@@ -4,6 +4,7 @@ import type { Kafka } from "kafkajs";
 
 import { readPem } from "./authorities";
 import { SettingsError } from "./errors";
+import { FIXED, refuseIgnored } from "./ignored";
 import { isKafka, settingsOf } from "./kafkajs";
 import { type Log, createClient } from "./librdkafka";
 import type { RegistrySettings } from "./registry";
@@ -66,8 +67,7 @@ const CONSUMER = {
   "receive.message.max.bytes": 2_147_483_647,
 };
 const CLASSIC = { "partition.assignment.strategy": "cooperative-sticky" };
-/** What at-least-once rests on. */
-const FIXED = { "enable.auto.commit": true, "enable.auto.offset.store": false };
+const OF_REGISTRY = ["host", "auth", "ssl", "url", "basic.auth.user.info", ...Object.keys(VARIABLES).filter((name) => name.startsWith("ssl."))];
 
 /** What a program gives wins. Brokers and a registry that it names itself are not those of the environment. */
 export function connection(
@@ -84,7 +84,7 @@ export function connection(
 
 /** A SettingsError with all that librdkafka does not take. Those of a Kafka are known only when it is used. */
 export function check(kafka: Kafka | Settings | undefined): void {
-  if (!isKafka(kafka)) createClient("KafkaConsumer", ofConsumer(complete(kafka), "check"));
+  if (!isKafka(kafka)) createClient("KafkaConsumer", ofConsumer(complete(kafka), String(kafka?.["group.id"] ?? "check")));
 }
 
 function complete(kafka: Settings = {}): Settings {
@@ -107,6 +107,7 @@ export function isIdempotent(kafka: Settings): boolean {
 
 /** A producer repeats requests early only if that is safe. */
 export function ofProducer(kafka: Settings): Settings {
+  refuseIgnored(kafka);
   const settings = { ...PRODUCER, ...kafka };
   return isIdempotent(settings) ? { ...TIMEOUTS, ...settings } : settings;
 }
@@ -117,15 +118,17 @@ export function ofLetters(kafka: Settings): Settings {
 }
 
 export function ofConsumer(kafka: Settings, group: string): Settings {
-  const wrong = Object.entries(FIXED).filter(([name, needed]) => String(kafka[name] ?? needed) !== String(needed));
-  if (wrong.length) throw new SettingsError(wrong.map(([name, needed]) => `${name} must be ${needed} here`).join("; "));
+  refuseIgnored(kafka, group);
   const classic = kafka["group.protocol"] === "consumer" ? {} : CLASSIC;
   // librdkafka refuses a fetch.max.bytes below message.max.bytes.
   const fetches = "message.max.bytes" in kafka ? {} : FETCHES;
-  return { ...CONSUMER, ...TIMEOUTS, ...fetches, ...classic, ...kafka, ...FIXED, "group.id": group, "enable.partition.eof": true };
+  return { ...CONSUMER, ...TIMEOUTS, ...fetches, ...classic, ...kafka, ...FIXED, "group.id": group };
 }
 
 function addressed(given: Partial<RegistrySettings & RegistryAddress>): RegistrySettings {
+  if (typeof given === "string") throw new TypeError('schemaRegistry must be an object of settings, not an address. Pass { url: "..." }');
+  const unknown = Object.keys(given).filter((name) => !OF_REGISTRY.includes(name));
+  if (unknown.length) throw new SettingsError(`schemaRegistry has no setting ${unknown.join(", ")}. There are: ${OF_REGISTRY.join(", ")}`);
   const own = given.host ?? given.url;
   const variables = own ? {} : process.env;
   const url = variables["SCHEMA_REGISTRY_URL"];

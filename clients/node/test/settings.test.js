@@ -152,3 +152,24 @@ test("a producer gives up a hanging broker early, unless it could write twice", 
   assert.equal(ofProducer({ "socket.timeout.ms": 9000 })["socket.timeout.ms"], 9000);
   assert.equal(ofProducer({ "enable.idempotence": false })["socket.timeout.ms"], undefined);
 });
+
+for (const [name, value] of Object.entries({ retry: { retries: 2 }, authenticationTimeout: 1, reauthenticationThreshold: 1, enforceRequestTimeout: false })) {
+  test(`translating a Kafka with ${name} is refused`, async () => {
+    await assert.rejects(settingsOf({ brokers: ["a:1"], [name]: value }), { name: "SettingsError", message: new RegExp(name) });
+  });
+}
+
+test("translating a Kafka with the retry that client-config prints works", async () => {
+  await settingsOf({ brokers: ["a:1"], retry: { initialRetryTime: 100, retries: 8 } });
+});
+
+test("a consumer's settings without effect are refused, all at once", () => {
+  const { ofConsumer: completed } = require("../dist/settings");
+  const ignored = { rebalance_cb: () => undefined, "sasl.username": "u", "enable.partition.eof": false, "group.id": "old" };
+
+  assert.throws(() => completed(ignored, "new"), /rebalance_cb.*sasl.username.*partition.eof.*is old, but the group is new/);
+  assert.throws(() => completed(ofConsumer({ groupId: "old" }), "new"), /is old/);
+  assert.throws(() => ofConsumer({ retry: { retries: 2 }, partitionAssigners: [] }), /retryDelayMs.*partitionAssigners/);
+  assert.throws(() => connection({}, { uri: "http://r" }), /no setting uri/);
+  assert.equal(completed({ "group.id": "new", acks: 1 }, "new")["group.id"], "new");
+});

@@ -134,3 +134,23 @@ def test_an_application_needs_two_packages():
     assert {name for name in loaded - theirs if not name.startswith("_")} == {
         *("messaging", "confluent_kafka", "requests")
     }
+
+
+@pytest.mark.parametrize(
+    ("name", "value"),
+    [
+        ("group.id", "old"),
+        ("enable.partition.eof", False),
+        ("on_delivery", print),
+        ("delivery.report.only.error", True),
+        ("transactional.id", "billing"),
+        ("sasl.username", "billing"),
+    ],
+)
+def test_creating_a_consumer_with_a_setting_without_effect_is_refused(name, value):
+    with pytest.raises(SettingsError, match=name):
+        Consumer("sensor-data", "new", print, kafka={name: value})
+
+
+def test_creating_a_consumer_with_its_own_group_and_a_producers_settings_works():
+    Consumer("sensor-data", "new", print, kafka={"group.id": "new", "acks": "1", "retries": 3})
