@@ -135,7 +135,7 @@ host:
 	@$(PYTHON) -m host packages
 	@$(PYTHON) -m host docker start $(if $(DOCKER_DATA_ROOT),--data-root $(DOCKER_DATA_ROOT)) >/dev/null
 
-.PHONY: test-host test-node node-client
+.PHONY: test-host test-node node-client lint-node
 test-host:
 	@$(PYTHON) -m host packages tests || echo "going on without them: the tests that need them cannot run" >&2
 	@if command -v node >/dev/null && command -v npm >/dev/null; then $(MAKE) node-client; fi
@@ -149,8 +149,18 @@ $(NODE)/node_modules/.installed: $(wildcard $(NODE)/package*.json $(NODE)/librdk
 	@echo "installing the packages of the client for Node.js"
 	@cd $(NODE) && npm ci --no-audit --no-fund --loglevel=error >/dev/null && touch node_modules/.installed
 
-node-client: $(NODE)/node_modules/.installed
+NODE_TOOLS := tests/node
+$(NODE_TOOLS)/node_modules/.installed: $(wildcard $(NODE_TOOLS)/package*.json)
+	@echo "installing ESLint and the libraries that tests of Node.js use"
+	@cd $(NODE_TOOLS) && npm ci --ignore-scripts --no-audit --no-fund --loglevel=error >/dev/null && touch node_modules/.installed
+
+node-client: $(NODE)/node_modules/.installed $(NODE_TOOLS)/node_modules/.installed
 	@cd $(NODE) && npm run --silent build
+
+# No part of `make check`, which needs only Python: the rules read the types of the client's packages.
+lint-node: test-host ## ESLint on JavaScript and TypeScript; the gate runs it, too
+	@command -v npm >/dev/null || { echo "ESLint needs Node.js 20.19 or newer, with npm: install them" >&2; exit 1; }
+	@$(NODE_TOOLS)/node_modules/.bin/eslint --config $(NODE_TOOLS)/eslint.config.js --max-warnings 0
 
 # No address of any index enters a lock: a site's own pip settings decide where packages come from.
 PIP_COMPILE = CUSTOM_COMPILE_COMMAND="make lock" PIP_FIND_LINKS= $(BIN)/pip-compile --quiet --generate-hashes --strip-extras \
@@ -178,7 +188,7 @@ $(VENV)/.installed: requirements.lock requirements-dev.lock pyproject.toml
 	@echo "installing the locked Python packages into $(VENV)"
 	@$(BIN)/python -m host.locked requirements-dev.lock
 	@# On all processors. Large packages that few commands load are left to these commands.
-	@$(BIN)/python -m compileall -qq -j 0 -x '/(debugpy|hypothesis|mypyc?|pip|pygments|_pytest|setuptools)/' $(VENV)/lib || true
+	@$(BIN)/python -m compileall -qq -j 0 -x '/(aiohttp|debugpy|fastapi|hypothesis|mypyc?|pip|psycopg|pydantic|pygments|_pytest|setuptools)/' $(VENV)/lib || true
 	@cd ./$(VENV) >/dev/null && echo "$$(pwd -P)/bin/python" > .installed
 
 # Each command starts half a dozen Python processes. Where Python is told to keep no bytecode, each of them would

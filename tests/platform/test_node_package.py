@@ -10,11 +10,12 @@ from tests.support import harness
 pytestmark = harness.needs("git", "node", "npm")
 PROGRAM = """
 import { Producer } from "iot-platform-messaging";
+import { message } from "iot-platform-messaging/testing";
 
 const producer = new Producer({ "bootstrap.servers": "a mock cluster", "test.mock.num.brokers": 1 });
 // @ts-expect-error A message is bytes here, and the types know it.
 export const wrong = () => producer.sendBytes("readings", 21.5);
-producer.sendBytes("readings", Buffer.from("21.5")).then(async (offset: string) => {
+producer.sendBytes("readings", Buffer.from(String(message(21.5).value))).then(async (offset: string) => {
   await producer.close();
   console.log(`sent: ${offset}`);
 });
@@ -53,7 +54,9 @@ def run(folder, *command):
 
 def test_a_typescript_application_installs_it_and_sends_a_message(application, repository):
     own = json.loads((repository / "clients" / "node" / "package.json").read_text())
-    compiler = [f"{name}@{version}" for name, version in own["devDependencies"].items()]
+    compiler = [
+        f"{name}@{version}" for name, version in own["devDependencies"].items() if name != "@bufbuild/buf"
+    ]
 
     run(application, "npm", "install", "--no-audit", "--no-fund", f"git+file://{repository}", *compiler)
     run(application, "npx", "tsc")

@@ -1,6 +1,8 @@
 """What the manifests of the client for Node.js say, and what its installation asks of a machine."""
 
 import json
+import shutil
+import subprocess
 
 import pytest
 
@@ -36,13 +38,42 @@ def test_the_repository_is_the_same_package_as_its_folder():
     ]
 
 
-@pytest.mark.parametrize("folder", [FOLDER, FOLDER / "librdkafka"], ids=["client", "librdkafka"])
+@pytest.mark.parametrize(
+    "folder",
+    [FOLDER, FOLDER / "librdkafka", harness.ROOT / "tests" / "node"],
+    ids=["client", "librdkafka", "tools"],
+)
 def test_a_lock_has_a_hash_for_each_package_and_no_address(folder):
     lock = json.loads((folder / "package-lock.json").read_text())
     own, *others = lock["packages"].values()
 
     assert own["dependencies"] == manifest(folder)["dependencies"]
     assert [package for package in others if "integrity" not in package or "resolved" in package] == []
+
+
+@harness.needs("node")
+@pytest.mark.parametrize(
+    ("folder", "dist"), [(FOLDER, "dist"), (harness.ROOT, "clients/node/dist")], ids=["folder", "repository"]
+)
+def test_require_finds_the_testing_module_and_each_file_by_its_path(folder, dist, tmp_path):
+    files = {
+        "": f"{dist}/index.js",
+        "/testing": f"{dist}/testing.js",
+        "/package.json": "package.json",
+        f"/{dist}": f"{dist}/index.js",
+        f"/{dist}/library": f"{dist}/library.js",
+        f"/{dist}/library.js": f"{dist}/library.js",
+    }
+    package = tmp_path / "node_modules" / "iot-platform-messaging"
+    (package / dist).mkdir(parents=True)
+    shutil.copy(folder / "package.json", package)
+    for file in files.values():
+        (package / file).touch()
+    program = f"for (const path of {[*files]}) console.log(require.resolve('{package.name}' + path))"
+
+    resolved = subprocess.check_output(["node", "-e", program], cwd=tmp_path, text=True)
+
+    assert resolved.splitlines() == [str(package / file) for file in files.values()]
 
 
 def test_debian_packages_of_the_build_are_those_that_its_installation_names():

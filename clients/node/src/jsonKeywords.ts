@@ -37,10 +37,10 @@ function defined<Given, Value>(
   return {
     keyword,
     type,
-    error: { message: ({ schema, parentSchema }) => message(exactMember(schema, parentSchema!, keyword)) },
+    error: { message: ({ schema, parentSchema }) => message(exactMember(schema, parentSchema!, keyword) as Given) },
     code(context) {
-      const { gen, data, it, schema, parentSchema } = context;
-      const test = gen.scopeValue("keyword", { ref: compile(schema, parentSchema) });
+      const { gen, data, it, parentSchema } = context;
+      const test = gen.scopeValue("keyword", { ref: compile(context.schema as Given, parentSchema) });
       context.pass(_`${test}(${data}, ${it.parentData}, ${it.parentDataProperty})`);
     },
   };

@@ -33,9 +33,9 @@ export function judged(json: string, parsed: unknown, dialect: Dialect): [unknow
   const mended = `[${withWholeCharacters(json)}]`;
   return JSON.parse(dialect === "doubles" ? mended : marked(mended), function (this: object, name, part: unknown) {
     const value = unmarked(part);
-    if (typeof value === "bigint") largeMembers.set(this, (largeMembers.get(this) ?? new Map()).set(name, value));
+    if (typeof value === "bigint") largeMembers.set(this, (largeMembers.get(this) ?? new Map<string, bigint>()).set(name, value));
     return typeof value === "bigint" || typeof value === "number" ? double(value) : value;
-  });
+  }) as [unknown];
 }
 
 /** Replaces each half of a character in JSON. */

@@ -34,7 +34,7 @@ export function jsonOf(name: string, given: unknown, levels: number): JsonValue 
 function plainJson(given: unknown, levels: number): JsonValue {
   if (levels < 0) throw new Error("it is nested too deeply");
   if (Array.isArray(given)) return given.map((part) => plainJson(part, levels - 1));
-  if (isObject(given)) return Object.fromEntries(Object.entries(given).map(([name, part]) => [plainJson(name, levels), plainJson(part, levels - 1)]));
+  if (isObject(given)) return Object.fromEntries(Object.entries(given).map(([name, part]) => [plainJson(name, levels) as string, plainJson(part, levels - 1)]));
   if (typeof given === "bigint") {
     if (Number.isFinite(Number(given)) && BigInt(Number(given)) === given) return Number(given);
     throw new Error("it has a whole number beyond 2^53, which would be rounded");
