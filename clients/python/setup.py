@@ -1,4 +1,4 @@
-"""Builds the client's package from the platform's sources: `messaging.client` and what that imports."""
+"""Builds the client's package from the platform's sources: `messaging.client`, `.testing`, and imports."""
 
 import shutil
 import sys
@@ -23,7 +23,7 @@ DOCKER = "messaging.engine.docker_engine"
 
 def sources() -> list[Path]:
     """All files of the package, from the root."""
-    files = imports.needed(["messaging.client"], {"messaging": ROOT / "messaging"}, without=[DOCKER])
+    files = imports.needed(["messaging.client.testing"], {"messaging": ROOT / "messaging"}, without=[DOCKER])
     return [file.relative_to(ROOT) for file in (*files, ROOT / "messaging" / "py.typed")]
 
 

@@ -3,8 +3,8 @@
 from messaging.client.consumer import Consumer
 from messaging.client.errors import InvalidMessage, SettingsError, Unavailable, Undelivered, Unprocessable
 from messaging.client.message import Message
-from messaging.client.partition import Event
 from messaging.client.producer import Producer
+from messaging.client.rules import Event
 from messaging.registry.client import RegistryError
 
 __all__ = [

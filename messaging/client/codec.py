@@ -126,22 +126,20 @@ class Codec:
         `topic`, it does not wait for a schema that the registry does not have.
         """
         if not data or data[0]:
-            try:
-                return None if data is None else data.decode()
-            except UnicodeDecodeError:
-                return data
+            return plain_key(data)
         number = wire.id_of(data)
         try:
             if number and topic is None:
                 schema = wire.Codec(self._registry).schema(number)
                 return schema.read(data) if schema.is_canonical else data
-            if number and topic and self._has_key_schema(topic):
+            if number and topic and self.has_key_schema(topic):
                 return self._read(data, None)
         except (InvalidMessage, Unreadable, wire.WireError):
             pass
         return data
 
-    def _has_key_schema(self, topic: str) -> bool:
+    def has_key_schema(self, topic: str) -> bool:
+        """Whether the keys of a topic have a schema that can decode them."""
         try:
             return topic not in self._non_avro_keys and self.newest(f"{stream_of(topic)}-key") is not None
         except wire.WireError:
@@ -184,6 +182,14 @@ class Codec:
             self._absent[number] = str(error)
             raise Unreadable(str(error)) from None
         return self._schemas[number]
+
+
+def plain_key(data: bytes | None) -> str | bytes | None:
+    """A key without a schema: text, unless it begins with a zero byte or is not UTF-8."""
+    try:
+        return data if data is None or data.startswith(b"\0") else data.decode()
+    except UnicodeDecodeError:
+        return data
 
 
 def _key(schema: wire.Coder | None, key: Any, value: Any) -> bytes | None:

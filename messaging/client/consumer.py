@@ -6,13 +6,11 @@ only after the message is processed, or its dead letter is acknowledged.
 
 import asyncio
 import contextlib
-import inspect
 import logging
 import signal
 import threading
 import time
-from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
-from concurrent.futures import wait
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import groupby
 from typing import Any
@@ -20,17 +18,21 @@ from typing import Any
 import confluent_kafka
 from confluent_kafka import KafkaError, KafkaException, TopicPartition
 
-from messaging.client import letters, refusals, settings
+from messaging.client import refusals, settings
 from messaging.client.breaker import Breaker
-from messaging.client.codec import Codec, needs_operator
-from messaging.client.errors import SettingsError, Unavailable
+from messaging.client.codec import Codec
+from messaging.client.errors import SettingsError
 from messaging.client.login import Login
 from messaging.client.message import Message
-from messaging.client.partition import PARTITION_END, Abandoned, Event, Partition, Work
+from messaging.client.partition import PARTITION_END, Partition
+from messaging.client.processor import Work, reason_of
 from messaging.client.producer import Producer
+from messaging.client.queues import Queues
+from messaging.client.reading import Reading
+from messaging.client.results import Caller
+from messaging.client.rules import Event, Rules
+from messaging.client.start import StartCheck
 from messaging.client.threads import in_thread
-from messaging.registry.client import RegistryError
-from messaging.streams.dead_letters import queue_names
 
 log = logging.getLogger("messaging.client")
 
@@ -38,9 +40,6 @@ POLL_SECONDS = 0.1
 BATCH = 500
 DRAIN_SECONDS = 300.0
 """How long a revoked partition may take at least for its current message."""
-START_SECONDS = 10.0
-"""How long to wait at the start until brokers answer which topics exist."""
-METADATA_SECONDS = 2.0
 _FATAL_ERRORS = (
     KafkaError._FATAL,  # noqa: SLF001 - librdkafka's own codes begin like this
     KafkaError.TOPIC_AUTHORIZATION_FAILED,
@@ -59,16 +58,20 @@ class Consumer:
         self,
         topics: str | Sequence[str],
         group: str,
-        handle: Callable[[Message], Any],
+        handle: Callable[[Message], Any] | Callable[[list[Message]], Any],
         *,
         kafka: Mapping[str, Any] | None = None,
         registry: Mapping[str, str] | None = None,
         service: str = "",
         attempts: int = 5,
+        retry_delay: float | Sequence[float] | None = None,
+        batch_size: int | None = None,
+        batch_wait: float | None = None,
         breaker: int = 5,
         outages: tuple[type[Exception], ...] = (ConnectionError, TimeoutError),
         tombstones: bool = False,
         dead_letters: bool = True,
+        plain: bool = False,
         watch: Callable[[Event], Any] = lambda _: None,
     ) -> None:
         """Connects when it runs.
@@ -77,33 +80,48 @@ class Consumer:
             topics: one or several, by name.
             group: the consumer group.
             handle: processes a message: in order within a partition, concurrently across partitions.
-                It may be `async`, for `run_async`.
+                It may be `async`, for `run_async`. The consumer waits for futures and awaitables that it
+                returns, also in a list. A plain function runs in its partition's thread, and may block.
             kafka: librdkafka's settings. Without `bootstrap.servers`, connects as the environment says,
                 or else to the development platform.
             registry: the Schema Registry's `url` and login, with the same defaults.
             service: the application's name, for its dead letters.
             attempts: how often a message is tried before it is a dead letter.
+            retry_delay: seconds between two attempts, up to 3600, or a list such as `(1, 10, 60)` whose last
+                repeats. The partition's later messages wait meanwhile. By default it doubles from 0.1 to 5.
+            batch_size: gives the handler a list of up to so many messages (at most 10,000) of one partition.
+                A batch that fails is halved until the messages at fault are alone; only these are given up.
+            batch_wait: seconds that a message waits for its batch to fill; 0.2 by default.
             breaker: how many outages in a row open the circuit breaker, which pauses the handler.
-            outages: errors that mean the same as Unavailable.
+            outages: errors that mean the same as Unavailable, also as the cause of another error. The two
+                defaults include their equivalents in HTTP and PostgreSQL libraries: keep them in your tuple.
             tombstones: whether the handler takes messages without a value.
             dead_letters: whether a message that is given up becomes a dead letter; else `run` ends with its
                 error, and begins with this message the next time.
-            watch: receives every event except success, for metrics and alarms.
+            plain: gives the handler each value as bytes, and never asks the registry. A topic that has
+                neither schema nor dead letter queue is read as bytes without it, too.
+            watch: receives every event except success, for metrics and alarms. It may be `async`, for
+                `run_async`; the partition waits for it, and its errors are logged.
 
         Raises:
             SettingsError: with everything that is wrong.
         """
-        is_right = {
-            "group must be a str": isinstance(group, str),
-            "handle must be a function of one argument, the message": settings.takes_one(handle),
-            "watch must be a function of one argument, the event": settings.takes_one(watch),
-            "attempts and breaker must be numbers": isinstance(attempts, int) and isinstance(breaker, int),
-            "tombstones and dead_letters must be True or False": {tombstones, dead_letters}
-            <= {True, False, None},
-            "outages must be a tuple of exception classes": all(isinstance(kind, type) for kind in outages),
-        }
-        if wrong := [rule for rule, holds in is_right.items() if not holds]:
-            raise TypeError(f"{'; '.join(wrong)}. Call Consumer(topics, group, handle, ...)")
+        self._rules = Rules(
+            handle=handle,
+            group=group,
+            service=service,
+            attempts=attempts,
+            retry_delay=retry_delay,
+            batch_size=batch_size,
+            batch_wait=batch_wait,
+            breaker=breaker,
+            outages=outages,
+            tombstones=tombstones,
+            dead_letters=dead_letters,
+            plain=plain,
+            watch=watch,
+        )
+        self._rules.check_types("Consumer(topics, group, handle, ...)")
         self._topics = [topics] if isinstance(topics, str) else list(topics)
         kafka, registry = settings.complete(kafka, registry)
         patterns = [topic for topic in self._topics if topic.startswith("^")]
@@ -112,28 +130,15 @@ class Consumer:
             registry,
             "" if self._topics and all(self._topics) else "there is no topic to read",
             f"{' and '.join(patterns)} is a pattern: topics are given by name" if patterns else "",
-            "" if group else "group must not be empty",
-            "" if attempts > 0 else f"attempts must be at least 1, got {attempts}",
-            "" if breaker > 0 else f"breaker must be at least 1, got {breaker}",
+            settings.other_group(kafka, group),
+            *self._rules.faults(),
         )
         self._kafka = settings.consumer(kafka, group)
         self._login = Login(self._kafka)
         self._dead_letter_settings = settings.dead_letter_producer(kafka)
         self._registry = registry
-        self._handle = handle
-        self._codec = Codec(settings.registry(registry))
+        self._reading = Reading(Codec(settings.registry(registry)), plain=plain)
         self._drain_seconds = max(DRAIN_SECONDS, int(self._kafka.get("max.poll.interval.ms", 0)) / 1000)
-        self._work = Work(
-            codec=self._codec,
-            breaker=Breaker(breaker),
-            group=group,
-            service=service,
-            attempts=attempts,
-            outages=(Unavailable, *outages),
-            tombstones=tombstones,
-            dead_letters=dead_letters,
-            watch=watch,
-        )
         self._partitions: dict[tuple[str, int], Partition] = {}
         self._freed = threading.Event()
         self._stopping = threading.Event()
@@ -155,17 +160,18 @@ class Consumer:
             KafkaException: the consumer cannot continue.
         """
         with self._signals(signal.SIGTERM, signal.SIGINT):
-            self._run(self._call)
+            self._run()
 
     async def run_async(self) -> None:
         """Like `run`, but awaits the handler in the caller's event loop.
 
-        Cancel it to end it after the current messages.
+        Cancel it to end it after the current messages. An error that ends it is logged at once, even if
+        nobody awaits its task.
         """
-        loop = self._loop = asyncio.get_running_loop()
+        self._loop = asyncio.get_running_loop()
         is_free = signal.getsignal(signal.SIGTERM) is signal.SIG_DFL
         with self._signals(*([signal.SIGTERM] if is_free else [])):
-            running = in_thread(partial(self._run, partial(self._await, loop)))
+            running = in_thread(self._run)
             try:
                 await asyncio.shield(running)
             except asyncio.CancelledError:
@@ -197,111 +203,59 @@ class Consumer:
     def _should_stop(self) -> bool:
         return self._stopping.is_set() or (self._loop is not None and self._loop.is_closed())
 
-    def _call(self, message: Message) -> None:
-        if inspect.iscoroutine(work := self._handle(message)):
-            work.close()
-            raise Abandoned from SettingsError("handle is a coroutine: await run_async()")
-
-    def _await(self, loop: asyncio.AbstractEventLoop, message: Message) -> None:
-        """Runs the handler in the event loop; a message that the end of the loop interrupts is read again."""
-        if not inspect.iscoroutine(work := self._handle(message)):
-            return
-        try:
-            handling = asyncio.run_coroutine_threadsafe(work, loop)
-        except RuntimeError:
-            work.close()
-            raise Abandoned from None
-        while not wait([handling], POLL_SECONDS).done and not loop.is_closed():
-            pass
-        if not handling.done() or (handling.cancelled() and self._should_stop):
-            raise Abandoned
-        handling.result()
-
-    def _run(self, handle: Callable[[Message], Any]) -> None:
-        if self._consumer is not None:
-            raise SettingsError("a consumer runs only once: create a new one, also after a fork")
-        self._consumer = settings.create_client(confluent_kafka.Consumer, self._login.settings())
-        with Producer(self._dead_letter_settings, self._registry) as producer:
-            self._work.handle, self._work.producer = handle, producer
+    def _run(self) -> None:
+        with contextlib.ExitStack() as cleanup:
             try:
-                self._check_cluster()
-                self._consumer.subscribe(
-                    self._topics, on_assign=self._assigned, on_revoke=self._revoked, on_lost=self._lost
-                )
+                self._subscribe(cleanup)
                 while not self._should_stop:
                     self._dispatch()
                     self._apply_backpressure()
                     self._store_offsets(self._partitions)
-            except KafkaException as error:
-                if refusal := refusals.of_consumer(error.args[0], self._topics, self._kafka):
+            except (Exception, SystemExit) as error:
+                refusal = None
+                if isinstance(error, KafkaException) and error.args and isinstance(error.args[0], KafkaError):
+                    refusal = refusals.of_consumer(error.args[0], self._topics, self._kafka)
+                # before the cleanup, which waits for the handlers of other partitions
+                self._log_end(refusal or error)
+                if refusal:
                     raise refusal from None
                 raise
-            finally:
-                # revokes the partitions, which ends their threads and commits offsets
-                self._consumer.close()
-                # after a fatal error, other members have the partitions
-                for partition in self._partitions.values():
-                    partition.leave()
 
-    def _check_cluster(self) -> None:
-        """Checks topics, schemas and rights. Unavailable brokers and registries are waited for later."""
-        topics = self._list_topics()
-        if topics is None:
-            return
-        streams = {letters.stream_of(topic) for topic in self._topics}
-        needed = {*self._topics, *(self._needed_queues(streams, topics) if self._work.dead_letters else ())}
-        faults = self._missing(needed - topics.keys())
-        subjects = [f"{stream}-value" for stream in sorted(streams & topics.keys())]
-        try:
-            faults += [
-                refusals.schema_missing(subject)
-                for subject in subjects
-                if self._codec.newest(subject) is None
-            ]
-        except RegistryError as error:
-            if needs_operator(error):
-                faults.append(str(error))
-        if faults:
-            raise SettingsError("; ".join(faults))
+    def _log_end(self, error: BaseException) -> None:
+        reason = error if isinstance(error, SettingsError) else reason_of(error)
+        log.error(
+            "the consumer of %s in group %s ends: %s", ", ".join(self._topics), self._rules.group, reason
+        )
 
-    def _needed_queues(self, streams: Iterable[str], topics: Container[str]) -> Iterator[str]:
-        """The dead letter queues that must exist. A stream may have only the general one."""
-        for stream in streams:
-            general, *classes = queue_names(stream)
-            if general in topics:
-                self._work.absent.update(queue for queue in classes if queue not in topics)
-            else:
-                yield from (general, *classes)
+    def _subscribe(self, cleanup: contextlib.ExitStack) -> None:
+        if self._consumer is not None:
+            raise SettingsError("a consumer runs only once: create a new one, also after a fork")
+        rules = self._rules
+        handle = Caller("handle", rules.handle, self._loop, lambda: self._should_stop, "run_async()")
+        watch = Caller("watch", rules.watch, self._loop, lambda: self._should_stop, "run_async()")
+        producer = cleanup.enter_context(Producer(self._dead_letter_settings, self._registry))
+        self._consumer = settings.create_client(confluent_kafka.Consumer, self._login.settings())
+        cleanup.callback(self._close)
+        start = StartCheck(self._consumer, self._login, self._kafka, lambda: self._should_stop)
+        absent = start.check(self._topics, self._reading, dead_letters=rules.dead_letters)
+        work = Work(
+            rules=rules,
+            breaker=Breaker(rules.breaker),
+            read=self._reading.message,
+            handle=handle.call,
+            watch=watch.call,
+            write_dead_letter=Queues(producer, rules, absent).write,
+        )
+        self._consumer.subscribe(
+            self._topics, on_assign=partial(self._assigned, work), on_revoke=self._revoked, on_lost=self._lost
+        )
 
-    def _list_topics(self, name: str | None = None) -> Mapping[str, Any] | None:
-        """Returns the metadata of all topics, or of the named one; None if no broker answers yet."""
-        deadline = time.monotonic() + START_SECONDS
-        while not self._should_stop:
-            try:
-                topics: Mapping[str, Any] = self._consumer.list_topics(name, METADATA_SECONDS).topics
-            except KafkaException as error:
-                self._consumer.poll(0)  # librdkafka reports the reason by itself
-                if self._login.refusal:
-                    raise self._login.refusal from None
-                if time.monotonic() > deadline:
-                    log.warning("the brokers do not answer yet: %s", error.args[0].str())
-                    break
-            else:
-                return topics
-        return None
-
-    def _missing(self, names: Iterable[str]) -> list[str]:
-        """Messages for topics that Kafka does not show: either they are forbidden, or they do not exist."""
-        refused: list[str] = []
-        missing: list[str] = []
-        for name in sorted(names):
-            if topic := (self._list_topics(name) or {}).get(name):
-                is_refused = topic.error and topic.error.code() == KafkaError.TOPIC_AUTHORIZATION_FAILED
-                (refused if is_refused else missing).append(name)
-        return [
-            *([refusals.topic_refused(", ".join(refused), "use", self._kafka)] if refused else []),
-            *([refusals.topics_missing(missing)] if missing else []),
-        ]
+    def _close(self) -> None:
+        # revokes the partitions, which ends their threads and commits offsets
+        self._consumer.close()
+        # after a fatal error, other members have the partitions
+        for partition in self._partitions.values():
+            partition.leave()
 
     def _dispatch(self) -> None:
         """Passes received messages to their partitions."""
@@ -321,9 +275,11 @@ class Consumer:
 
     def _apply_backpressure(self) -> None:
         """Pauses partitions with enough messages. Most need only a moment, which is cheaper than a pause."""
-        if any(partition.holds() and not partition.paused for partition in self._partitions.values()):
+        deadline = time.monotonic() + POLL_SECONDS
+        while any(partition.holds() and not partition.paused for partition in self._partitions.values()):
+            if time.monotonic() > deadline or not self._freed.wait(deadline - time.monotonic()):
+                break
             self._freed.clear()
-            self._freed.wait(POLL_SECONDS)
         for topic_partition, partition in self._partitions.items():
             if partition.crash is not None:
                 raise partition.crash
@@ -346,11 +302,9 @@ class Consumer:
                 if error.args[0].code() not in _REVOKED_ERRORS:
                     raise
 
-    def _assigned(self, _: Any, topic_partitions: Sequence[Any]) -> None:
+    def _assigned(self, work: Work, _: Any, topic_partitions: Sequence[Any]) -> None:
         for topic_partition in topic_partitions:
-            self._partitions[topic_partition.topic, topic_partition.partition] = Partition(
-                self._work, self._freed
-            )
+            self._partitions[topic_partition.topic, topic_partition.partition] = Partition(work, self._freed)
         if topic_partitions:
             # a partition that was paused when it was revoked would return paused, and never receive messages
             self._consumer.resume(topic_partitions)

@@ -29,6 +29,10 @@ class Undelivered(MessagingError):
     """Messages were refused, and nobody read their results; it has their number, topics and reasons."""
 
 
+class Abandoned(BaseException):
+    """The message stays unprocessed and its partition ends; with a cause, the consumer ends, too."""
+
+
 class SettingsError(MessagingError):
     """An operator must act: a setting or login is wrong, a topic does not exist, or a right is missing.
 

@@ -1,11 +1,23 @@
 """The message that a handler gets."""
 
-from typing import Any, TypeVar
+from typing import Any, Protocol, TypeVar
 
-from messaging.client.codec import Codec
 from messaging.client.letters import Headers
 
 Generated = TypeVar("Generated")
+
+
+class Decoder(Protocol):
+    """Reads the parts of a record."""
+
+    def value(self, topic: str, data: bytes, /) -> Any:
+        """Decodes a value."""
+
+    def key(self, data: bytes | None, topic: str, /) -> Any:
+        """Decodes a key."""
+
+    def value_as(self, data: bytes, generated: Any, /) -> Any:
+        """Decodes a value as an instance of a generated class."""
 
 
 class Message:
@@ -24,10 +36,10 @@ class Message:
         "value",
     )
 
-    def __init__(self, value: Any, record: Any, codec: Codec, attempt: int = 1) -> None:
-        """Takes a record of confluent-kafka."""
+    def __init__(self, value: Any, record: Any, codec: Decoder, attempt: int = 1) -> None:
+        """Takes a record of confluent-kafka. Tests use `messaging.client.testing.message`."""
         self.value = value
-        """Converted to the consumer's schema; None means that the key is deleted."""
+        """Converted to the consumer's schema, or bytes in a plain topic; None means that the key is deleted."""
         self.attempt = attempt
         """Begins at 1; higher after failed attempts."""
         self.topic: str = record.topic()
@@ -41,6 +53,9 @@ class Message:
         self._key = record.key()
         self._record = record
         self._codec = codec
+
+    def __repr__(self) -> str:
+        return f"<Message {self.topic} {self.partition}:{self.offset}>"
 
     @property
     def key(self) -> Any:

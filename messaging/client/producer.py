@@ -14,7 +14,7 @@ from functools import partial
 from types import TracebackType
 from typing import Any, Never, Self, TypeAlias
 
-from messaging.client import settings
+from messaging.client import results, settings
 from messaging.client.codec import Codec
 from messaging.client.delivery import Delivery, Unseen, undelivered
 from messaging.client.errors import SettingsError
@@ -51,17 +51,15 @@ class Producer:
                 or else to the development platform.
             registry: the Schema Registry's `url` and login, with the same defaults.
             inject: writes tracing headers into a mapping, as OpenTelemetry's `propagate.inject` does.
+                It must not be `async`.
 
         Raises:
             SettingsError: with everything that is wrong.
         """
-        kafka, registry = settings.complete(kafka, registry)
-        settings.check(kafka, registry)
-        self._codec = Codec(settings.registry(registry))
-        self._delivery_seconds = settings.delivery_seconds(kafka)
+        results.check_inject(inject)
+        self._connect(kafka, registry)
         self._inject = inject
         self._process = os.getpid()
-        self._poller = Poller(settings.producer(kafka))
         self._unseen = Unseen()
         self._postponed_queue: queue.SimpleQueue[tuple[Delivery, Callable[[], _Encoded]] | None] = (
             queue.SimpleQueue()
@@ -98,7 +96,7 @@ class Producer:
             raise _mistake("send(topic, value, key=..., headers=...)", topic, misplaced, unknown)
         self._check()
         carrier: dict[str, str] = {}
-        self._inject(carrier)
+        results.refuse_pending_inject(self._inject(carrier))
         all_headers = [*_pairs(headers), *((name, text.encode()) for name, text in carrier.items())]
         if self._codec.knows(topic) or not in_event_loop():
             return self._write(topic, self._encode(topic, value, key, all_headers))
@@ -165,6 +163,14 @@ class Producer:
         except asyncio.CancelledError:
             self._log_undelivered()
             raise
+
+    def _connect(self, kafka: Mapping[str, Any] | None, registry: Mapping[str, str] | None) -> None:
+        """Creates all that reaches other machines; FakeProducer replaces it."""
+        kafka, registry = settings.complete(kafka, registry)
+        settings.check(kafka, registry)
+        self._codec = Codec(settings.registry(registry))
+        self._delivery_seconds = settings.delivery_seconds(kafka)
+        self._poller = Poller(settings.producer(kafka))
 
     def _close_at_exit(self) -> None:
         """Delivers all messages even if the program ends without `close`."""

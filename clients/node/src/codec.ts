@@ -26,13 +26,16 @@ interface Newest {
   found?: Coder | undefined;
 }
 
+/** What a codec asks of a registry. */
+export type Schemas = Pick<Registry, "byId" | "version" | "referenced">;
+
 export interface Encoded {
   value: Buffer | null;
   key: Buffer | null;
 }
 
 export class Codec {
-  readonly #registry: Registry;
+  readonly #registry: Schemas;
   readonly #schemas = new Map<number, Coder>();
   readonly #newest = new Map<string, Newest>();
   readonly #readers = new Map<string, Coder | undefined>();
@@ -44,14 +47,14 @@ export class Codec {
   #absentSince = -Infinity;
 
   constructor(
-    registry: RegistrySettings,
+    registry: RegistrySettings | Schemas,
     private readonly now: () => number = () => performance.now(),
     /** Whether decimals are read as text, and dates and times as Dates. */
     private readonly isLogical = false,
     /** Ends the wait for a registry that limits its clients. */
     stopped?: AbortSignal,
   ) {
-    this.#registry = new Registry(registry, stopped);
+    this.#registry = "byId" in registry ? registry : new Registry(registry, stopped);
   }
 
   /** The schema that a subject had when it was first seen; undefined if there is none yet. */
@@ -248,7 +251,7 @@ export class Codec {
 }
 
 /** The id of the schema that bytes name; 0 for bytes in another format. */
-function idOf(bytes: Buffer | null): number {
+export function idOf(bytes: Buffer | null): number {
   return bytes && bytes.length >= HEADER && bytes[0] === 0 ? bytes.readUInt32BE(1) : 0;
 }
 

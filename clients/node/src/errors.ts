@@ -40,14 +40,9 @@ export class SettingsError extends Named {
   }
 }
 
-const OUTAGES = new Set(["ECONNREFUSED", "ECONNRESET", "EPIPE", "ETIMEDOUT", "EHOSTUNREACH", "ENOTFOUND", "EAI_AGAIN"]);
-
-/** Whether what the handler needs is away, by its own word or by the system's, also inside other errors. */
-export function isOutage(error: unknown): boolean {
-  for (let depth = 0; error instanceof Error && depth < 5; depth++) {
-    if (error instanceof Unavailable || error.name === "TimeoutError") return true;
-    if ("code" in error && OUTAGES.has(String(error.code))) return true;
-    error = error.cause;
+/** Ends the consumer with its cause, and leaves the message unprocessed. */
+export class Fatal extends Error {
+  constructor(override readonly cause: SettingsError) {
+    super(cause.message);
   }
-  return false;
 }

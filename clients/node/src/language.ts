@@ -51,7 +51,7 @@ export async function coderOf(source: Source): Promise<Coder> {
   return needing("@bufbuild/protobuf", () => require("./protobuf") as typeof import("./protobuf")).coder(source);
 }
 
-function needing<Module>(name: string, load: () => Module): Module {
+export function needing<Module>(name: string, load: () => Module): Module {
   try {
     return load();
   } catch (error) {

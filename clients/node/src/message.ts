@@ -1,6 +1,6 @@
 /** What a handler gets. */
 
-import type { Codec } from "./codec";
+import type { Decoder } from "./reading";
 import { grouped, type Headers, type Rec } from "./transport";
 
 export class Message<Value = any> {
@@ -16,13 +16,13 @@ export class Message<Value = any> {
   readonly headers: Headers;
   readonly #key: Buffer | null;
   readonly #value: Buffer | null;
-  readonly #codec: Codec;
+  readonly #codec: Decoder;
 
   constructor(
-    /** As the consumer's schema has it; null says that the key is gone. */
+    /** As the consumer's schema has it, or a Buffer in a plain topic; null says that the key is gone. */
     readonly value: Value,
     record: Rec,
-    codec: Codec,
+    codec: Decoder,
     /** From 1; more if earlier ones failed. */
     readonly attempt: number,
   ) {
@@ -43,6 +43,6 @@ export class Message<Value = any> {
 
   /** The value of a Protobuf message as generated code has it; takes its schema, such as `MeterSchema`. */
   valueAs<Generated = any>(schema: { typeName: string }): Generated | null {
-    return this.#value && (this.#codec.valueAs(this.#value, schema) as Generated);
+    return this.#value && (this.#codec.valueAs(this.#value, schema, this.topic) as Generated);
   }
 }

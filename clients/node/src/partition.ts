@@ -2,17 +2,20 @@
 
 import { setImmediate as breathe } from "node:timers/promises";
 
+import { Collector } from "./collector";
 import type { TopicPartition } from "./librdkafka";
-import type { Rec, Take } from "./transport";
+import { Signal } from "./signal";
+import type { Rec, Take, TakeBatches } from "./transport";
 
 /** Milliseconds that all partitions may take before other work of the process gets its turn. */
 const TURN_MS = 50;
 /** Bytes that a record takes besides its own. */
 const OVERHEAD = 4_000;
+/** The most that a whole batch counts for that, so that several large ones fit into a partition. */
+const BATCH_OVERHEAD = 1_000_000;
 
 export class Partition {
-  /** Bytes of the records that wait here. */
-  held = 0;
+  #held = 0;
   /** The offset to go on from, once a record is done. */
   next: number | undefined;
   /** What librdkafka knows of it. */
@@ -25,20 +28,37 @@ export class Partition {
   #waiting: Rec[][] = [];
   #working: Promise<void> | undefined;
   readonly #gone = new AbortController();
+  readonly #arrived = new Signal();
+  readonly #overhead: number;
+  #collector: Collector | undefined;
 
-  /** `rested` is called when no record waits here any more. */
+  /** `rested` is called when no record waits here any more, or a batch needs more. */
   constructor(
     readonly place: TopicPartition,
-    private readonly take: Take,
+    private readonly take: Take | TakeBatches,
     private readonly rested: () => void,
     private readonly all: { size: number },
-  ) {}
+  ) {
+    this.#overhead = typeof take === "function" ? OVERHEAD : Math.min(OVERHEAD, Math.floor(BATCH_OVERHEAD / take.size));
+  }
+
+  /** Bytes of the records that wait here. A batch that is still filling does not count, or a pause would starve it. */
+  get held(): number {
+    return this.#collector?.deadline ? 0 : this.#held;
+  }
 
   add(records: Rec[]): void {
     if (this.#gone.signal.aborted) return;
-    this.#waiting.push(records);
-    this.held += bytes(records);
-    this.#working ??= this.#work();
+    this.#held += bytes(records, this.#overhead);
+    if (typeof this.take === "function") {
+      this.#waiting.push(records);
+      this.#working ??= this.#work(this.take);
+    } else {
+      this.#collector ??= new Collector(this.take);
+      this.#collector.add(records, performance.now());
+      this.#arrived.give();
+      this.#working ??= this.#workInBatches(this.take, this.#collector);
+    }
   }
 
   /** Goes on from here once all that waits is done: behind the last record, the end of a transaction takes an offset. */
@@ -52,10 +72,11 @@ export class Partition {
   /** Begins no further record, and resolves when the one at hand is done. */
   async leave(): Promise<void> {
     this.#gone.abort();
+    this.#arrived.give();
     await this.#working;
   }
 
-  async #work(): Promise<void> {
+  async #work(take: Take): Promise<void> {
     const { signal } = this.#gone;
     // A handler that leaves must find this work begun.
     await undefined;
@@ -64,7 +85,7 @@ export class Partition {
       for (let records = this.#waiting.shift(); records; records = this.#waiting.shift()) {
         for (const record of records) {
           if (signal.aborted) return;
-          const isDone = this.take(record, signal);
+          const isDone = take(record, signal);
           // Waiting for nothing costs as much as reading a record.
           if (!(isDone === true || (await isDone))) return;
           this.next = record.offset + 1;
@@ -73,7 +94,35 @@ export class Partition {
             turn = Date.now();
           }
         }
-        this.held -= bytes(records);
+        this.#held -= bytes(records, this.#overhead);
+      }
+      this.#working = undefined;
+      this.#goToEnd();
+    } catch (error) {
+      this.error = error;
+    } finally {
+      this.rested();
+    }
+  }
+
+  async #workInBatches(batches: TakeBatches, collector: Collector): Promise<void> {
+    const { signal } = this.#gone;
+    const finish = (part: Rec[]): void => void (this.next = part.at(-1)!.offset + 1);
+    try {
+      while (collector.deadline !== undefined) {
+        await breathe();
+        if (signal.aborted) return;
+        const wait = collector.deadline - performance.now();
+        if (wait > 0) {
+          this.rested();
+          await this.#arrived.wait(wait);
+          continue;
+        }
+        const records = collector.take();
+        this.#held -= bytes(records, this.#overhead);
+        // The next batch is fetched while the handler works.
+        if (collector.deadline !== 0) this.rested();
+        if (!(await batches.take(records, signal, finish))) return;
       }
       this.#working = undefined;
       this.#goToEnd();
@@ -89,6 +138,6 @@ export class Partition {
   }
 }
 
-function bytes(records: Rec[]): number {
-  return records.reduce((sum, { key, value }) => sum + OVERHEAD + (key?.length ?? 0) + (value?.length ?? 0), 0);
+function bytes(records: Rec[], overhead: number): number {
+  return records.reduce((sum, { key, value }) => sum + overhead + (key?.length ?? 0) + (value?.length ?? 0), 0);
 }

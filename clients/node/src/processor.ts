@@ -1,12 +1,15 @@
-/** What becomes of a record: it is done, tried again, or a dead letter. */
+/** Decides what becomes of records: processed, tried again, waiting, or a dead letter. The testing module runs it, too. */
 
 import { setTimeout as sleep } from "node:timers/promises";
 
 import type { Breaker } from "./breaker";
-import type { Codec } from "./codec";
-import { InvalidMessage, isOutage, RegistryError, Unprocessable, Unreadable } from "./errors";
+import { Fatal, InvalidMessage, RegistryError } from "./errors";
 import { isForAnother, letter, queueOf } from "./letters";
 import { Message } from "./message";
+import { decisive, isOutage, isPermanent, isRateLimit } from "./outages";
+import type { Decoder } from "./reading";
+import { finished } from "./results";
+import type { Event, Rules } from "./rules";
 import type { Rec, Writer } from "./transport";
 
 const FIRST_DELAY = 100;
@@ -14,32 +17,31 @@ const LONGEST_DELAY = 5_000;
 /** How often a partition asks whether the breaker lets it in. */
 const LOOK_MS = 100;
 
-/** Something to count or to watch. */
-export interface Event {
-  /** `waiting` is for what is away, `stuck` because no queue takes a dead letter. */
-  kind: "retry" | "dead letter" | "waiting" | "stuck";
-  topic: string;
-  partition: number;
-  offset: string;
-  reason: string;
-}
-
+/** Processes a message. The consumer waits for a promise that it returns, or for an array of them. */
 export type Handler = (message: Message) => unknown;
+/** Processes messages of one partition, which are in order. After a failure, it gets parts of them again. */
+export type BatchHandler = (messages: Message[]) => unknown;
+export type Handling = { handle: Handler; isBatch?: false } | { handle: BatchHandler; isBatch: true };
 
-export interface Work {
-  codec: Codec;
-  breaker: Breaker;
-  /** Takes dead letters; without it, an error that remains ends the consumer. */
-  letters: Writer | undefined;
-  /** Dead letter queues that their streams do without. */
-  absent: ReadonlySet<string>;
-  handle: Handler;
-  group: string;
-  service: string;
-  attempts: number;
-  tombstones: boolean;
-  watch: ((event: Event) => void) | undefined;
+export type Work = Handling &
+  Omit<Rules, "breaker" | "enableDLQ"> & {
+    codec: Decoder;
+    breaker: Breaker;
+    /** Takes dead letters; without it, an error that remains ends the consumer. */
+    letters: Pick<Writer, "send"> | undefined;
+    /** Dead letter queues that their streams do without. */
+    absent: ReadonlySet<string>;
+    group: string;
+  };
+
+interface Failure {
+  error: unknown;
+  isOutage: boolean;
+  /** The index of the record that could not be decoded; undefined if the handler failed. */
+  unread: number | undefined;
 }
+
+type Attempt = Failure | undefined | Promise<Failure | undefined>;
 
 export class Processor {
   constructor(private readonly work: Work) {}
@@ -47,37 +49,66 @@ export class Processor {
   /** Whether the record is done or a dead letter; false if its partition goes before. */
   take(record: Rec, gone: AbortSignal): boolean | Promise<boolean> {
     if (record.headers.length && isForAnother(record, this.work.group)) return true;
+    const records = [record];
     const ticket = this.work.breaker.enter();
-    if (ticket === undefined) return this.#takeLater(record, gone, undefined);
+    if (ticket === undefined) return this.#settle(records, gone).then(Boolean);
     // Most records are done here; waiting for nothing costs as much as reading one.
-    const error = this.#tried(record, 1, ticket);
-    if (error === undefined) return true;
-    if (!(error instanceof Promise)) return this.#takeLater(record, gone, error);
-    return error.then((found: unknown) => found === undefined || this.#takeLater(record, gone, found));
+    const attempt = this.#tried(records, 1, ticket);
+    if (attempt === undefined) return true;
+    return Promise.resolve(attempt).then((failure) => !failure || this.#settle(records, gone, failure).then(Boolean));
   }
 
-  /** Goes on with a record that has failed, or that had to wait. */
-  async #takeLater(record: Rec, gone: AbortSignal, error: unknown): Promise<boolean> {
-    const { breaker, attempts } = this.work;
+  /** The same for a batch. Calls `finish` with each part that needs no more work, in order. */
+  async takeBatch(records: Rec[], gone: AbortSignal, finish: (part: Rec[]) => void): Promise<boolean> {
+    const parts = [records.filter((record) => !(record.headers.length && isForAnother(record, this.work.group)))];
+    for (let part = parts.pop(); part; part = parts.pop()) {
+      if (!part.length) continue;
+      const outcome = await this.#settle(part, gone);
+      if (outcome === false) return false;
+      if (outcome === true) finish(part);
+      else parts.push(...outcome.reverse());
+    }
+    finish(records);
+    return true;
+  }
+
+  /** Whether the records are finished, or else the parts in which to search for those at fault. */
+  async #settle(records: Rec[], gone: AbortSignal, failure?: Failure): Promise<boolean | Rec[][]> {
+    const { breaker, attempts, delays } = this.work;
+    const first = records[0]!;
     let attempt = 1;
     let failures = 0;
     let worked: number | undefined;
     for (;;) {
-      if (error !== undefined) {
+      if (failure) {
+        const { error } = failure;
+        if (error instanceof Fatal) throw error.cause;
         // Once it works for others while it fails for this message, it is the message.
         const isOther = worked === undefined || worked === breaker.worked;
-        const isWaiting = error instanceof RegistryError || (isOutage(error) && isOther);
-        if (!isWaiting && (attempt >= attempts || !mayPass(error))) return this.#giveUp(record, gone, error, attempt);
-        if (!isWaiting) attempt++;
+        const isWaiting = error instanceof RegistryError || (failure.isOutage && (isOther || isRateLimit(error)));
+        let wait = delay(failures++);
+        if (!isWaiting) {
+          if (records.length > 1) return this.#split(records, failure, gone);
+          if (attempt >= attempts || isPermanent(error)) return this.giveUp(first, gone, error, attempt);
+          wait = delays[attempt - 1] ?? delays.at(-1) ?? wait;
+          attempt++;
+        }
         worked = breaker.worked;
-        this.#report(isWaiting ? "waiting" : "retry", record, error);
-        await pause(delay(failures++), gone);
+        await this.#report(isWaiting ? "waiting" : "retry", first, error, gone);
+        await this.pause(wait, gone, isWaiting);
       }
       const ticket = await this.#admitted(gone);
       if (ticket === undefined) return false;
-      error = await this.#tried(record, attempt, ticket);
-      if (error === undefined) return true;
+      failure = await this.#tried(records, attempt, ticket);
+      if (!failure) return true;
     }
+  }
+
+  async #split(records: Rec[], { error, unread }: Failure, gone: AbortSignal): Promise<Rec[][]> {
+    if (unread !== undefined) return [records.slice(0, unread), [records[unread]!], records.slice(unread + 1)];
+    await this.#report("retry", records[0]!, `a batch of ${records.length} is halved: ${String(error)}`, gone);
+    const half = Math.floor(records.length / 2);
+    return [records.slice(0, half), records.slice(half)];
   }
 
   /** A ticket of the breaker; undefined if the partition goes before. */
@@ -85,54 +116,58 @@ export class Processor {
     while (!gone.aborted) {
       const ticket = this.work.breaker.enter();
       if (ticket !== undefined) return ticket;
-      await pause(LOOK_MS, gone);
+      await this.pause(LOOK_MS, gone);
     }
     return undefined;
   }
 
-  /** What stopped it, if anything. */
-  #tried(record: Rec, attempt: number, ticket: number): unknown {
+  /** Decodes the records that are not in `messages` yet, then calls the handler. A failed one may have changed its values. */
+  #tried(records: Rec[], attempt: number, ticket: number, messages: Message[] = [], fetched?: Rec): Attempt {
     const { codec, tombstones } = this.work;
-    if (record.value === null && !tombstones) {
-      return this.#failed(ticket, new InvalidMessage("it has no value, and this consumer takes no tombstones"));
+    try {
+      while (messages.length < records.length) {
+        const record = records[messages.length]!;
+        if (record.value === null && !tombstones) throw new InvalidMessage("it has no value, and this consumer takes no tombstones");
+        const fetching = record === fetched ? undefined : codec.fetch(record.topic, record.value, record.key);
+        if (fetching) {
+          return fetching.then(
+            () => this.#tried(records, attempt, ticket, messages, record),
+            (error: unknown) => this.#failed(ticket, error, messages.length),
+          );
+        }
+        messages.push(new Message(record.value && codec.value(record.topic, record.value), record, codec, attempt));
+      }
+    } catch (error) {
+      return this.#failed(ticket, error, messages.length);
     }
-    const fetched = codec.fetch(record.topic, record.value, record.key);
-    if (!fetched) return this.#handled(record, attempt, ticket);
-    return fetched.then(
-      () => this.#handled(record, attempt, ticket),
-      (error: unknown) => this.#failed(ticket, error),
-    );
+    return this.#handled(messages, ticket);
   }
 
-  #handled(record: Rec, attempt: number, ticket: number): unknown {
-    const { breaker, codec, handle } = this.work;
-    let message: Message;
+  #handled(messages: Message[], ticket: number): Attempt {
+    const { breaker, handle, isBatch } = this.work;
     try {
-      message = new Message(record.value && codec.value(record.topic, record.value), record, codec, attempt);
-    } catch (error) {
-      return this.#failed(ticket, error);
-    }
-    try {
-      const done = handle(message);
-      if (done instanceof Object && "then" in done) {
-        return Promise.resolve(done).then(
-          () => breaker.leave(ticket, true),
-          (error: unknown) => this.#failed(ticket, error, isOutage(error)),
+      const done = finished("handler", isBatch ? handle(messages) : handle(messages[0]!));
+      if (done) {
+        return done.then(
+          () => void breaker.leave(ticket, true),
+          (error: unknown) => this.#failed(ticket, error),
         );
       }
     } catch (error) {
-      return this.#failed(ticket, error, isOutage(error));
+      return this.#failed(ticket, error);
     }
-    return breaker.leave(ticket, true);
+    return void breaker.leave(ticket, true);
   }
 
-  #failed(ticket: number, error: unknown, hasFoundOutage = false): unknown {
-    this.work.breaker.leave(ticket, hasFoundOutage ? false : undefined);
-    return error ?? new Error("the handler threw nothing");
+  #failed(ticket: number, thrown: unknown, unread?: number): Failure {
+    const error = decisive(thrown) ?? new Error("the handler threw nothing");
+    const failure = { error, unread, isOutage: unread === undefined && isOutage(error) };
+    this.work.breaker.leave(ticket, failure.isOutage ? false : undefined);
+    return failure;
   }
 
   /** Tries until a queue takes the dead letter, for else the message would be lost. */
-  async #giveUp(record: Rec, gone: AbortSignal, error: unknown, attempt: number): Promise<boolean> {
+  protected async giveUp(record: Rec, gone: AbortSignal, error: unknown, attempt: number): Promise<boolean> {
     const { letters, absent, group, service } = this.work;
     if (!letters) throw error;
     const dead = letter(record, error, attempt, group, service);
@@ -140,35 +175,45 @@ export class Processor {
     for (let failures = 0; !gone.aborted; failures++) {
       try {
         await letters.send(dead);
-        this.#report("dead letter", record, error);
-        return true;
       } catch (refusal) {
-        this.#report("stuck", record, `${dead.topic} refuses the dead letter, which blocks the partition: ${String(refusal)}`);
-        await pause(delay(failures), gone);
+        await this.#report("stuck", record, `${dead.topic} refuses the dead letter, which blocks the partition: ${String(refusal)}`, gone);
+        await this.pause(delay(failures), gone);
+        continue;
       }
+      await this.#report("dead letter", record, error, gone);
+      return true;
     }
     return false;
   }
 
-  #report(kind: Event["kind"], { topic, partition, offset }: Rec, error: unknown): void {
-    const event = { kind, topic, partition, offset: String(offset), reason: String(error) };
-    try {
-      this.work.watch?.(event);
-    } catch (failure) {
-      console.error(`watch: ${String(failure)}`);
-    }
-    if (this.work.watch) return;
-    if (kind !== "retry") console.error(`${kind}: ${topic} ${partition}:${offset}: ${event.reason}`);
+  /** Waits, but no longer than until the partition goes. */
+  protected async pause(milliseconds: number, gone: AbortSignal, _isOutage = false): Promise<void> {
+    await sleep(milliseconds, undefined, { signal: gone }).catch(() => undefined);
   }
-}
 
-/** Waits, but no longer than until the partition goes. */
-async function pause(milliseconds: number, gone: AbortSignal): Promise<void> {
-  await sleep(milliseconds, undefined, { signal: gone }).catch(() => undefined);
-}
+  async #report(kind: Event["kind"], { topic, partition, offset }: Rec, error: unknown, gone: AbortSignal): Promise<void> {
+    const event = { kind, topic, partition, offset: String(offset), reason: String(error) };
+    if (!this.work.watch) {
+      if (kind !== "retry") console.error(`${kind}: ${topic} ${partition}:${offset}: ${event.reason}`);
+      return;
+    }
+    // `watch` may return the promise of `stop()`, which waits for this partition.
+    await new Promise<void>((resolve, reject) => {
+      const leave = (): void => resolve();
+      gone.addEventListener("abort", leave);
+      void this.#watched(event).then(resolve, reject).finally(() => gone.removeEventListener("abort", leave));
+      if (gone.aborted) leave();
+    });
+  }
 
-function mayPass(error: unknown): boolean {
-  return ![InvalidMessage, Unprocessable, Unreadable, RangeError].some((kind) => error instanceof kind);
+  async #watched(event: Event): Promise<void> {
+    try {
+      await finished("option watch", this.work.watch?.(event));
+    } catch (failure) {
+      if (failure instanceof Fatal) throw failure.cause;
+      console.error(`watch: ${String(decisive(failure))}`);
+    }
+  }
 }
 
 function delay(failures: number): number {

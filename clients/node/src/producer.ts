@@ -5,14 +5,18 @@ import type { Kafka } from "kafkajs";
 import { Codec, type Encoded } from "./codec";
 import { notBytes, notHeaders, notOptions, notText, tooMany } from "./mistakes";
 import type { RegistrySettings } from "./registry";
+import { notInject, notInjected } from "./results";
 import { type Connection, connection, ofProducer, type RegistryAddress } from "./settings";
-import { type Header, type Headers, listed, type Outgoing, type Settings } from "./transport";
+import { type Header, type Headers, listed, type Outgoing, type Settings, type Writer } from "./transport";
 import { snapshot } from "./values";
 import { LibrdkafkaWriter } from "./writer";
 
-interface Parts {
-  codec: Codec;
-  writer: LibrdkafkaWriter;
+/** What a producer works with. FakeProducer passes its own in the place of Kafka's settings. */
+export class Parts {
+  constructor(
+    readonly codec: Codec,
+    readonly writer: Writer,
+  ) {}
 }
 
 export class Producer {
@@ -29,13 +33,17 @@ export class Producer {
     kafka?: Kafka | Settings,
     options: {
       schemaRegistry?: RegistrySettings | RegistryAddress;
-      /** Writes tracing headers, as OpenTelemetry's `propagation.inject(context.active(), carrier)` does. */
+      /** Writes tracing headers, as OpenTelemetry's `propagation.inject(context.active(), carrier)` does. It must not be async. */
       inject?: (carrier: Record<string, string>) => void;
     } = {},
   ) {
-    const mistake = notOptions("the second argument", options, ["schemaRegistry", "inject"]);
+    const mistake = notOptions("the second argument", options, ["schemaRegistry", "inject"]) ?? notInject(options.inject);
     if (mistake) throw new TypeError(`${mistake}. Call new Producer(kafka, { schemaRegistry, inject })`);
     this.#inject = options.inject;
+    if (kafka instanceof Parts) {
+      this.#parts = kafka;
+      return;
+    }
     const parts = ({ kafka: settings, registry, log }: Connection): Parts => ({
       codec: new Codec(registry),
       writer: new LibrdkafkaWriter(ofProducer(settings), log),
@@ -55,7 +63,8 @@ export class Producer {
       notText("topic", topic) ?? notOptions("the third argument", more, ["key", "headers"]) ?? notHeaders(more.headers) ?? tooMany(rest);
     if (mistake) return Promise.reject(new TypeError(`${mistake}. Call send(topic, value, { key, headers })`));
     const carrier: Record<string, string> = {};
-    this.#inject?.(carrier);
+    const unfinished = notInjected(this.#inject?.(carrier));
+    if (unfinished) return Promise.reject(new TypeError(unfinished));
     let { key } = more;
     try {
       // The caller may change its objects before the message is encoded.

@@ -10,7 +10,7 @@ import type { Consumed, KafkaConsumer, Log, TopicPartition, RawHeaders } from ".
 import { Partition } from "./partition";
 import { hiddenTopics, refusedConsumer } from "./refusals";
 import { Signal } from "./signal";
-import type { Header, KafkaError, Reader, Rec, Settings, Take } from "./transport";
+import type { Header, KafkaError, Reader, Rec, Settings, Take, TakeBatches } from "./transport";
 
 const REVOKE_PARTITIONS = -174;
 
@@ -42,7 +42,7 @@ export class LibrdkafkaReader implements Reader {
   readonly #ends: Required<TopicPartition>[] = [];
   readonly #news = new Signal();
   readonly #rested = new Signal();
-  #take: Take = () => false;
+  #take: Take | TakeBatches = () => false;
   #topics: string[] = [];
   #looping: Promise<void> | undefined;
   #asked: Promise<string[]> | undefined;
@@ -93,7 +93,7 @@ export class LibrdkafkaReader implements Reader {
     );
   }
 
-  async run(topics: string[], take: Take): Promise<void> {
+  async run(topics: string[], take: Take | TakeBatches): Promise<void> {
     this.#take = take;
     this.#topics = topics;
     this.#consumer.subscribe(topics);
@@ -175,7 +175,7 @@ export class LibrdkafkaReader implements Reader {
   /** Fetches no more for partitions that have enough. */
   #applyBackpressure(): void {
     for (const partition of this.#partitions.values()) {
-      if (partition.error) this.#fail(partition.error);
+      if (partition.error !== undefined) this.#fail(partition.error);
       if (!partition.isPaused && partition.held > MOST_HELD) {
         this.#consumer.pause([partition.place]);
         partition.isPaused = true;

@@ -8,10 +8,13 @@ import { RegistryError, SettingsError } from "./errors";
 import { CONSUMER_OPTIONS, ofConsumer as translated } from "./kafkajs";
 import { Unusable } from "./language";
 import { queuesOf, streamOf } from "./letters";
-import { notFunction, notLike, notOptions, notText, tooMany } from "./mistakes";
-import { type Event, type Handler, Processor } from "./processor";
+import { notLike, notOptions, notText, tooMany } from "./mistakes";
+import { type BatchHandler, type Handler, type Handling, Processor } from "./processor";
 import { LibrdkafkaReader } from "./reader";
+import { Reading } from "./reading";
 import type { RegistrySettings } from "./registry";
+import { notCallback } from "./results";
+import { BATCH_DEFAULTS, batchFaults, type BatchOptions, boundsOf, notRules, RULE_OPTIONS, ruleFaults, type RuleOptions, rulesOf } from "./rules";
 import { check, type Connection, connection, ofConsumer, ofLetters, type RegistryAddress } from "./settings";
 import type { Settings } from "./transport";
 import { LibrdkafkaWriter } from "./writer";
@@ -19,49 +22,27 @@ import { LibrdkafkaWriter } from "./writer";
 /** What a registry answers to a login that it refuses. */
 const DENIED = new Set([401, 403]);
 
-export interface Options {
-  /** Whether what cannot be processed becomes a dead letter; else `consume` ends with its error. */
-  enableDLQ?: boolean;
-  /** Whether a message is tried again before that. */
-  enableRetries?: boolean;
-  /** Whether nobody calls the handler for a while after outages in a row. */
-  enableCircuitBreaker?: boolean;
+export interface Options extends RuleOptions {
   schemaRegistry?: RegistrySettings | RegistryAddress;
-  /** The application's name, for its dead letters. */
-  service?: string;
-  /** How often a message is tried before it is a dead letter. */
-  attempts?: number;
-  /** After so many outages in a row the circuit breaker opens. */
-  breaker?: number;
-  /** Whether handlers take messages without a value. */
-  tombstones?: boolean;
+  /**
+   * Gives the handler each value as a Buffer, and never asks the registry. A topic that has neither schema nor dead
+   * letter queue is read as Buffers without it, too. Default: false.
+   */
+  plain?: boolean;
   /** Whether handlers get text for decimals, and Dates for dates and times. */
   logicalTypes?: boolean;
   /** By kafkajs's names, such as `sessionTimeout`. */
   consumer?: Omit<ConsumerConfig, "groupId">;
-  /** Is told of everything but success, for metrics and alarms. */
-  watch?: (event: Event) => void;
 }
 
-type Known = Required<Omit<Options, "consumer" | "schemaRegistry" | "watch">> & Options;
-
-const DEFAULTS: Known = {
-  enableDLQ: true,
-  enableRetries: true,
-  enableCircuitBreaker: true,
-  service: "",
-  attempts: 5,
-  breaker: 5,
-  tombstones: false,
-  logicalTypes: false,
-};
-const OPTIONS = [...Object.keys(DEFAULTS), "schemaRegistry", "consumer", "watch"];
+const DEFAULTS = { logicalTypes: false, plain: false };
+const OPTIONS = [...RULE_OPTIONS, ...Object.keys(DEFAULTS), "schemaRegistry", "consumer"];
 
 export class ErrorHandlingService {
-  readonly #options: Known;
+  readonly #options: Options;
   #connection!: Connection | Promise<Connection>;
   readonly #breaker: Breaker;
-  #reader: LibrdkafkaReader | undefined;
+  readonly #readers = new Set<LibrdkafkaReader>();
   readonly #stopped = new AbortController();
 
   /**
@@ -72,49 +53,72 @@ export class ErrorHandlingService {
     const mistake =
       notOptions("the second argument", options, OPTIONS) ??
       notLike(options, DEFAULTS) ??
+      notRules(options) ??
       notOptions("the option consumer", options.consumer ?? {}, CONSUMER_OPTIONS);
     if (mistake) throw new TypeError(`${mistake}. Call new ErrorHandlingService(kafka, { ${OPTIONS.join(", ")} })`);
-    this.#options = { ...DEFAULTS, ...options };
-    const { attempts, breaker, enableCircuitBreaker } = this.#options;
+    this.#options = { ...options };
     const wrong = [
       ...faultsOf(() => check(kafka)),
-      ...(Number.isInteger(attempts) && attempts > 0 ? [] : [`attempts must be at least 1, got ${attempts}`]),
-      ...(Number.isInteger(breaker) && breaker > 0 ? [] : [`breaker must be at least 1, got ${breaker}`]),
+      ...ruleFaults(options),
+      ...(options.plain && options.logicalTypes ? ["logicalTypes has no effect with plain: true: remove one of them"] : []),
+      ...faultsOf(() => translated(options.consumer ?? {})),
       ...faultsOf(() => (this.#connection = connection(kafka, options.schemaRegistry))),
     ];
     if (wrong.length) throw new SettingsError(wrong.join("; "));
     // Who consumes hears of it.
     if (this.#connection instanceof Promise) this.#connection.catch(() => undefined);
-    this.#breaker = new Breaker(enableCircuitBreaker ? breaker : Infinity);
+    this.#breaker = new Breaker(rulesOf(options).breaker);
   }
 
   /** Calls `handle` with each message until `stop`, SIGTERM or SIGINT. */
   async consume(topics: string | string[], groupId: string, handle: Handler, ...rest: never[]): Promise<void> {
-    const names = [topics].flat();
-    const mistakes = [...names.map((name) => notText("topic", name)), notText("groupId", groupId), notFunction("handler", handle)];
-    const mistake = mistakes.find(Boolean) ?? tooMany(rest);
+    const mistake = notConsume(topics, groupId, handle) ?? tooMany(rest);
     if (mistake) throw new TypeError(`${mistake}. Call consume(topics, groupId, handle)`);
-    const { kafka, registry, log } = await this.#connection;
-    const { enableDLQ, enableRetries, attempts, service, tombstones, logicalTypes, consumer = {}, watch } = this.#options;
-    const codec = new Codec(registry, undefined, logicalTypes, this.#stopped.signal);
-    const letters = enableDLQ ? new LibrdkafkaWriter(ofLetters(kafka), log) : undefined;
-    const reader = new LibrdkafkaReader(ofConsumer({ ...kafka, ...translated(consumer) }, groupId), log);
-    const absent = new Set<string>();
-    const processor = new Processor({
-      ...{ codec, letters, absent, handle, service, tombstones, watch },
-      breaker: this.#breaker,
-      group: groupId,
-      attempts: enableRetries ? attempts : 1,
-    });
-    this.#reader = reader;
+    await this.#run([topics].flat(), groupId, { handle }, {});
+  }
+
+  /**
+   * Like `consume`, but calls `handle` with an array of messages of one partition, in order. A batch that fails is
+   * halved until the messages at fault are alone; only these become dead letters.
+   */
+  async consumeBatches(topics: string | string[], groupId: string, handle: BatchHandler, batches: BatchOptions = {}, ...rest: never[]): Promise<void> {
+    const mistake =
+      notConsume(topics, groupId, handle) ??
+      notOptions("the fourth argument", batches, Object.keys(BATCH_DEFAULTS)) ??
+      notLike(batches, BATCH_DEFAULTS) ??
+      tooMany(rest);
+    if (mistake) throw new TypeError(`${mistake}. Call consumeBatches(topics, groupId, handle, { size, waitMs })`);
+    const wrong = [...batchFaults(batches)];
+    if (wrong.length) throw new SettingsError(wrong.join("; "));
+    await this.#run([topics].flat(), groupId, { handle, isBatch: true }, batches);
+  }
+
+  async #run(names: string[], groupId: string, handling: Handling, batches: BatchOptions): Promise<void> {
+    const { logicalTypes, plain = false, consumer = {} } = this.#options;
+    const rules = rulesOf(this.#options);
     const stop = (): void => void this.stop();
-    process.once("SIGTERM", stop).once("SIGINT", stop);
+    let letters: LibrdkafkaWriter | undefined;
+    let reader: LibrdkafkaReader | undefined;
     try {
+      const { kafka, registry, log } = await this.#connection;
+      const codec = new Reading(new Codec(registry, undefined, logicalTypes, this.#stopped.signal), plain);
+      letters = rules.enableDLQ ? new LibrdkafkaWriter(ofLetters(kafka), log) : undefined;
+      reader = new LibrdkafkaReader(ofConsumer({ ...kafka, ...translated(consumer) }, groupId), log);
+      const absent = new Set<string>();
+      const processor = new Processor({ ...rules, ...handling, codec, letters, absent, breaker: this.#breaker, group: groupId });
+      const take = handling.isBatch ? { ...boundsOf(batches), take: processor.takeBatch.bind(processor) } : processor.take.bind(processor);
+      this.#readers.add(reader);
+      process.once("SIGTERM", stop).once("SIGINT", stop);
       await this.#look(reader, codec, names, groupId, absent);
-      if (!this.#stopped.signal.aborted) await reader.run(names, (record, gone) => processor.take(record, gone));
+      if (!this.#stopped.signal.aborted) await reader.run(names, take);
+    } catch (error) {
+      // Before the cleanup, which waits for the handlers of other partitions.
+      console.error(`the consumer of ${names.join(", ")} in group ${groupId} ends: ${String(error)}`);
+      throw error;
     } finally {
       process.off("SIGTERM", stop).off("SIGINT", stop);
-      await reader.stop();
+      await reader?.stop();
+      if (reader) this.#readers.delete(reader);
       await letters?.close();
     }
   }
@@ -122,13 +126,13 @@ export class ErrorHandlingService {
   /** Lets `consume` end after the messages at hand. A handler that awaits it waits for itself. */
   async stop(): Promise<void> {
     this.#stopped.abort();
-    await this.#reader?.stop();
+    await Promise.all([...this.#readers].map((reader) => reader.stop()));
   }
 
   /** Refuses what cannot work, and notes the queues that streams do without. */
   async #look(
     reader: LibrdkafkaReader,
-    codec: Codec,
+    reading: Reading,
     topics: string[],
     groupId: string,
     absent: Set<string>,
@@ -142,17 +146,21 @@ export class ErrorHandlingService {
     if (wrong.length) throw new SettingsError(wrong.join("; "));
     await reader.start();
     const streams = [...new Set(topics.map(streamOf))];
-    const queues = this.#options.enableDLQ ? streams.map(queuesOf) : [];
-    const hidden = new Set(await reader.hidden([...topics, ...queues.flat()]));
-    for (const [general, ...others] of queues) {
+    const hidden = new Set(await reader.hidden([...topics, ...streams.flatMap(queuesOf)]));
+    if (this.#stopped.signal.aborted) return;
+    for (const stream of streams) {
+      const queues = queuesOf(stream);
+      if (queues.every((queue) => hidden.has(queue))) reading.withoutQueues.add(stream);
       // A stream may have the general queue alone.
-      if (hidden.has(general!)) continue;
-      for (const queue of others) if (hidden.delete(queue)) absent.add(queue);
+      if (this.#options.enableDLQ !== false && hidden.has(queues[0]!)) continue;
+      for (const queue of queues) if (!topics.includes(queue) && hidden.delete(queue)) absent.add(queue);
     }
     wrong.push(...(await reader.explain([...hidden])));
     for (const stream of streams) {
       try {
-        if (!(await codec.newest(`${stream}-value`))) wrong.push(`there is no schema ${stream}-value`);
+        if (await reading.lacksSchema(stream)) {
+          wrong.push(`there is no schema ${stream}-value: run \`pulumi up\`. To read a plain topic as bytes, pass plain: true`);
+        }
       } catch (error) {
         // One that is away is waited for later.
         if (error instanceof Unusable || (error instanceof RegistryError && DENIED.has(error.status ?? 0))) wrong.push(error.message);
@@ -160,6 +168,11 @@ export class ErrorHandlingService {
     }
     if (wrong.length) throw new SettingsError(wrong.join("; "));
   }
+}
+
+function notConsume(topics: unknown, groupId: unknown, handle: unknown): string | undefined {
+  const mistakes = [...[topics].flat().map((name) => notText("topic", name)), notText("groupId", groupId), notCallback("handler", handle)];
+  return mistakes.find(Boolean);
 }
 
 function faultsOf(make: () => unknown): string[] {

@@ -28,9 +28,16 @@ export interface Rec extends Outgoing {
 /** Processes a record, and says whether it is done, so that its offset may be committed; `gone` ends all waiting. */
 export type Take = (record: Rec, gone: AbortSignal) => boolean | Promise<boolean>;
 
+/** The same for batches; `finish` notes the parts that are done before the whole is. */
+export interface TakeBatches {
+  size: number;
+  waitMs: number;
+  take(records: Rec[], gone: AbortSignal, finish: (part: Rec[]) => void): Promise<boolean>;
+}
+
 export interface Reader {
   /** Gives each record of these topics to `take`, those of a partition in their order, until `stop`. */
-  run(topics: string[], take: Take): Promise<void>;
+  run(topics: string[], take: Take | TakeBatches): Promise<void>;
   /** Ends after the records at hand. */
   stop(): Promise<void>;
 }

@@ -4,6 +4,7 @@ import asyncio
 import os
 import signal
 import threading
+from dataclasses import replace
 
 import pytest
 from confluent_kafka import KafkaException
@@ -162,7 +163,7 @@ def test_what_is_at_hand_when_the_loop_ends_is_done_again_and_no_dead_letter(mak
             await asyncio.sleep(60)
 
         consumer = make(handle)
-        consumer._work.watch = events.append
+        consumer._rules = replace(consumer._rules, watch=events.append)
         running = asyncio.create_task(consumer.run_async())
         await begun.wait()
         return running

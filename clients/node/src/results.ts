@@ -1,0 +1,50 @@
+/** Waits for the work that a handler or callback returns, or refuses what would never run. */
+
+import { types } from "node:util";
+
+import { Fatal, SettingsError } from "./errors";
+import { notFunction } from "./mistakes";
+
+const NOT_ITERATED = "a generator, whose work runs only when it is iterated: remove `*` and `yield`, or return an array";
+const INJECT = "inject must write its headers before it returns: use a plain function, without `async` or `*`";
+
+/** Says what is wrong with a handler or with `watch`. */
+export function notCallback(name: string, given: unknown): string | undefined {
+  return notFunction(name, given) ?? (types.isGeneratorFunction(given) ? `the ${name} is ${NOT_ITERATED}` : undefined);
+}
+
+/** Says what is wrong with `inject`. */
+export function notInject(given: unknown): string | undefined {
+  if (given === undefined || given === null) return undefined;
+  return types.isAsyncFunction(given) || types.isGeneratorFunction(given) ? INJECT : notFunction("option inject", given);
+}
+
+/** Says what is wrong with the result of `inject`. */
+export function notInjected(result: unknown): string | undefined {
+  return finished("inject", result)?.catch(() => undefined) ? INJECT : undefined;
+}
+
+/**
+ * Settles when all work in a result is done; undefined if there is none. It waits for all parts even after one has
+ * failed, or the next attempt would overlap with them.
+ */
+export function finished(name: string, result: unknown, seen?: Set<unknown>): Promise<void> | undefined {
+  if (result === null || (typeof result !== "object" && typeof result !== "function")) return undefined;
+  if ("then" in result && typeof result.then === "function") {
+    return Promise.resolve<unknown>(result).then((value) => finished(name, value, seen));
+  }
+  if (Array.isArray(result)) return allFinished(name, result, seen ?? new Set());
+  const isLazy = types.isGeneratorObject(result) || (Symbol.toStringTag in result && result[Symbol.toStringTag] === "Iterator Helper");
+  return isLazy ? Promise.reject(new Fatal(new SettingsError(`the ${name} returned ${NOT_ITERATED}`))) : undefined;
+}
+
+function allFinished(name: string, results: unknown[], seen: Set<unknown>): Promise<void> | undefined {
+  if (seen.has(results)) return undefined;
+  seen.add(results);
+  const pending = results.flatMap((result) => finished(name, result, seen) ?? []);
+  if (!pending.length) return undefined;
+  return Promise.allSettled(pending).then((outcomes) => {
+    const errors = outcomes.flatMap((outcome): unknown[] => (outcome.status === "rejected" ? [outcome.reason] : []));
+    if (errors.length) throw errors.find((error) => error instanceof Fatal) ?? new AggregateError(errors, `the work of the ${name} failed`);
+  });
+}

@@ -1,0 +1,152 @@
+/** The topics and schemas of a catalogue, in memory. It reads what a producer needs; `messaging schema check` checks the rest. */
+
+import { readFileSync } from "node:fs";
+import { extname, join, resolve } from "node:path";
+
+import { parse as parseYaml } from "yaml";
+
+import type { Schemas } from "./codec";
+import { SettingsError } from "./errors";
+import { needing } from "./language";
+import { queuesOf } from "./letters";
+import type { Registered } from "./registry";
+import { parse as parseAvro, type Type } from "./schema";
+import type * as protobuf from "./testingProtobuf";
+
+const FILE = "streams.yaml";
+const LARGEST_BYTES = 1024 * 1024 + 12;
+/** How much larger a dead letter may be than its original. */
+const HEADERS_BYTES = 16 * 1024;
+const QUEUE_COUNTS: Record<string, number> = { general: 1, none: 0 };
+const SCHEMA_FILE = /^([^/\\]+\.(avsc|json)|(\w[\w.-]*\/)*[\w.-]+\.proto)$/;
+
+interface Entry {
+  key?: string;
+  value?: string;
+  message?: string;
+  cleanup?: string;
+  inherit?: string[];
+  settings?: Record<string, unknown>;
+  deadLetters?: { queues?: string };
+}
+
+type Document = Partial<Record<"types" | "streams" | "topics", Record<string, Entry | null>>> | null;
+
+export interface Topic {
+  isPlain: boolean;
+  isCompacted: boolean;
+  largestBytes: number;
+}
+
+/** Answers a codec's requests. Each subject has one version: its file, which is read when it is first needed. */
+export class Catalogue implements Schemas {
+  readonly topics = new Map<string, Topic>();
+  readonly #folder: string;
+  readonly #types: string[];
+  readonly #files = new Map<string, { file: string; message?: string | undefined }>();
+  readonly #registered = new Map<string, Registered>();
+
+  constructor(folder: string) {
+    this.#folder = resolve(folder);
+    const document = this.#using(FILE, () => parseYaml(this.#text(FILE), { merge: true, maxAliasCount: 10_000 }) as Document);
+    this.#types = Object.keys(document?.types ?? {});
+    for (const [name, entry] of Object.entries(document?.topics ?? {})) this.topics.set(name, topicOf(entry ?? {}, true));
+    for (const [name, entry] of Object.entries(document?.streams ?? {})) this.#addStream(name, entry ?? {});
+    const files = [...this.#types, ...[...this.#files.values()].map(({ file }) => file)];
+    const faults = files.filter((file) => !SCHEMA_FILE.test(file)).map((file) => `${file} is no .avsc, .proto or .json file in its folder`);
+    if (!this.topics.size) faults.push("it must name at least one stream or topic");
+    if (faults.length) throw new SettingsError(`${join(this.#folder, FILE)}: ${faults.join("; ")}`);
+  }
+
+  async version(subject: string): Promise<Registered | undefined> {
+    const declared = this.#files.get(subject);
+    if (declared && !this.#registered.has(subject)) this.#using(declared.file, () => this.#load(subject, declared.file, declared.message));
+    return await this.referenced(subject);
+  }
+
+  referenced(subject: string): Promise<Registered | undefined> {
+    return Promise.resolve(this.#registered.get(subject));
+  }
+
+  byId(id: number): Promise<Registered | undefined> {
+    return Promise.resolve([...this.#registered.values()][id - 1]);
+  }
+
+  #addStream(name: string, entry: Entry): void {
+    const topic = topicOf(entry, false);
+    this.topics.set(name, topic);
+    for (const queue of queuesOf(name).slice(0, QUEUE_COUNTS[entry.deadLetters?.queues ?? "all"])) {
+      this.topics.set(queue, { ...topic, isCompacted: false, largestBytes: topic.largestBytes + HEADERS_BYTES });
+    }
+    this.#files.set(`${name}-value`, { file: entry.value ?? `streams.${name}.value`, message: entry.message });
+    if (entry.key !== "string") this.#files.set(`${name}-key`, { file: entry.key ?? `streams.${name}.key` });
+  }
+
+  #load(subject: string, file: string, message: string | undefined): void {
+    const source = this.#text(file);
+    const others = this.#types.filter((type) => type !== file && extname(type) === extname(file));
+    const shared = new Map(others.map((type) => [type, this.#text(type)]));
+    if (file.endsWith(".proto")) return this.#loadProtobuf(subject, file, shared.set(file, source), message);
+    const schemaType = file.endsWith(".json") ? "JSON" : "AVRO";
+    if (schemaType === "JSON") JSON.parse(source);
+    for (const [type, schema] of shared) this.#register(type, schemaType, schema, []);
+    this.#register(subject, schemaType, source, schemaType === "AVRO" ? avroOrder(source, shared) : others);
+  }
+
+  #loadProtobuf(subject: string, file: string, sources: Map<string, string>, message: string | undefined): void {
+    // eslint-disable-next-line @typescript-eslint/no-require-imports -- only Protobuf needs its packages
+    const files = needing("@bufbuild/protobuf", () => require("./testingProtobuf") as typeof protobuf).compile(file, sources);
+    const { schema, imports, messages } = files.get(file)!;
+    const chosen = messages.find((name) => (message ? [name, name.split(".").at(-1)].includes(message) : messages.length === 1));
+    if (!chosen) throw new Error(`the stream's \`message\` is ${message ?? "missing"}, and must be one of ${messages.join(", ")}`);
+    for (const [name, other] of files) this.#register(name, "PROTOBUF", other.schema, other.imports);
+    for (const name of [subject, subject.replace(/value$/, chosen)]) this.#register(name, "PROTOBUF", schema, imports);
+  }
+
+  #register(subject: string, schemaType: string, schema: string, types: string[]): void {
+    if (this.#registered.has(subject)) return;
+    const references = types.map((name) => ({ name, subject: name, version: 1 }));
+    this.#registered.set(subject, { id: this.#registered.size + 1, version: 1, schemaType, schema, references });
+  }
+
+  /** Editors on Windows write byte order marks, and PowerShell UTF-16. */
+  #text(file: string): string {
+    const bytes = readFileSync(join(this.#folder, file));
+    return new TextDecoder(bytes[0] === 0xff ? "utf-16le" : bytes[0] === 0xfe ? "utf-16be" : "utf-8").decode(bytes);
+  }
+
+  #using<Result>(file: string, use: () => Result): Result {
+    try {
+      return use();
+    } catch (cause) {
+      throw new SettingsError(`FakeProducer cannot use ${join(this.#folder, file)}: ${(cause as Error).message}`);
+    }
+  }
+}
+
+function topicOf({ cleanup, inherit, settings }: Entry, isPlain: boolean): Topic {
+  const isCompacted = String(cleanup).includes("compact") && !inherit?.includes("cleanup.policy");
+  const largestBytes = Number(String(settings?.["max.message.bytes"]).replaceAll("_", "")) || LARGEST_BYTES;
+  return { isPlain, isCompacted, largestBytes };
+}
+
+/** The shared types, each after those that it names. Throws if the schema cannot be parsed with them. */
+function avroOrder(source: string, shared: Map<string, string>): string[] {
+  const ordered = new Set<string>();
+  let named = new Map<string, Type>();
+  for (let before = -1; ordered.size > before; ) {
+    before = ordered.size;
+    for (const [file, schema] of [...shared].filter(([name]) => !ordered.has(name))) {
+      const withThis = new Map(named);
+      try {
+        parseAvro(schema, withThis);
+      } catch {
+        continue; // a type that it names may come later
+      }
+      named = withThis;
+      ordered.add(file);
+    }
+  }
+  parseAvro(source, named);
+  return [...ordered];
+}

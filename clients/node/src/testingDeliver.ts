@@ -1,0 +1,162 @@
+/** Runs the consumer's processor on given messages, without Kafka and without delays. */
+
+import { Breaker } from "./breaker";
+import { Collector } from "./collector";
+import { SettingsError } from "./errors";
+import { classOf, type DeadLetterClass, isForAnother } from "./letters";
+import { Message } from "./message";
+import { notLike, notOptions } from "./mistakes";
+import { type BatchHandler, type Handler, type Handling, Processor } from "./processor";
+import type { Decoder } from "./reading";
+import { notCallback } from "./results";
+import { BATCH_DEFAULTS, batchFaults, type BatchOptions, boundsOf, DEFAULTS, notRules, RULE_OPTIONS, ruleFaults, type RuleOptions, rulesOf } from "./rules";
+import { listed, type Rec } from "./transport";
+import { snapshot } from "./values";
+
+const GROUP = "test";
+
+/** The options of a consumer that need no cluster, with the same meanings and defaults. */
+export interface DeliverOptions extends RuleOptions {
+  /** The consumer group; it matters only for replayed messages. Default: "test". */
+  group?: string;
+}
+
+/** A message that a consumer would give up. */
+export interface DeadLetter {
+  message: Message;
+  /** What the handler threw last. */
+  error: unknown;
+  errorClass: DeadLetterClass;
+  attempts: number;
+}
+
+/** What became of the given messages. A replay for another group is in none of the lists. */
+export interface Outcome {
+  processed: Message[];
+  deadLetters: DeadLetter[];
+  /** Messages that wait for the end of an outage, with all after them in their partition. */
+  waiting: Message[];
+}
+
+/**
+ * Gives a handler these messages as `consume` would, but skips all delays. After `breaker` outages in a row (5), the
+ * rest of the partition counts as `waiting`. Rejects with whatever would end a consumer.
+ */
+export function deliver(handle: Handler, messages: readonly Message[], options: DeliverOptions = {}): Promise<Outcome> {
+  return run({ handle }, messages, options);
+}
+
+/** Like `deliver`, but as `consumeBatches` would. */
+export function deliverBatches(handle: BatchHandler, messages: readonly Message[], options: DeliverOptions & BatchOptions = {}): Promise<Outcome> {
+  return run({ handle, isBatch: true }, messages, options);
+}
+
+async function run(handling: Handling, messages: readonly Message[], options: DeliverOptions & BatchOptions): Promise<Outcome> {
+  check(handling, messages, options);
+  const outcome: Outcome = { processed: [], deadLetters: [], waiting: [] };
+  const partitions = new Map<string, TestPartition>();
+  for (const message of messages) {
+    const name = `${message.topic}|${message.partition}`;
+    const partition = partitions.get(name) ?? new TestPartition(handling, options, outcome);
+    partitions.set(name, partition);
+    partition.add(message);
+  }
+  for (const partition of partitions.values()) await partition.run();
+  return outcome;
+}
+
+function check({ handle, isBatch }: Handling, messages: unknown, options: DeliverOptions & BatchOptions): void {
+  const known = [...(isBatch ? Object.keys(BATCH_DEFAULTS) : []), "group", ...RULE_OPTIONS];
+  const areMessages = Array.isArray(messages) && messages.every((message) => message instanceof Message);
+  const mistake =
+    notCallback("handler", handle) ??
+    (areMessages ? undefined : "the messages must be an array of what message(value) returns") ??
+    notOptions("the third argument", options, known) ??
+    notLike(options, { ...BATCH_DEFAULTS, group: GROUP }) ??
+    notRules(options);
+  if (mistake) {
+    const call = `(handle, messages, { ${known.join(", ")} })`;
+    throw new TypeError(`${mistake}. Call ${isBatch ? `deliverBatches${call}` : `deliver${call}, or deliverBatches for batches`}`);
+  }
+  const faults = [...ruleFaults(options), ...batchFaults(options)];
+  if (faults.length) throw new SettingsError(faults.join("; "));
+}
+
+/** A record's Buffer stands for its message. Each attempt gets a copy, as if it were decoded anew. */
+function decoderOf(messages: Map<Buffer | null, Message>): Decoder {
+  return {
+    fetch: () => undefined,
+    value: (_, bytes) => snapshot(messages.get(bytes)?.value),
+    key: (_, bytes) => snapshot(messages.get(bytes)?.key),
+    valueAs: (bytes, generated: { typeName: string }) => messages.get(bytes)?.valueAs<unknown>(generated),
+  };
+}
+
+/** A processor that never waits, and notes what happens. */
+class TestPartition extends Processor {
+  readonly #unfinished = new Map<Rec, Message>();
+  readonly #gone = new AbortController();
+  readonly #collector: Collector;
+  #offset = -1;
+  #outages = 0;
+
+  constructor(
+    handling: Handling,
+    private readonly options: DeliverOptions & BatchOptions,
+    private readonly outcome: Outcome,
+    private readonly byBuffer = new Map<Buffer | null, Message>(),
+  ) {
+    const rules = rulesOf(options);
+    super({
+      ...rules,
+      ...handling,
+      codec: decoderOf(byBuffer),
+      breaker: new Breaker(Infinity), // `pause` ends the partition where a real one would open
+      letters: rules.enableDLQ ? { send: () => Promise.resolve("0") } : undefined,
+      absent: new Set(),
+      group: options.group ?? GROUP,
+      watch: rules.watch ?? (() => undefined),
+    });
+    this.#collector = new Collector(boundsOf(handling.isBatch ? options : { size: 1 }));
+  }
+
+  add(message: Message): void {
+    const { topic, partition, timestamp } = message;
+    const token = Buffer.alloc(Buffer.isBuffer(message.value) ? message.value.length : 0);
+    const value = message.value === null ? null : token;
+    this.#offset = Math.max(this.#offset + 1, Number(message.offset));
+    const record = { topic, partition, timestamp, offset: this.#offset, key: token, value, headers: listed(message.headers) };
+    this.byBuffer.set(token, message);
+    if (!isForAnother(record, this.options.group ?? GROUP)) this.#unfinished.set(record, message);
+    this.#collector.add([record], 0);
+  }
+
+  async run(): Promise<void> {
+    const { signal } = this.#gone;
+    while (this.#collector.deadline !== undefined && !signal.aborted) {
+      await this.takeBatch(this.#collector.take(), signal, (part) => {
+        this.#outages = 0;
+        this.outcome.processed.push(...part.flatMap((record) => this.#remove(record) ?? []));
+      });
+    }
+    for (const message of this.#unfinished.values()) this.outcome.waiting.push(message);
+  }
+
+  protected override pause(_: number, __: AbortSignal, isOutage = false): Promise<void> {
+    this.#outages = isOutage ? this.#outages + 1 : 0;
+    if (this.#outages >= (this.options.breaker ?? DEFAULTS.breaker)) this.#gone.abort();
+    return Promise.resolve();
+  }
+
+  protected override giveUp(record: Rec, gone: AbortSignal, error: unknown, attempts: number): Promise<boolean> {
+    const message = this.#remove(record);
+    if (message) this.outcome.deadLetters.push({ message, error, errorClass: classOf(error), attempts });
+    return super.giveUp(record, gone, error, attempts);
+  }
+
+  #remove(record: Rec): Message | undefined {
+    const message = this.#unfinished.get(record);
+    this.#unfinished.delete(record);
+    return message;
+  }
+}

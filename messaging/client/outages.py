@@ -1,0 +1,126 @@
+"""Tells an outage from a fault of the message, by a handler's error and the errors inside it. Pure.
+
+Libraries are known by the names of their classes, so that none of them has to be installed.
+"""
+
+import errno
+import re
+from collections.abc import Iterator
+from contextlib import suppress
+from http import HTTPStatus
+
+from messaging.client.errors import InvalidMessage, Unavailable, Unprocessable, Unreadable
+from messaging.registry.client import RegistryError
+
+Classes = tuple[type[Exception], ...]
+PERMANENT = (InvalidMessage, Unprocessable, Unreadable, MemoryError, RecursionError, SystemExit)
+"""Errors for which another attempt is useless."""
+_MOST_ERRORS = 1000
+_STATUSES = {
+    **dict.fromkeys((408, 504), TimeoutError),
+    **dict.fromkeys((429, 502, 503), ConnectionError),
+}
+_RETRIED_STATUS = re.compile(r"too many (\d+) error responses")
+_ERRNOS = (errno.EHOSTUNREACH, errno.EHOSTDOWN, errno.ENETUNREACH, errno.ENETDOWN, errno.EADDRNOTAVAIL)
+_SQLSTATES = re.compile(r"0800.|57P0.|53[13]00|25006")
+"""No connection; shutdown or start; a full disk or too many connections; read-only after a failover."""
+_TIMEOUTS = {"httpx.TimeoutException", "requests.Timeout", "urllib3.TimeoutError", "redis.TimeoutError"}
+_DISCONNECTS = {
+    *("socket.gaierror", "ssl.SSLError", "http.IncompleteRead", "urllib3.ProtocolError"),
+    *("httpx.NetworkError", "httpx.RemoteProtocolError", "redis.ConnectionError"),
+    *("aiohttp.ClientConnectionError", "aiohttp.ContentLengthError", "aiohttp.TransferEncodingError"),
+}
+_POSTGRES = {"psycopg.OperationalError", "psycopg2.OperationalError"}
+"""Without a SQLSTATE, these come from the connection, except for `_OF_STATEMENT`."""
+_OF_STATEMENT = re.compile(r"number of parameters|pipeline aborted")
+
+
+def is_outage(error: BaseException, outages: Classes) -> bool:
+    """Whether the error, or one that has led to it, is or stands for Unavailable or one of `outages`."""
+    return any(
+        isinstance(inner, (Unavailable, *outages)) or issubclass(_built_in(inner), outages)
+        for inner in _chain(error)
+    )
+
+
+def is_rate_limit(error: BaseException) -> bool:
+    """Whether a service asks for fewer requests. That it serves others says nothing about this message."""
+    return any(_status(inner) == HTTPStatus.TOO_MANY_REQUESTS for inner in _chain(error))
+
+
+def decisive(error: BaseException, outages: Classes) -> BaseException:
+    """The member of a group that decides: an outage, else one that may pass. Other errors stay."""
+    if not isinstance(error, BaseExceptionGroup):
+        return error
+    return min(
+        (decisive(member, outages) for member in error.exceptions),
+        key=lambda member: (
+            not (isinstance(member, RegistryError) or is_outage(member, outages)),
+            isinstance(member, PERMANENT),
+        ),
+    )
+
+
+def _chain(outermost: BaseException) -> Iterator[BaseException]:
+    """The error and those inside it, but nothing behind an error that blames the message."""
+    errors = [outermost]
+    seen = {id(outermost)}
+    for error in errors:
+        yield error
+        if len(errors) > _MOST_ERRORS or _blames_message(error):
+            continue
+        context = None if error.__suppress_context__ else error.__context__
+        members = error.exceptions if isinstance(error, BaseExceptionGroup) else ()
+        for inner in (error.__cause__, context, _attribute(error, "reason"), *error.args, *members):
+            if isinstance(inner, BaseException) and id(inner) not in seen:
+                seen.add(id(inner))
+                errors.append(inner)
+
+
+def _blames_message(error: BaseException) -> bool:
+    status = _status(error)
+    return (
+        isinstance(error, (InvalidMessage, Unprocessable, Unreadable))
+        or (0 < status < HTTPStatus.INTERNAL_SERVER_ERROR and status not in _STATUSES)
+        or _sqlstate(error).startswith(("22", "23"))
+        or any(kind.__name__ in ("IntegrityError", "DataError") for kind in type(error).__mro__)
+    )
+
+
+def _built_in(error: BaseException) -> type[BaseException]:
+    """ConnectionError or TimeoutError if a library's error means that; otherwise its own class."""
+    names = {f"{kind.__module__.partition('.')[0]}.{kind.__name__}" for kind in type(error).__mro__}
+    if status := _status(error):
+        return _STATUSES.get(status, type(error))
+    if sqlstate := _sqlstate(error):
+        is_fatal = _attribute(_attribute(error, "diag"), "severity_nonlocalized") == "FATAL"
+        return ConnectionError if is_fatal or _SQLSTATES.fullmatch(sqlstate) else type(error)
+    if names & _POSTGRES and not _OF_STATEMENT.search(str(error)):
+        return ConnectionError
+    if names & _DISCONNECTS or (isinstance(error, OSError) and error.errno in _ERRNOS):
+        return ConnectionError
+    return TimeoutError if names & _TIMEOUTS else type(error)
+
+
+def _status(error: BaseException) -> int:
+    """The status of a failed HTTP request; 0 for other errors."""
+    if isinstance(error, RegistryError):
+        return 0
+    if type(error).__name__ == "ResponseError" and (retried := _RETRIED_STATUS.match(str(error))):
+        return int(retried[1])  # urllib3's own retries keep only this text
+    for owner in (error, _attribute(error, "response")):
+        for name in ("status", "status_code"):
+            status = _attribute(owner, name)
+            if isinstance(status, int) and status in range(400, 600):
+                return status
+    return 0
+
+
+def _sqlstate(error: BaseException) -> str:
+    return str(_attribute(error, "sqlstate") or _attribute(error, "pgcode") or "")
+
+
+def _attribute(owner: object, name: str) -> object:
+    with suppress(Exception):  # a library's property may raise anything
+        return getattr(owner, name)
+    return None

@@ -1,0 +1,71 @@
+"""Turns records into messages: decoded in a stream, as bytes in a plain topic."""
+
+from typing import Any
+
+from messaging.client.codec import Codec, plain_key
+from messaging.client.errors import Abandoned, SettingsError
+from messaging.client.message import Decoder, Message
+from messaging.registry import wire
+
+
+class Bytes:
+    """The decoder of plain topics."""
+
+    def value(self, topic: str, data: bytes) -> bytes:
+        """The bytes as they are."""
+        del topic
+        return data
+
+    def key(self, data: bytes | None, topic: str) -> Any:
+        """Text, or else bytes."""
+        del topic
+        return plain_key(data)
+
+    def value_as(self, data: bytes, generated: Any) -> Any:
+        """Parses Protobuf that was written without a registry."""
+        return generated.FromString(data)
+
+
+class _PresumedBytes(Bytes):
+    """For a topic that looks plain. So does a stream without queues whose registry has lost its schema."""
+
+    def value(self, topic: str, data: bytes) -> bytes:
+        if number := wire.id_of(data):
+            raise Abandoned from SettingsError(
+                f"a message of {topic} begins with the schema id {number}, but there was no schema "
+                f"{topic}-value. If it is a stream, check the registry's url, run `pulumi up`, and restart "
+                "the consumer. If it is a plain topic, pass plain=True"
+            )
+        return data
+
+
+class Reading:
+    """Chooses the decoder of each topic once, when the registry has answered. Thread-safe."""
+
+    def __init__(self, codec: Codec, *, plain: bool) -> None:
+        self._codec = codec
+        self._plain = plain
+        self._decoders: dict[str, Decoder] = {}
+        self.without_queues: set[str] = set()
+        """Topics that have no dead letter queue: only these may be plain."""
+
+    def message(self, record: Any, attempt: int) -> Message:
+        """Raises what the codec raises."""
+        topic = record.topic()
+        decoder = self._decoders.get(topic) or self._decoders.setdefault(topic, self._choose(topic))
+        data = record.value()
+        return Message(None if data is None else decoder.value(topic, data), record, decoder, attempt)
+
+    def lacks_schema(self, stream: str) -> bool:
+        """Whether it is a stream, and has no schema for values; raises a RegistryError."""
+        return self._choose(stream) is self._codec and self._codec.newest(f"{stream}-value") is None
+
+    def _choose(self, topic: str) -> Decoder:
+        if self._plain:
+            return Bytes()
+        is_stream = (
+            topic not in self.without_queues
+            or self._codec.newest(f"{topic}-value")
+            or self._codec.has_key_schema(topic)
+        )
+        return self._codec if is_stream else _PresumedBytes()

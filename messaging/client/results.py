@@ -1,0 +1,171 @@
+"""Waits for the work that a handler or callback returns, or refuses what would never run."""
+
+import asyncio
+import inspect
+import threading
+from collections import deque
+from collections.abc import AsyncGenerator, Awaitable, Callable, Generator
+from concurrent.futures import CancelledError
+from typing import Any, NoReturn
+
+from messaging.client.errors import Abandoned, SettingsError
+
+POLL_SECONDS = 0.1
+"""How often a waiting thread checks whether the event loop is closed."""
+_LAZY = (Generator, AsyncGenerator, map, filter)
+"""Not every iterator: a database's cursor is one, and its work is done."""
+_COLLECTIONS = (list, tuple, set, frozenset, deque, dict)
+_SCALARS = frozenset((type(None), bool, int, float, str, bytes))
+_NEEDS_LOOP = ("no running event loop", "There is no current event loop", "Non-thread-safe operation")
+"""How asyncio's errors begin when it is used outside its loop; they have no class of their own."""
+_NOT_ITERATED = "whose work runs only when it is iterated: remove `yield`, or return a list"
+_INJECT = "inject must write its headers before it returns: use a plain `def`, without `async` or `yield`"
+
+
+def generator_fault(name: str, function: object) -> str:
+    """The refusal of a function with `yield`; empty for any other."""
+    is_generator = inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function)
+    return f"{name} is a generator, {_NOT_ITERATED}" if is_generator else ""
+
+
+def check_inject(inject: object) -> None:
+    """Raises a TypeError for a function whose headers would come after the message is sent."""
+    if not callable(inject) or inspect.iscoroutinefunction(inject) or generator_fault("inject", inject):
+        raise TypeError(_INJECT)
+
+
+def refuse_pending_inject(result: object) -> None:
+    """Raises a TypeError if `inject` has returned unfinished work."""
+    if result is not None and (pending := _pending([result], {})):
+        _close(pending)
+        raise TypeError(_INJECT)
+
+
+class Caller:
+    """Calls an application's function outside the event loop, and returns when all its work is done."""
+
+    def __init__(
+        self,
+        name: str,
+        function: Callable[[Any], Any],
+        loop: asyncio.AbstractEventLoop | None,
+        is_stopping: Callable[[], bool],
+        async_call: str,
+    ) -> None:
+        """Awaits in `loop`. Without one it refuses awaitables, and recommends `async_call`."""
+        self._name = name
+        self._function = function
+        self._loop = loop
+        self._is_stopping = is_stopping
+        self._async_call = async_call
+        if loop is None and inspect.iscoroutinefunction(function):
+            raise SettingsError(f"{name} is async, so it needs an event loop: use `await {async_call}`")
+
+    def call(self, argument: Any) -> None:
+        """Raises the work's error, a group of several, or Abandoned if the work cannot be finished."""
+        try:
+            result = self._function(argument)
+        except RuntimeError as error:
+            if str(error).startswith(_NEEDS_LOOP):
+                self._refuse(
+                    f"uses asyncio, but a plain function runs outside the event loop ({error}): "
+                    f"write it as `async def`, and use `await {self._async_call}`"
+                )
+            raise
+        if result is not None:
+            self._finish([result])
+
+    def _finish(self, results: list[Any]) -> None:
+        """Waits for all parts even after one has failed, or the next attempt would overlap with them."""
+        seen: dict[int, object] = {}
+        errors: list[Exception] = []
+        while pending := _pending(results, seen):
+            self._check(pending)
+            results = []
+            for future, loop in [self._start(work) for work in pending]:
+                try:
+                    results.append(self._result(future, loop))
+                except Exception as error:  # noqa: BLE001 - raised below
+                    errors.append(error)
+        if errors:
+            raise ExceptionGroup(f"the work of {self._name} failed", errors) if errors[1:] else errors[0]
+
+    def _check(self, pending: list[Any]) -> None:
+        for work in pending:
+            if isinstance(work, _LAZY):
+                problem = _NOT_ITERATED
+            elif not _is_blocking_future(work) and self._loop_of(work) is None:
+                problem = f"which needs a running event loop: use `await {self._async_call}`"
+            else:
+                continue
+            _close(pending)
+            self._refuse(f"returned an object of type {type(work).__name__}, {problem}")
+
+    def _loop_of(self, work: Any) -> asyncio.AbstractEventLoop | None:
+        if asyncio.isfuture(work) and (own := work.get_loop()) is not self._loop:
+            return own if own.is_running() else None
+        return self._loop
+
+    def _start(self, work: Any) -> tuple[Any, asyncio.AbstractEventLoop | None]:
+        """A future that a thread can wait for, and the loop on which it depends."""
+        if _is_blocking_future(work) or (loop := self._loop_of(work)) is None:
+            return work, None
+        coroutine = work if inspect.iscoroutine(work) else _awaited(work)
+        try:
+            return asyncio.run_coroutine_threadsafe(coroutine, loop), loop
+        except RuntimeError:
+            coroutine.close()
+            self._abandon()
+
+    def _result(self, future: Any, loop: asyncio.AbstractEventLoop | None) -> Any:
+        if loop is not None:
+            done = threading.Event()
+            future.add_done_callback(lambda _: done.set())
+            while not done.wait(POLL_SECONDS):
+                if loop.is_closed():
+                    self._abandon()
+        try:
+            return future.result()
+        except CancelledError:
+            if self._is_stopping():
+                raise Abandoned from None
+            raise
+
+    def _abandon(self) -> NoReturn:
+        if self._is_stopping():
+            raise Abandoned from None
+        self._refuse("returned work of an event loop that is now closed: stop the consumer before that loop")
+
+    def _refuse(self, problem: str) -> NoReturn:
+        raise Abandoned from SettingsError(f"{self._name} {problem}")
+
+
+def _pending(results: list[Any], seen: dict[int, object]) -> list[Any]:
+    """Futures, awaitables and generators, also inside collections; each once, as some return themselves."""
+    pending = []
+    for result in results:
+        if type(result) in _SCALARS or id(result) in seen:
+            continue
+        seen[id(result)] = result
+        if isinstance(result, _COLLECTIONS):
+            results.extend(result.values() if isinstance(result, dict) else result)
+        elif isinstance(result, (Awaitable, *_LAZY)) or _is_blocking_future(result):
+            pending.append(result)
+    return pending
+
+
+def _is_blocking_future(work: object) -> bool:
+    """Whether `result()` waits for it, as with `concurrent.futures` and the libraries that imitate it."""
+    kind = type(work)
+    return hasattr(kind, "result") and hasattr(kind, "done") and not asyncio.isfuture(work)
+
+
+async def _awaited(work: Awaitable[Any]) -> Any:
+    return await work
+
+
+def _close(pending: list[Any]) -> None:
+    """Prevents Python's warning about coroutines that were never awaited: the refusal says more."""
+    for work in pending:
+        if asyncio.iscoroutine(work):
+            work.close()

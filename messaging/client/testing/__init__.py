@@ -1,0 +1,7 @@
+"""Tests of handlers without a platform, by the consumer's own rules and the real codecs."""
+
+from messaging.client.testing.delivering import DeadLetter, Outcome, deliver, deliver_async
+from messaging.client.testing.fake_producer import FakeProducer, Sent
+from messaging.client.testing.messages import message
+
+__all__ = ["DeadLetter", "FakeProducer", "Outcome", "Sent", "deliver", "deliver_async", "message"]

@@ -1,0 +1,93 @@
+"""The schemas and topics of a catalogue, in memory."""
+
+import time
+from collections import Counter
+
+from confluent_kafka import KafkaError
+
+from messaging.client import refusals
+from messaging.client.delivery import Delivery
+from messaging.client.letters import Headers
+from messaging.client.testing.messages import Record, as_bytes, header_pairs
+from messaging.registry.client import RegisteredSchema, RegistryClient, SchemaReference
+from messaging.streams import model
+
+RECORD_BYTES = 70
+"""About what Kafka adds to a single message before it compares it with the topic's limit."""
+
+
+class FakeRegistry(RegistryClient):
+    """Answers a codec's requests. Each subject has one version: its file."""
+
+    def __init__(self, catalogue: model.Catalogue) -> None:
+        subjects = (*catalogue.registered, *(subject for subject, _ in catalogue.pinned))
+        self._by_subject = {
+            subject.name: RegisteredSchema(
+                id=number,
+                version=1,
+                text=subject.schema.text,
+                kind=subject.schema.kind,
+                references=tuple(
+                    SchemaReference(name=name, subject=name, version=1) for name in subject.references
+                ),
+            )
+            for number, subject in enumerate(subjects, 1)
+        }
+
+    def latest(self, subject: str) -> RegisteredSchema | None:
+        """The subject's only version."""
+        return self._by_subject.get(subject)
+
+    def version(self, subject: str, number: int, *, hidden: bool = False) -> RegisteredSchema | None:
+        """The subject's only version."""
+        del number, hidden
+        return self.latest(subject)
+
+    def by_id(self, number: int) -> RegisteredSchema | None:
+        """The schema with an id."""
+        return next((schema for schema in self._by_subject.values() if schema.id == number), None)
+
+
+class FakeTopics:
+    """Takes the place of a producer's `Poller`, and refuses what brokers would. Topics have one partition."""
+
+    def __init__(self, catalogue: model.Catalogue) -> None:
+        self._configs = {
+            topic.name: topic.config
+            for entry in catalogue.entries
+            for topic in model.topics(entry, "dev", min_insync_replicas=1, replication_factor=1)
+        }
+        self.records: dict[str, list[Record]] = {name: [] for name in self._configs}
+
+    def offer(self, delivery: Delivery, value: bytes | None, key: bytes | None, headers: Headers) -> bool:
+        """Completes the delivery at once."""
+        topic = delivery.topic
+        value = as_bytes(value)
+        key = as_bytes(key)
+        headers = header_pairs(headers)
+        size = sum(len(part or "") for pair in ((value, key), *headers) for part in pair)
+        if code := self._refusal(topic, size, key):
+            delivery.refuse(refusals.of_message(KafkaError(code), topic, value, key, {}))
+        else:
+            offset = len(self.records[topic])
+            now = time.time_ns() // 1_000_000
+            self.records[topic].append(Record(value, key, headers, (topic, 0, offset), now))
+            delivery.set_result(offset)
+        return True
+
+    def close(self) -> None:
+        """Has nothing to wait for."""
+
+    def left(self) -> Counter[str]:
+        """No message is ever in flight."""
+        return Counter()
+
+    def _refusal(self, topic: str, size: int, key: bytes | None) -> int:
+        config = self._configs.get(topic)
+        if config is None:
+            return int(KafkaError.UNKNOWN_TOPIC_OR_PART)
+        if size + RECORD_BYTES > int(config.get("max.message.bytes", model.LARGEST_BYTES)):
+            return int(KafkaError.MSG_SIZE_TOO_LARGE)
+        if key is None and "compact" in config.get("cleanup.policy", ""):
+            return int(KafkaError.INVALID_RECORD)
+        return 0

@@ -1,0 +1,108 @@
+"""The real producer, with a catalogue in the place of brokers and registry."""
+
+import atexit
+import threading
+from collections.abc import Callable, Mapping
+from copy import deepcopy
+from os import PathLike
+from pathlib import Path
+from typing import Any, NamedTuple, Never, cast
+
+from messaging.client import refusals
+from messaging.client.codec import Codec
+from messaging.client.delivery import Delivery
+from messaging.client.errors import SettingsError
+from messaging.client.letters import Headers
+from messaging.client.message import Message
+from messaging.client.producer import Producer, _Encoded, _Headers
+from messaging.client.reading import Reading
+from messaging.client.testing.fake_platform import FakeRegistry, FakeTopics
+from messaging.streams import catalogue
+
+
+class Sent(NamedTuple):
+    """A message that a FakeProducer has accepted."""
+
+    topic: str
+    key: Any
+    """As it was given; otherwise as it was taken from the value's fields."""
+    value: Any
+    """A copy of what was given."""
+    headers: Headers
+    """Names and bytes, with those of `inject`."""
+
+
+class FakeProducer(Producer):
+    """A Producer that connects to nothing. It checks messages, and raises, as the real one does."""
+
+    def __init__(
+        self, schemas: str | PathLike[str], *, inject: Callable[[dict[str, str]], Any] = lambda _: None
+    ) -> None:
+        """Reads a catalogue.
+
+        Args:
+            schemas: the folder with `streams.yaml` and its schemas.
+            inject: writes tracing headers, as for `Producer`.
+
+        Raises:
+            SettingsError: with all faults of the catalogue.
+        """
+        try:
+            self._catalogue = catalogue.load(Path(schemas).absolute())
+        except catalogue.CatalogueError as error:
+            raise SettingsError(str(error)) from None
+        self.sent: list[Sent] = []
+        """The accepted messages, in order."""
+        self._topics = FakeTopics(self._catalogue)
+        self._lock = threading.RLock()
+        super().__init__(inject=inject)
+        atexit.unregister(self._close_at_exit)
+
+    def send(
+        self,
+        topic: str,
+        value: Any,
+        *misplaced: Never,
+        key: Any = None,
+        headers: _Headers = (),
+        **unknown: Never,
+    ) -> Delivery:
+        """Like `Producer.send`; the delivery is complete at once."""
+        with self._lock:
+            count = len(self.sent)
+            delivery = super().send(topic, value, *misplaced, key=key, headers=headers, **unknown)
+            if len(self.sent) > count:
+                encoded = self.sent[-1]
+                key = self._codec.key(encoded.key, topic) if key is None else deepcopy(key)
+                self.sent[-1] = encoded._replace(key=key, value=deepcopy(value))
+        return delivery
+
+    def messages(self, topic: str) -> list[Message]:
+        """What was sent to a topic as a consumer reads it, with the schema's defaults and types."""
+        if topic not in self._topics.records:
+            raise SettingsError(refusals.topics_missing([topic]))
+        reading = Reading(self._codec, plain=any(entry.name == topic for entry in self._catalogue.topics))
+        return [reading.message(record, 1) for record in self._topics.records[topic]]
+
+    def _connect(self, kafka: Mapping[str, Any] | None, registry: Mapping[str, str] | None) -> None:
+        del kafka, registry
+        self._codec = Codec(FakeRegistry(self._catalogue))
+        self._delivery_seconds = 0
+        self._poller = cast("Any", self._topics)
+
+    def _write(self, topic: str, message: _Encoded) -> Delivery:
+        with self._lock:
+            records = self._topics.records.get(topic, [])
+            count = len(records)
+            delivery = super()._write(topic, message)
+            self.sent += (Sent(topic, new.key(), new.value(), new.headers()) for new in records[count:])
+        return delivery
+
+    def _postpone(self, topic: str, message: Callable[[], _Encoded]) -> Delivery:
+        """Needs no thread, as nothing blocks."""
+        try:
+            return self._write(topic, message())
+        except Exception as error:  # noqa: BLE001 - whoever waits for the delivery gets it
+            delivery = Delivery(topic, self._unseen)
+            delivery.refuse(error)
+            return delivery

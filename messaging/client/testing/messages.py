@@ -1,0 +1,96 @@
+"""Messages that come from no broker."""
+
+from collections.abc import Callable, Mapping, Sequence
+from copy import copy, deepcopy
+from typing import Any
+
+from messaging.client.letters import Headers
+from messaging.client.message import Message
+from messaging.client.reading import Bytes
+
+GivenHeaders = Sequence[tuple[str, bytes | str | None]] | Mapping[str, bytes | str | None]
+
+
+class Record:
+    """Has the methods of confluent-kafka's record that the consumer uses."""
+
+    def __init__(
+        self, value: Any, key: Any, headers: Headers, position: tuple[str, int, int], timestamp: int = 0
+    ) -> None:
+        self.value: Callable[[], Any] = lambda: value
+        self.key: Callable[[], Any] = lambda: key
+        self.headers: Callable[[], Headers] = lambda: list(headers)
+        self.topic: Callable[[], str] = lambda: position[0]
+        self.partition: Callable[[], int] = lambda: position[1]
+        self.offset: Callable[[], int] = lambda: position[2]
+        self.timestamp: Callable[[], tuple[int, int]] = lambda: (0, timestamp)
+
+    def __len__(self) -> int:
+        return len(self.value()) if isinstance(self.value(), bytes) else 0
+
+
+class _AsGiven(Bytes):
+    def key(self, data: Any, topic: str) -> Any:
+        del topic
+        return deepcopy(data)
+
+    def value_as(self, data: Any, generated: Any) -> Any:
+        if isinstance(data, bytes):
+            return super().value_as(data, generated)
+        if isinstance(data, generated):
+            return deepcopy(data)
+        raise TypeError(
+            f"value_as needs a {generated.__name__}: pass one to message(), or use FakeProducer.messages()"
+        )
+
+
+def message(
+    value: Any,
+    *,
+    key: Any = None,
+    headers: GivenHeaders = (),
+    topic: str = "test",
+    partition: int = 0,
+    offset: int = 0,
+    timestamp: int = 0,
+    attempt: int = 1,
+) -> Message:
+    """A message for a handler. No schema checks it: `FakeProducer.messages` has checked ones.
+
+    Args:
+        value: as the handler gets it; None is a tombstone.
+        key: as the handler gets it.
+        headers: a mapping, or pairs; text becomes bytes.
+        topic: the name of its stream.
+        partition: `deliver` keeps the order, and makes batches, within each partition.
+        offset: `deliver` raises it if it is not above that of the message before.
+        timestamp: milliseconds since 1970.
+        attempt: for calling a handler directly; `deliver` counts by itself.
+    """
+    record = Record(value, key, header_pairs(headers), (topic, partition, offset), timestamp)
+    return Message(value, record, _AsGiven(), attempt)
+
+
+def for_attempt(original: Message, attempt: int) -> Message:
+    """A copy that a handler may change, as the consumer decodes a message anew for each attempt."""
+    fresh = copy(original)
+    fresh.value = deepcopy(original.value)
+    fresh.headers = list(original.headers)
+    fresh.attempt = attempt
+    return fresh
+
+
+def header_pairs(headers: GivenHeaders) -> Headers:
+    """Headers as a consumer gets them; a TypeError for those that Kafka's client rejects."""
+    pairs = list(headers.items() if isinstance(headers, Mapping) else headers)
+    for name, content in pairs:
+        if not all((isinstance(name, str), isinstance(content, bytes | str | None))):
+            raise TypeError(f"the header {name!r} needs a str as its name, and bytes, a str or None as value")
+    return [(name, as_bytes(content)) for name, content in pairs]
+
+
+def as_bytes(content: bytes | str | None) -> bytes | None:
+    """What Kafka would store."""
+    if isinstance(content, str):
+        return content.encode()
+    return None if content is None else bytes(content)
