@@ -39,7 +39,7 @@ class Message:
     def __init__(self, value: Any, record: Any, codec: Decoder, attempt: int = 1) -> None:
         """Takes a record of confluent-kafka. Tests use `messaging.client.testing.message`."""
         self.value = value
-        """Converted to the consumer's schema, or bytes in a plain topic; None means that the key is deleted."""
+        """By the consumer's schema, or bytes in a plain topic; None means that the key is deleted."""
         self.attempt = attempt
         """Begins at 1; higher after failed attempts."""
         self.topic: str = record.topic()

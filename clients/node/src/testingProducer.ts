@@ -92,7 +92,7 @@ export class FakeProducer extends Producer {
         const record = this.#topics.recordsOf(topic)[Number(offset)]!;
         entry.headers = grouped(this.#topics.givenHeaders.get(record) ?? []);
         if (record.key && (key ?? null) === null) await this.#codec.fetch(topic, null, record.key);
-        entry.key ??= this.#codec.key(topic, record.key);
+        entry.key ??= snapshot(this.#codec.key(topic, record.key));
         return offset;
       },
       (error: unknown) => {

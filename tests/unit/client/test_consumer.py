@@ -48,10 +48,12 @@ def test_a_second_member_with_the_same_name_ends_the_first(make, send, broker):
 
 
 def test_a_refused_group_is_told_with_its_user(make, broker, topic):
+    consumer = make(print)
+    consumer._kafka["sasl.username"] = "alerting"  # this broker has no logins
     broker.refuse(JOIN_GROUP, GROUP_REFUSED)
 
     with pytest.raises(SettingsError) as refused:
-        make(print, **{"sasl.username": "alerting"}).run()
+        consumer.run()
 
     for part in (topic, "alerting", "alerting-"):
         assert part in str(refused.value)

@@ -1,0 +1,167 @@
+"""Batches, delays and outages, by the rules that the consumer and `deliver` share."""
+
+import itertools
+import sqlite3
+from types import SimpleNamespace
+from urllib.error import URLError
+
+import pytest
+
+from messaging.client import Consumer, InvalidMessage, SettingsError, Unavailable
+from messaging.client.batches import BATCH_BYTES
+from messaging.client.breaker import Breaker
+from messaging.client.processor import Processor, Work
+from messaging.client.rules import Rules
+from messaging.client.testing import deliver, message
+from messaging.client.testing.messages import Record
+
+NUMBERS = [message(number) for number in range(7)]
+
+
+def values(messages):
+    return [each.value for each in messages]
+
+
+def linked(error, **attributes):
+    for name, value in attributes.items():
+        setattr(error, name, value)
+    return error
+
+
+def raising(error):
+    def handle(_):
+        raise error
+
+    return handle
+
+
+def pauses_for(errors, **options):
+    """The pauses of one message that fails so, while those of other partitions succeed."""
+    pauses = []
+    breaker = Breaker(100)
+
+    def handle(_):
+        breaker.leave(breaker.enter(), worked=True)
+        if errors:
+            raise errors.pop()
+
+    work = Work(
+        rules=Rules(handle=handle, group="g", dead_letters=False, **options),
+        breaker=breaker,
+        read=lambda *_: message(1),
+        handle=handle,
+        watch=lambda _: None,
+        write_dead_letter=None,
+    )
+    partition = SimpleNamespace(is_revoked=False, pause=pauses.append, finish=lambda _: None)
+    Processor(work, partition).process([Record(b"", None, [], ("t", 0, 0))])
+    return pauses
+
+
+def test_batches_with_any_bad_messages_and_short_outages_give_up_only_those_in_order():
+    calls = itertools.count()
+    for is_bad in itertools.product((False, True), repeat=len(NUMBERS)):
+        bad = values(itertools.compress(NUMBERS, is_bad))
+        written = []
+
+        def handle(batch, bad=bad, written=written):
+            if next(calls) % 3 == 0:
+                raise ConnectionResetError
+            if set(bad) & set(values(batch)):
+                raise ValueError
+            written += values(batch)
+
+        outcome = deliver(handle, NUMBERS, batch_size=5, attempts=2, retry_delay=600)
+
+        assert written == values(outcome.processed) == [n for n in values(NUMBERS) if n not in bad]
+        assert [(dead.message.value, dead.attempts) for dead in outcome.dead_letters] == [(n, 2) for n in bad]
+
+
+def test_an_outage_during_the_search_leaves_the_rest_waiting():
+    errors = [None, InvalidMessage()]
+
+    def handle(_):
+        if error := errors.pop() if errors else Unavailable():
+            raise error
+
+    outcome = deliver(handle, NUMBERS, batch_size=7)
+
+    assert (outcome.processed, outcome.dead_letters, outcome.waiting) == (NUMBERS[:3], [], NUMBERS[3:])
+
+
+@pytest.mark.parametrize(("tombstones", "expected"), [(True, [[1, None, 3], [4]]), (False, [[1], [3], [4]])])
+def test_a_batch_has_only_messages_of_one_partition_that_its_handler_takes(tombstones, expected):
+    replayed = message(2, headers={"dlq.group": "other"})
+    messages = [message(1), message(4, partition=1), message(None), replayed, message(3)]
+    batches = []
+
+    outcome = deliver(batches.append, messages, batch_size=9, tombstones=tombstones)
+
+    assert [values(batch) for batch in batches] == expected
+    assert len(outcome.dead_letters) == (not tombstones)
+
+
+def test_batches_of_large_messages_end_at_the_byte_limit():
+    batches = []
+
+    deliver(batches.append, [message(bytes(BATCH_BYTES * n // 2)) for n in (1, 1, 1, 3, 1)], batch_size=9)
+
+    assert [len(batch) for batch in batches] == [2, 1, 1, 1]
+
+
+def test_a_retry_after_the_handler_changed_its_value_gets_the_original():
+    assert deliver(lambda read: read.value.pop() / (read.attempt - 1), [message([1])]).processed
+
+
+def test_retries_with_a_list_of_delays_repeat_the_last():
+    assert pauses_for([ValueError()] * 4, retry_delay=(1, 10, 60)) == [1, 10, 60, 60]
+
+
+def test_an_outage_of_one_message_alone_uses_up_its_attempts_but_a_rate_limit_does_not():
+    assert len(pauses_for([linked(OSError(), status=429)] * 9)) == 9
+    with pytest.raises(OSError, match="gateway"):
+        pauses_for([linked(OSError("gateway"), status=504)] * 9)
+
+
+@pytest.mark.parametrize(
+    ("error", "waits"),
+    [
+        (URLError(ConnectionRefusedError()), True),
+        (linked(ValueError(), __cause__=Unavailable()), True),
+        (linked(ValueError(), __context__=TimeoutError()), True),
+        (ExceptionGroup("", [InvalidMessage(), ExceptionGroup("", [TimeoutError()])]), True),
+        (linked(ValueError(), __context__=TimeoutError(), __suppress_context__=True), False),
+        (linked(InvalidMessage(), __cause__=ConnectionError()), False),
+        (linked(sqlite3.IntegrityError(), __context__=ConnectionError()), False),
+        (linked(OSError(), status=400, __context__=ConnectionError()), False),
+        (FileNotFoundError(), False),
+    ],
+    ids=repr,
+)
+def test_an_error_with_an_outage_inside_waits_unless_it_blames_the_message(error, waits):
+    outcome = deliver(raising(error), [message(1)])
+
+    assert (len(outcome.waiting), len(outcome.dead_letters)) == (waits, not waits)
+
+
+def test_chosen_outages_replace_the_defaults():
+    assert deliver(raising(ValueError(KeyError())), NUMBERS, outages=(KeyError,)).waiting
+    assert not deliver(raising(URLError(ConnectionError())), NUMBERS, outages=(KeyError,)).waiting
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        {"batch_wait": 1},
+        {"batch_size": 0, "batch_wait": float("nan"), "retry_delay": 60_000},
+        {"retry_delay": ()},
+        {"retry_delay": 1, "attempts": 1},
+        {"retry_delay": "60s", "batch_size": True},
+    ],
+    ids=str,
+)
+def test_options_that_are_wrong_or_would_be_ignored_are_all_named(options):
+    with pytest.raises((SettingsError, TypeError)) as refused:
+        Consumer("orders", "billing", print, **options)
+
+    assert all(name in str(refused.value) for name in options)

@@ -1,0 +1,129 @@
+"""Whatever a handler or `watch` returns is waited for, or refused."""
+
+import asyncio
+import sqlite3
+import threading
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import closing
+from unittest.mock import MagicMock
+
+import pytest
+
+from messaging.client import InvalidMessage, SettingsError
+from messaging.client.testing import deliver, deliver_async, message
+
+
+def refuse(_=None):
+    raise InvalidMessage("no")
+
+
+async def refuse_async(_=None):
+    refuse()
+
+
+async def returning(work):
+    return work
+
+
+class Request:
+    def __await__(self):
+        return refuse_async().__await__()
+
+
+def generator(_):
+    yield
+
+
+async def async_generator(_):
+    yield
+
+
+WORK = {
+    "coroutine": lambda _: refuse_async(),
+    "awaitable": lambda _: Request(),
+    "executor": lambda loop: loop.run_in_executor(None, refuse),
+    "task": lambda loop: loop.create_task(refuse_async()),
+    "concurrent future": lambda loop: asyncio.run_coroutine_threadsafe(refuse_async(), loop),
+    "collections": lambda _: [1, (returning(2), {"a": Request(), "b": Request()})],
+    "result of a coroutine": lambda _: returning([Request()]),
+}
+REFUSED = {
+    "generator": (generator, "yield"),
+    "async generator": (async_generator, "yield"),
+    "returned generator": (lambda _: [refuse_async(), generator(1)], "yield"),
+    "awaited generator": (lambda _: returning(async_generator(1)), "yield"),
+    "map": (lambda _: map(refuse, [1]), "return a list"),
+    "running loop": (lambda _: asyncio.get_running_loop().run_in_executor(None, refuse), "async def"),
+    "gather": (lambda _: asyncio.gather(), "async def"),
+}
+
+
+@pytest.mark.parametrize("form", WORK)
+def test_returned_work_that_fails_makes_a_dead_letter(form):
+    async def main():
+        loop = asyncio.get_running_loop()
+        return await deliver_async(lambda _: WORK[form](loop), [message(1)])
+
+    (letter,) = asyncio.run(main()).dead_letters
+
+    assert (letter.error_class, letter.attempts) == ("validation_error", 1)
+
+
+@pytest.mark.parametrize("form", REFUSED)
+def test_work_that_would_never_run_is_refused_with_the_right_form(form):
+    handle, advice = REFUSED[form]
+
+    with pytest.raises((TypeError, SettingsError), match=advice):
+        asyncio.run(deliver_async(handle, [message(1)]))
+
+
+@pytest.mark.parametrize("function", [refuse_async, lambda _: Request(), lambda _: [refuse_async()]])
+@pytest.mark.parametrize("name", ["handle", "watch"])
+def test_an_awaitable_without_an_event_loop_is_refused(name, function):
+    with pytest.raises(SettingsError, match=f"{name}.*deliver_async"):
+        deliver(**{"handle": refuse, name: function}, messages=[message(1)])
+
+
+def test_a_list_with_a_failed_future_waits_for_the_others_too():
+    class Lazy(Future):
+        def result(self):
+            self.set_result(None)
+
+    last = Lazy()
+    with ThreadPoolExecutor() as pool:
+        outcome = deliver(lambda _: [pool.submit(refuse), last], [message(1)])
+
+    assert outcome.dead_letters
+    assert last.done()
+
+
+def test_results_that_are_no_work_count_as_success():
+    circle = []
+    circle.append(circle)
+    with closing(sqlite3.connect(":memory:")) as database:
+        results = [database.execute("SELECT 1"), MagicMock(), circle, False]
+        assert deliver(lambda _: results, [message(1)]).processed
+
+
+def test_a_plain_handler_that_blocks_leaves_the_event_loop_free():
+    async def main():
+        loop = asyncio.get_running_loop()
+        answered = threading.Event()
+
+        def handle(_):
+            loop.call_soon_threadsafe(answered.set)
+            assert answered.wait(10)
+
+        return await deliver_async(handle, [message(1)], attempts=1)
+
+    assert asyncio.run(main()).processed
+
+
+def test_an_async_watch_runs_and_its_error_is_only_logged(caplog):
+    async def watch(event):
+        raise LookupError(f"no pager for a {event.kind}")
+
+    outcome = asyncio.run(deliver_async(refuse, [message(1), message(2)], watch=watch))
+
+    assert len(outcome.dead_letters) == 2
+    assert "no pager for a dead letter" in caplog.text
