@@ -1,6 +1,7 @@
 """ExistingCluster: a Kafka cluster that somebody else runs. The stack manages only what is inside it."""
 
 from collections.abc import Mapping
+from typing import Any
 
 import pulumi
 import pulumi_kafka as kafka
@@ -9,7 +10,7 @@ from components.dynamic.existing import ExistingIdentity, login_inputs
 from components.plan.platform import Platform
 from messaging import tokens
 from messaging.config.existing_cluster import ExistingCluster as Cluster
-from messaging.security import aws
+from messaging.security import aws, oauth_settings
 from messaging.security.credentials import Credentials, PasswordAccount
 from messaging.streams.model import Catalogue, Topic
 
@@ -68,13 +69,11 @@ def _topic_inputs(topic: Topic) -> Mapping[str, object]:
     }
 
 
-def provider_login(
-    login: Credentials | None, brokers: str = ""
-) -> dict[str, pulumi.Input[str] | pulumi.Input[bool]]:
+def provider_login(login: Credentials | None, brokers: str = "") -> dict[str, Any]:
     """Returns the Kafka provider's TLS and SASL arguments."""
     if login is None:
         return {"tls_enabled": False}
-    arguments: dict[str, pulumi.Input[str] | pulumi.Input[bool]] = {"tls_enabled": login.is_encrypted}
+    arguments: dict[str, Any] = {"tls_enabled": login.is_encrypted}
     if login.trust:
         arguments["ca_cert"] = login.trust
     if login.pair:
@@ -85,6 +84,14 @@ def provider_login(
             "sasl_mechanism": _MECHANISMS[account.mechanism],
             "sasl_username": account.user,
             "sasl_password": pulumi.Output.secret(account.password),
+        }
+    elif oauth := login.oauth:
+        arguments |= {
+            "sasl_mechanism": "oauthbearer",
+            "sasl_username": oauth.user,
+            "sasl_password": pulumi.Output.secret(oauth.grant.secret),
+            "sasl_token_url": oauth_settings.provider_url(oauth),
+            "sasl_oauth_scopes": oauth.grant.scope.split() or None,
         }
     elif account:
         arguments |= {"sasl_mechanism": "aws-iam", "sasl_aws_region": aws.region_of(brokers)}

@@ -4,8 +4,11 @@ The check refuses a different cluster than before, existing topics that are not 
 cluster would reject. Topics and subjects are ``deleted_with`` this resource, so `pulumi destroy` keeps them.
 """
 
+import os
+import shutil
 from collections.abc import Collection, Iterator, Mapping
 from functools import partial
+from pathlib import Path
 from typing import Any
 
 from components.dynamic.provider import DynamicResource, EmptyProvider, notify
@@ -13,7 +16,7 @@ from messaging.config.broker_settings import same
 from messaging.kafka import cluster, wanted_topics
 from messaging.kafka.protocol import Address, NodeError, enter_first
 from messaging.kafka.wanted_topics import Found, WantedTopic
-from messaging.security import aws
+from messaging.security import aws, oauth_settings
 from messaging.security.credentials import Account, Credentials, PasswordAccount
 from messaging.streams import overruled
 from messaging.streams.catalogue_names import collision_message, collisions
@@ -30,8 +33,17 @@ _KEYS = {
     "sasl.username": "user",
     "ssl.ca.location": "authority",
     "ssl.certificate.location": "certificate",
+    "client id": "user",
+    "token URL": "tokenUrl",
+    "https.ca.location": "tokenAuthority",
 }
 """The stack's key for each client setting that a login error may name."""
+_OF_OWN_PLUGIN = {
+    "sasl.oauthbearer.audience": "kafka.audience",
+    "sasl.oauthbearer.extensions": "kafka.extensions",
+    "https.ca.pem": "kafka.tokenAuthority",
+}
+_PLUGIN = "pulumi-resource-kafka"
 
 
 class ExistingIdentityProvider(EmptyProvider):
@@ -58,6 +70,7 @@ class ExistingIdentityProvider(EmptyProvider):
             new = {name: topic for name, topic in wanted.items() if name not in live.topics}
             kept = {name: topic for name, topic in wanted.items() if name in live.topics}
             refused = [
+                *plugin_faults(login, os.environ),
                 *_conflicts(live, wanted, known),
                 *_absent(live, adopted, olds.get("topics", ())),
                 *_without_effect(live, olds, news.get("overruled", {})),
@@ -102,10 +115,33 @@ def login_inputs(login: Credentials | None) -> dict[str, Any]:
     if isinstance(login.account, PasswordAccount):
         account = login.account
         inputs |= {"mechanism": account.mechanism, "user": account.user, "password": account.password}
+    elif login.oauth:
+        inputs["oauth"] = login.oauth.settings()
     elif login.account:
         # Tokens expire soon, so the check requests its own.
         inputs["mechanism"] = aws.MECHANISM
     return inputs
+
+
+def plugin_faults(login: Mapping[str, Any], environment: Mapping[str, str]) -> Iterator[str]:
+    """Refuse a login that would pass the preview, and then fail in Pulumi's official Kafka plugin."""
+    keys = [key for setting, key in _OF_OWN_PLUGIN.items() if setting in login.get("oauth", ())]
+    if keys and not _is_own_plugin(environment):
+        yield (
+            f"Pulumi's official kafka plugin cannot use {' or '.join(keys)}. Use this project's plugin: "
+            "export MESSAGING_KAFKA_PLUGIN=own, and run the `pulumi` of the project's virtual environment"
+        )
+
+
+def _is_own_plugin(environment: Mapping[str, str]) -> bool:
+    """Pulumi prefers a plugin on PATH. Ours is a script, and the official one is compiled."""
+    home = Path(environment.get("PULUMI_HOME") or Path.home() / ".pulumi")
+    installed = next(home.glob(f"plugins/resource-kafka-v*/{_PLUGIN}"), None)
+    plugin = shutil.which(_PLUGIN, path=environment.get("PATH")) or installed
+    if plugin is None:
+        return False
+    with Path(plugin).open("rb") as file:
+        return file.read(2) == b"#!"
 
 
 def find(servers: str, given: Mapping[str, Any], topics: set[str]) -> Found:
@@ -114,6 +150,8 @@ def find(servers: str, given: Mapping[str, Any], topics: set[str]) -> Found:
     account: Account | None = None
     if given.get("mechanism") == aws.MECHANISM:
         account = aws.account(servers, [])
+    elif "oauth" in given:
+        account = oauth_settings.account(given["oauth"], [])
     elif "mechanism" in given:
         account = PasswordAccount(**{key: given[key] for key in ("mechanism", "user", "password")})
     if given:

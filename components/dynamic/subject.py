@@ -4,6 +4,7 @@ The resource owns only the versions that it registered: others' versions are nev
 :mod:`components.dynamic.catalogue` checks compatibility before anything changes.
 """
 
+import json
 from collections.abc import Callable, Mapping
 from contextlib import closing
 from typing import Any, TypeVar
@@ -28,7 +29,8 @@ from messaging.registry.client import (
     RegistryError,
     UnreachableError,
 )
-from messaging.security.credentials import of_registry
+from messaging.security import oauth_settings
+from messaging.security.credentials import Credentials, of_registry
 from messaging.waiting import until
 
 Answer = TypeVar("Answer")
@@ -38,7 +40,14 @@ READY_SECONDS = 180.0
 PROGRESS_SECONDS = 20.0
 READ_SECONDS = 5.0
 """How long a preview or a refresh repeats a request. The update itself may be what starts the registry."""
-_ACCESS = ("registryUrl", "registryUser", "registryPassword", "registryLogin", "registryTrust")
+_ACCESS = (
+    "registryUrl",
+    "registryUser",
+    "registryPassword",
+    "registryLogin",
+    "registryTrust",
+    "registryBearer",
+)
 """A refresh and a deletion log in with what the state has of these, so the state must follow them."""
 _COMPARED = ("compatibility", "references", "message", *_ACCESS)
 
@@ -47,10 +56,12 @@ def open_registry(props: Mapping[str, Any], outage_seconds: float = 0) -> closin
     """Open a client of the registry that a resource's properties name."""
     name = props.get("registryUser")
     user = (name, props.get("registryPassword") or "") if name else None
+    login = of_registry(props)
+    if settings := props.get("registryBearer"):
+        bearer = oauth_settings.bearer(json.loads(settings), [])
+        login = Credentials(trust=props.get("registryTrust") or "", trusts_system=True, bearer=bearer)
     return closing(
-        RegistryClient(
-            props["registryUrl"], user=user, login=of_registry(props), outage_seconds=outage_seconds
-        )
+        RegistryClient(props["registryUrl"], user=user, login=login, outage_seconds=outage_seconds)
     )
 
 

@@ -1,12 +1,13 @@
 """Plans what an application gets: addresses, environment variables and files."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from components.plan import haproxy_config, listeners, load_balancer, schema_registry
 from components.plan.platform import Platform
 from messaging.config.existing_cluster import ExistingCluster
 from messaging.config.security import SCRAM
+from messaging.security import oauth_settings
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -19,6 +20,8 @@ class Connection:
     mechanism: str = ""
     registry_trust: str = ""
     """The authority of the registry's certificate, if it is not the brokers'."""
+    oauth: Mapping[str, str] = field(default_factory=dict)
+    """The variables for OAuth, except the application's own client id and secret."""
 
 
 def inside(plan: Platform) -> Connection:
@@ -71,7 +74,18 @@ def to_existing(plan: Platform, existing: ExistingCluster) -> Connection:
         protocol=login.get("security.protocol", "PLAINTEXT"),
         mechanism=login.get("sasl.mechanism", ""),
         registry_trust=registry.trust if registry else "",
+        oauth=_oauth_variables(plan, existing),
     )
+
+
+def _oauth_variables(plan: Platform, existing: ExistingCluster) -> dict[str, str]:
+    login = existing.oauth.settings() if existing.oauth else {}
+    settings = {f"kafka.{name}": value for name, value in login.items() if ".client." not in name}
+    registry = plan.settings.registry_access
+    if registry and registry.bearer:
+        token = oauth_settings.inheriting(registry.bearer)
+        settings |= {f"schema.registry.{name}": value for name, value in token.items()}
+    return {name.replace(".", "_").upper(): value for name, value in settings.items()}
 
 
 def variables(connection: Connection, trust: str, login: Mapping[str, str]) -> dict[str, str]:
@@ -90,5 +104,6 @@ def variables(connection: Connection, trust: str, login: Mapping[str, str]) -> d
         "SCHEMA_REGISTRY_SSL_CA_PEM": connection.registry_trust,
         "SCHEMA_REGISTRY_BASIC_AUTH_USER_INFO": has_registry_login
         and "{username}:{password}".format(**login),
+        **connection.oauth,
     }
     return {name: value for name, value in values.items() if value}

@@ -86,6 +86,9 @@ def _backup(settings: Settings) -> dict[str, str]:
 def _variables(cluster: Topology, settings: Settings) -> dict[str, str]:
     if settings.existing:
         own = _KAFKA_UI if settings.ui_product == KAFKA_UI else {}
+        if own and (oauth := settings.existing.oauth):
+            allowed = f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={oauth.grant.url}"
+            own = own | {"JAVA_OPTS": f"{own['JAVA_OPTS']} {allowed}"}
         return {"SPRING_CONFIG_ADDITIONAL_LOCATION": login_files.CLUSTERS, **own}
     of_cluster = {
         "BOOTSTRAPSERVERS": ",".join(cluster.service_bootstrap),

@@ -23,12 +23,15 @@ def of_page(
 ) -> dict[str, str]:
     """Returns the UI's files, by path in the container."""
     login = existing.credentials
+    properties = java(login.settings()) if login else {}
+    if access and access.bearer:  # only the console reads these
+        properties |= {f"schema.registry.{name}": value for name, value in access.bearer.settings().items()}
     cluster: dict[str, object] = {
         "name": name,
         "bootstrapServers": existing.brokers,
         # The UI requires no login.
         "readOnly": True,
-        "properties": java(login.librdkafka()) if login else {},
+        "properties": properties,
     }
     files = {}
     if prometheus:

@@ -26,7 +26,7 @@ def files(values: Mapping[str, Any]) -> dict[str, str]:
 def kafka(settings: Settings, cluster: Topology) -> dict[str, Any]:
     """Returns a service's client settings. On a secured platform, its blueprint needs a ``user``."""
     if existing := settings.existing:
-        login = existing.credentials.librdkafka() if existing.credentials else {}
+        login = existing.credentials.settings() if existing.credentials else {}
         return {"bootstrap.servers": existing.brokers, **login}
     tls = JAVA_TLS if settings.security.step in SWITCHED else {}
     login = {name.lower().replace("_", "."): value for name, value in tls.items()}
@@ -41,5 +41,6 @@ def registry(settings: Settings, host: Host) -> dict[str, str]:
         "url": access.url,
         "basic.auth.user.info": "" if access.user is None else f"{access.user}:{access.password}",
         "ssl.ca.pem": access.trust,
+        **(access.bearer.settings() if access.bearer else {}),
     }
     return {f"schema.registry.{name}": value for name, value in values.items() if value}

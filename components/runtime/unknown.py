@@ -27,6 +27,7 @@ _ADDRESSES = {
     "hosts.*.docker": f"tcp://{_ADDRESS}:2376",
     "hosts.*.address": _ADDRESS,
     "kafka.brokers": f"{_ADDRESS}:9092",
+    "kafka.token_url": f"https://{_ADDRESS}",
     "schema_registry.url": f"https://{_ADDRESS}:8081",
     "mqtt.url": f"mqtts://{_ADDRESS}",
     "backup.to": f"s3://{_ADDRESS}",

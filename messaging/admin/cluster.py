@@ -20,6 +20,7 @@ from messaging.admin.scan import scan
 from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.kafka.protocol import Address, Answer, Connection, NodeError, first, load
 from messaging.security.credentials import Credentials
+from messaging.security.oauth import tokens_of
 from messaging.text import some
 
 CALL_SECONDS = 2.5
@@ -240,6 +241,8 @@ class KafkaReader:
                 admin = self._admin
             return getattr(admin, name)(*arguments, **{seconds: left})
         except KafkaException as error:
+            if self.login and self.login.oauth and (cause := tokens_of(self.login.oauth.grant).failure):
+                raise ReadError(f"there is no token for Kafka: {cause}") from error
             raise ReadError(f"{_failure(error)} (bootstrap {self.client['bootstrap.servers']})") from error
 
 

@@ -137,6 +137,9 @@ def login_refused(error: Any, settings: Mapping[str, Any]) -> str:
     where, user = settings.get("bootstrap.servers"), settings.get("sasl.username")
     if user and error.code() == KafkaError._AUTHENTICATION:  # noqa: SLF001
         return f"Kafka at {where} refuses the login of {user}: correct sasl.username and sasl.password"
+    if error.code() == KafkaError._AUTHENTICATION:  # noqa: SLF001
+        advice = "check the sasl settings, and a token's audience"
+        return f"the login to Kafka at {where} failed: {advice} ({error.str()})"
     return (
         f"Kafka at {where} and this client do not trust each other: correct its certificates ({error.str()})"
     )

@@ -4,6 +4,7 @@ import inspect
 import logging
 import os
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from typing import Any
 from urllib.parse import urlsplit
 
@@ -12,7 +13,8 @@ import confluent_kafka
 from messaging.client.errors import SettingsError
 from messaging.client_timeouts import FETCH_BYTES, TIMEOUTS
 from messaging.registry.client import RegistryClient, UnreachableError
-from messaging.security.credentials import Credentials, Files
+from messaging.security import oauth_logins, oauth_settings
+from messaging.security.credentials import Credentials, Files, NoCredentialsError
 from messaging.security.secret_variables import settings_in
 
 KAFKA: Mapping[str, Any] = {"bootstrap.servers": "localhost:9092"}
@@ -30,12 +32,16 @@ _KAFKA_VARIABLES = {
         "sasl.password",
         *_TEXTS,
         *_FILES,
+        *oauth_settings.OF_KAFKA,
     )
 }
 _REGISTRY_VARIABLES = {
     "SCHEMA_REGISTRY_URL": "url",
     "SCHEMA_REGISTRY_BASIC_AUTH_USER_INFO": "basic.auth.user.info",
-    **{f"SCHEMA_REGISTRY_{name.replace('.', '_').upper()}": name for name in (*_TEXTS, *_FILES)},
+    **{
+        f"SCHEMA_REGISTRY_{name.replace('.', '_').upper()}": name
+        for name in (*_TEXTS, *_FILES, *oauth_settings.OF_REGISTRY)
+    },
 }
 PRODUCER: dict[str, Any] = {
     "acks": "all",
@@ -55,6 +61,8 @@ CONSUMER: dict[str, Any] = {
     "auto.commit.interval.ms": 1000,
     # Enough to stay busy, and not much to fetch again when a partition is paused.
     "queued.min.messages": 10_000,
+    # By default, librdkafka rests for a second whenever that queue was full.
+    "fetch.queue.backoff.ms": 10,
     # A single message may be larger than all that is fetched otherwise.
     "receive.message.max.bytes": 2_147_483_647,
 }
@@ -76,7 +84,7 @@ _OF_CONSUMERS = {
     *("auto.offset.reset", "session.timeout.ms", "heartbeat.interval.ms", "max.poll.interval.ms"),
     *("group.instance.id", "group.protocol", "group.remote.assignor", "partition.assignment.strategy"),
 }
-_OF_REGISTRY = {"url", "basic.auth.user.info", *_TEXTS, *_FILES}
+_OF_REGISTRY = {"url", "basic.auth.user.info", *_TEXTS, *_FILES, *oauth_settings.OF_REGISTRY}
 
 
 def _refuse_address(name: str, given: object, example: Mapping[str, Any]) -> None:
@@ -101,7 +109,7 @@ def complete(
         registry = {**REGISTRY, **_environment(_REGISTRY_VARIABLES), **registry}
     if not registry.keys() & {*_TEXTS, *_FILES}:
         registry |= {name: kafka[name] for name in (*_TEXTS, *_FILES) if name in kafka}
-    return kafka, registry
+    return kafka, oauth_settings.inherited(registry, kafka)
 
 
 def _environment(variables: Mapping[str, str]) -> dict[str, str]:
@@ -154,8 +162,11 @@ def registry(config: Mapping[str, str]) -> RegistryClient:
     """The registry at this address; a SettingsError if a file with a certificate cannot be read."""
     user, _, password = config.get("basic.auth.user.info", "").partition(":")
     try:
-        return RegistryClient(config["url"], user=(user, password) if user else None, login=_login(config))
-    except UnreachableError as error:
+        login = _login(config)
+        if bearer := oauth_settings.bearer(config, []):
+            login = replace(login.credentials() if login else Credentials(), bearer=bearer)
+        return RegistryClient(config["url"], user=(user, password) if user else None, login=login)
+    except (UnreachableError, NoCredentialsError) as error:
         raise SettingsError(str(error)) from None
 
 
@@ -180,12 +191,27 @@ def check(kafka: Mapping[str, Any], registry: Mapping[str, str], *other_faults: 
         if str(kafka.get(name, needed)).lower() != str(needed).lower()
     ]
     faults += _ignored(kafka)
+    oauth_account(kafka, faults)
+    oauth_settings.bearer(registry, faults)
     addresses = [urlsplit(address.strip()) for address in registry.get("url", "").split(",")]
     if any(address.scheme not in ("http", "https") or not address.netloc for address in addresses):
         faults.append(f"the registry's url must look like http://localhost:8081, got {registry.get('url')!r}")
     faults += [f"registry has no setting {name}" for name in registry if name not in _OF_REGISTRY]
     if faults:
         raise SettingsError("; ".join(faults))
+
+
+def oauth_account(kafka: Mapping[str, Any], faults: list[str]) -> oauth_logins.OAuthAccount | None:
+    """The login whose tokens this client fetches; None if the program or librdkafka does, or nobody."""
+    given = {name for name, value in kafka.items() if value and name.startswith(oauth_logins.SASL)}
+    if not given or given - {*oauth_settings.OF_KAFKA} or kafka.get("oauth_cb"):
+        return None
+    mechanism = str(kafka.get("sasl.mechanism") or kafka.get("sasl.mechanisms") or "missing")
+    if mechanism.upper() != oauth_logins.MECHANISM:
+        faults.append(
+            f"sasl.mechanism is {mechanism}: set it to OAUTHBEARER, or remove {', '.join(sorted(given))}"
+        )
+    return oauth_settings.account(kafka, faults)
 
 
 def _ignored(kafka: Mapping[str, Any]) -> list[str]:

@@ -126,10 +126,22 @@ class KafkaArgs(TypedDict, total=False):
     """Bootstrap servers of an existing cluster; the stack then has no brokers."""
     cluster_id: str | None
     """The only cluster that the stack may change."""
-    login: Literal["none", "plain", "scram-sha-256", "scram-sha-512", "certificate", "aws-iam"] | None
+    login: (
+        Literal["none", "plain", "scram-sha-256", "scram-sha-512", "certificate", "aws-iam", "oauth"] | None
+    )
     """How the platform logs in to that cluster."""
     user: str | None
-    """The user name or API key."""
+    """The user name, API key or OAuth client id."""
+    token_url: Input[str] | None
+    """The identity provider's token endpoint, for the login `oauth`."""
+    token_authority: str | Path | None
+    """The certificate authority of that endpoint, if the system does not trust it."""
+    scope: str | None
+    """The scope that tokens are requested for."""
+    audience: str | None
+    """The audience that tokens are requested for, as Auth0 needs it."""
+    extensions: Mapping[str, str] | None
+    """The SASL extension N, such as Confluent Cloud's `identityPoolId`."""
     encrypted: bool | None
     """Whether its listener uses TLS."""
     authority: str | Path | None
@@ -143,6 +155,7 @@ class KafkaArgs(TypedDict, total=False):
     rights: bool | None
     """Whether `access` in the catalogue becomes ACLs there."""
     principals: Mapping[str, str] | None
+    """The principal of user N: a service, or `kafka.user`."""
 
 
 class LoadBalancerArgs(TypedDict, total=False):
@@ -167,6 +180,14 @@ class SchemaRegistryArgs(TypedDict, total=False):
     """Another registry for the schemas: Confluent's, Karapace's or Apicurio's."""
     user: str | None
     """The user who logs in there."""
+    login: Literal["oauth"] | None
+    """Send it a bearer token of the OAuth client `kafka.user`."""
+    scope: str | None
+    """The scope of the registry's tokens."""
+    audience: str | None
+    """The audience of the registry's tokens."""
+    logical_cluster: str | None
+    """The registry's id in Confluent Cloud, which is sent with each token."""
     authority: str | Path | None
     """The certificate authority of that registry, if the system does not trust it."""
 
@@ -316,7 +337,7 @@ class KafkaPlatformArgs(TypedDict, total=False):
     cluster: ClusterArgs | None
     kafka: KafkaArgs | None
     kafka_password: Input[str] | None
-    """The password of `kafka.user`, or the API key's secret."""
+    """The password of `kafka.user`, or its API or client secret."""
     kafka_key: Input[str] | None
     """The private key of `kafka.certificate`, as PEM."""
     roll_first: str | None
@@ -328,6 +349,7 @@ class KafkaPlatformArgs(TypedDict, total=False):
     ui: UiArgs | None
     monitoring: MonitoringArgs | None
     receiver_secrets: Mapping[str, Input[str]] | None
+    """Receiver N's address, key or password."""
     backup: BackupArgs | None
     backup_secret: Input[str] | None
     """The secret of `backup.access_key`."""

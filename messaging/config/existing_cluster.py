@@ -7,11 +7,13 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
+from messaging.config import oauth_settings
 from messaging.config.fields import Fields, Section
-from messaging.config.keys import AWS_IAM, CERTIFICATE, NO_LOGIN
+from messaging.config.keys import AWS_IAM, CERTIFICATE, NO_LOGIN, OAUTH
 from messaging.security import aws
 from messaging.security.client_settings import servers
 from messaging.security.credentials import Account, Credentials, PasswordAccount
+from messaging.security.oauth_logins import OAuthAccount
 from messaging.text import read_text
 
 PASSWORD, KEY = "kafkaPassword", "kafkaKey"
@@ -52,6 +54,11 @@ class ExistingCluster:
     user: str
     """The user that the platform logs in as."""
 
+    @property
+    def oauth(self) -> OAuthAccount | None:
+        """The platform's account, if it logs in by OAuth."""
+        return self.credentials.oauth if self.credentials else None
+
     def principal(self, user: str) -> str:
         """Return the principal of a service of the catalogue, or of the platform's user."""
         return self.principals.get(user) or f"User:{user}"
@@ -68,6 +75,12 @@ def read(section: Section, config: Fields, root: Path, *, password: str, key: st
     _refuse_containers(config)
     if section["rights"] and not section["user"]:
         config.fault("kafka.rights", "needs a login with kafka.user, so that the platform gets its own ACLs")
+    if section["rights"] and section["login"] == OAUTH and section["user"] not in section["principals"]:
+        config.fault(
+            "kafka.rights",
+            f"needs kafka.principals.{section['user']} with the login {OAUTH}: brokers take the principal "
+            "from the token, and ACLs for another one lock the platform out. Ask the cluster's operator",
+        )
     return ExistingCluster(
         brokers=",".join(servers(section["brokers"])),
         cluster_id=section["clusterId"],
@@ -122,15 +135,16 @@ def _credentials(section: Section, config: Fields, root: Path, password: str, ke
         config.fault("kafka.encrypted", f"is false, but the login {login} needs TLS")
     files = ("authority", "certificate")
     trust, certificate = (certificate_file(section[name], f"kafka.{name}", config, root) for name in files)
+    token_trust = certificate_file(section["tokenAuthority"], "kafka.tokenAuthority", config, root)
+    account: Account | None = oauth_settings.account(section, config, secret=password, trust=token_trust)
     if not is_encrypted and not has_password:
         return None
-    account: Account | None = None
     if login == AWS_IAM and section["brokers"]:
         faults: list[str] = []
         account = aws.account(",".join(servers(section["brokers"])), faults)
         for fault in faults:
             config.fault("kafka.login", f"cannot be used: {fault}")
-    elif has_password:
+    elif has_password and account is None:
         account = PasswordAccount(mechanism=login.upper(), user=user, password=password)
     pair = f"{key.strip()}\n{certificate}" if has_certificate else ""
     return Credentials(trust=trust, pair=pair, account=account, is_encrypted=is_encrypted)

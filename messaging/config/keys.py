@@ -16,7 +16,8 @@ BOOTSTRAP, PROXY = "bootstrap", "proxy"
 LOCAL, REGISTRY = "local", "registry"
 KAFKA_UI, CONSOLE = "kafka-ui", "console"
 NO_LOGIN, CERTIFICATE, AWS_IAM = "none", "certificate", "aws-iam"
-LOGINS = (NO_LOGIN, "plain", "scram-sha-256", "scram-sha-512", CERTIFICATE, AWS_IAM)
+OAUTH = "oauth"
+LOGINS = (NO_LOGIN, "plain", "scram-sha-256", "scram-sha-512", CERTIFICATE, AWS_IAM, OAUTH)
 RECEIVERS = WEBHOOK, SLACK, PAGERDUTY, EMAIL = "webhook", "slack", "pagerduty", "email"
 ALERTS = ALL, CRITICAL, WATCHDOG = "all", "critical", "watchdog"
 HIGHEST_PORT = 65_535
@@ -139,7 +140,16 @@ KEYS = (  # a table reads better than a call a key over five lines
     Key("kafka.clusterId", text("an id", r"[\w-]+"), "the only cluster that the stack may change",
         follows="dev: the one found first; prod: required"),
     Key("kafka.login", choice(*LOGINS), "how the platform logs in to that cluster", NO_LOGIN),
-    Key("kafka.user", text("a name"), "the user name or API key"),
+    Key("kafka.user", text("a name"), "the user name, API key or OAuth client id"),
+    Key("kafka.tokenUrl",
+        text("an address", r"https?://[^\s/@#]+(/[^\s#]*)?", example="https://id.example.org/oauth/token"),
+        "the identity provider's token endpoint, for the login `oauth`"),
+    Key("kafka.tokenAuthority", path("a file", example="certificates/identity-ca.pem"),
+        "the certificate authority of that endpoint, if the system does not trust it"),
+    Key("kafka.scope", text("scopes, with spaces between"), "the scope that tokens are requested for"),
+    Key("kafka.audience", text("a name"), "the audience that tokens are requested for, as Auth0 needs it"),
+    Key("kafka.extensions.N", text("a text without spaces or commas", r"[!-+\--~]+", example="lkc-abc123"),
+        "the SASL extension N, such as Confluent Cloud's `identityPoolId`"),
     Key("kafka.encrypted", TRUTH, "whether its listener uses TLS", True),
     Key("kafka.authority", path("a file", example="certificates/kafka-ca.pem"),
         "the certificate authority of its brokers", follows="the system's"),
@@ -152,7 +162,7 @@ KEYS = (  # a table reads better than a call a key over five lines
     Key("kafka.rights", TRUTH, "whether `access` in the catalogue becomes ACLs there", False),
     Key("kafka.principals.N", text("a principal", r"[A-Za-z]+:\S+", example="User:sa-123"),
         "the principal of user N: a service, or `kafka.user`", follows="`User:N`"),
-    Key("kafkaPassword", SECRET, "the password of `kafka.user`, or the API key's secret"),
+    Key("kafkaPassword", SECRET, "the password of `kafka.user`, or its API or client secret"),
     Key("kafkaKey", SECRET, "the private key of `kafka.certificate`, as PEM"),
     Key("rollFirst", text("a Kafka node", r"[a-z][a-z0-9-]*[a-z0-9]", example="kafka-1"),
         "the node to restart first, if the change repairs it"),
@@ -169,6 +179,13 @@ KEYS = (  # a table reads better than a call a key over five lines
         text("an address", r"https?://[^\s/@]+(/\S*)?", example="https://registry.example.org/api"),
         "another registry for the schemas: Confluent's, Karapace's or Apicurio's"),
     Key("schemaRegistry.user", text("a name"), "the user who logs in there"),
+    Key("schemaRegistry.login", choice(OAUTH), "send it a bearer token of the OAuth client `kafka.user`"),
+    Key("schemaRegistry.scope", text("scopes, with spaces between"), "the scope of the registry's tokens",
+        follows="`kafka.scope`"),
+    Key("schemaRegistry.audience", text("a name"), "the audience of the registry's tokens",
+        follows="`kafka.audience`"),
+    Key("schemaRegistry.logicalCluster", text("an id", r"[\w-]+", example="lsrc-abc123"),
+        "the registry's id in Confluent Cloud, which is sent with each token"),
     Key("schemaRegistry.authority", path("a file", example="certificates/registry-ca.pem"),
         "the certificate authority of that registry, if the system does not trust it"),
     Key("schemaRegistryPassword", SECRET, "that user's password"),

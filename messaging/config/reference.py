@@ -34,6 +34,7 @@ _ADDRESSES = (
     "listeners.advertisedHost",
     "listeners.bindAddress",
     "kafka.brokers",
+    "kafka.tokenUrl",
     "schemaRegistry.url",
     "backup.to",
     "backup.endpoint",
@@ -41,6 +42,7 @@ _ADDRESSES = (
     "mqtt.url",
 )
 """The keys that may be Outputs, besides secrets."""
+_LINE_LENGTH = 110
 _TYPES = {
     "integer": "int",
     "boolean": "bool",
@@ -80,7 +82,13 @@ def _classes(tree: Sequence[Key], path: tuple[str, ...]) -> Iterator[str]:
         if key.rule.keys:
             yield from _classes(key.rule.keys, (*path, key.path))
     name = _class_name(path)
-    fields = {arguments.snake_case(key.path): (_type(key, (*path, key.path)), key.means) for key in tree}
+    fields = {
+        arguments.snake_case(key.path): (
+            _type(key, (*path, key.path)),
+            key.means or _of_entries((*path, key.path)),
+        )
+        for key in tree
+    }
     if any(map(keyword.iskeyword, fields)):
         entries = "".join(f'    "{field}": {kind},\n' for field, (kind, _) in fields.items())
         yield f'{name} = TypedDict("{name}", {{\n{entries}}}, total=False)\n'
@@ -92,10 +100,16 @@ def _classes(tree: Sequence[Key], path: tuple[str, ...]) -> Iterator[str]:
     )
     lines = [f"class {name}(TypedDict, total=False):", f'    """{about}."""', ""]
     for field, (kind, means) in fields.items():
-        lines.append(f"    {field}: {kind}")
+        line = f"    {field}: {kind}"
+        lines.append(line if len(line) <= _LINE_LENGTH else f"    {field}: (\n        {kind}\n    )")
         if text := re.sub(r"\[(.*?)\]\((.*?)\)", r"\1", means.replace("[below]", "[docs/configuration.md]")):
             lines.append(f'    """{text[0].upper()}{arguments.reworded(text[1:])}."""')
     yield "\n".join(lines) + "\n"
+
+
+def _of_entries(path: tuple[str, ...]) -> str:
+    """Describe a mapping of plain values; empty for a section, whose keys have their own descriptions."""
+    return next((key.means for key in KEYS if key.path == ".".join((*path, "N"))), "")
 
 
 def _class_name(path: tuple[str, ...]) -> str:

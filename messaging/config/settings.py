@@ -4,6 +4,7 @@ All faults are reported at once, before any resource exists. ``components.plan``
 containers.
 """
 
+import json
 import os
 import re
 from collections.abc import Mapping, Sequence
@@ -22,6 +23,7 @@ from messaging.config import (
     hosts,
     keys,
     mqtt_settings,
+    oauth_settings,
     rules,
 )
 from messaging.config.backup_settings import Backup, read_backup
@@ -46,6 +48,7 @@ from messaging.config.sources import SITE_FILE, SITE_KEYS, Sources
 from messaging.documents import DocumentError, read_json
 from messaging.naming import LABEL_PREFIX, Owner
 from messaging.security.credentials import Login, TokenAccount
+from messaging.security.oauth_logins import Bearer
 
 _UI_MIB = {CONSOLE: 128, KAFKA_UI: 512}
 """An idle console takes 32 MiB; Kafka UI is a JVM."""
@@ -71,6 +74,8 @@ class RegistryAccess:
     """For the stack's own registry, if it requires a client certificate."""
     trust: str = ""
     """Authorities that sign its certificate, beside those that this system trusts. PEM."""
+    bearer: Bearer | None = None
+    """For a registry that asks for a token."""
 
     def to_inputs(self) -> dict[str, Any]:
         """Return the access as inputs of a resource."""
@@ -81,6 +86,8 @@ class RegistryAccess:
             inputs["registryLogin"] = self.login.inputs
         if self.trust:
             inputs["registryTrust"] = self.trust
+        if self.bearer:
+            inputs["registryBearer"] = pulumi.Output.secret(json.dumps(self.bearer.settings()))
         return inputs
 
 
@@ -272,7 +279,7 @@ def read(sources: Sources) -> Settings:
         roll_first=values["rollFirst"],
         load_balancer=balancer,
         schema_registry=java("schemaRegistry", values["schemaRegistry"], config),
-        registry_access=read_registry(values["schemaRegistry"], values[_PASSWORD], config, root),
+        registry_access=read_registry(values["schemaRegistry"], values[_PASSWORD], config, root, existing),
         ui_product=product,
         ui_memory_mib=ui_memory,
         monitoring=monitoring,
@@ -306,7 +313,9 @@ def read_ui(
     return product, section["memory"] or _UI_MIB.get(product, 0), host
 
 
-def read_registry(section: Section, password: str, config: Fields, root: Path) -> RegistryAccess | None:
+def read_registry(
+    section: Section, password: str, config: Fields, root: Path, existing: ExistingCluster | None
+) -> RegistryAccess | None:
     """Read ``schemaRegistry``: how to reach an external registry; None for the stack's own."""
     url, user = section["url"], section["user"]
     if user and not url:
@@ -314,7 +323,9 @@ def read_registry(section: Section, password: str, config: Fields, root: Path) -
     if bool(user) != bool(password):
         config.fault("schemaRegistry.user", f"and the secret {_PASSWORD} belong together; one is missing")
     trust = existing_cluster.certificate_file(section["authority"], "schemaRegistry.authority", config, root)
-    return RegistryAccess(url=url, user=user or None, password=password, trust=trust) if url else None
+    bearer = oauth_settings.bearer(section, config, existing.oauth if existing else None)
+    access = RegistryAccess(url=url, user=user or None, password=password, trust=trust, bearer=bearer)
+    return access if url else None
 
 
 def check_containers(settings: Settings, existing: ExistingCluster, config: Fields) -> None:
@@ -333,8 +344,16 @@ def check_containers(settings: Settings, existing: ExistingCluster, config: Fiel
     if settings.monitoring and product != CONSOLE and "kafkaExporter" not in settings.images.monitoring:
         problem = f"is true, but nothing would measure consumer lag: set {UI_PRODUCT} to {CONSOLE}"
         config.fault(MONITORING, problem)
-    if product == KAFKA_UI and access and access.trust:
-        config.fault(UI_PRODUCT, f"is {product}, which cannot use schemaRegistry.authority. Choose {CONSOLE}")
+    elif settings.monitoring and product != CONSOLE and existing.oauth:
+        problem = f"is true, but kafka-exporter cannot log in by OAuth: set {UI_PRODUCT} to {CONSOLE}"
+        config.fault(MONITORING, f"{problem}, which then measures consumer lag")
+    only_for_console = {
+        "schemaRegistry.authority": access and access.trust,
+        "schemaRegistry.login": access and access.bearer,
+        "kafka.audience": existing.oauth and existing.oauth.grant.audience,
+    }
+    if product == KAFKA_UI and (used := [key for key, value in only_for_console.items() if value]):
+        config.fault(UI_PRODUCT, f"is {product}, which cannot use {' or '.join(used)}. Choose {CONSOLE}")
 
 
 def _from_site(values: Section, host: Host, source: str, images: Mapping[str, str]) -> dict[str, str]:

@@ -25,6 +25,8 @@ from messaging.errors import MessagingError
 from messaging.registry.client import RegistryClient
 from messaging.security import client_settings
 from messaging.security.client_settings import ClientSettingsError
+from messaging.security.credentials import Credentials
+from messaging.security.oauth_logins import Bearer
 
 THREADS = 8
 MAX_BODY_BYTES = 64 * 1024  # nothing is ever uploaded
@@ -133,23 +135,26 @@ def _cluster(prefix: str, environment: Mapping[str, str], faults: list[str]) -> 
         faults += [f"{begin}…: {fault}" for fault in str(error).splitlines()]
     except ImportError:
         faults.append(f"{begin}…: only PEM files can be read here, with a key that is not encrypted")
+    bearer = client_settings.bearer(properties, login, faults)
     registry, prometheus = values["SCHEMAREGISTRY"], values["PROMETHEUS"]
     return Cluster(
         name=values["NAME"],
         kafka=KafkaReader(values["BOOTSTRAPSERVERS"].replace(" ", ""), login),
-        registry=_registry(registry, prefix, environment, faults) if registry else None,
+        registry=_registry(registry, bearer, prefix, environment, faults) if registry else None,
         prometheus=Prometheus(prometheus) if prometheus else None,
         backup=values["BACKUP"],
     )
 
 
-def _registry(address: str, prefix: str, environment: Mapping[str, str], faults: list[str]) -> RegistryClient:
+def _registry(
+    address: str, bearer: Bearer | None, prefix: str, environment: Mapping[str, str], faults: list[str]
+) -> RegistryClient:
     """The registry at this address, with the user and the authority that the variables name for it."""
     user, password, authority = (
         environment.get(f"{prefix}{name}", "")
         for name in ("SCHEMAREGISTRYAUTH_USERNAME", "SCHEMAREGISTRYAUTH_PASSWORD", _AUTHORITY)
     )
-    login = None
+    login = Credentials() if bearer else None
     if authority:
         try:
             login = client_settings.login({"ssl.ca.location": authority})
@@ -158,7 +163,7 @@ def _registry(address: str, prefix: str, environment: Mapping[str, str], faults:
     return RegistryClient(
         address,
         user=(user, password) if user else None,
-        login=replace(login, trusts_system=True) if login else None,
+        login=replace(login, trusts_system=True, bearer=bearer) if login else None,
         seconds=REGISTRY_SECONDS,
     )
 

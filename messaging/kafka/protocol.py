@@ -19,6 +19,8 @@ from typing import Any, TypeVar
 from messaging.errors import MessagingError
 from messaging.kafka import versions
 from messaging.security.credentials import Account, Credentials, Login, NoCredentialsError
+from messaging.security.oauth import TokenError, TokenRefusedError, tokens_of
+from messaging.security.oauth_logins import OAuthAccount
 
 Answer = TypeVar("Answer")
 
@@ -45,6 +47,10 @@ class ClosedError(NotListeningError):
 
 class AccessError(NodeError):
     """The node rejects the client's login or certificate, or the client rejects the node's certificate."""
+
+
+class NoTokenError(NodeError):
+    """The identity provider is unavailable, so no node can be asked."""
 
 
 class UnknownRequestError(NodeError):
@@ -123,7 +129,7 @@ def enter_first(addresses: Iterable[Address], *, timeout: float = ANSWER_SECONDS
     for address in addresses:
         try:
             enter(address, timeout=timeout)
-        except AccessError:
+        except (AccessError, NoTokenError):
             raise
         except NodeError as error:
             reasons.append(str(error))
@@ -209,12 +215,20 @@ class Connection:
             offered = " or ".join(answer.mechanisms)
             advice = f"set sasl.mechanism to {offered}" if offered else "leave out the settings of sasl"
             raise AccessError(f"{self._address} does not support the mechanism {mechanism}: {advice}")
-        exchange = get_sasl_mechanism(mechanism)(sasl_mechanism=mechanism, **account.kafka_python())
+        try:
+            exchange = get_sasl_mechanism(mechanism)(sasl_mechanism=mechanism, **account.kafka_python())
+        except TokenRefusedError as error:
+            raise AccessError(str(error)) from None
+        except TokenError as error:
+            raise NoTokenError(f"{error}. Check the token URL, or try again later") from None
         while not exchange.is_done():
             request = sasl.SaslAuthenticateRequest(auth_bytes=exchange.auth_bytes(), version=1)
             answer = self.ask(request, sasl.SaslAuthenticateResponse)
             if answer.error_code:
                 reason = answer.error_message or error_name(answer.error_code)
+                if isinstance(account, OAuthAccount):
+                    tokens_of(account.grant).renew_early()
+                    raise AccessError(f"{account.refusal(str(self._address))} ({reason})")
                 raise AccessError(
                     f"{self._address} refuses the login of {account.user}: correct its name or its secret "
                     f"({reason})"

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from messaging.errors import MessagingError
 from messaging.security.credentials import Credentials, Files, Login, NoCredentialsError
+from messaging.security.oauth import TokenError, TokenRefusedError, tokens_of
 from messaging.text import root_cause, root_error
 from messaging.waiting import until
 
@@ -25,7 +26,8 @@ OUTAGE_SECONDS = 60.0
 
 _NOT_FOUND = 404
 _CONFLICT = 409
-_DENIED = (401, 403)
+_UNAUTHORIZED = 401
+_DENIED = (_UNAUTHORIZED, 403)
 _RATE_LIMITED = 429
 _RATE_LIMIT_TIMEOUTS = 3
 """How long a request waits for a rate limit, in multiples of the time that an answer may take."""
@@ -98,6 +100,7 @@ class Transport:
         system = ssl.get_default_verify_paths()  # the CA bundle of requests lacks a site's own CAs
         self._session.verify = system.cafile or system.capath or True
         self._session.headers.update({"Accept": CONTENT_TYPE, "Content-Type": CONTENT_TYPE})
+        self._bearer = login.bearer if isinstance(login, Credentials) else None
         self._user = user[0] if user else ""
         if user:
             self._session.auth = auth.HTTPBasicAuth(user[0].encode(), user[1].encode())
@@ -132,6 +135,14 @@ class Transport:
         except UnreachableError as error:
             return error
 
+    def _token_headers(self) -> dict[str, str]:
+        try:
+            return self._bearer.headers() if self._bearer else {}
+        except TokenRefusedError as error:
+            raise RegistryError(f"there is no token for {self._url}: {error}", status=_UNAUTHORIZED) from None
+        except TokenError as error:
+            raise UnreachableError(f"there is no token for {self._url}: {error}") from None
+
     def _send(self, method: str, path: str, body: dict[str, Any] | None) -> "Response":
         import requests  # see `__init__`
 
@@ -139,7 +150,9 @@ class Transport:
         # Each request is idempotent: a second soft deletion finds nothing.
         may_repeat = self._is_patient and not self._is_failing
         try:
-            answer = self._session.request(method, f"{self._url}{path}", json=body, timeout=self._timeout)
+            answer = self._session.request(
+                method, f"{self._url}{path}", json=body, headers=self._token_headers(), timeout=self._timeout
+            )
         except requests.RequestException as error:
             self._is_failing = True
             reason = root_error(error)
@@ -185,6 +198,9 @@ class Transport:
         self, method: str, path: str, body: dict[str, Any] | None
     ) -> dict[str, Any] | None:
         answer = self._send_within_limit(method, path, body)
+        if answer.status_code == _UNAUTHORIZED and self._bearer and self._bearer.grant:
+            tokens_of(self._bearer.grant).renew_early()
+            answer = self._send_within_limit(method, path, body)
         status = answer.status_code
         try:
             content = answer.json()
@@ -203,15 +219,20 @@ class Transport:
         if code in _PASSING_CODES:
             raise UnreachableError(f"{self._url} cannot write now: {message}")
         if status in _DENIED:
-            problem = (
-                f"refuses the login of {self._user}: correct its name or its password"
-                if self._user
-                else "serves nobody without a login: set its user and password, basic.auth.user.info"
-            )
+            problem = self._login_problem(status)
             raise RegistryError(f"{self._url} {problem} (status {status}, {message})", status=status)
         kind = IncompatibleError if status == _CONFLICT else RegistryError
         number = f", error {code}" if code and code != status else ""
         raise kind(f"{self._url} answers {status}{number}: {message}", status=status, code=code)
+
+    def _login_problem(self, status: int) -> str:
+        if self._bearer and status == _UNAUTHORIZED:
+            return self._bearer.refusal()
+        if self._bearer:
+            return "does not allow this request with this token: check the client's rights and its scope"
+        if self._user:
+            return f"refuses the login of {self._user}: correct its name or its password"
+        return "serves nobody without a login: set its user and password, basic.auth.user.info, or a token"
 
 
 def _retry_after(answer: "Response") -> float:

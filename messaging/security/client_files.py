@@ -10,6 +10,14 @@ _FILES = {
     "KAFKA_SASL_PASSWORD": ("KAFKA_SASL_PASSWORD_FILE", "password"),
     "SCHEMA_REGISTRY_SSL_CA_PEM": ("SCHEMA_REGISTRY_SSL_CA_LOCATION", "registry-ca.pem"),
     "SCHEMA_REGISTRY_BASIC_AUTH_USER_INFO": ("SCHEMA_REGISTRY_BASIC_AUTH_USER_INFO_FILE", "registry-login"),
+    "KAFKA_HTTPS_CA_PEM": ("KAFKA_HTTPS_CA_LOCATION", "token-ca.pem"),
+    "KAFKA_SASL_OAUTHBEARER_CLIENT_SECRET": ("KAFKA_SASL_OAUTHBEARER_CLIENT_SECRET_FILE", "client-secret"),
+    "SCHEMA_REGISTRY_HTTPS_CA_PEM": ("SCHEMA_REGISTRY_HTTPS_CA_LOCATION", "registry-token-ca.pem"),
+    "SCHEMA_REGISTRY_BEARER_AUTH_CLIENT_SECRET": (
+        "SCHEMA_REGISTRY_BEARER_AUTH_CLIENT_SECRET_FILE",
+        "registry-client-secret",
+    ),
+    "SCHEMA_REGISTRY_BEARER_AUTH_TOKEN": ("SCHEMA_REGISTRY_BEARER_AUTH_TOKEN_FILE", "registry-token"),
 }
 """The variables that can be files, each with the variable that names the file, and the file."""
 

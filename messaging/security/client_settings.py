@@ -10,7 +10,7 @@ from pathlib import Path
 from urllib.parse import unquote, urlsplit
 
 from messaging.errors import MessagingError
-from messaging.security import aws
+from messaging.security import aws, java_settings, oauth_logins, oauth_settings
 from messaging.security.credentials import MECHANISMS, Account, Credentials, PasswordAccount
 from messaging.security.secret_variables import settings_in
 from messaging.text import read_bytes, text_of
@@ -19,24 +19,28 @@ CONNECTION = (
     *("bootstrap.servers", "security.protocol", "sasl.mechanism", "sasl.username", "sasl.password"),
     *("ssl.ca.pem", "ssl.certificate.pem", "ssl.key.pem"),
     *("ssl.ca.location", "ssl.certificate.location", "ssl.key.location"),
+    *oauth_settings.OF_KAFKA,
 )
 """The settings that the platform's own clients also read from the environment."""
 PROTOCOLS = ("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL")
 REGISTRY = "schema.registry."
 """The prefix of the registry's settings."""
 
-_SECRET = re.compile(r"password|secret|jaas|user\.info|key\.pem|keystore\.key")
+_SECRET = re.compile(r"password|secret|jaas|user\.info|key\.pem|keystore\.key|auth\.token")
 _ALIASES = {
     "sasl.mechanisms": "sasl.mechanism",
     "ssl.truststore.certificates": "ssl.ca.pem",
     "ssl.keystore.certificate.chain": "ssl.certificate.pem",
     "ssl.keystore.key": "ssl.key.pem",
     "basic.auth.user.info": f"{REGISTRY}basic.auth.user.info",
+    "sasl.oauthbearer.client.credentials.client.id": "sasl.oauthbearer.client.id",
+    "sasl.oauthbearer.client.credentials.client.secret": "sasl.oauthbearer.client.secret",
+    **{name: REGISTRY + name for name in oauth_settings.OF_REGISTRY if name.startswith("bearer.")},
 }
 """Aliases of settings, most of them Java's."""
 _JAVA = re.compile(r"(?m)^[ \t\f]*(sasl\.jaas|ssl\.(truststore|keystore\.(type|key|certificate)))")
 _ESCAPE = re.compile(r"\\(u[0-9A-Fa-f]{4}|.)", re.DOTALL)
-_OPTION = re.compile(r"""\b(\w++)\s*+=\s*+("(?:[^"\\]|\\.)*+"|'(?:[^'\\]|\\.)*+'|[^\s;]+)""")
+_OPTION = re.compile(r"""(?<![\w.])([\w.]++)\s*+=\s*+("(?:[^"\\]|\\.)*+"|'(?:[^'\\]|\\.)*+'|[^\s;]+)""")
 _PEM_BLOCKS = [
     re.compile(rf"-----BEGIN ({kind})-----(?:[^-]|-(?!----))*+-----END \1-----")
     for kind in ("[A-Z ]*PRIVATE KEY", "CERTIFICATE")
@@ -106,6 +110,9 @@ def in_environment(variables: Mapping[str, str]) -> dict[str, str]:
         for variable, name in known.items()
         if name.startswith("ssl.")
     }
+    known |= {
+        (REGISTRY + name).replace(".", "_").upper(): REGISTRY + name for name in oauth_settings.OF_REGISTRY
+    }
     try:
         return settings_in(variables, known)
     except ValueError as error:
@@ -121,7 +128,8 @@ def joined(given: Mapping[str, str], environment: Mapping[str, str]) -> dict[str
     kept = {name: value for name, value in environment.items() if _subject(name) not in subjects}
     url = f"{REGISTRY}url"
     if url in given and url in environment and given[url].rstrip("/") != environment[url].rstrip("/"):
-        kept.pop(f"{REGISTRY}basic.auth.user.info", None)
+        for name in ("basic.auth.user.info", *oauth_settings.OF_REGISTRY):
+            kept.pop(REGISTRY + name, None)
     return kept | dict(given)
 
 
@@ -137,9 +145,8 @@ def access(settings: Mapping[str, str]) -> Access:
         if server and not re.fullmatch(r"(\[[0-9a-fA-F:.]+\]|[^\s/:]+):\d{1,5}", server)
     ]
     login = _login(settings, faults)
-    of_registry = {
-        name.removeprefix(REGISTRY): value for name, value in settings.items() if name.startswith(REGISTRY)
-    }
+    of_registry = _of_registry(settings)
+    token = bearer(settings, login, faults)
     registry, user = _registry(of_registry, faults)
     own = {name: value for name, value in of_registry.items() if name.startswith("ssl.")}
     trust, pair = _certificates(own, faults) if own else (login.trust, login.pair) if login else ("", "")
@@ -149,9 +156,23 @@ def access(settings: Mapping[str, str]) -> Access:
         brokers=brokers,
         login=login,
         registry=registry,
-        registry_login=Credentials(trust=trust, pair=pair, trusts_system=True),
+        registry_login=Credentials(trust=trust, pair=pair, trusts_system=True, bearer=token),
         registry_user=user,
     )
+
+
+def bearer(
+    settings: Mapping[str, str], login: Credentials | None, faults: list[str]
+) -> oauth_logins.Bearer | None:
+    """Return the registry's token, which may be that of the brokers' ``login``; None if it has none."""
+    kafka = login.oauth.settings() if login and login.oauth else {}
+    return oauth_settings.bearer(oauth_settings.inherited(_of_registry(settings), kafka), faults)
+
+
+def _of_registry(settings: Mapping[str, str]) -> dict[str, str]:
+    return {
+        name.removeprefix(REGISTRY): value for name, value in settings.items() if name.startswith(REGISTRY)
+    }
 
 
 def login(settings: Mapping[str, str]) -> Credentials | None:
@@ -164,7 +185,7 @@ def login(settings: Mapping[str, str]) -> Credentials | None:
 
 
 def _login(settings: Mapping[str, str], faults: list[str]) -> Credentials | None:
-    has_user = "sasl.username" in settings or "sasl.mechanism" in settings
+    has_user = settings.keys() & {"sasl.username", "sasl.mechanism", "sasl.oauthbearer.client.id"}
     has_certificates = any(name.startswith("ssl.") for name in settings)
     default = "SASL_SSL" if has_user else "SSL" if has_certificates else "PLAINTEXT"
     protocol = settings.get("security.protocol", default).upper()
@@ -183,9 +204,12 @@ def _account(settings: Mapping[str, str], faults: list[str]) -> Account | None:
     mechanism, user = settings.get("sasl.mechanism", "").upper(), settings.get("sasl.username", "")
     if mechanism == aws.MECHANISM:
         return aws.account(settings.get("bootstrap.servers", ""), faults)
+    if mechanism == oauth_logins.MECHANISM:
+        return oauth_settings.account({**settings, **_token_authority(settings, faults)}, faults)
     if mechanism not in MECHANISMS:
+        allowed = ", ".join((*MECHANISMS, aws.MECHANISM, oauth_logins.MECHANISM))
         state = f"is {mechanism}" if mechanism else "is missing"
-        faults.append(f"sasl.mechanism {state}: it must be one of {', '.join((*MECHANISMS, aws.MECHANISM))}")
+        faults.append(f"sasl.mechanism {state}: it must be one of {allowed}")
     if not user:
         faults.append("sasl.username is missing: who logs in")
     password = settings.get("sasl.password", "")
@@ -195,6 +219,15 @@ def _account(settings: Mapping[str, str], faults: list[str]) -> Account | None:
         )
         faults.append(f"sasl.password is missing: {advice}")
     return PasswordAccount(mechanism=mechanism, user=user, password=password)
+
+
+def _token_authority(settings: Mapping[str, str], faults: list[str]) -> dict[str, str]:
+    """Read the store in which Java's login module has the identity provider's authority."""
+    name = "ssl.truststore.location in sasl.jaas.config"
+    file = settings.get("https.truststore.location")
+    if not file or not (data := _read(name, file, faults)):
+        return {}
+    return {"https.ca.pem": _store(name, file, data, settings.get("https.truststore.password", ""), faults)}
 
 
 def _registry(settings: Mapping[str, str], faults: list[str]) -> tuple[str, tuple[str, str] | None]:
@@ -295,11 +328,11 @@ def canonical(settings: Mapping[str, str]) -> dict[str, str]:
     for name in [name for name in renamed if name.startswith(f"{REGISTRY}ssl.")]:
         short = name.removeprefix(REGISTRY)
         renamed[REGISTRY + _ALIASES.get(short, short)] = renamed[name]
-    return {
-        f"sasl.{name}": _ESCAPE.sub(_unescaped, value[1:-1]) if value[0] in "\"'" else value
+    jaas = {
+        name: _ESCAPE.sub(_unescaped, value[1:-1]) if value[0] in "\"'" else value
         for name, value in _OPTION.findall(renamed.pop("sasl.jaas.config", ""))
-        if name in {"username", "password"}
-    } | renamed
+    }
+    return java_settings.of_jaas(jaas) | renamed
 
 
 def _unescaped(match: re.Match[str]) -> str:

@@ -19,6 +19,8 @@ from threading import Thread
 from typing import Any
 
 from messaging.errors import MessagingError
+from messaging.security.oauth_logins import Bearer, OAuthAccount
+from messaging.security.tls import verify_alike
 from messaging.text import read_text
 
 FOLDER = "/etc/kafka/secrets"
@@ -78,7 +80,7 @@ class TokenAccount:
         return {"sasl_oauth_token_provider": provider()}
 
 
-Account = PasswordAccount | TokenAccount
+Account = PasswordAccount | TokenAccount | OAuthAccount
 """A Kafka user who logs in by SASL."""
 
 
@@ -94,6 +96,13 @@ class Credentials:
     is_encrypted: bool = True
     trusts_system: bool = False
     """Whether the system's authorities are trusted in addition to ``trust``."""
+    bearer: Bearer | None = None
+    """For a Schema Registry that asks for a token."""
+
+    @property
+    def oauth(self) -> OAuthAccount | None:
+        """The account, if it logs in by OAuth."""
+        return self.account if isinstance(self.account, OAuthAccount) else None
 
     def credentials(self) -> Credentials:
         """Return itself, so that it can be used like :class:`Files` and :class:`Login`."""
@@ -119,6 +128,14 @@ class Credentials:
             **{name: text for name, text in texts if text},
             **(self.account.librdkafka() if self.account else {}),
         }
+
+    def settings(self) -> dict[str, Any]:
+        """Like :meth:`librdkafka`, but with OAuth as texts: for files, and the platform's own clients."""
+        settings = self.librdkafka()
+        if self.oauth:
+            del settings["oauth_cb"]
+            settings |= self.oauth.settings()
+        return settings
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -177,15 +194,6 @@ def of_registry(props: Mapping[str, Any]) -> Credentials | Login | None:
     if trust := props.get("registryTrust"):
         return Credentials(trust=trust, trusts_system=True)
     return Login.of(props.get("registryLogin"))
-
-
-def verify_alike(context: ssl.SSLContext) -> None:
-    """Makes all versions of Python accept the same certificates, as Kafka's own clients do.
-
-    From 3.13 on, the default refuses an authority without a key usage, as `openssl req -x509` creates it.
-    Before 3.13, it refuses a trusted intermediate authority without its root.
-    """
-    context.verify_flags = context.verify_flags & ~ssl.VERIFY_X509_STRICT | ssl.VERIFY_X509_PARTIAL_CHAIN
 
 
 def load(context: ssl.SSLContext, pair: str) -> None:

@@ -6,7 +6,8 @@ from typing import Any
 import requests
 from requests.adapters import HTTPAdapter
 
-from messaging.security.credentials import Credentials, Files, Login, verify_alike
+from messaging.security.credentials import Credentials, Files, Login
+from messaging.security.tls import verify_alike
 
 
 class CertifiedAdapter(HTTPAdapter):

@@ -5,7 +5,13 @@ from pathlib import Path
 
 from messaging.text import read_text
 
-SECRETS = ("KAFKA_SASL_PASSWORD", "SCHEMA_REGISTRY_BASIC_AUTH_USER_INFO")
+SECRETS = (
+    "KAFKA_SASL_PASSWORD",
+    "SCHEMA_REGISTRY_BASIC_AUTH_USER_INFO",
+    "KAFKA_SASL_OAUTHBEARER_CLIENT_SECRET",
+    "SCHEMA_REGISTRY_BEARER_AUTH_CLIENT_SECRET",
+    "SCHEMA_REGISTRY_BEARER_AUTH_TOKEN",
+)
 
 
 def settings_in(variables: Mapping[str, str], names: Mapping[str, str]) -> dict[str, str]:

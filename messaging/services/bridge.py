@@ -61,7 +61,7 @@ class Bridge:
         self._registry = RegistryClient(
             access.registry, user=access.registry_user, login=access.registry_login
         )
-        kafka = {"bootstrap.servers": access.brokers, **(access.login.librdkafka() if access.login else {})}
+        kafka = {"bootstrap.servers": access.brokers, **(access.login.settings() if access.login else {})}
         self._producer = Producer(kafka | _KAFKA, {"url": access.registry} if access.registry else None)
         self._is_connected, self._problem = False, ""
         self._forwarder = Forwarder(routes, self._producer, self._registry)

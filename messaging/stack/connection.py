@@ -13,13 +13,14 @@ from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline
 from messaging.admin.model import Metadata
 from messaging.admin.timed_reads import Deadline, ReadError
-from messaging.config import existing_cluster, keys
+from messaging.config import existing_cluster, keys, oauth_settings
 from messaging.config.fields import Fault, Fields
 from messaging.errors import CommandError
-from messaging.kafka.protocol import AccessError, Address, NodeError, enter_first
+from messaging.kafka.protocol import AccessError, Address, NodeError, NoTokenError, enter_first
 from messaging.registry.client import RegistryClient
 from messaging.security import client_settings
 from messaging.security.credentials import Credentials, Login
+from messaging.security.oauth_logins import Bearer
 from messaging.stack.project import StackFiles
 from messaging.stack.pulumi_cli import PulumiError
 from messaging.stack.state_file import operator_url
@@ -31,6 +32,7 @@ LOGIN_SECONDS = 5.0
 
 _REGISTRY_PASSWORD = "schemaRegistryPassword"  # noqa: S105 - the name of the key
 _KAFKA_SECTION = next(key for key in keys.TREE if key.path == "kafka")
+_REGISTRY_SECTION = next(key for key in keys.TREE if key.path == "schemaRegistry")
 _REGISTRY_URL = next(key for key in keys.KEYS if key.path == "schemaRegistry.url")
 
 
@@ -78,11 +80,13 @@ class Platform:
             cluster = _existing_cluster(stack)
             with _checked(stack, stack.config.get("schemaRegistry"), "schemaRegistry") as section:
                 registry = str(_REGISTRY_URL.rule.read(section, "url", ""))
+            bearer = _bearer(stack, cluster)
             return cls(
                 name=f"the cluster that the stack {stack.name} works on",
                 brokers=cluster.brokers,
                 login=cluster.credentials,
                 registry=registry,
+                registry_login=Credentials(bearer=bearer) if bearer else None,
                 stack=stack,
                 is_existing=True,
                 cluster_id=str(outputs.get("clusterId", cluster.cluster_id)),
@@ -101,6 +105,11 @@ class Platform:
             cluster_id=str(outputs.get("clusterId", "")),
             topics=topics,
         )
+
+    @property
+    def bearer(self) -> Bearer | None:
+        """The token for the registry; None if it asks for none."""
+        return self.registry_login.bearer if isinstance(self.registry_login, Credentials) else None
 
     def connect(self) -> "Connection":
         """Connect to the brokers; fail at once if they are down or refuse the login."""
@@ -128,7 +137,7 @@ class Platform:
             name = self.stack.section("schemaRegistry").get("user") or ""
             user = str(name), self.stack.secrets.get(_REGISTRY_PASSWORD, "")
         if self.stack and (trust := registry_trust(self.stack)):
-            login = Credentials(trust=trust, trusts_system=True)
+            login = Credentials(trust=trust, trusts_system=True, bearer=self.bearer)
         return closing(RegistryClient(self.registry, user=user, login=login, outage_seconds=outage_seconds))
 
 
@@ -188,7 +197,7 @@ def _check_login(brokers: list[Address]) -> None:
     """Raise an error unless a broker accepts the login. librdkafka would retry, and hide the reason."""
     try:
         enter_first(brokers, timeout=LOGIN_SECONDS)
-    except AccessError as error:
+    except (AccessError, NoTokenError) as error:
         raise CommandError(str(error)) from None
     except NodeError as error:
         raise CommandError(
@@ -218,11 +227,21 @@ def _existing_cluster(stack: StackFiles) -> existing_cluster.ExistingCluster:
     return cluster
 
 
+def _bearer(stack: StackFiles, cluster: existing_cluster.ExistingCluster) -> Bearer | None:
+    if not stack.section("schemaRegistry").get("login"):
+        return None
+    with _checked(stack, {"schemaRegistry": stack.config.get("schemaRegistry")}) as config:
+        section = _REGISTRY_SECTION.rule.read(config, "schemaRegistry", None)
+        return oauth_settings.bearer(section, config, cluster.oauth)
+
+
 def _password(stack: StackFiles, user: str) -> str:
     """Return the user's password from the environment, or else from Pulumi, which is slower."""
     variables = client_settings.in_environment(os.environ)
     if variables.get("sasl.username") == user and "sasl.password" in variables:
         return variables["sasl.password"]
+    if variables.get("sasl.oauthbearer.client.id") == user and "sasl.oauthbearer.client.secret" in variables:
+        return variables["sasl.oauthbearer.client.secret"]
     return _secret(stack, existing_cluster.PASSWORD)
 
 

@@ -70,7 +70,19 @@ def set_defaults(cli: Path, arguments: Sequence[str], environment: MutableMappin
         passphrase.drop_empty(environment)
     elif stack_environment is not None:
         passphrase.refuse_empty(short_name(stack), environment)
+    _use_own_kafka_plugin(backends.home(environment), environment)
     _use_stand_ins(backends.home(environment), environment)
+
+
+def _use_own_kafka_plugin(home: Path, environment: MutableMapping[str, str]) -> None:
+    """Puts our kafka plugin on PATH if that is asked for; the CLI then prefers it to the official one."""
+    if environment.get("MESSAGING_KAFKA_PLUGIN") != "own":
+        return
+    folder = home / "messaging" / f"kafka-{hashlib.sha256(str(find.STAND_INS).encode()).hexdigest()[:12]}"
+    draft = folder / str(os.getpid())
+    provide.write_start(draft, "kafka")
+    draft.replace(folder / "pulumi-resource-kafka")  # in one step, as another run may start it
+    environment["PATH"] = f"{folder}{os.pathsep}{environment.get('PATH', os.defpath)}"
 
 
 def _use_stand_ins(home: Path, environment: MutableMapping[str, str]) -> None:

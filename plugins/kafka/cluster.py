@@ -7,8 +7,8 @@ from abc import abstractmethod
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
-from messaging.kafka.protocol import AccessError, Address, NodeError, enter
-from messaging.security import aws
+from messaging.kafka.protocol import AccessError, Address, NodeError, NoTokenError, enter
+from messaging.security import aws, oauth_settings
 from messaging.security.credentials import Account, Credentials, PasswordAccount
 from plugins.provider.resource import Call, ProviderError, Resource, Unfinished
 from plugins.provider.values import Values
@@ -28,6 +28,7 @@ _POLL_SECONDS = 0.05
 _MECHANISMS = {"plain": "PLAIN", "scram-sha256": "SCRAM-SHA-256", "scram-sha512": "SCRAM-SHA-512"}
 """SASL mechanisms by the official provider's names."""
 _AWS_IAM = "aws-iam"
+_OAUTH = "oauthbearer"
 _ELECTING = (
     "FENCED_LEADER_EPOCH",
     "UNKNOWN_LEADER_EPOCH",
@@ -73,15 +74,32 @@ class Cluster:
             if account := aws.account(self.servers, faults):
                 return account
             raise ProviderError("; ".join(faults))
+        if self.config.get("saslMechanism") == _OAUTH:
+            return self._oauth_account()
         user = self.config.get("saslUsername")
         if not user:
             return None
         mechanism = self.config.get("saslMechanism") or "plain"
         if mechanism not in _MECHANISMS:
-            mechanisms = ", ".join((*_MECHANISMS, _AWS_IAM))
+            mechanisms = ", ".join((*_MECHANISMS, _AWS_IAM, _OAUTH))
             raise ProviderError(f"saslMechanism is {mechanism}: this plugin has {mechanisms}")
         password = self.config.get("saslPassword") or ""
         return PasswordAccount(mechanism=_MECHANISMS[mechanism], user=user, password=password)
+
+    def _oauth_account(self) -> Account:
+        needed = ("saslTokenUrl", "saslUsername", "saslPassword")
+        if missing := [name for name in needed if not self.config.get(name)]:
+            raise ProviderError(f"saslMechanism is {_OAUTH}, which needs {' and '.join(missing)}")
+        settings = oauth_settings.in_provider_url(self.config["saslTokenUrl"]) | {
+            "sasl.oauthbearer.client.id": self.config["saslUsername"],
+            "sasl.oauthbearer.client.secret": self.config["saslPassword"],
+            "sasl.oauthbearer.scope": " ".join(self.config.get("saslOauthScopes") or ()),
+        }
+        faults: list[str] = []
+        account = oauth_settings.account(settings, faults)
+        if faults:
+            raise ProviderError(f"saslTokenUrl cannot be used: {'; '.join(faults)}")
+        return account
 
     @property
     def addresses(self) -> list[Address]:
@@ -131,6 +149,8 @@ class Cluster:
                 enter(address)
             except AccessError as error:
                 raise ProviderError(f"Kafka refused the login: {error}") from None
+            except NoTokenError as error:
+                raise ProviderError(str(error)) from None
             except NodeError as error:
                 reasons.append(str(error))
             else:

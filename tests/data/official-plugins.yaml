@@ -49,7 +49,9 @@ pulumi:providers:kafka:
   clientKey: string
   saslAwsRegion: string
   saslMechanism: string
+  saslOauthScopes: list
   saslPassword: string
+  saslTokenUrl: string
   saslUsername: string
   skipTlsVerify: boolean
   tlsEnabled: boolean

@@ -26,7 +26,6 @@ from tests.platform import applications
 from tests.support import foreign_cluster, harness
 from tests.support.course import build_node_client
 from tests.support.foreign_cluster import PASSWORD, USER
-from tests.support.site_images import images_in_use
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -47,23 +46,6 @@ READING = {"sensor_id": "s1", "timestamp": 1, "value": 21.5, "unit": "celsius"}
 @contextmanager
 def registry(cluster: ForeignCluster, authority: Pair) -> Iterator[str]:
     """A Schema Registry of that cluster, behind an address with a certificate that asks for a key."""
-    container = harness.client().containers.run(
-        images_in_use()["schemaRegistry"],
-        name=f"{cluster.name}-registry",
-        detach=True,
-        mem_limit="600m",
-        network_mode=f"container:{cluster.name}",
-        environment={
-            "SCHEMA_REGISTRY_HEAP_OPTS": "-Xms192m -Xmx192m",
-            "SCHEMA_REGISTRY_HOST_NAME": "localhost",
-            "SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS": f"PLAINTEXT://{cluster.brokers('open')}",
-            "SCHEMA_REGISTRY_KAFKASTORE_TIMEOUT_MS": "8000",
-            "SCHEMA_REGISTRY_KAFKASTORE_TOPIC_REPLICATION_FACTOR": "1",
-            "SCHEMA_REGISTRY_LISTENERS": "http://0.0.0.0:8081",
-        },
-    )
-    networks = harness.client().containers.get(cluster.name).attrs["NetworkSettings"]["Networks"]
-    inside = f"http://{next(iter(networks.values()))['IPAddress']}:8081"
 
     class Door(BaseHTTPRequestHandler):
         def answer(self) -> None:
@@ -87,8 +69,7 @@ def registry(cluster: ForeignCluster, authority: Pair) -> Iterator[str]:
         def log_message(self, *_: object) -> None:
             pass
 
-    try:
-        harness.wait_for(lambda: requests.get(f"{inside}/subjects", timeout=5).ok, "the registry", 180)
+    with foreign_cluster.registry(cluster) as inside:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         pair = certificates.issue(authority, "registry", [cluster.host], days=2)
         load(context, pair.key + pair.certificate)
@@ -101,8 +82,6 @@ def registry(cluster: ForeignCluster, authority: Pair) -> Iterator[str]:
             yield f"https://{cluster.host}:{server.server_port}"
             server.shutdown()
             thread.join()
-    finally:
-        container.remove(force=True, v=True)
 
 
 @dataclass

@@ -11,6 +11,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+import requests
 from confluent_kafka.admin import (
     AclBinding,
     AclBindingFilter,
@@ -29,7 +30,7 @@ from tests.support import harness
 from tests.support.site_images import are_built, images_in_use
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Mapping
     from pathlib import Path
 
     from messaging.security.certificates import Pair
@@ -117,8 +118,11 @@ def _host(login: str, host: str) -> str:
 
 
 @contextmanager
-def running(libraries: Path | None = None) -> Iterator[ForeignCluster]:
-    """Starts it, and takes it away in the end; `libraries` has the jar files of another release of Kafka."""
+def running(libraries: Path | None = None, more: Mapping[str, str] | None = None) -> Iterator[ForeignCluster]:
+    """Starts it, and takes it away in the end.
+
+    `libraries` has the jar files of another release of Kafka, and `more` further settings of the broker.
+    """
     name, offset, host = f"foreign-{uuid.uuid4().hex[:8]}", harness.free_offset(), bridge()
     authority = certificates.authority("somebody's authority", days=2)
     server, client = (certificates.issue(authority, one, [host], days=2) for one in ("broker", USER))
@@ -128,7 +132,7 @@ def running(libraries: Path | None = None) -> Iterator[ForeignCluster]:
         name=name,
         detach=True,
         mem_limit="700m",
-        environment=_environment(ports, host, authority, server),
+        environment=_environment(ports, host, authority, server, more or {}),
         ports={
             f"{port}/tcp": ("127.0.0.1" if login == "open" else host, port) for login, port in ports.items()
         },
@@ -142,7 +146,36 @@ def running(libraries: Path | None = None) -> Iterator[ForeignCluster]:
         container.remove(force=True, v=True)
 
 
-def _environment(ports: dict[str, int], host: str, authority: Pair, server: Pair) -> dict[str, str]:
+@contextmanager
+def registry(cluster: ForeignCluster) -> Iterator[str]:
+    """The address of a Schema Registry of that cluster, which asks for no login."""
+    container = harness.client().containers.run(
+        images_in_use()["schemaRegistry"],
+        name=f"{cluster.name}-registry",
+        detach=True,
+        mem_limit="600m",
+        network_mode=f"container:{cluster.name}",
+        environment={
+            "SCHEMA_REGISTRY_HEAP_OPTS": "-Xms192m -Xmx192m",
+            "SCHEMA_REGISTRY_HOST_NAME": "localhost",
+            "SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS": f"PLAINTEXT://{cluster.brokers('open')}",
+            "SCHEMA_REGISTRY_KAFKASTORE_TIMEOUT_MS": "8000",
+            "SCHEMA_REGISTRY_KAFKASTORE_TOPIC_REPLICATION_FACTOR": "1",
+            "SCHEMA_REGISTRY_LISTENERS": "http://0.0.0.0:8081",
+        },
+    )
+    networks = harness.client().containers.get(cluster.name).attrs["NetworkSettings"]["Networks"]
+    inside = f"http://{next(iter(networks.values()))['IPAddress']}:8081"
+    try:
+        harness.wait_for(lambda: requests.get(f"{inside}/subjects", timeout=5).ok, "the registry", 180)
+        yield inside
+    finally:
+        container.remove(force=True, v=True)
+
+
+def _environment(
+    ports: dict[str, int], host: str, authority: Pair, server: Pair, more: Mapping[str, str]
+) -> dict[str, str]:
     outside = [(login.upper(), _host(login, host), port) for login, port in ports.items()]
     protocols = {"CONTROLLER": "PLAINTEXT"} | {one.upper(): kind for one, kind in _LISTENERS.items()}
     quoted = PASSWORD.replace('"', '\\\\"')
@@ -179,6 +212,7 @@ def _environment(ports: dict[str, int], host: str, authority: Pair, server: Pair
         "transaction.state.log.min.isr": "1",
         "group.initial.rebalance.delay.ms": "0",
         "auto.create.topics.enable": "false",
+        **more,
     }
     variables = {
         f"KAFKA_{name.replace('-', '___').replace('.', '_').upper()}": text for name, text in settings.items()

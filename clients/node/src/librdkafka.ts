@@ -2,7 +2,9 @@
 
 import { SettingsError } from "./errors";
 import { library } from "./library";
+import { accountOf } from "./oauthSettings";
 import { refusedConnection, refusedLogin } from "./refusals";
+import { TokenLogin } from "./tokenLogin";
 import type { KafkaError, Settings } from "./transport";
 
 /** Severities are those of syslog: 3 is an error, 4 a warning, 7 for debugging. */
@@ -83,6 +85,7 @@ interface Binding {
 const HARMLESS = /will be ignored by this|Broker handle destroyed without termination|gap-?less.guarantee/;
 const QUIET_MS = 30_000;
 const MOST_LINES = 100;
+const tokenLogins = new WeakMap<Client, TokenLogin>();
 
 export const binding = (): Binding => library() as unknown as Binding;
 
@@ -91,7 +94,9 @@ export function createClient<Kind extends "Producer" | "KafkaConsumer">(
   kind: Kind,
   given: Settings,
 ): InstanceType<Binding[Kind]> {
-  const settings = Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined));
+  const account = accountOf(given);
+  const login = account && new TokenLogin(account);
+  const settings = Object.fromEntries(Object.entries(login?.settings(given) ?? given).filter(([, value]) => value !== undefined));
   const Constructor = binding()[kind] as new (settings: Settings) => InstanceType<Binding[Kind]>;
   const faultOf = ([name, value]: [string, unknown]): string[] => {
     try {
@@ -104,7 +109,9 @@ export function createClient<Kind extends "Producer" | "KafkaConsumer">(
     }
   };
   try {
-    return new Constructor(settings);
+    const client = new Constructor(settings);
+    if (login) tokenLogins.set(client, login);
+    return client;
   } catch (error) {
     throw new SettingsError(Object.entries(settings).flatMap(faultOf).join("; ") || (error as Error).message);
   }
@@ -116,10 +123,14 @@ export function createClient<Kind extends "Producer" | "KafkaConsumer">(
  */
 export async function start(client: Client, settings: Settings, log: Log, fail: (error: Error) => void): Promise<void> {
   const lines = new Map<string, number>();
+  const login = tokenLogins.get(client);
+  if (login) login.listener = { warn: (text) => log(4, text), fail };
+  let lastFailure = "";
   client.on("event.log", ({ severity, fac, message }) => {
     const line = message.replace(/^\[thrd:[^\]]*\]: /, "").replace(/ \(after [^)]*\)$/, "");
     const refusal = fac === "FATAL" ? new Error(`Kafka's client cannot go on: ${line}`) : refusedConnection(line, settings);
     if (refusal) fail(refusal);
+    if (fac === "FAIL" && line.includes("SASL")) lastFailure = line;
     // It says the same each time it tries again.
     if (HARMLESS.test(line) || Date.now() - (lines.get(line) ?? 0) < QUIET_MS) return;
     if (lines.size > MOST_LINES) lines.clear();
@@ -127,7 +138,9 @@ export async function start(client: Client, settings: Settings, log: Log, fail: 
     log(severity, line);
   });
   client.on("event.error", ({ message }) => {
-    if (message === "authentication failure") fail(refusedLogin(settings));
+    if (message !== "authentication failure") return;
+    const refusal = login ? login.refusal(String(settings["bootstrap.servers"]), lastFailure) : refusedLogin(settings);
+    if (refusal) fail(refusal);
   });
   client.on("error", ({ message }) => log(3, message));
   // `connect` would give up where no broker says in time which topics there are.
@@ -141,6 +154,8 @@ export async function start(client: Client, settings: Settings, log: Log, fail: 
 export async function stop(client: Producer | KafkaConsumer): Promise<void> {
   // What it has not delivered is refused already.
   client.removeAllListeners("event.log");
+  const login = tokenLogins.get(client);
+  if (login) login.listener = undefined;
   if (!client.isConnected()) return;
   await new Promise<void>((resolve) => {
     if ("produce" in client) client.disconnect(0, () => resolve());

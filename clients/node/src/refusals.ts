@@ -26,6 +26,7 @@ const userOf = (settings: Settings): string => String(settings["sasl.username"] 
 
 export function refusedLogin(settings: Settings): SettingsError {
   const where = String(settings["bootstrap.servers"]);
+  if (!userOf(settings)) return new SettingsError(`the login to Kafka at ${where} failed: check the sasl settings, and a token's audience`);
   return new SettingsError(`Kafka at ${where} refuses the login of ${userOf(settings)}: check sasl.username and sasl.password`);
 }
 

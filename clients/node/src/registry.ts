@@ -7,10 +7,13 @@ import { text as read } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 
 import { authorities } from "./authorities";
-import { RegistryError } from "./errors";
+import { RegistryError, SettingsError } from "./errors";
+import type { Bearer, BearerSettings } from "./oauthSettings";
+import { parsed, refusalAdvice } from "./tokens";
 
 const ANSWER_MS = 5_000;
 const INVALID_SCHEMA = 42201;
+const UNAUTHORIZED = 401;
 const TOO_MANY_REQUESTS = 429;
 /** How long a request waits in all while the registry limits its clients. */
 const LONGEST_WAIT_MS = 60_000;
@@ -19,13 +22,16 @@ const FIRST_WAIT_MS = 250;
 const OUT_OF_ORDER = new Set([502, 503, 504]);
 
 /** As `messaging client-config --for nodejs` prints it. */
-export interface RegistrySettings {
+export interface RegistrySettings extends BearerSettings {
   /** Of several, separated by commas, the next one is asked where one does not answer. */
   host: string;
   auth?: { username: string; password: string };
   /** Whom to trust besides those that Node.js does, and what to show, as for kafkajs. */
   ssl?: { ca?: string; cert?: string; key?: string };
 }
+
+/** With the token that the settings ask for. */
+export type RegistryAccess = RegistrySettings & { bearer?: Bearer };
 
 export interface Registered {
   id: number;
@@ -50,16 +56,18 @@ export class Registry {
   readonly #headers: Record<string, string> = { accept: "application/vnd.schemaregistry.v1+json" };
 
   readonly #ssl: https.RequestOptions;
+  readonly #bearer: Bearer | undefined;
 
   /** `stopped` ends all waiting. */
   constructor(
-    settings: RegistrySettings,
+    settings: RegistryAccess,
     private readonly stopped = new AbortController().signal,
   ) {
     setMaxListeners(0, stopped); // each partition may wait
     const { ca, ...shown } = settings.ssl ?? {};
     this.#ssl = ca ? { ...shown, ca: [...authorities(), ca] } : shown;
     this.#urls = settings.host.split(",").map((url) => url.trim().replace(/\/+$/, ""));
+    this.#bearer = settings.bearer;
     if (settings.auth) {
       const { username, password } = settings.auth;
       this.#headers["authorization"] = `Basic ${Buffer.from(`${username}:${password}`).toString("base64")}`;
@@ -80,7 +88,7 @@ export class Registry {
   }
 
   async #ask(path: string, known: { id?: number } = {}, query = ""): Promise<Registered | undefined> {
-    const { url, status, text } = await this.#getInTurn(path + query);
+    const { url, status, text } = await this.#getAuthorized(path + query);
     const said = parsed(text);
     const code = typeof said["error_code"] === "number" ? said["error_code"] : undefined;
     // A 404 without such a code comes from something else, a proxy say.
@@ -95,6 +103,28 @@ export class Registry {
     const isSource = found["schemaType"] === "PROTOBUF" && found["schema"].includes(" ");
     if (isSource && !query) return (await this.#ask(path, known, `${path.includes("?") ? "&" : "?"}format=serialized`)) ?? (found as unknown as Registered);
     return found as unknown as Registered;
+  }
+
+  async #getAuthorized(path: string): Promise<Answer> {
+    let answer = await this.#getInTurn(path);
+    const source = this.#bearer?.source;
+    if (answer.status === UNAUTHORIZED && typeof source === "object") {
+      source.renewEarly();
+      answer = await this.#getInTurn(path);
+    }
+    if (answer.status !== UNAUTHORIZED || !source) return answer;
+    const refusal = typeof source === "string" ? `refuses bearer.auth.token, which may have expired: ${refusalAdvice(source)}` : source.refusal();
+    throw new RegistryError(`${answer.url} ${refusal} (status 401)`, undefined, UNAUTHORIZED);
+  }
+
+  async #setToken({ source, headers }: Bearer): Promise<void> {
+    try {
+      const token = typeof source === "string" ? source : (await source.get()).text;
+      Object.assign(this.#headers, headers, { authorization: `Bearer ${token}` });
+    } catch (error) {
+      const status = error instanceof SettingsError ? UNAUTHORIZED : undefined;
+      throw new RegistryError(`there is no token for ${this.#urls[0]}: ${(error as Error).message}`, undefined, status);
+    }
   }
 
   /** Waits for as long as a registry that limits its clients says, and asks again. */
@@ -118,6 +148,7 @@ export class Registry {
   }
 
   async #get(path: string): Promise<Answer> {
+    if (this.#bearer) await this.#setToken(this.#bearer);
     const refusals: string[] = [];
     for (const url of this.#urls) {
       try {
@@ -152,13 +183,4 @@ export class Registry {
 function milliseconds(retryAfter = ""): number {
   const wait = Number.isNaN(Number(retryAfter)) ? Date.parse(retryAfter) - Date.now() : Number(retryAfter) * 1000;
   return wait > 0 && Number.isFinite(wait) ? wait : 0;
-}
-
-function parsed(text: string): Record<string, unknown> {
-  try {
-    const found: unknown = JSON.parse(text);
-    return typeof found === "object" && found !== null ? (found as Record<string, unknown>) : {};
-  } catch {
-    return {};
-  }
 }

@@ -7,17 +7,18 @@ import { SettingsError } from "./errors";
 import { FIXED, refuseIgnored } from "./ignored";
 import { isKafka, settingsOf } from "./kafkajs";
 import { type Log, createClient } from "./librdkafka";
-import type { RegistrySettings } from "./registry";
+import { BEARER_SETTINGS, bearerOf, type BearerSettings, OAUTH_SETTINGS } from "./oauthSettings";
+import type { RegistryAccess, RegistrySettings } from "./registry";
 import { secret } from "./secrets";
 import type { Settings } from "./transport";
 
 export interface Connection {
   kafka: Settings;
-  registry: RegistrySettings;
+  registry: RegistryAccess;
   log: Log;
 }
 /** As `messaging client-config` prints it for Python. */
-export interface RegistryAddress {
+export interface RegistryAddress extends BearerSettings {
   url: string;
   "basic.auth.user.info"?: string;
   "ssl.ca.pem"?: string;
@@ -42,7 +43,10 @@ const VARIABLES = {
   "ssl.ca.location": "KAFKA_SSL_CA_LOCATION",
   "ssl.certificate.location": "KAFKA_SSL_CERTIFICATE_LOCATION",
   "ssl.key.location": "KAFKA_SSL_KEY_LOCATION",
+  ...variablesOf("KAFKA", OAUTH_SETTINGS),
 };
+/** Settings whose variable may name a file instead, with _FILE. */
+const SECRET = /\.(password|secret|token)$/;
 
 /** Gives up a broker that hangs, and turns to the new leader. A message may meet two of these in a row. */
 const TIMEOUTS = { "socket.timeout.ms": 5000, "socket.connection.setup.timeout.ms": 5000 };
@@ -63,11 +67,13 @@ const CONSUMER = {
   "auto.commit.interval.ms": 1000,
   // Enough to stay busy, and not much to fetch again when a partition is paused.
   "queued.min.messages": 10_000,
+  // By default, librdkafka rests for a second whenever that queue was full.
+  "fetch.queue.backoff.ms": 10,
   // A single message may be larger than all that is fetched otherwise.
   "receive.message.max.bytes": 2_147_483_647,
 };
 const CLASSIC = { "partition.assignment.strategy": "cooperative-sticky" };
-const OF_REGISTRY = ["host", "auth", "ssl", "url", "basic.auth.user.info", ...Object.keys(VARIABLES).filter((name) => name.startsWith("ssl."))];
+const OF_REGISTRY = ["host", "auth", "ssl", "url", "basic.auth.user.info", ...BEARER_SETTINGS, ...Object.keys(VARIABLES).filter((name) => name.startsWith("ssl."))];
 
 /** What a program gives wins. Brokers and a registry that it names itself are not those of the environment. */
 export function connection(
@@ -75,11 +81,16 @@ export function connection(
   registry: Partial<RegistrySettings & RegistryAddress> = {},
 ): Connection | Promise<Connection> {
   const address = addressed(registry);
+  const access = (settings: Settings): RegistryAccess => {
+    const variables = (registry.host ?? registry.url) ? {} : environment(variablesOf("SCHEMA_REGISTRY", BEARER_SETTINGS));
+    const bearer = bearerOf({ ...variables, ...registry }, settings, Boolean(address.auth));
+    return { ...trusting(address, settings), ...(bearer && { bearer }) };
+  };
   if (isKafka(kafka)) {
-    return settingsOf(kafka).then(({ settings, log }) => ({ kafka: settings, registry: trusting(address, settings), log }));
+    return settingsOf(kafka).then(({ settings, log }) => ({ kafka: settings, registry: access(settings), log }));
   }
   const settings = complete(kafka);
-  return { kafka: settings, registry: trusting(address, settings), log: complain };
+  return { kafka: settings, registry: access(settings), log: complain };
 }
 
 /** A SettingsError with all that librdkafka does not take. Those of a Kafka are known only when it is used. */
@@ -88,11 +99,15 @@ export function check(kafka: Kafka | Settings | undefined): void {
 }
 
 function complete(kafka: Settings = {}): Settings {
-  return kafka["bootstrap.servers"] ? kafka : { "bootstrap.servers": BROKERS, ...environment(), ...kafka };
+  return kafka["bootstrap.servers"] ? kafka : { "bootstrap.servers": BROKERS, ...environment(VARIABLES), ...kafka };
 }
 
-function environment(): Settings {
-  const variables = Object.entries(VARIABLES).map(([name, variable]) => [name, name === "sasl.password" ? secret(variable) : process.env[variable]]);
+function variablesOf(prefix: string, names: string[]): Record<string, string> {
+  return Object.fromEntries(names.map((name) => [name, `${prefix}_${name.replaceAll(".", "_").toUpperCase()}`]));
+}
+
+function environment(names: Record<string, string>): Settings {
+  const variables = Object.entries(names).map(([name, variable]) => [name, SECRET.test(name) ? secret(variable) : process.env[variable]]);
   return Object.fromEntries(variables.filter(([, value]) => value));
 }
 

@@ -8,7 +8,8 @@ from typing import Any
 import yaml
 
 from messaging.client_timeouts import FETCH_BYTES, REQUEST, TIMEOUTS
-from messaging.security import client_files
+from messaging.errors import CommandError
+from messaging.security import client_files, oauth_settings
 from messaging.security.client_settings import CONNECTION
 from messaging.security.java_settings import escaped, java
 
@@ -16,6 +17,8 @@ Setting = str | int | bool
 
 _MURMUR = {"partitioner": "murmur2_random"}
 """The partitioner of Java's clients. librdkafka's default differs."""
+_AUDIENCE = "sasl.oauthbearer.audience"
+_ENDPOINT = "sasl.oauthbearer.token.endpoint.url"
 _KAFKAJS_MARGIN_MS = 1000
 """Added to the timeout for kafkajs, whose consumers let a broker wait 5 s for new messages."""
 
@@ -31,6 +34,8 @@ class Registry:
     """Whether it uses the same CA and client certificates as the brokers."""
     trust: str = ""
     """Its CA certificates as PEM, if they differ from the brokers'."""
+    bearer: Mapping[str, str] = field(default_factory=dict, repr=False)
+    """The settings for its token; empty if none is needed."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -66,6 +71,8 @@ def _variables(config: ClientConfig) -> dict[str, str]:
     values["SCHEMA_REGISTRY_URL"] = registry.url
     values["SCHEMA_REGISTRY_BASIC_AUTH_USER_INFO"] = registry.user_info
     values["SCHEMA_REGISTRY_SSL_CA_PEM"] = registry.trust.strip()
+    for name in oauth_settings.OF_REGISTRY:
+        values[f"SCHEMA_REGISTRY_{name.replace('.', '_').upper()}"] = registry.bearer.get(name, "").strip()
     return values
 
 
@@ -109,7 +116,16 @@ def _quoted(text: str) -> str:
     return "'" + text.replace("'", "'\"'\"'") + "'"
 
 
+def _refuse_audience(config: ClientConfig, client: str) -> None:
+    if _AUDIENCE in config.settings:
+        raise CommandError(
+            f"{client} cannot ask for the audience {config.settings[_AUDIENCE]}. Make it the default "
+            "at the identity provider and leave it out here, or use --for env, python or nodejs"
+        )
+
+
 def _java(config: ClientConfig) -> str:
+    _refuse_audience(config, "Kafka's Java client")
     registry, lines = config.registry, java({**config.settings, **config.consumer})
     extra = {"schema.registry.url": registry.url} if registry.url else {}
     if registry.is_like_brokers:
@@ -121,19 +137,26 @@ def _java(config: ClientConfig) -> str:
         extra |= {f"schema.registry.{name}": value for name, value in of_registry.items()}
     if registry.user_info:
         extra |= {"basic.auth.credentials.source": "USER_INFO", "basic.auth.user.info": registry.user_info}
+    extra |= {name: value for name, value in registry.bearer.items() if name.startswith("bearer.")}
     # In a file of properties, a newline must be escaped.
     written = [f"{name}={escaped(value)}" for name, value in (lines | extra).items()]
+    if url := config.settings.get(_ENDPOINT):
+        written.append(f"# start Java with -Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={url}")
     return "\n".join([*written, *_comment(config)])
 
 
 def _kcat(config: ClientConfig) -> str:
+    _refuse_audience(config, "kcat")
     settings = config.settings
     # kcat takes no newline in a value, so each certificate is a file of its own.
     texts = {name: str(value).strip() for name, value in settings.items() if name.endswith(".pem")}
     lines = {name: str(value) for name, value in settings.items() if name not in texts}
     lines |= {name: str(value).lower() for name, value in settings.items() if isinstance(value, bool)}
-    lines |= {name.replace(".pem", ".location"): name[4:] for name in texts} | _MURMUR
-    files = [f"# The file {name[4:]}:\n{text}".replace("\n", "\n# ") for name, text in texts.items()]
+    lines |= {name.replace(".pem", ".location"): name.removeprefix("ssl.") for name in texts} | _MURMUR
+    files = [
+        f"# The file {name.removeprefix('ssl.')}:\n{text}".replace("\n", "\n# ")
+        for name, text in texts.items()
+    ]
     return "\n".join((*(f"{name}={value}" for name, value in lines.items()), *_comment(config), *files))
 
 
@@ -147,7 +170,9 @@ def _python(config: ClientConfig) -> str:
         f"producer = {{\n    **kafka,\n{_entries(more)}}}",
         f"consumer = {{\n    **kafka,\n{_entries(config.consumer)}}}",
     ]
-    address = {"url": registry.url}
+    if _AUDIENCE in settings:
+        lines[2:] = ["# confluent-kafka alone cannot ask for an audience: it needs an oauth_cb"]
+    address = {"url": registry.url, **registry.bearer}
     if registry.is_like_brokers:
         # Clients of the registry take certificates from files alone.
         names = [name for name in settings if name.endswith(".pem")]
@@ -195,13 +220,15 @@ def _nodejs(config: ClientConfig) -> str:
         "client": client,
         "producer": {"idempotent": is_durable, "maxInFlightRequests": in_flight},
         "send": {"acks": -1 if is_durable else 1},
-        "schemaRegistry": {"host": registry.url} | access,
+        "schemaRegistry": {"host": registry.url, **registry.bearer} | access,
         "librdkafka": config.kafka,
     }
     if config.group:
         parts["group"] = config.group
     lines = [f"const {name} = {json.dumps(part)};" for name, part in parts.items()]
     own = "// The platform's own clients: new Producer(librdkafka, { schemaRegistry }). Else: kafkajs"
+    if _ENDPOINT in settings:
+        lines.append("// kafkajs fetches no tokens: add sasl with an oauthBearerProvider to its client")
     return "\n".join([own, *lines])
 
 

@@ -8,6 +8,7 @@ from messaging.client_timeouts import TIMEOUTS
 from messaging.errors import CommandError
 from messaging.naming import BROKER
 from messaging.operations.client_config.formats import ClientConfig, Registry, Setting
+from messaging.security import oauth_settings
 from messaging.security.credentials import Credentials, TokenAccount
 from messaging.stack import Stack
 from messaging.stack.connection import Platform, registry_trust
@@ -36,7 +37,7 @@ def for_application(platform: Platform, stack: Stack | None, user: str) -> Clien
         raise CommandError("this login has no settings to print: an application gets its tokens by code")
     settings: dict[str, Setting] = {"bootstrap.servers": platform.brokers}
     if stack is None:
-        settings |= {**_PRODUCER["prod"], **(login.librdkafka() if login else {})}
+        settings |= {**_PRODUCER["prod"], **(login.settings() if login else {})}
         return ClientConfig(settings=settings, registry=_named_registry(platform, settings))
     stack.require_file()
     environment = str(stack.config.get("environment") or short_name(stack.name))
@@ -48,7 +49,10 @@ def for_application(platform: Platform, stack: Stack | None, user: str) -> Clien
         settings |= _placeholder_login(platform, user)
         has_user = stack.section("schemaRegistry").get("user")
         user_info = "YOUR-REGISTRY-USER:YOUR-REGISTRY-PASSWORD" if has_user else ""
-        registry = Registry(url=platform.registry, user_info=user_info, trust=registry_trust(stack))
+        bearer = oauth_settings.inheriting(platform.bearer) if platform.bearer else {}
+        registry = Registry(
+            url=platform.registry, user_info=user_info, trust=registry_trust(stack), bearer=bearer
+        )
     else:
         settings |= _login(stack, user)
         outputs = stack.outputs
@@ -109,10 +113,12 @@ def _login(stack: Stack, user: str) -> dict[str, str]:
 
 def _placeholder_login(platform: Platform, user: str) -> dict[str, str]:
     """Return the stack's login to an existing cluster, with placeholders for the application's account."""
-    login = platform.login.credentials().librdkafka() if platform.login else {}
+    login = platform.login.credentials().settings() if platform.login else {}
     placeholders = {
         "sasl.username": user or "YOUR-USER",
         "sasl.password": "YOUR-PASSWORD",
+        "sasl.oauthbearer.client.id": user or "YOUR-CLIENT-ID",
+        "sasl.oauthbearer.client.secret": "YOUR-CLIENT-SECRET",
         "ssl.certificate.pem": "YOUR-CERTIFICATE",
         "ssl.key.pem": "YOUR-KEY",
     }
@@ -134,6 +140,7 @@ def _named_registry(platform: Platform, settings: Mapping[str, Setting]) -> Regi
         url=platform.registry,
         user_info=":".join(platform.registry_user or ()),
         trust="" if trust == settings.get("ssl.ca.pem") else trust,
+        bearer=platform.bearer.settings() if platform.bearer else {},
     )
 
 

@@ -140,3 +140,29 @@ def test_a_wrong_client_is_refused(engine, args, words):
         engine.run(program)
 
     assert words in str(raised.value)
+
+
+def test_declaring_a_client_with_oauth_gives_it_the_endpoint_but_not_the_platforms_client(engine):
+    def program():
+        cluster = {
+            "brokers": "kafka.example.org:9096",
+            "login": "oauth",
+            "user": "ours",
+            "token_url": "https://id.example.org/token",
+            "extensions": {"logicalCluster": "lkc-1"},
+        }
+        registry = {"url": "https://registry.example.org", "login": "oauth", "logical_cluster": "lsrc-1"}
+        secret = pulumi.Output.secret("ours alone")
+        kafka, orders = declare(None, kafka=cluster, kafka_password=secret, schema_registry=registry)
+        envs = Client("app", {"platform": kafka, "produce": [orders]}).envs
+        docker.Container("application", image="app:1", envs=envs)
+
+    engine.run(program)
+
+    envs = engine.mocks.inputs("Container")["application"]["envs"]
+    assert {
+        "KAFKA_SASL_OAUTHBEARER_TOKEN_ENDPOINT_URL=https://id.example.org/token",
+        "KAFKA_SASL_OAUTHBEARER_EXTENSIONS=logicalCluster=lkc-1",
+        "SCHEMA_REGISTRY_BEARER_AUTH_CREDENTIALS_SOURCE=SASL_OAUTHBEARER_INHERIT",
+    } <= {*envs}
+    assert "ours" not in "".join(envs)

@@ -128,3 +128,33 @@ def test_a_page_that_could_not_ask_the_registry_is_refused(load: Load, tmp_path:
     registry = {"url": "https://registry.example.org", "authority": "ca.pem"}
 
     assert "ui.product" in refusal(load, kafka=BROKERS, ui={"product": "kafka-ui"}, schemaRegistry=registry)
+
+
+OAUTH = BROKERS | {"login": "oauth", "user": "platform", "tokenUrl": "https://id.example.org/token"}
+BY_TOKEN = {"url": "https://registry.example.org", "login": "oauth"}
+
+
+@pytest.mark.parametrize(
+    ("values", "message"),
+    [
+        ({"kafka": BROKERS | USER | {"login": "oauth"}}, "kafka.tokenUrl is missing"),
+        ({"kafka": OAUTH | {"tokenUrl": "http://id.example.org"}}, "would send the secret unencrypted"),
+        ({"kafka": OAUTH | {"extensions": {"pool_id": "a"}}}, "letters only"),
+        ({"kafka": OAUTH | {"rights": True}}, "needs kafka.principals.platform"),
+        ({"kafka": OAUTH | USER}, "is only for kafka.login oauth"),
+        ({"kafka": BROKERS | USER, "schemaRegistry": BY_TOKEN}, "needs kafka.login oauth"),
+        ({"schemaRegistry": BY_TOKEN, "ui": {"product": "kafka-ui"}}, "cannot use schemaRegistry.login"),
+        ({"kafka": OAUTH | {"audience": "a"}, "ui": {"product": "kafka-ui"}}, "cannot use kafka.audience"),
+        ({"monitoring": {"enabled": True}}, "set ui.product to console"),
+    ],
+)
+def test_reading_oauth_that_cannot_work_is_refused(load: Load, values: dict[str, Any], message: str) -> None:
+    assert message in refusal(load, **{"kafka": OAUTH, "kafkaPassword": "word"} | values)
+
+
+def test_reading_a_registry_with_its_own_audience_keeps_the_rest_of_kafkas_client(load: Load) -> None:
+    kafka = OAUTH | {"scope": "streams", "audience": "kafka"}
+    settings = load(kafka=kafka, kafkaPassword="word", schemaRegistry=BY_TOKEN | {"audience": "schemas"})
+
+    grant = settings.registry_access.bearer.grant
+    assert (grant.secret, grant.scope, grant.audience) == ("word", "streams", "schemas")

@@ -3,7 +3,7 @@
 import pytest
 
 from components.dynamic import existing
-from components.dynamic.existing import ExistingIdentityProvider, login_inputs
+from components.dynamic.existing import ExistingIdentityProvider, login_inputs, plugin_faults
 from messaging.kafka import cluster as kafka
 from messaging.kafka import wanted_topics
 from messaging.kafka.protocol import AccessError
@@ -215,3 +215,16 @@ def test_only_new_topics_must_differ_in_more_than_dots_and_underscores(cluster):
 
     cluster.topics = dict.fromkeys(twins, Size(partitions=1, replicas=3))
     assert check(adopted=twins, **twins)[1] == []
+
+
+@pytest.mark.parametrize(
+    ("program", "setting", "is_refused"),
+    [(b"\x7fELF", "audience", True), (b"\x7fELF", "scope", False), (b"#!/bin/sh", "audience", False)],
+)
+def test_checking_a_login_that_the_official_plugin_lacks_refuses_it(tmp_path, program, setting, is_refused):
+    plugin = tmp_path / "plugins/resource-kafka-v3.13.3/pulumi-resource-kafka"
+    plugin.parent.mkdir(parents=True)
+    plugin.write_bytes(program)
+    login = {"oauth": {f"sasl.oauthbearer.{setting}": "a"}}
+
+    assert any(plugin_faults(login, {"PULUMI_HOME": str(tmp_path), "PATH": ""})) == is_refused
