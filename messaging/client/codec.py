@@ -46,6 +46,8 @@ class Codec:
         self._clock = clock
         self._schemas: dict[int, wire.Coder] = {}
         self._newest: dict[str, wire.Coder] = {}
+        self._current: dict[tuple[str, bytes], wire.Coder] = {}
+        """A shortcut for most messages: the newest schemas, by topic and the bytes that name them."""
         self._missing: dict[str, float] = {}
         """Subjects without a schema, each with the time of the next request."""
         self._non_avro_keys: set[str] = set()
@@ -113,7 +115,16 @@ class Codec:
             Unreadable: the bytes do not match their schema.
             InvalidMessage: the message has a different type.
         """
-        return self._read(data, self.newest(f"{stream_of(topic)}-value"))
+        if coder := self._current.get((topic, data[: wire.HEADER])):
+            try:
+                return coder.read(data, coder)
+            except (wire.WireError, ResolutionError):
+                pass  # `_read` says what is wrong
+        reader = self.newest(f"{stream_of(topic)}-value")
+        value = self._read(data, reader)
+        if reader and reader.id == wire.id_of(data):
+            self._current[topic, data[: wire.HEADER]] = reader
+        return value
 
     def value_as(self, data: bytes, generated: Any) -> Any:
         """The value of a message that `value` has read, as an instance of a generated class."""

@@ -38,6 +38,8 @@ log = logging.getLogger("messaging.client")
 
 POLL_SECONDS = 0.1
 BATCH = 500
+BATCH_SECONDS = 0.5
+"""How long a full partition may take for a batch before it is paused, which drops what was fetched ahead."""
 DRAIN_SECONDS = 300.0
 """How long a revoked partition may take at least for its current message."""
 _FATAL_ERRORS = (
@@ -275,7 +277,7 @@ class Consumer:
 
     def _apply_backpressure(self) -> None:
         """Pauses partitions with enough messages. Most need only a moment, which is cheaper than a pause."""
-        deadline = time.monotonic() + POLL_SECONDS
+        deadline = time.monotonic() + (BATCH_SECONDS if self._rules.batch_size else POLL_SECONDS)
         while any(partition.holds() and not partition.paused for partition in self._partitions.values()):
             if time.monotonic() > deadline or not self._freed.wait(deadline - time.monotonic()):
                 break

@@ -42,9 +42,7 @@ def is_for_another(record: Any, group: str) -> bool:
 
     Dead letters and messages in other topics may have the same headers, but are for everybody who reads them.
     """
-    if not (pairs := record.headers()):
-        return False
-    headers = dict(pairs)
+    headers = dict(record.headers() or ())
     target = headers.get("dlq.group")
     if not target or target == group.encode() or "dlq.error.class" in headers:
         return False

@@ -67,7 +67,9 @@ class Processor:
     def process(self, records: Records) -> None:
         """Finishes a batch; without `batch_size`, one record after another."""
         group = self._rules.group
-        own = [record for record in records if not letters.is_for_another(record, group)]
+        own = [
+            record for record in records if not (record.headers() and letters.is_for_another(record, group))
+        ]
         if self._rules.batch_size is None:
             for record in own:
                 self._settle([record])
