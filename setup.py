@@ -42,6 +42,7 @@ ENTRIES = (
         "images",
     ),
     *("messaging.client", "messaging.config.reference", "messaging.console", "messaging.engine_ping"),
+    "messaging.client.testing",
     *(f"messaging.services.{name}" for name in ("backup", "bridge", "canary", "store_check")),
     *("messaging.operations.drift", "messaging.report.presumed", "messaging.report.redact"),
     *("plugins.cli", "plugins.cli.command", "plugins.cli.stack", "plugins.docker", "plugins.kafka"),

@@ -31,38 +31,68 @@ BUCKET = "states"
 KEY = "messaging"
 """The name of the key in Vault: the secrets provider is `hashivault://messaging`."""
 
-_INITDB = shutil.which("initdb") or max(Path("/usr/lib/postgresql").glob("*/bin/initdb"), default=None)
-NEEDS_POSTGRES = pytest.mark.skipif(_INITDB is None, reason="not installed here: PostgreSQL's initdb")
+
+def _initdb() -> str | Path | None:
+    return shutil.which("initdb") or max(Path("/usr/lib/postgresql").glob("*/bin/initdb"), default=None)
+
+
+NEEDS_POSTGRES = pytest.mark.skipif(_initdb() is None, reason="not installed here: PostgreSQL's initdb")
 NEEDS_S3 = needs("weed")
 NEEDS_VAULT = needs("vault")
+
+
+class Postgres:
+    """A server that a test can crash and start again; `variables` has its address and login for libpq."""
+
+    def __init__(self, folder: Path, *, fsync: bool) -> None:
+        self._folder = folder
+        self._fsync = fsync
+        self._programs = Path(str(_initdb())).resolve().parent
+        self._user = "nobody" if os.geteuid() == 0 else None  # PostgreSQL refuses to run as root
+        self.running = contextlib.ExitStack()
+        self.variables = {
+            "PGHOST": LOOPBACK,
+            "PGPORT": _free_ports(1)[0],
+            "PGUSER": "pulumi",
+            "PGPASSWORD": secrets.token_hex(12),
+            "PGDATABASE": "postgres",
+        }
+        address = "postgres://{PGUSER}:{PGPASSWORD}@{PGHOST}:{PGPORT}/{PGDATABASE}?sslmode=disable"
+        self.url = address.format_map(self.variables)
+        (folder / "password").write_text(self.variables["PGPASSWORD"])
+        if self._user:
+            for path in (folder, folder / "password"):
+                shutil.chown(path, self._user)
+        create = [self._programs / "initdb", "-D", "data", "-U", "pulumi", "--pwfile=password", "--no-sync"]
+        create += ["--auth=scram-sha-256", "--no-locale", "--encoding=UTF8"]
+        subprocess.run(create, cwd=folder, user=self._user, check=True, capture_output=True)
+
+    def start(self) -> None:
+        address = ["-h", LOOPBACK, "-p", self.variables["PGPORT"]]
+        serve = [self._programs / "postgres", "-D", "data", f"--fsync={self._fsync}", *address, "-k", ""]
+        ready = [self._programs / "pg_isready", "-q", *address]
+        self.running.enter_context(_running(serve, self._folder, user=self._user, ending=signal.SIGQUIT))
+        wait_for(lambda: subprocess.run(ready, check=False).returncode == 0, "PostgreSQL's start")
+
+    def crash(self) -> None:
+        self.running.close()
+
+
+@contextlib.contextmanager
+def postgres_server(*, fsync: bool = False) -> Iterator[Postgres]:
+    """A running server with an empty database."""
+    with tempfile.TemporaryDirectory(prefix="postgres-") as folder:
+        server = Postgres(Path(folder), fsync=fsync)
+        with server.running:
+            server.start()
+            yield server
 
 
 @contextlib.contextmanager
 def postgres() -> Iterator[dict[str, str]]:
     """An empty database that demands a password, which is part of the address."""
-    programs = Path(str(_INITDB)).resolve().parent
-    (port,), password = _free_ports(1), secrets.token_hex(12)
-    user = "nobody" if os.geteuid() == 0 else None  # PostgreSQL refuses to run as root
-    with tempfile.TemporaryDirectory(prefix="postgres-") as name:
-        folder = Path(name)
-        (folder / "password").write_text(password)
-        if user:
-            for path in (folder, folder / "password"):
-                shutil.chown(path, user)
-        create = [programs / "initdb", "-D", "data", "-U", "pulumi", "--pwfile=password", "--no-sync"]
-        subprocess.run(
-            [*create, "--auth=scram-sha-256", "--no-locale"],
-            cwd=folder,
-            user=user,
-            check=True,
-            capture_output=True,
-        )
-        serve = [programs / "postgres", "-D", "data", "-F", "-h", LOOPBACK, "-p", port, "-k", ""]
-        ready = [programs / "pg_isready", "-q", "-h", LOOPBACK, "-p", port]
-        with _running(serve, folder, user=user, ending=signal.SIGQUIT):
-            wait_for(lambda: subprocess.run(ready, check=False).returncode == 0, "PostgreSQL's start")
-            address = f"postgres://pulumi:{password}@{LOOPBACK}:{port}/postgres?sslmode=disable"
-            yield {"PULUMI_BACKEND_URL": address}
+    with postgres_server() as server:
+        yield {"PULUMI_BACKEND_URL": server.url}
 
 
 @contextlib.contextmanager

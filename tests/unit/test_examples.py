@@ -1,0 +1,36 @@
+"""The examples' own tests pass in a copy outside the checkout."""
+
+import os
+import subprocess
+import sys
+
+import pytest
+
+from tests.support import examples, harness
+from tests.support.course import build_node_client
+
+
+@pytest.mark.parametrize("name", ["fastapi", "postgres"])
+def test_pytest_passes_in_a_copy_of_an_example(name, tmp_path):
+    done = subprocess.run(
+        [sys.executable, "-m", "pytest", "-p", "anyio", "-W", "error"],
+        cwd=examples.copy(name, tmp_path),
+        env=os.environ | {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"},
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+@harness.needs("node", "npm")
+def test_node_tests_pass_in_a_copy_of_the_postgres_example(tmp_path):
+    build_node_client()
+    folder = examples.copy("postgres", tmp_path)
+
+    done = subprocess.run(
+        ["node", "--test", "sink.test.js"], cwd=folder, capture_output=True, text=True, check=False
+    )
+
+    assert done.returncode == 0, done.stdout + done.stderr
