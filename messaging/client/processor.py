@@ -99,7 +99,9 @@ class Processor:
                 kind = "retry"
                 delay = self._rules.delay_after(attempt, failures)
                 attempt += 1
-            worked = self._work.breaker.worked
+            # successes of others count only between two outages in quick succession
+            is_quick = kind == "waiting" or self._rules.retry_delay is None
+            worked = self._work.breaker.worked if failure.is_outage and is_quick else None
             self._report(kind, records[0], reason_of(error))
             self._partition.pause(delay)
             failures += 1

@@ -93,7 +93,8 @@ export class Processor {
           wait = delays[attempt - 1] ?? delays.at(-1) ?? wait;
           attempt++;
         }
-        worked = breaker.worked;
+        // Successes of others count only between two outages in quick succession.
+        worked = failure.isOutage && (isWaiting || !delays.length) ? breaker.worked : undefined;
         await this.#report(isWaiting ? "waiting" : "retry", first, error, gone);
         await this.pause(wait, gone, isWaiting);
       }

@@ -160,6 +160,10 @@ test("retries with a list of delays repeat the last", async () => {
   assert.deepEqual(await pausesFor(Array(4).fill(failure()), { retryDelayMs: [1, 10, 60] }), [1, 10, 60, 60]);
 });
 
+test("an outage that begins during a delay does not use up the last attempt", async () => {
+  assert.equal((await pausesFor([new Unavailable("down"), failure()], { attempts: 2, retryDelayMs: 60_000 })).length, 2);
+});
+
 test("an outage of one message alone uses up its attempts, but a rate limit does not", async () => {
   assert.equal((await pausesFor(Array(9).fill(failure({ status: 429 })))).length, 9);
   await assert.rejects(pausesFor(Array(9).fill(failure({ status: 504 }))), { status: 504 });

@@ -117,6 +117,10 @@ def test_retries_with_a_list_of_delays_repeat_the_last():
     assert pauses_for([ValueError()] * 4, retry_delay=(1, 10, 60)) == [1, 10, 60, 60]
 
 
+def test_an_outage_that_begins_during_a_delay_does_not_use_up_the_last_attempt():
+    assert len(pauses_for([ConnectionError(), ValueError()], attempts=2, retry_delay=60)) == 2
+
+
 def test_an_outage_of_one_message_alone_uses_up_its_attempts_but_a_rate_limit_does_not():
     assert len(pauses_for([linked(OSError(), status=429)] * 9)) == 9
     with pytest.raises(OSError, match="gateway"):
