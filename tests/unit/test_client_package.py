@@ -1,12 +1,13 @@
 """The client as applications install it: without the platform, and beside it."""
 
 import json
+import re
 import subprocess
 from zipfile import ZipFile
 
 import pytest
 
-from tests.support import package
+from tests.support import harness, package
 
 NAME = "iot-platform-messaging-client"
 PROGRAM = """
@@ -36,13 +37,18 @@ def test_an_application_gets_few_packages_and_sends_a_message(wheel, tmp_path, r
     registry.versions["readings-value"] = [
         json.dumps({"type": "record", "name": "Reading", "fields": [{"name": "celsius", "type": "double"}]})
     ]
-    lent = package.needed(["confluent-kafka", "requests"])
+    lent = package.needed(["confluent-kafka", "pyyaml", "requests"])
     environment = package.environment(tmp_path / "environment", wheel, lent=lent)
 
     package.pip(environment, "check")
     assert len({NAME, *lent}) < 10
     assert python(environment, "-c", PROGRAM, registry.url) == "0"
     assert python(environment, "-c", TYPED) == "True"
+
+    (environment / "schemas").symlink_to(harness.ROOT / "schemas")
+    manual = (harness.ROOT / "docs" / "testing-handlers.md").read_text()
+    source, test = re.search(r"(?s)```python\n(.+?def (test_\w+).+?)```", manual).groups()
+    python(environment, "-c", f"{source}\n{test}()")
 
 
 def test_neither_package_harms_the_other(wheel, tmp_path):
