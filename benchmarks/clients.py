@@ -63,7 +63,7 @@ def main() -> int:
 
 def _side_by_side(figures: Figures, stream: Stream, rounds: int, records: int) -> None:
     skip = records // 10
-    _write(stream, skip + records)
+    write_readings(stream, skip + records)
     for _ in range(rounds):
         for language in READERS:
             for side in ("bare", "messaging"):
@@ -76,7 +76,7 @@ def _at_a_rate(figures: Figures, stream: Stream, rate: int) -> None:
     """All languages read the same records at the same time."""
     half = rate * SECONDS
     running = {language: _reader(language, "messaging", stream, half, half) for language in READERS}
-    _write(stream, 2 * half, rate)
+    write_readings(stream, 2 * half, rate)
     for language, reader in running.items():
         name = f"{language}, {rate} records/s: µs of a processor a record"
         figures.note(name, _told(reader)["busy"], "messaging")
@@ -97,15 +97,16 @@ def _told(reader: subprocess.Popen[str]) -> dict[str, float]:
     return dict(json.loads(said))
 
 
-def _write(stream: Stream, records: int, rate: int = 0) -> None:
+def write_readings(stream: Stream, records: int, rate: int = 0) -> None:
     """Sound readings of a few sensors, as fast as they are taken or so many a second."""
-    reading = {"timestamp": 1_797_720_000_000, "value": 21.5, "unit": "celsius", "metadata": {"floor": "2"}}
+    reading = {"value": 21.5, "unit": "celsius", "metadata": {"floor": "2"}}
     with Producer({"bootstrap.servers": stream.brokers}, {"url": stream.registry}) as producer:
         began = time.perf_counter()
         for number in range(records):
             if rate:
                 time.sleep(max(0.0, began + number / rate - time.perf_counter()))
-            producer.send(stream.name, reading | {"sensor_id": f"sensor-{number % 97}"})
+            key = {"sensor_id": f"sensor-{number % 97}", "timestamp": 1_797_720_000_000 + number}
+            producer.send(stream.name, reading | key)
 
 
 if __name__ == "__main__":

@@ -5,10 +5,7 @@ python -m benchmarks.reader messaging|bare BROKERS REGISTRY TOPIC SKIP RECORDS
 
 from __future__ import annotations
 
-import itertools
-import json
 import sys
-import time
 import uuid
 from contextlib import closing
 
@@ -17,28 +14,8 @@ from confluent_kafka.schema_registry import SchemaRegistryClient
 from confluent_kafka.schema_registry.avro import AvroDeserializer
 from confluent_kafka.serialization import MessageField, SerializationContext
 
+from benchmarks.meter import Meter
 from messaging.client import Consumer, Message
-
-
-class Meter:
-    """Counts records, some for warming up before those that are measured. Any number of threads may count."""
-
-    def __init__(self, skip: int, records: int) -> None:
-        """Begins to measure after so many."""
-        self._numbers = itertools.count()
-        self._first, self._last = skip, skip + records - 1
-        self._began = 0.0, 0.0
-
-    def count(self) -> bool:
-        """Takes one more; whether there are more to come."""
-        number = next(self._numbers)
-        if number == self._first:
-            self._began = time.perf_counter(), time.process_time()
-        elif number == self._last:
-            records = self._last - self._first
-            seconds, busy = time.perf_counter() - self._began[0], time.process_time() - self._began[1]
-            sys.stdout.write(json.dumps({"rate": records / seconds, "busy": busy / records * 1e6}) + "\n")
-        return number < self._last
 
 
 def with_error_handling(brokers: str, registry: str, topic: str, meter: Meter) -> None:

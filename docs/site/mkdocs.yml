@@ -32,6 +32,8 @@ nav:
   - Guides:
       - Streams and schemas: docs/streams.md
       - Applications: docs/clients.md
+      - Testing handlers: docs/testing-handlers.md
+      - Getting data out: docs/data-out.md
       - Devices: docs/mqtt.md
       - Your own program: docs/components.md
       - An existing Kafka: docs/existing-kafka.md

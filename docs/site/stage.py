@@ -16,7 +16,7 @@ _REFERENCE = {
         "components.client",
         "components.shared_platform.SharedPlatform",
     ),
-    "client": ("messaging.client",),
+    "client": ("messaging.client", "messaging.client.testing"),
 }
 
 

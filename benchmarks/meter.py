@@ -1,0 +1,27 @@
+"""Measures the rate and the processor time of a consumer from inside it."""
+
+import itertools
+import json
+import sys
+import time
+
+
+class Meter:
+    """Counts records, some for warming up before those that are measured. Any number of threads may count."""
+
+    def __init__(self, skip: int, records: int) -> None:
+        """Begins to measure after so many."""
+        self._numbers = itertools.count()
+        self._first, self._last = skip, skip + records - 1
+        self._began = 0.0, 0.0
+
+    def count(self) -> bool:
+        """Takes one more; whether there are more to come."""
+        number = next(self._numbers)
+        if number == self._first:
+            self._began = time.perf_counter(), time.process_time()
+        elif number == self._last:
+            records = self._last - self._first
+            seconds, busy = time.perf_counter() - self._began[0], time.process_time() - self._began[1]
+            sys.stdout.write(json.dumps({"rate": records / seconds, "busy": busy / records * 1e6}) + "\n")
+        return number < self._last
