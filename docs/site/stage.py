@@ -25,6 +25,14 @@ def served(link: str) -> str:
     return link.replace(".github/", "github/") + ("" if link.endswith(_SHOWN) else ".txt")
 
 
+def _text_of(page: Path) -> str:
+    """Returns a page in which links to folders lead to their README, as on a git server."""
+    return _LINK.sub(
+        lambda link: f"{link[0].rstrip('/')}/README.md" if (page.parent / link[0]).is_dir() else link[0],
+        page.read_text(encoding="utf-8"),
+    )
+
+
 def stage(target: Path) -> None:
     """Writes the configuration, and the pages with the layout that they have in the repository."""
     shutil.rmtree(target, ignore_errors=True)
@@ -34,7 +42,7 @@ def stage(target: Path) -> None:
         copy.parent.mkdir(parents=True, exist_ok=True)
         shutil.copyfile(file, copy)
         if file.suffix == ".md":
-            text = file.read_text(encoding="utf-8")
+            text = _text_of(file)
             files += {(file.parent / link).resolve() for link in _LINK.findall(text)} - {*files}
             copy.write_text(_LINK.sub(lambda link: served(link[0]), text), encoding="utf-8")
     for name, objects in _REFERENCE.items():
