@@ -22,7 +22,7 @@ function bare(settings, host, topic, skip, records) {
   // With more, most records would be fetched before the measurement begins.
   const ahead = { "queued.min.messages": 10_000 };
   const consumer = new (library().KafkaConsumer)(
-    { ...settings, ...ahead, "group.id": randomUUID() },
+    { ...settings, ...ahead, "fetch.queue.backoff.ms": 10, "group.id": randomUUID() },
     { "auto.offset.reset": "earliest" },
   );
   let isOver = false;

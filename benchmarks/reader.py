@@ -38,7 +38,12 @@ def with_error_handling(brokers: str, registry: str, topic: str, meter: Meter) -
 def bare(brokers: str, registry: str, topic: str, meter: Meter) -> None:
     """As confluent-kafka's own documentation has it, but for taking many records at once, which is faster."""
     consumer = confluent_kafka.Consumer(
-        {"bootstrap.servers": brokers, "group.id": uuid.uuid4().hex, "auto.offset.reset": "earliest"}
+        {
+            "bootstrap.servers": brokers,
+            "group.id": uuid.uuid4().hex,
+            "auto.offset.reset": "earliest",
+            "fetch.queue.backoff.ms": 10,  # as our client has it
+        }
     )
     read = AvroDeserializer(SchemaRegistryClient({"url": registry}))
     context = SerializationContext(topic, MessageField.VALUE)
