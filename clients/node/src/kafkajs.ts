@@ -15,8 +15,6 @@ const SESSION_MS = 45_000;
 const POLL_MS = 300_000;
 const SMALLEST_FETCH = 1_000_000;
 const SHORTEST_SETUP_MS = 1_000;
-/** `messaging client-config` prints it for kafkajs's own clients, which may share a Kafka with these. */
-const PRINTED_RETRY: Record<string, unknown> = { initialRetryTime: 100, retries: 8 };
 const NOT_FOR_CONSUMERS = {
   retry: "the options attempts and retryDelayMs say how a message is tried again",
   partitionAssigners: "librdkafka has partition.assignment.strategy for that",
@@ -32,11 +30,8 @@ interface Connection {
   connectionTimeout: number;
   requestTimeout: number;
   socketFactory: unknown;
-  reauthenticationThreshold: unknown;
-  requestQueue: { enforceRequestTimeout: unknown };
 }
 interface Pools {
-  brokerPool: { createBroker: (options: object) => { authenticationTimeout: unknown } };
   connectionPoolBuilder: { build: () => Promise<{ pool: Connection[] }> };
 }
 
@@ -46,43 +41,16 @@ export function isKafka(given: unknown): given is Kafka {
 
 export async function settingsOf(kafka: Kafka): Promise<{ settings: Settings; log: Log }> {
   const connections = await connectionsOf(kafka);
-  const plain = new (kafka.constructor as typeof Kafka)({ brokers: ["localhost:9092"] });
-  const [usual] = await connectionsOf(plain);
-  const allowed = untranslatable(plain, usual!);
-  const ignored = Object.entries(untranslatable(kafka, connections[0]!)).filter(([name, value]) => value !== allowed[name]);
-  if (ignored.length) {
-    throw new SettingsError(`librdkafka would ignore this Kafka's ${ignored.map(([name]) => name).join(", ")}. Remove that, or: ${INSTEAD}`);
-  }
+  const [usual] = await connectionsOf(new (kafka.constructor as typeof Kafka)({ brokers: ["localhost:9092"] }));
   return { settings: translated(connections, usual!), log: logOf(kafka.logger()) };
-}
-
-/** The settings for which librdkafka has no equivalent. */
-function untranslatable(kafka: Kafka, connection: Connection): Record<string, unknown> {
-  const retry = Object.entries(privateOf(kafka, "clusterRetry") ?? {}).filter(([name, value]) => value !== PRINTED_RETRY[name]);
-  const broker = clusterOf(kafka).brokerPool.createBroker({ connectionPool: connection, logger: kafka.logger() });
-  return {
-    ...Object.fromEntries(retry.map(([name, value]) => [`retry.${name}`, value])),
-    authenticationTimeout: broker.authenticationTimeout,
-    reauthenticationThreshold: connection.reauthenticationThreshold,
-    enforceRequestTimeout: connection.requestQueue.enforceRequestTimeout,
-    "sasl.authorizationIdentity": connection.sasl?.["authorizationIdentity"],
-  };
-}
-
-function privateOf(kafka: Kafka, name: string): object | undefined {
-  const symbol = Object.getOwnPropertySymbols(kafka).find(({ description }) => description === `private:Kafka:${name}`);
-  return symbol && (kafka as unknown as Record<symbol, object>)[symbol];
-}
-
-function clusterOf(kafka: Kafka): Pools {
-  const create = privateOf(kafka, "createCluster") as ((options: object) => Pools) | undefined;
-  if (!create) throw new SettingsError(`this Kafka is not one of kafkajs 2. ${INSTEAD}`);
-  return create({});
 }
 
 /** One connection for each of its brokers; none is opened. */
 async function connectionsOf(kafka: Kafka): Promise<Connection[]> {
-  const cluster = clusterOf(kafka);
+  const symbols = Object.getOwnPropertySymbols(kafka);
+  const create = symbols.find(({ description }) => description === "private:Kafka:createCluster");
+  if (!create) throw new SettingsError(`this Kafka is not one of kafkajs 2. ${INSTEAD}`);
+  const cluster = (kafka as unknown as Record<symbol, (options: object) => Pools>)[create]!({});
   const connections = new Map<string, Connection>();
   for (;;) {
     // It takes one broker after another.

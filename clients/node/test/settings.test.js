@@ -153,14 +153,10 @@ test("a producer gives up a hanging broker early, unless it could write twice", 
   assert.equal(ofProducer({ "enable.idempotence": false })["socket.timeout.ms"], undefined);
 });
 
-for (const [name, value] of Object.entries({ retry: { retries: 2 }, authenticationTimeout: 1, reauthenticationThreshold: 1, enforceRequestTimeout: false })) {
-  test(`translating a Kafka with ${name} is refused`, async () => {
-    await assert.rejects(settingsOf({ brokers: ["a:1"], [name]: value }), { name: "SettingsError", message: new RegExp(name) });
-  });
-}
+test("translating a Kafka with settings for kafkajs's own clients leaves these out", async () => {
+  const shared = { brokers: ["a:1"], retry: { retries: 2 }, authenticationTimeout: 1 };
 
-test("translating a Kafka with the retry that client-config prints works", async () => {
-  await settingsOf({ brokers: ["a:1"], retry: { initialRetryTime: 100, retries: 8 } });
+  assert.deepEqual(await settingsOf(shared), await settingsOf({ brokers: ["a:1"] }));
 });
 
 test("a consumer's settings without effect are refused, all at once", () => {
