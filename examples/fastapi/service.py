@@ -58,7 +58,9 @@ async def lifespan(app: FastAPI) -> AsyncIterator[None]:
     """Runs a producer and a consumer in each worker. The consumer ends first: it uses the producer."""
     # By default, a request would wait five minutes for a Kafka that is down.
     async with Producer({"delivery.timeout.ms": 20_000}) as producer:
-        consumer = Consumer(READINGS, "alerting", partial(notify_if_hot, producer), service="alerting")
+        handle = partial(notify_if_hot, producer)
+        # Cool readings succeed without the producer, so they say nothing about its outage.
+        consumer = Consumer(READINGS, "alerting", handle, service="alerting", always_wait=True)
         app.state.producer = producer
         app.state.consuming = asyncio.create_task(consumer.run_async())
         try:

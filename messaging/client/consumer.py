@@ -71,6 +71,7 @@ class Consumer:
         batch_wait: float | None = None,
         breaker: int = 5,
         outages: tuple[type[Exception], ...] = (ConnectionError, TimeoutError),
+        always_wait: bool = False,
         tombstones: bool = False,
         dead_letters: bool = True,
         plain: bool = False,
@@ -97,6 +98,8 @@ class Consumer:
             breaker: how many outages in a row open the circuit breaker, which pauses the handler.
             outages: errors that mean the same as Unavailable, also as the cause of another error. The two
                 defaults include their equivalents in HTTP and PostgreSQL libraries: keep them in your tuple.
+            always_wait: whether a message waits for an outage even while the handler succeeds for others.
+                Set it if the handler calls its service for only some messages.
             tombstones: whether the handler takes messages without a value.
             dead_letters: whether a message that is given up becomes a dead letter; else `run` ends with its
                 error, and begins with this message the next time.
@@ -118,6 +121,7 @@ class Consumer:
             batch_wait=batch_wait,
             breaker=breaker,
             outages=outages,
+            always_wait=always_wait,
             tombstones=tombstones,
             dead_letters=dead_letters,
             plain=plain,

@@ -15,6 +15,8 @@ from messaging.registry.client import RegistryError
 Classes = tuple[type[Exception], ...]
 PERMANENT = (InvalidMessage, Unprocessable, Unreadable, MemoryError, RecursionError, SystemExit)
 """Errors for which another attempt is useless."""
+_OF_CONTENT = (IndexError, KeyError, OverflowError, ZeroDivisionError)
+"""Raised in an `except` block, these come from a fallback that the message has broken, and wrap nothing."""
 _MOST_ERRORS = 1000
 _STATUSES = {
     **dict.fromkeys((408, 504), TimeoutError),
@@ -24,10 +26,21 @@ _RETRIED_STATUS = re.compile(r"too many (\d+) error responses")
 _ERRNOS = (errno.EHOSTUNREACH, errno.EHOSTDOWN, errno.ENETUNREACH, errno.ENETDOWN, errno.EADDRNOTAVAIL)
 _SQLSTATES = re.compile(r"0800.|57P0.|53[13]00|25006")
 """No connection; shutdown or start; a full disk or too many connections; read-only after a failover."""
-_TIMEOUTS = {"httpx.TimeoutException", "requests.Timeout", "urllib3.TimeoutError", "redis.TimeoutError"}
+_TIMEOUTS = {
+    "httpx.TimeoutException",
+    "requests.Timeout",
+    "urllib3.TimeoutError",
+    "redis.TimeoutError",
+    "sqlalchemy.TimeoutError",
+}
 _DISCONNECTS = {
     *("socket.gaierror", "ssl.SSLError", "http.IncompleteRead", "urllib3.ProtocolError"),
-    *("httpx.NetworkError", "httpx.RemoteProtocolError", "redis.ConnectionError"),
+    *(
+        "httpx.NetworkError",
+        "httpx.RemoteProtocolError",
+        "redis.ConnectionError",
+        "pymongo.ConnectionFailure",
+    ),
     *("aiohttp.ClientConnectionError", "aiohttp.ContentLengthError", "aiohttp.TransferEncodingError"),
 }
 _POSTGRES = {"psycopg.OperationalError", "psycopg2.OperationalError"}
@@ -41,6 +54,11 @@ def is_outage(error: BaseException, outages: Classes) -> bool:
         isinstance(inner, (Unavailable, *outages)) or issubclass(_built_in(inner), outages)
         for inner in _chain(error)
     )
+
+
+def is_timeout(error: BaseException) -> bool:
+    """Whether a service took too long, which less work at once may end."""
+    return any(issubclass(_built_in(inner), TimeoutError) for inner in _chain(error))
 
 
 def is_rate_limit(error: BaseException) -> bool:
@@ -69,7 +87,8 @@ def _chain(outermost: BaseException) -> Iterator[BaseException]:
         yield error
         if len(errors) > _MOST_ERRORS or _blames_message(error):
             continue
-        context = None if error.__suppress_context__ else error.__context__
+        is_unrelated = error.__suppress_context__ or type(error) in _OF_CONTENT
+        context = None if is_unrelated else error.__context__
         members = error.exceptions if isinstance(error, BaseExceptionGroup) else ()
         for inner in (error.__cause__, context, _attribute(error, "reason"), *error.args, *members):
             if isinstance(inner, BaseException) and id(inner) not in seen:
@@ -93,8 +112,11 @@ def _built_in(error: BaseException) -> type[BaseException]:
     if status := _status(error):
         return _STATUSES.get(status, type(error))
     if sqlstate := _sqlstate(error):
-        is_fatal = _attribute(_attribute(error, "diag"), "severity_nonlocalized") == "FATAL"
+        of_psycopg = _attribute(_attribute(error, "diag"), "severity_nonlocalized")
+        is_fatal = "FATAL" in (of_psycopg, _attribute(error, "severity_en"))
         return ConnectionError if is_fatal or _SQLSTATES.fullmatch(sqlstate) else type(error)
+    if type(error).__name__ == "ClientConnectionError" and error.__cause__:
+        return type(error)  # aiohttp wraps whatever a request's body raises: the cause decides
     if names & _POSTGRES and not _OF_STATEMENT.search(str(error)):
         return ConnectionError
     if names & _DISCONNECTS or (isinstance(error, OSError) and error.errno in _ERRNOS):

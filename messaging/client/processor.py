@@ -19,6 +19,8 @@ log = logging.getLogger("messaging.client")
 
 BREAKER_POLL_SECONDS = 0.1
 """How often a partition asks whether the circuit breaker lets it continue."""
+_BATCH_REPEATS = 2
+"""How often a batch that times out is repeated before it is halved."""
 Records = list[Any]
 
 
@@ -87,7 +89,8 @@ class Processor:
         worked = None
         while failure := self._attempt(records, attempt):
             error = failure.error
-            if self._must_wait(failure, worked):
+            may_be_too_large = len(records) > 1 and failures >= _BATCH_REPEATS and outages.is_timeout(error)
+            if self._must_wait(failure, worked) and not may_be_too_large:
                 kind = "waiting"
                 delay = backoff(failures)
             elif len(records) > 1:
@@ -112,7 +115,10 @@ class Processor:
         if isinstance(failure.error, RegistryError):
             return True
         # if the service works for other messages, the fault is in these
-        works_for_others = worked_before not in (None, self._work.breaker.worked)
+        works_for_others = not self._rules.always_wait and worked_before not in (
+            None,
+            self._work.breaker.worked,
+        )
         return failure.is_outage and (not works_for_others or outages.is_rate_limit(failure.error))
 
     def _split(self, records: Records, failure: _Failure) -> tuple[Records, ...]:

@@ -4,7 +4,7 @@ import asyncio
 import inspect
 import threading
 from collections import deque
-from collections.abc import AsyncGenerator, Awaitable, Callable, Generator
+from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, KeysView, ValuesView
 from concurrent.futures import CancelledError
 from typing import Any, NoReturn
 
@@ -14,7 +14,7 @@ POLL_SECONDS = 0.1
 """How often a waiting thread checks whether the event loop is closed."""
 _LAZY = (Generator, AsyncGenerator, map, filter)
 """Not every iterator: a database's cursor is one, and its work is done."""
-_COLLECTIONS = (list, tuple, set, frozenset, deque, dict)
+_COLLECTIONS = (list, tuple, set, frozenset, deque, dict, KeysView, ValuesView)
 _SCALARS = frozenset((type(None), bool, int, float, str, bytes))
 _NEEDS_LOOP = ("no running event loop", "There is no current event loop", "Non-thread-safe operation")
 """How asyncio's errors begin when it is used outside its loop; they have no class of their own."""
@@ -94,6 +94,8 @@ class Caller:
         for work in pending:
             if isinstance(work, _LAZY):
                 problem = _NOT_ITERATED
+            elif refusal := _refusal(work):
+                problem = refusal
             elif not _is_blocking_future(work) and self._loop_of(work) is None:
                 problem = f"which needs a running event loop: use `await {self._async_call}`"
             else:
@@ -148,10 +150,20 @@ def _pending(results: list[Any], seen: dict[int, object]) -> list[Any]:
             continue
         seen[id(result)] = result
         if isinstance(result, _COLLECTIONS):
-            results.extend(result.values() if isinstance(result, dict) else result)
-        elif isinstance(result, (Awaitable, *_LAZY)) or _is_blocking_future(result):
+            results.extend([*result, *result.values()] if isinstance(result, dict) else result)
+        elif isinstance(result, (Awaitable, *_LAZY)) or _is_blocking_future(result) or _refusal(result):
             pending.append(result)
     return pending
+
+
+def _refusal(work: object) -> str:
+    """Why the standard library's other kinds of unfinished work are refused; empty for anything else."""
+    kind = type(work)
+    if kind.__module__ == "multiprocessing.pool":
+        return "whose work may still run: wait for it with `.get()` or `list(...)`"
+    if kind.__module__ == "contextlib" and kind.__name__.endswith("GeneratorContextManager"):
+        return "whose work runs only when it is entered: use it in a `with` block"
+    return ""
 
 
 def _is_blocking_future(work: object) -> bool:

@@ -41,6 +41,7 @@ class Rules:
     batch_wait: float | None = None
     breaker: int = 5
     outages: tuple[type[Exception], ...] = (ConnectionError, TimeoutError)
+    always_wait: bool = False
     tombstones: bool = False
     dead_letters: bool = True
     plain: bool = False
@@ -48,14 +49,15 @@ class Rules:
 
     def check_types(self, call: str) -> None:
         """Raises a TypeError that names each argument of a wrong type, and the right call."""
-        switches = (self.tombstones, self.dead_letters, self.plain)
+        switches = (self.always_wait, self.tombstones, self.dead_letters, self.plain)
         counts = (self.attempts, self.breaker)
         is_right = {
             "group must be a str": isinstance(self.group, str),
             "handle must be a function of one argument, the message": settings.takes_one(self.handle),
             "watch must be a function of one argument, the event": settings.takes_one(self.watch),
             "attempts and breaker must be numbers": all(isinstance(count, int) for count in counts),
-            "tombstones, dead_letters and plain must be True or False": {*switches} <= {True, False, None},
+            "always_wait, tombstones, dead_letters and plain must be True or False": {*switches}
+            <= {True, False, None},
             "outages must be a tuple of exception classes": all(
                 isinstance(kind, type) and issubclass(kind, BaseException) for kind in self.outages
             ),

@@ -5,13 +5,14 @@ import { InvalidMessage, RegistryError, Unavailable, Unprocessable, Unreadable }
 const MOST_ERRORS = 1000;
 const TOO_MANY_REQUESTS = 429;
 const STATUSES = new Set([408, TOO_MANY_REQUESTS, 502, 503, 504]);
-/** An abort is how `fetch` and axios are given a time limit. */
-const NAMES = new Set(["TimeoutError", "AbortError"]);
+/** An abort is how `fetch` and axios are given a time limit. The last is of ioredis. */
+const NAMES = new Set(["TimeoutError", "AbortError", "KnexTimeoutError", "MaxRetriesPerRequestError"]);
 const CODES = new Set([
   ...["ECONNREFUSED", "ECONNRESET", "ECONNABORTED", "EPIPE", "ETIMEDOUT", "ENOTFOUND", "EAI_AGAIN"],
   ...["EHOSTUNREACH", "EHOSTDOWN", "ENETUNREACH", "ENETDOWN", "EADDRNOTAVAIL", "EPROTO", "ERR_CANCELED"],
   ...["UND_ERR_SOCKET", "UND_ERR_CONNECT_TIMEOUT", "UND_ERR_HEADERS_TIMEOUT", "UND_ERR_BODY_TIMEOUT", "UND_ERR_RES_CONTENT_LENGTH_MISMATCH"],
 ]);
+const TIMEOUT = /timed?out|^AbortError$|^ERR_CANCELED$/i;
 const TLS = /^(ERR_SSL_|ERR_TLS_CERT_|CERT_|UNABLE_TO_(VERIFY_LEAF|GET_ISSUER)_)|SELF_SIGNED_CERT/;
 /** No connection; shutdown or start; a full disk or too many connections; read-only after a failover. */
 const SQLSTATES = /^(0800.|57P0.|53[13]00|25006)$/;
@@ -24,6 +25,13 @@ const TEXTS = [
 /** Whether a service that the handler needs is unavailable. */
 export function isOutage(error: unknown): boolean {
   return chain(error).some(meansOutage);
+}
+
+/** Whether a service took too long, which less work at once may end. */
+export function isTimeout(error: unknown): boolean {
+  const isSlow = (inner: unknown): boolean =>
+    [408, 504].includes(statusOf(inner)) || ["name", "code", "message"].some((part) => TIMEOUT.test(text(inner, part)));
+  return chain(error).some((inner) => meansOutage(inner) && isSlow(inner));
 }
 
 /** Whether a service asks for fewer requests. That it serves others says nothing about this message. */
@@ -60,8 +68,13 @@ function meansOutage(error: unknown): boolean {
     (code === "ENOENT" && text(error, "syscall") === "connect") ||
     (severity !== "" && SQLSTATES.test(code)) ||
     (severity === "FATAL" && code.length === 5) ||
-    TEXTS.some((start) => text(error, "message").startsWith(start))
+    TEXTS.some((start) => withoutSql(text(error, "message")).startsWith(start))
   );
+}
+
+/** knex puts its statement before the message of pg. */
+function withoutSql(message: string): string {
+  return message.replace(/^\s*(select|insert|update|delete|with|begin|commit)\b.* - /is, "");
 }
 
 /** The error and those inside it, but nothing behind an error that blames the message. */

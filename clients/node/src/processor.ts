@@ -6,12 +6,14 @@ import type { Breaker } from "./breaker";
 import { Fatal, InvalidMessage, RegistryError } from "./errors";
 import { isForAnother, letter, queueOf } from "./letters";
 import { Message } from "./message";
-import { decisive, isOutage, isPermanent, isRateLimit } from "./outages";
+import { decisive, isOutage, isPermanent, isRateLimit, isTimeout } from "./outages";
 import type { Decoder } from "./reading";
 import { finished } from "./results";
 import type { Event, Rules } from "./rules";
 import type { Rec, Writer } from "./transport";
 
+/** How often a batch that times out is repeated before it is halved. */
+const BATCH_REPEATS = 2;
 const FIRST_DELAY = 100;
 const LONGEST_DELAY = 5_000;
 /** How often a partition asks whether the breaker lets it in. */
@@ -84,8 +86,9 @@ export class Processor {
         const { error } = failure;
         if (error instanceof Fatal) throw error.cause;
         // Once it works for others while it fails for this message, it is the message.
-        const isOther = worked === undefined || worked === breaker.worked;
+        const isOther = this.work.alwaysWait || worked === undefined || worked === breaker.worked;
         const isWaiting = error instanceof RegistryError || (failure.isOutage && (isOther || isRateLimit(error)));
+        if (records.length > 1 && failures >= BATCH_REPEATS && isTimeout(error)) return this.#split(records, failure, gone);
         let wait = delay(failures++);
         if (!isWaiting) {
           if (records.length > 1) return this.#split(records, failure, gone);

@@ -6,6 +6,7 @@ import { Fatal, SettingsError } from "./errors";
 import { notFunction } from "./mistakes";
 
 const NOT_ITERATED = "a generator, whose work runs only when it is iterated: remove `*` and `yield`, or return an array";
+const NOT_SUBSCRIBED = "an Observable, whose work runs only when it is subscribed to: return lastValueFrom(…)";
 const INJECT = "inject must write its headers before it returns: use a plain function, without `async` or `*`";
 
 /** Says what is wrong with a handler or with `watch`. */
@@ -33,15 +34,16 @@ export function finished(name: string, result: unknown, seen?: Set<unknown>): Pr
   if ("then" in result && typeof result.then === "function") {
     return Promise.resolve<unknown>(result).then((value) => finished(name, value, seen));
   }
-  if (Array.isArray(result)) return allFinished(name, result, seen ?? new Set());
+  if (Array.isArray(result) || types.isSet(result) || types.isMap(result)) return allFinished(name, result as Iterable<unknown>, seen ?? new Set());
+  if ("subscribe" in result && "pipe" in result) return Promise.reject(new Fatal(new SettingsError(`the ${name} returned ${NOT_SUBSCRIBED}`)));
   const isLazy = types.isGeneratorObject(result) || (Symbol.toStringTag in result && result[Symbol.toStringTag] === "Iterator Helper");
   return isLazy ? Promise.reject(new Fatal(new SettingsError(`the ${name} returned ${NOT_ITERATED}`))) : undefined;
 }
 
-function allFinished(name: string, results: unknown[], seen: Set<unknown>): Promise<void> | undefined {
+function allFinished(name: string, results: Iterable<unknown>, seen: Set<unknown>): Promise<void> | undefined {
   if (seen.has(results)) return undefined;
   seen.add(results);
-  const pending = results.flatMap((result) => finished(name, result, seen) ?? []);
+  const pending = [...results].flatMap((result) => finished(name, result, seen) ?? []);
   if (!pending.length) return undefined;
   return Promise.allSettled(pending).then((outcomes) => {
     const errors = outcomes.flatMap((outcome): unknown[] => (outcome.status === "rejected" ? [outcome.reason] : []));

@@ -35,6 +35,11 @@ export interface RuleOptions {
   retryDelayMs?: number | readonly number[];
   /** How many outages in a row open the circuit breaker. Default: 5. */
   breaker?: number;
+  /**
+   * Whether a message waits for an outage even while the handler succeeds for others. Set it if the handler calls its
+   * service for only some messages. Default: false.
+   */
+  alwaysWait?: boolean;
   /** Whether the handler takes messages without a value. Default: false. */
   tombstones?: boolean;
   /** Receives every event except success, for metrics and alarms. It may be async: the partition waits for it, and its errors are logged. */
@@ -55,11 +60,12 @@ export interface Rules {
   attempts: number;
   delays: number[];
   breaker: number;
+  alwaysWait: boolean;
   tombstones: boolean;
   watch: ((event: Event) => unknown) | undefined;
 }
 
-export const DEFAULTS = { enableDLQ: true, enableRetries: true, enableCircuitBreaker: true, service: "", attempts: 5, breaker: 5, tombstones: false };
+export const DEFAULTS = { enableDLQ: true, enableRetries: true, enableCircuitBreaker: true, service: "", attempts: 5, breaker: 5, alwaysWait: false, tombstones: false };
 export const RULE_OPTIONS = [...Object.keys(DEFAULTS), "retryDelayMs", "watch"];
 export const BATCH_DEFAULTS = { size: 500, waitMs: 200 };
 
@@ -70,6 +76,7 @@ export function rulesOf(options: RuleOptions): Rules {
     attempts: options.enableRetries === false ? 1 : (options.attempts ?? DEFAULTS.attempts),
     delays: [options.retryDelayMs ?? []].flat(),
     breaker: options.enableCircuitBreaker === false ? Infinity : (options.breaker ?? DEFAULTS.breaker),
+    alwaysWait: options.alwaysWait ?? DEFAULTS.alwaysWait,
     tombstones: options.tombstones ?? DEFAULTS.tombstones,
     watch: options.watch,
   };

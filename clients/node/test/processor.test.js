@@ -210,3 +210,30 @@ test("options that are wrong or would be ignored are all named", async () => {
   }
   await assert.rejects(deliverBatches(refuse, [], { size: 0, waitMs: -1 }), /size.*waitMs/);
 });
+
+test("with alwaysWait an outage uses no attempts while other messages succeed", async () => {
+  assert.equal((await pausesFor(Array(9).fill(failure({ code: "ECONNREFUSED" })), { alwaysWait: true })).length, 9);
+});
+
+test("a batch that keeps timing out is halved until it passes", async () => {
+  const timesOutAbove = (size) => (batch) => batch.length > size && Promise.reject(new DOMException("slow", "TimeoutError"));
+
+  assert.deepEqual((await deliverBatches(timesOutAbove(2), NUMBERS)).processed, NUMBERS);
+  assert.deepEqual((await deliverBatches(timesOutAbove(0), NUMBERS)).waiting, NUMBERS);
+});
+
+test("a rejected promise in a Set or a Map makes a dead letter", async () => {
+  for (const handle of [() => new Set([refuse()]), () => new Map([[1, refuse()]])]) {
+    assert.equal((await deliver(handle, [message(1)])).deadLetters.length, 1);
+  }
+});
+
+test("returning an Observable is refused", async () => {
+  await assert.rejects(deliver(() => ({ subscribe: refuse, pipe: refuse }), [message(1)]), { name: "SettingsError" });
+});
+
+test("a lost connection that knex reports after its statement waits", async () => {
+  const handle = () => Promise.reject(new Error('insert into "t" values ($1) - Connection terminated unexpectedly'));
+
+  assert.equal((await deliver(handle, [message(1)])).waiting.length, 1);
+});

@@ -33,6 +33,7 @@ class Options(TypedDict, total=False):
     batch_wait: float | None
     breaker: int
     outages: tuple[type[Exception], ...]
+    always_wait: bool
     tombstones: bool
     dead_letters: bool
     watch: Callable[[Event], Any]

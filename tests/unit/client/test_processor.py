@@ -1,10 +1,13 @@
 """Batches, delays and outages, by the rules that the consumer and `deliver` share."""
 
+import asyncio
 import itertools
+import socket
 import sqlite3
 from types import SimpleNamespace
 from urllib.error import URLError
 
+import aiohttp
 import pytest
 
 from messaging.client import Consumer, InvalidMessage, SettingsError, Unavailable
@@ -12,7 +15,7 @@ from messaging.client.batches import BATCH_BYTES
 from messaging.client.breaker import Breaker
 from messaging.client.processor import Processor, Work
 from messaging.client.rules import Rules
-from messaging.client.testing import deliver, message
+from messaging.client.testing import deliver, deliver_async, message
 from messaging.client.testing.messages import Record
 
 NUMBERS = [message(number) for number in range(7)]
@@ -169,3 +172,35 @@ def test_options_that_are_wrong_or_would_be_ignored_are_all_named(options):
         Consumer("orders", "billing", print, **options)
 
     assert all(name in str(refused.value) for name in options)
+
+
+def test_with_always_wait_an_outage_uses_no_attempts_while_other_messages_succeed():
+    assert len(pauses_for([ConnectionRefusedError()] * 9, always_wait=True)) == 9
+
+
+def test_a_batch_that_keeps_timing_out_is_halved_until_it_passes():
+    def handle(batch):
+        if len(batch) > 2:
+            raise TimeoutError
+
+    assert deliver(handle, NUMBERS, batch_size=7).processed == NUMBERS
+    assert deliver(raising(TimeoutError()), NUMBERS, batch_size=7).waiting == NUMBERS
+
+
+def test_a_message_that_breaks_the_fallback_for_an_outage_is_a_dead_letter():
+    error = linked(ZeroDivisionError(), __context__=ConnectionRefusedError())
+
+    assert deliver(raising(error), [message(0)]).dead_letters
+
+
+def test_an_error_in_the_body_of_an_aiohttp_request_is_a_dead_letter():
+    async def body():
+        yield b"first"
+        raise KeyError("unit")
+
+    async def post(_):
+        async with aiohttp.ClientSession() as session:
+            await session.post(f"http://127.0.0.1:{server.getsockname()[1]}", data=body())
+
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        assert asyncio.run(deliver_async(post, [message(0)])).dead_letters

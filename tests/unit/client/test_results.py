@@ -4,7 +4,8 @@ import asyncio
 import sqlite3
 import threading
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import closing
+from contextlib import closing, contextmanager
+from multiprocessing.pool import ThreadPool
 from unittest.mock import MagicMock
 
 import pytest
@@ -127,3 +128,22 @@ def test_an_async_watch_runs_and_its_error_is_only_logged(caplog):
 
     assert len(outcome.dead_letters) == 2
     assert "no pager for a dead letter" in caplog.text
+
+
+@pytest.mark.parametrize(
+    "collect", [lambda future: {future: 1}, lambda future: {1: future}.values()], ids=["keys", "a view"]
+)
+def test_a_failed_future_in_a_dict_makes_a_dead_letter(collect):
+    with ThreadPoolExecutor() as pool:
+        assert deliver(lambda _: collect(pool.submit(refuse)), [message(1)]).dead_letters
+
+
+def test_returning_a_pools_result_or_an_unentered_context_manager_is_refused():
+    @contextmanager
+    def unentered(_):
+        yield
+
+    with ThreadPool(1) as pool:
+        for handle in (unentered, lambda _: pool.apply_async(refuse), lambda _: pool.imap(refuse, [1])):
+            with pytest.raises(SettingsError):
+                deliver(handle, [message(1)])
