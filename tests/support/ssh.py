@@ -62,8 +62,18 @@ def client() -> Iterator[Client]:
         finally:
             for control in (folder / tunnel.FOLDER).glob("*"):
                 if not control.suffix:
-                    end = ["ssh", f"-S{control}", "-Oexit", "any"]
-                    subprocess.run(end, capture_output=True, check=True)
+                    _disconnect(control)
+
+
+def _disconnect(control: Path) -> None:
+    """Ends a connection. One whose server has stopped may end by itself first."""
+
+    def accepts(request: str) -> bool:
+        command = ["ssh", f"-S{control}", f"-O{request}", "any"]
+        return subprocess.run(command, capture_output=True, check=False).returncode == 0
+
+    if not accepts("exit"):
+        assert not accepts("check"), f"the SSH connection at {control} is still open"
 
 
 def new_key(file: Path) -> None:
