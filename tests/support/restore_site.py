@@ -100,7 +100,11 @@ class Site:
             harness.wait_for(
                 lambda name=topic, last=numbers[-1]: last in self.stored(name), f"the end of {topic}", 120
             )
-            assert Counter(self.stored(topic)) == Counter(numbers)
+            stored = Counter(self.stored(topic))
+            expected = Counter(numbers)
+            assert stored == expected, (
+                f"{topic} lacks {sorted(expected - stored)} and has too many of {sorted(stored - expected)}"
+            )
 
     def save_all(self):
         """Waits until the backup has all messages: it promises nothing about later ones."""
