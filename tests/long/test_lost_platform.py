@@ -285,6 +285,7 @@ def timed(what):
 def prepare(site, load):
     """Makes offsets differ from counts, and adds a group that stands still, dead letters and a schema."""
     harness.wait_for(lambda: len(load.read) == 3 and min(load.read.values()) > 4 * TRIMMED, "traffic", 180)
+    site.wait_for_point()  # a trim of messages that the backup has not read yet leaves a gap
     site.run("topic", "trim", RAW, "--before", str(TRIMMED), "--yes")
     site.run("group", "reset-offsets", "archive", "--to", str(TRIMMED + 37), "-t", RAW, "--execute")
     letters.write(site, STREAM, 8)
