@@ -10,7 +10,7 @@ import yaml
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from messaging.streams import mqtt_losses
-from tests.support import devices, harness, manual, rabbitmq
+from tests.support import deleted_topics, devices, harness, manual, rabbitmq
 from tests.support.fleet import Connection, Fleet
 
 pytestmark = rabbitmq.installed
@@ -223,6 +223,7 @@ def test_a_blocked_stream_keeps_its_messages_through_a_kill_while_others_are_ack
     admin = AdminClient({"bootstrap.servers": f"localhost:{stack.port(9092)}", "log_level": 0})
     stack.container(BRIDGE).stop()
     admin.delete_topics(["spare"])["spare"].result(60)
+    deleted_topics.wait_until_gone(stack.port(9092), "spare")
     Fleet(broker, NAMES).publish(5, "spare/{name}/readings")
     fleet.publish(150)
 

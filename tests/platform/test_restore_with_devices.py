@@ -21,7 +21,7 @@ pytestmark = pytest.mark.timeout(900)
 def deployed(tmp_path_factory, record_testsuite_property):
     workspace = harness.new_workspace(tmp_path_factory.mktemp("restore"), f"t{uuid.uuid4().hex[:6]}")
     try:
-        site = Site(workspace, workspace.port(1883))
+        site = Site(workspace, workspace.port(1883), workspace.port(9092))
         site.choose_new_store()
         for key, value in {"mqtt.enabled": "true", "backup.to": site.store, "backup.every": "10s"}.items():
             workspace.configure(key, value)
@@ -47,7 +47,7 @@ def time_in(done):
 
 def test_the_runbook_of_a_deleted_topic_loses_nothing(site):
     hold, ask, restore, health = printed("restore.md", "A topic was deleted")
-    site.run(f"messaging topic delete {STREAM} --yes")
+    site.delete(STREAM)
 
     with site.publishing():
         site.wait_for_point()
@@ -59,7 +59,7 @@ def test_the_runbook_of_a_deleted_topic_loses_nothing(site):
 
 
 def test_a_repair_holds_the_bridge_until_a_point_with_the_messages_is_restored(site):
-    site.run(f"messaging topic delete {STREAM} --yes")
+    site.delete(STREAM)
 
     with site.publishing():
         assert "messaging resume" in site.run("messaging repair --accept-loss").err
@@ -77,7 +77,7 @@ def test_a_repair_holds_the_bridge_until_a_point_with_the_messages_is_restored(s
 
 def test_a_killed_partial_restore_keeps_even_a_recreated_bridge_on_hold(site):
     site.run("messaging backup create parts.backup --records")
-    site.run(f"messaging topic delete {STREAM} {QUEUE} --yes")
+    site.delete(STREAM, QUEUE)
     restore = "restore parts.backup --execute"
 
     with site.publishing():
@@ -98,7 +98,7 @@ def test_a_killed_partial_restore_keeps_even_a_recreated_bridge_on_hold(site):
 
 
 def test_the_advice_for_a_topic_that_the_bridge_has_written_to_keeps_all_messages(site):
-    site.run(f"messaging topic delete {STREAM} --yes")
+    site.delete(STREAM)
 
     with site.publishing():
         site.run("pulumi up --refresh --skip-preview")
@@ -182,7 +182,7 @@ def guest(deployed, tmp_path):
         )
         running.callback(broker.remove, force=True, v=True)
         running.callback(workspace.remove)
-        site = Site(workspace, port)
+        site = Site(workspace, port, kafka.ports["open"])
         (workspace.root / "ca.pem").write_text(kafka.authority.certificate)
         for key, value in {
             "kafka.brokers": kafka.brokers("scram"),
@@ -221,7 +221,7 @@ def test_the_bridge_of_an_existing_cluster_is_held_with_and_without_its_stack(gu
     ]
     for file, lines in (("first.backup", with_stack), ("second.backup", without)):
         site.run(f"messaging backup create {file} --records")
-        site.run(f"messaging topic delete {STREAM} --yes")
+        site.delete(STREAM)
         with site.publishing():
             for line in lines:
                 site.run(line.replace("FILE", file))

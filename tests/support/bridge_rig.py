@@ -15,7 +15,7 @@ from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from components.plan import mosquitto
-from tests.support import devices, harness, site_images
+from tests.support import deleted_topics, devices, harness, site_images
 from tests.support.relay import Relay
 
 SCHEMA = {
@@ -45,7 +45,8 @@ class Rig(ExitStack):
         self.registry = self.enter_context(Relay(platform.port(8081), "127.0.0.1"))
         self._subjects = f"http://localhost:{platform.port(8081)}/subjects"
         self._pages = _free_port()
-        self._kafka = {"bootstrap.servers": f"localhost:{platform.port(9092)}"}
+        self._kafka_port = platform.port(9092)
+        self._kafka = {"bootstrap.servers": f"localhost:{self._kafka_port}"}
         self._admin = AdminClient(self._kafka)
         self._topics = set()
         self.callback(lambda: [self.delete_topic(name) for name in tuple(self._topics)])
@@ -61,6 +62,7 @@ class Rig(ExitStack):
     def delete_topic(self, name):
         self._admin.delete_topics([self.topic(name)])[self.topic(name)].result()
         self._topics.remove(name)
+        deleted_topics.wait_until_gone(self._kafka_port, self.topic(name))
 
     def register(self, name):
         subject = f"{self._subjects}/{self.topic(name)}-value"

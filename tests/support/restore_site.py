@@ -11,7 +11,7 @@ from itertools import count
 import yaml
 
 from messaging.admin import formats
-from tests.support import devices, harness
+from tests.support import deleted_topics, devices, harness
 
 STREAM = "sensor-data"
 QUEUE = "sensor-data.dlq.validation_error"
@@ -28,11 +28,12 @@ def printed(page, heading):
 
 
 class Site:
-    def __init__(self, workspace, mqtt_port):
+    def __init__(self, workspace, mqtt_port, kafka_port):
         self.workspace = workspace
         self.acknowledged = {STREAM: [], QUEUE: []}
         """The number of each message that the MQTT broker has acknowledged, by where it belongs."""
         self._mqtt_port = mqtt_port
+        self._kafka_port = kafka_port
         self._numbers = count(1)
         self._stores = (workspace.root.parent / f"store-{number}" for number in count())
         self.store = None
@@ -62,6 +63,10 @@ class Site:
         done = self.workspace.shell(line, **options)
         assert "Traceback" not in done.text, done.text
         return done
+
+    def delete(self, *topics):
+        self.run(f"messaging topic delete {' '.join(topics)} --yes")
+        deleted_topics.wait_until_gone(self._kafka_port, *topics)
 
     def publish(self):
         """Ten readings and a bad payload."""
