@@ -240,7 +240,7 @@ class History:
         outcome = site.start(self._kafka.subjects).take()
         assert not outcome.problems
         self._backups.append(
-            ((site.store.location.to, "--at", f"@{outcome.point.time}"), deepcopy(self._model))
+            ((site.store.location.to, "--at", f"@{outcome.point.time}"), self._model.take_a_point())
         )
         self.start(*running)
 
@@ -329,11 +329,12 @@ class History:
             stored = Counter(
                 (number_of(record), record.key, record.partition) for record in self._kafka.records(topic)
             )
-            assert stored == Counter(
+            expected = Counter(
                 (entry.number, key_bytes(entry.key, self._model.key_id), self._model.partition_of(entry.key))
                 for of, entry in self._model.entries(COMMITTED)
                 if of == stream
             )
+            assert stored == expected, f"{stream} lacks {expected - stored} and has {stored - expected} extra"
             for group in GROUPS:
                 self._model.continue_at(
                     group, stream, self._kafka.coming(group, stream), may_repeat=is_sorted
@@ -407,7 +408,7 @@ class History:
             self._check_backup(file, stream, [entry for of, entry in acknowledged if of == stream], lost)
         assert (not code, not lost) == (is_complete, is_complete), f"exit code {code}, and it lacks {lost}"
         if is_complete:
-            self._backups.append(((file,), deepcopy(self._model)))
+            self._backups.append(((file,), self._model.archive()))
         self.start(*running)
 
     def _check_backup(self, file, stream, acknowledged, lost):

@@ -1,5 +1,6 @@
 """What every consumer group must see after a history of writes, replays and compactions. Pure."""
 
+from copy import deepcopy
 from dataclasses import dataclass, field, replace
 
 from kafka.partitioner.default import murmur2
@@ -43,6 +44,8 @@ class Model:
     letters: dict = field(default_factory=lambda: {stream: [] for stream in STREAMS})
     key_id: int = 0
     """The id of the keys' schema."""
+    in_store: list = field(default_factory=list)
+    """The entries of the compacted stream that the continuous backup has read from its current topic."""
 
     def partition_of(self, key):
         return (murmur2(key_bytes(key, self.key_id)) & 0x7FFFFFFF) % PARTITIONS
@@ -71,6 +74,8 @@ class Model:
 
         `bugs` has group and number of the messages that become dead letters.
         """
+        for entry in self._only_in_store():
+            entry.read_by.add(group)  # the group's offset passes them
         seen = {}
         for stream, log in self.logs.items():
             hidden = self.hidden(stream)
@@ -124,6 +129,18 @@ class Model:
 
     def compact(self):
         self.logs[STATES] = [entry for entry in self.logs[STATES] if entry is self._kept(entry)]
+
+    def archive(self):
+        """The model after a restore of an archive that is made now."""
+        return deepcopy(replace(self, in_store=[]))
+
+    def take_a_point(self):
+        """The model after a restore of a new point. It keeps what Kafka compacted after an earlier point."""
+        self.in_store = self._only_in_store() + self.logs[STATES]
+        return replace(self, logs=self.logs | {STATES: self.in_store}).archive()
+
+    def _only_in_store(self):
+        return [entry for entry in self.in_store if entry not in self.logs[STATES]]
 
     def _kept(self, entry):
         return self.newest(entry.key) if entry.state == COMMITTED else None

@@ -9,6 +9,6 @@ pytestmark = pytest.mark.filterwarnings("ignore:(read|open)_text is deprecated")
 
 
 @pytest.mark.timeout(1800)
-@pytest.mark.parametrize("seed", seeds.chosen(1, 2, 3, 10))
+@pytest.mark.parametrize("seed", seeds.chosen(1, 2, 3, 10, 58271))
 def test_every_group_sees_what_the_model_says(platform, tmp_path, seed):
     histories.run(platform, tmp_path, seed=seed, steps=histories.STEPS, rounds=3)
