@@ -7,7 +7,7 @@ registered has none. Only new schemas are checked completely: versions in git we
 import hashlib
 import json
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, ClassVar
 
@@ -70,12 +70,17 @@ def read(text: str, known: Mapping[str, AvroSchema] | None = None) -> AvroSchema
 
     It may use the ``known`` types, or any type if that is None.
     """
-    return _Reader(text).schema(known)
+    return _Reader(text, (known or {}).__contains__).schema(known)
+
+
+def read_among(text: str, is_shared: Callable[[str], bool]) -> AvroSchema:
+    """Like :func:`read` with any type allowed, but a name that can mean two types means the shared one."""
+    return _Reader(text, is_shared).schema(None)
 
 
 def parse(text: str, known: Mapping[str, AvroSchema] | None = None) -> AvroSchema:
     """Parses a schema and checks all of Avro's rules; raises a SchemaError."""
-    reader = _Reader(text)
+    reader = _Reader(text, (known or {}).__contains__)
     schema = reader.schema(known or {})
     if faults := reader.refused(schema.type, resolve_references(schema, known or {}).types):
         raise SchemaError(faults)
@@ -96,15 +101,21 @@ def resolve_references(schema: AvroSchema, known: Mapping[str, AvroSchema]) -> A
 
 
 def expand(type_: Any, types: Mapping[str, dict[str, Any]]) -> Any:
-    """Returns a type as JSON, with each named type defined at its first use."""
+    """Returns a type as JSON, with each named type defined at its first use.
+
+    Raises a SchemaError if that cannot be written: a type in a namespace can hide one without a namespace.
+    """
     defined: set[str] = set()
 
-    def expand_node(node: Any) -> Any:
+    def expand_node(node: Any, namespace: str) -> Any:
         if isinstance(node, list):
-            return [expand_node(branch) for branch in node]
+            return [expand_node(branch, namespace) for branch in node]
         if isinstance(node, dict):
             inner = INSIDE.get(node["type"])
-            return {**node, inner: expand_node(node[inner])} if inner else node
+            return {**node, inner: expand_node(node[inner], namespace)} if inner else node
+        if node in defined and (other := _full(node, namespace)) != node and other in defined:
+            problem = f"inside {namespace}, the name {node} means both {other} and a type without a namespace"
+            raise SchemaError([(1, f"not usable: {problem}. Rename one of the two")])
         if node not in types or node in defined:
             return node
         defined.add(node)
@@ -112,12 +123,13 @@ def expand(type_: Any, types: Mapping[str, dict[str, Any]]) -> Any:
         record = types[node] if "." in node else {"namespace": "", **types[node]}
         if record["type"] != "record":
             return record
+        inside = node.rpartition(".")[0]
         return {
             **record,
-            "fields": [{**field, "type": expand_node(field["type"])} for field in record["fields"]],
+            "fields": [{**field, "type": expand_node(field["type"], inside)} for field in record["fields"]],
         }
 
-    return expand_node(type_)
+    return expand_node(type_, "")
 
 
 def same(text: str, other: str) -> bool:
@@ -209,7 +221,7 @@ class _Reader:
     A location is the name of a record and of one of its fields; both are empty for the schema itself.
     """
 
-    def __init__(self, text: str) -> None:
+    def __init__(self, text: str, is_shared: Callable[[str], bool]) -> None:
         if len(text) > MAX_SIZE:
             raise SchemaError(
                 [(1, f"not usable: it has {len(text):,} characters, and may have {MAX_SIZE:,}")]
@@ -219,6 +231,7 @@ class _Reader:
         except DocumentError as error:
             raise SchemaError([(1, str(error))]) from None
         self._text = text
+        self._is_shared = is_shared
         self._depth = 0
         self._faults: list[tuple[int, str]] = []
         self._types: dict[str, dict[str, Any]] = {}
@@ -273,7 +286,7 @@ class _Reader:
 
     def _type(self, node: Any, namespace: str, location: tuple[str, str]) -> Any:
         if isinstance(node, str):
-            name = _full(node, namespace)
+            name = self._referenced_name(node, namespace)
             if name not in PRIMITIVES:
                 self._used.setdefault(name, location)
             return name
@@ -299,6 +312,15 @@ class _Reader:
             type_ = self._type(kind, namespace, location)
         self._depth -= 1
         return type_
+
+    def _referenced_name(self, name: str, namespace: str) -> str:
+        """The full name of a type that is used. As in Java, it may be a type without a namespace."""
+        full_name = _full(name, namespace)
+        if full_name != name:
+            for candidate in (full_name, name):
+                if candidate in self._types or self._is_shared(candidate):
+                    return candidate
+        return full_name
 
     def _definition(self, node: dict[str, Any], namespace: str, location: tuple[str, str]) -> str:
         if node["type"] == "error":  # a record that a protocol can throw

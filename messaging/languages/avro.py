@@ -6,7 +6,7 @@ and bytes are strings with one character for each byte.
 
 import json
 import struct
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from functools import cached_property
 from typing import Any, Self
 
@@ -36,8 +36,13 @@ class Avro(Language[AvroSchema]):
     def parse(self, text: str, known: Mapping[str, AvroSchema], file: str = "") -> AvroSchema:
         return avro.parse(text, known)
 
-    def outline(self, text: str, file: str) -> tuple[str, tuple[str, ...]]:
-        schema = avro.read(text)
+    def read_registered(self, text: str, types: Mapping[str, AvroSchema], file: str) -> AvroSchema:
+        return avro.read_among(text, lambda name: any(name in shared.types for shared in types.values()))
+
+    def outline(
+        self, text: str, file: str, is_shared: Callable[[str], bool] | None = None
+    ) -> tuple[str, tuple[str, ...]]:
+        schema = avro.read_among(text, is_shared) if is_shared else avro.read(text)
         if schema.name not in schema.types:
             raise SchemaError([(1, "cannot be shared: it must be a record, an enum or a fixed")])
         return schema.name, schema.references

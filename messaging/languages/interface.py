@@ -2,7 +2,7 @@
 
 import json
 from abc import ABC, abstractmethod
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from functools import cached_property
 from typing import Any, ClassVar, Generic, Protocol, Self, TypeVar
 
@@ -178,8 +178,17 @@ class Language(ABC, Generic[S]):
     def parse(self, text: str, known: Mapping[str, S], file: str = "") -> S:
         """Parses a new schema, and checks that registries and clients can use it."""
 
-    def outline(self, text: str, file: str) -> tuple[str, tuple[str, ...]]:
-        """The name and the references of a schema that is to be shared."""
+    def read_registered(self, text: str, types: Mapping[str, S], file: str) -> S:
+        """Parses a registry's text, which may use what is defined inside the `types` that it references."""
+        return self.read(text, types if self.has_forms else None, file)
+
+    def outline(
+        self, text: str, file: str, is_shared: Callable[[str], bool] | None = None
+    ) -> tuple[str, tuple[str, ...]]:
+        """The name and the references of a schema that is to be shared.
+
+        `is_shared` says which names are shared types. It decides where a reference can mean several.
+        """
         schema = self.read(text, None, file)
         return schema.name, schema.references
 

@@ -69,7 +69,7 @@ def compatible_schema(registry: RegistryClient, subject: str, file: Path) -> Sub
     language = languages.of_text(text, file.name)
     types: dict[str, Schema] = {}
     try:
-        for name in _references(language, text, file.name):
+        for name in _references(registry, language, text, file.name):
             if (shared := registry.latest(name)) and shared.kind == language.kind:
                 types |= with_types(shared, lambda *version: registry.version(*version, hidden=True))[1]
                 types[name] = language.read(shared.text, types, name)
@@ -85,8 +85,8 @@ def compatible_schema(registry: RegistryClient, subject: str, file: Path) -> Sub
     return wanted
 
 
-def _references(language: Language[Any], text: str, file: str) -> tuple[str, ...]:
+def _references(registry: RegistryClient, language: Language[Any], text: str, file: str) -> tuple[str, ...]:
     try:
-        return language.outline(text, file)[1]
+        return language.outline(text, file, lambda name: registry.latest(name) is not None)[1]
     except SchemaError:  # not every schema could be shared; `parse` reports real faults
         return ()

@@ -47,7 +47,7 @@ def with_types(
                 place = f"version {reference.version} of {reference.subject}"
                 raise SchemaError([(1, f"it refers to {place}, which is gone")])
             types[reference.name] = read(other, reference.name)
-        parsed: Schema = language.read(entry.text, types if language.has_forms else None, name)
+        parsed: Schema = language.read_registered(entry.text, types, name)
         return parsed
 
     return read(schema, ""), types

@@ -271,15 +271,18 @@ class CatalogueReader:
     def _read_types(self, entries: Mapping[str, Mapping[str, Any]]) -> bool:
         """Reads the shared types in the order of their references; returns whether all are valid."""
         files: dict[str, str] = {}
-        needs: dict[str, tuple[str, ...]] = {}
         for file in entries:
             if outline := self._from_file(
                 file, ("types", file), lambda language, text, file: language.outline(text, file)
             ):
-                name, needs[outline[0]] = outline
+                name = outline[0]
                 if name in files:
                     self.faults.add((file, 1, f"defines {name}, which {files[name]} does already"))
                 files[name] = file
+        needs = {
+            name: languages.of_file(file).outline(self._texts[file], file, files.__contains__)[1]
+            for name, file in files.items()
+        }
         try:
             order = tuple(TopologicalSorter(needs).static_order())
         except CycleError as error:

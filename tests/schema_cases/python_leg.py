@@ -77,7 +77,8 @@ def _codec(case, newest):
     types = {schema.read(text).name: text for text in case.shared[:-1]}
 
     def version(number, text):
-        used = [SimpleNamespace(name=name, subject=name, version=1) for name in schema.read(text).references]
+        names = schema.read_among(text, types.__contains__).references
+        used = [SimpleNamespace(name=name, subject=name, version=1) for name in names]
         return RegisteredSchema(id=number, version=1, text=text, references=used)
 
     schemas = {1: version(1, case.shared[-1]), 2: version(2, case.reader)}

@@ -1,7 +1,7 @@
 """Protobuf as a language of streams. Git and the state have its source, and the registry its descriptor."""
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
@@ -43,7 +43,9 @@ class Protobuf(Language[ProtoFile]):
                 raise SchemaError([(1, "is a descriptor with custom options or extensions: add its source")])
         return schema
 
-    def outline(self, text: str, file: str) -> tuple[str, tuple[str, ...]]:
+    def outline(
+        self, text: str, file: str, is_shared: Callable[[str], bool] | None = None
+    ) -> tuple[str, tuple[str, ...]]:
         if files.WELL_KNOWN.fullmatch(file):
             raise SchemaError([(1, "is one of Protobuf's own files, which need no entry. Remove it")])
         return file, tuple(files.imports(text))

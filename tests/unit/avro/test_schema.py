@@ -193,6 +193,45 @@ def test_resolving_references_keeps_the_schemas_own_definition_of_a_type() -> No
     assert "least" not in resolved.text
 
 
+def with_types(*types: object) -> str:
+    """The record with a field for each type."""
+    return record(fields=[{"name": f"f{number}", "type": type_} for number, type_ in enumerate(types)])
+
+
+WITHOUT_NAMESPACE = ENUM | {"namespace": ""}
+
+
+@pytest.mark.parametrize(
+    ("types", "meant"),
+    [
+        ((WITHOUT_NAMESPACE, "E"), "E"),
+        ((WITHOUT_NAMESPACE, ENUM, "E"), "com.example.E"),
+        ((WITHOUT_NAMESPACE, "E", ENUM), "E"),
+        (("E", ENUM), "com.example.E"),
+    ],
+)
+def test_a_short_name_means_a_type_without_a_namespace_unless_its_own_namespace_has_one(types, meant):
+    schema = avro.parse(with_types(*types))
+
+    assert schema.types[schema.name]["fields"][types.index("E")]["type"] == meant
+    assert avro.parse(avro.resolve_references(schema, {}).text) == schema
+
+
+def test_a_type_without_a_namespace_is_refused_inside_a_namespace_before_its_definition() -> None:
+    with pytest.raises(avro.SchemaError, match="not defined"):
+        avro.parse(with_types("E", WITHOUT_NAMESPACE))
+
+
+def test_a_schema_is_refused_if_its_own_type_would_replace_one_inside_a_shared_type() -> None:
+    known = {"E": avro.parse(json.dumps(ENUM))}
+    known["com.example.Shared"] = avro.parse(
+        record(name="Shared", fields=[{"name": "e", "type": "E"}]), known
+    )
+
+    with pytest.raises(avro.SchemaError, match=r"com\.example\.E"):
+        avro.parse(with_types("E", ENUM | {"symbols": ["OTHER"]}, "Shared"), known)
+
+
 def test_an_undefined_type_is_reported_with_its_line() -> None:
     text = json.dumps(json.loads(field("Gone")), indent=1)
 

@@ -10,6 +10,7 @@ import pytest
 
 from messaging.errors import MessagingError
 from messaging.operations import subjects
+from messaging.registry.client import RegistryClient
 from tests.unit.admin.known import Registry
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -88,6 +89,17 @@ def test_schema_in_another_language_than_its_subject_is_refused(tmp_path, text, 
 
     with pytest.raises(MessagingError, match=f"(is|become) {language}"):
         subjects.compatible_schema(registry, "orders-value", file)
+
+
+def test_a_file_in_a_namespace_can_use_a_registered_type_without_one(registry, tmp_path):
+    client = RegistryClient(registry.url)
+    client.register("Unit", json.dumps({"type": "enum", "name": "Unit", "symbols": ["K"]}))
+    file = tmp_path / "reading.avsc"
+    file.write_text(
+        json.dumps({"type": "record", "name": "lab.Reading", "fields": [{"name": "unit", "type": "Unit"}]})
+    )
+
+    assert list(subjects.compatible_schema(client, "readings-value", file).references) == ["Unit"]
 
 
 def test_a_logical_type_that_is_ignored_is_named_when_it_is_recorded(project):

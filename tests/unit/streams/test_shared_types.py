@@ -9,6 +9,7 @@ from copy import deepcopy
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
+import pytest
 import yaml
 
 from messaging.registry import check
@@ -67,6 +68,20 @@ def test_reference_to_an_undefined_type_is_refused(folder: Path) -> None:
     message = refusal(folder)
 
     assert "schemas/range.avsc:1: not Avro: field unit has the type 'com.example.Unit'" in message
+
+
+@pytest.mark.parametrize("file", ["a.avsc", "z.avsc"])
+def test_a_shared_type_without_a_namespace_can_be_used_inside_a_namespace(folder: Path, file: str) -> None:
+    entry = {"owner": "telemetry", "compatibility": "FULL"}
+    write_shared(folder, types=dict.fromkeys(["range.avsc", file], entry))
+    (folder / "unit.avsc").rename(folder / file)
+    (folder / file).write_text(json.dumps(SHARED["unit.avsc"] | {"name": "Unit"}))
+
+    record_all(folder)
+    loaded = catalogue.load(folder)
+
+    assert [subject.name for subject in loaded.subjects] == ["Unit", "com.example.Range", "readings-value"]
+    assert set(loaded.subjects[-1].resolved_schema().types) == {"Unit", "com.example.Range", "Reading"}
 
 
 def write_version(folder: Path, subject: str, number: int, schema: object) -> None:
