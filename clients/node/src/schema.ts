@@ -62,6 +62,13 @@ interface Definition {
   scale?: unknown;
 }
 
+/** Types by their full names. */
+interface Scope {
+  named: Map<string, Type>;
+  /** Types that are used before their definition. Each is an empty object until the definition fills it. */
+  awaited: Map<string, Type>;
+}
+
 const PRIMITIVES = new Set(["null", "boolean", "int", "long", "float", "double", "bytes", "string"]);
 const TIMESTAMP = /^(?:local-)?timestamp-(millis|micros|nanos)$/;
 const NANOSECONDS: Record<string, bigint> = { millis: 1_000_000n, micros: 1_000n, nanos: 1n };
@@ -76,7 +83,11 @@ export class Fraction {
 
 /** The type of a schema. `named` has the types that it refers to, and gets those that it defines. */
 export function parse(text: string, named = new Map<string, Type>()): Type {
-  return typeOf(exactJson(text), "", named);
+  const awaited = new Map<string, Type>();
+  const type = typeOf(exactJson(text), "", { named, awaited });
+  const missing = [...awaited.keys()].find((name) => !named.has(name));
+  if (missing !== undefined) throw new Error(`the type ${missing} is not defined`);
+  return type;
 }
 
 /** The name of a union's branch: its full name, or its type. */
@@ -105,29 +116,32 @@ function exactJson(text: string): unknown {
   });
 }
 
-function typeOf(schema: unknown, namespace: string, named: Map<string, Type>): Type {
-  if (Array.isArray(schema)) return { kind: "union", branches: schema.map((branch) => typeOf(branch, namespace, named)) };
+function typeOf(schema: unknown, namespace: string, scope: Scope): Type {
+  if (Array.isArray(schema)) return { kind: "union", branches: schema.map((branch) => typeOf(branch, namespace, scope)) };
   const definition = (typeof schema === "string" ? { type: schema } : schema) as Definition;
   const { type: kind } = definition;
-  if (typeof kind !== "string") return typeOf(kind, namespace, named);
+  if (typeof kind !== "string") return typeOf(kind, namespace, scope);
   if (PRIMITIVES.has(kind)) return { kind: kind as Primitive["kind"], logical: validLogical(definition) };
   if (typeof schema !== "string") {
-    if (kind === "array") return { kind, items: typeOf(definition.items, namespace, named) };
-    if (kind === "map") return { kind, items: typeOf(definition.values, namespace, named) };
-    if (["record", "error", "enum", "fixed"].includes(kind)) return defined(definition, namespace, named);
+    if (kind === "array") return { kind, items: typeOf(definition.items, namespace, scope) };
+    if (kind === "map") return { kind, items: typeOf(definition.values, namespace, scope) };
+    if (["record", "error", "enum", "fixed"].includes(kind)) return defined(definition, namespace, scope);
   }
-  const type = named.get(fullName(kind, namespace)) ?? named.get(fullName(kind, ""));
-  if (!type) throw new Error(`the type ${kind} is not defined`);
-  return type;
+  const name = fullName(kind, namespace);
+  const type = scope.named.get(name) ?? scope.named.get(fullName(kind, ""));
+  if (type) return type;
+  if (!scope.awaited.has(name)) scope.awaited.set(name, {} as Type);
+  return scope.awaited.get(name)!;
 }
 
-function defined(definition: Definition, outer: string, named: Map<string, Type>): Type {
+function defined(definition: Definition, outer: string, scope: Scope): Type {
   const name = fullName(definition.name, definition.namespace ?? outer);
   const namespace = name.slice(0, Math.max(0, name.lastIndexOf(".")));
   const names = { name, aliases: (definition.aliases ?? []).map((alias) => fullName(alias, namespace)) };
   const add = <Added extends Type>(type: Added): Added => {
-    named.set(name, type);
-    return type;
+    const added = Object.assign(scope.awaited.get(name) ?? {}, type);
+    scope.named.set(name, added);
+    return added;
   };
   if (definition.type === "fixed") return add({ kind: "fixed", ...names, size: definition.size, logical: validLogical(definition) });
   if (definition.type === "enum") return add({ kind: "enum", ...names, symbols: [...definition.symbols], default: definition.default });
@@ -136,7 +150,7 @@ function defined(definition: Definition, outer: string, named: Map<string, Type>
   record.fields = definition.fields.map((field) => ({
     name: field.name,
     aliases: field.aliases ?? [],
-    type: typeOf(field.type, namespace, named),
+    type: typeOf(field.type, namespace, scope),
     default: field.default,
   }));
   return record;

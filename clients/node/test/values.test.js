@@ -228,6 +228,7 @@ for (const [union, value] of [[["double", "long"], { long: 2n ** 53n + 1n }], [[
 
 for (const [type, json, read] of [
   ['["null", "string"]', '"C"', "C"], ['["float", "null"]', "null", null], ['["long", "int"]', "1", { long: 1 }],
+  ['["long", "double"]', "0.1", { double: 0.1 }], ['["int", "long"]', "1099511627776", { long: 2 ** 40 }],
   ['["long", "double"]', "1.0", { double: 1 }], ['"long"', "9223372036854775807", 2n ** 63n - 1n], ['"double"', '"NaN"', NaN],
   ['"float"', "0.1", Math.fround(0.1)], [JSON.stringify(decimal), '"12"', "125.94"], [JSON.stringify(place), "{}", { floor: 0 }],
 ]) {
@@ -237,6 +238,22 @@ for (const [type, json, read] of [
     assert.deepEqual(await readLater(record("Order", {}), {}, after, true), { a: read });
   });
 }
+
+test("a type that is used before its definition is written and read", async () => {
+  const line = record("Line", { next: ["null", "Line"], unit: "Unit" });
+  const unit = { type: "enum", name: "Unit", symbols: ["KG", "L"] };
+  const { encode, decode } = codecFor(record("Order", { first: ["null", "Line"], last: line, unit }));
+  const order = { first: { next: { next: null, unit: "L" }, unit: "KG" }, last: { next: null, unit: "L" }, unit: "L" };
+
+  const bytes = await encode(order);
+
+  assert.equal(bytes.toString("hex", 5), "0202000200000202");
+  assert.deepEqual(plain(await decode(bytes)), order);
+});
+
+test("a schema is refused if it uses a type that it never defines", async () => {
+  await assert.rejects(codecFor(record("Order", { unit: "Unit" })).encode({ unit: "KG" }), /shop\.Unit is not defined/);
+});
 
 test("decimals and times keep the scale and the unit that they were written with", async () => {
   assert.equal(await readLater(decimal, "12.34", { ...decimal, scale: 1 }, true), "12.34");
