@@ -64,9 +64,9 @@ class Decoder:
                 self._union_branch(union, definition(branch, writer.types), schemas, is_named=is_named)
                 for branch in (written if isinstance(written, list) else [written])
             ]
-            return _union(branches) if isinstance(written, list) else branches[0]
+            return union_of(branches) if isinstance(written, list) else branches[0]
         if isinstance(written, list):
-            return _union([self._of(branch, read, schemas) for branch in written])
+            return union_of([self._of(branch, read, schemas) for branch in written])
         written = definition(written, writer.types)
         read = definition(read, reader.types)
         kind = written["type"]
@@ -215,7 +215,9 @@ def _converted(decode_plain: Decode, convert: Callable[[Any], Any]) -> Decode:
     return decode
 
 
-def _union(branches: list[Decode]) -> Decode:
+def union_of(branches: list[Decode]) -> Decode:
+    """Decodes the number of a union's branch, then the value of that branch."""
+
     def decode(data: bytes, at: int) -> tuple[Any, int]:
         if not data[at] & 0x81 and data[at] >> 1 < len(branches):  # its number takes one byte
             return branches[data[at] >> 1](data, at + 1)

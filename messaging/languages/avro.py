@@ -12,6 +12,7 @@ from typing import Any, Self
 
 from messaging.avro import compatibility
 from messaging.avro import schema as avro
+from messaging.avro.copying import Copier, has_branches
 from messaging.avro.decoder import Decoder
 from messaging.avro.encoder import Encoder, Record
 from messaging.avro.from_json import AvroJsonEncoder, JsonEncoder, SavedEncoder
@@ -119,6 +120,7 @@ class AvroCoder(Coder):
         except (SchemaError, LookupError, TypeError, RecursionError) as error:  # a registry may hold anything
             raise WireError(f"schema {number} cannot be used: {error}") from None
         self._json_encoders: dict[type[Encoder], Encode] = {}
+        self._copiers: dict[AvroCoder, Copier] = {}
         self._parts: dict[tuple[str, ...], AvroCoder] = {}
         type_ = self.named.get(self._schema.name, {})
         self.fields = [field["name"] for field in type_["fields"]] if type_.get("type") == "record" else None
@@ -201,6 +203,24 @@ class AvroCoder(Coder):
         except WireError:
             return data
         return value.data if is_unchanged else data
+
+    def write_copy(self, data: bytes, source: Self) -> bytes:
+        """Encodes a valid message of another schema by its field names. Unions keep their branches."""
+        return self._encode_message(self._read_copy(data, source))
+
+    def keeps_branches(self, data: bytes, source: Self) -> bool:
+        """Whether data that is valid for both schemas has the same branches of unions in both."""
+        return has_branches(self._read_copy(data, source), self._read_copy(data, self))
+
+    def _read_copy(self, data: bytes, source: Self) -> Any:
+        if source not in self._copiers:
+            self._copiers[source] = Copier(source._schema, self._schema)
+        try:
+            return self._copiers[source].read(data, HEADER)
+        except MisfitError as error:
+            raise WireError(str(error)) from None
+        except RecursionError:
+            raise WireError("the message is nested too deeply") from None
 
     def write_json(self, value: Any, encoder: type[Encoder] = JsonEncoder) -> bytes:
         """Encodes JSON in the wire format; `encoder` determines the kind of JSON.

@@ -143,11 +143,12 @@ def _number(stream):
     return (rest >> 1) ^ -(rest & 1)
 
 
-def _read(stream, type_, leaf):
+def _read(stream, type_, leaf, on_record=lambda _: None):
     if isinstance(type_, list):
-        return _read(stream, type_[_number(stream)], leaf)
+        return _read(stream, type_[_number(stream)], leaf, on_record)
     if "fields" in type_:
-        return {field["name"]: _read(stream, field["type"], leaf) for field in type_["fields"]}
+        on_record(type_["name"])
+        return {field["name"]: _read(stream, field["type"], leaf, on_record) for field in type_["fields"]}
     if type_["type"] in {"array", "map"}:
         items = []
         while count := _number(stream):
@@ -155,7 +156,9 @@ def _read(stream, type_, leaf):
                 _number(stream)
             for _ in range(abs(count)):
                 key = stream.read(_number(stream)).decode() if "values" in type_ else None
-                items.append((key, _read(stream, type_["items" if key is None else "values"], leaf)))
+                items.append(
+                    (key, _read(stream, type_["items" if key is None else "values"], leaf, on_record))
+                )
         return dict(items) if "values" in type_ else [item for _, item in items]
     value = {
         "null": lambda: None,
@@ -178,6 +181,13 @@ def plain(schema, data, leaf=lambda _, value: value):
     value = _read(stream, parsed(schema), leaf)
     assert not stream.read(), "bytes follow the value"
     return value
+
+
+def record_names(schema, data):
+    """The name of each record in the data. It shows which of a union's records a value is."""
+    names = []
+    _read(io.BytesIO(data), parsed(schema), lambda _, value: value, names.append)
+    return sorted(names)
 
 
 def decimal_text(type_, data):

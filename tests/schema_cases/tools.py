@@ -16,7 +16,7 @@ from messaging.errors import CommandError
 from messaging.operations.produce.records import Outgoing
 from messaging.registry.wire import HEADER, id_of
 from messaging.text import visible_in_json
-from tests.schema_cases.binary import is_decimal, plain, shown
+from tests.schema_cases.binary import is_decimal, plain, record_names, shown
 from tests.unit.admin.known import Registry
 from tests.unit.console.conftest import FakeKafka
 
@@ -78,6 +78,9 @@ def produce_converts_old_keys_as_java_resolves_them_or_refuses(case):
         assert id_of(copy["key"]) == registry.latest("t-key").id, where
         expected = _unrounded(shown(case.reader, value.resolved), shown(case.writer, value.data))
         assert is_same_value(expected, shown(case.reader, copy["key"][HEADER:])), where
+        assert record_names(case.reader, copy["key"][HEADER:]) == record_names(case.reader, value.resolved), (
+            where
+        )
 
 
 def _unrounded(resolved, written):

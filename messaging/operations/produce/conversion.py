@@ -1,14 +1,17 @@
 """Encodes a copied key or value with another schema, without changing its meaning. Pure."""
 
 import re
+from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import date, datetime, time
+from decimal import Decimal
 from typing import Any
 from uuid import UUID
 
 from messaging.admin import record
 from messaging.errors import ResolutionError
+from messaging.languages.avro import AvroCoder
 from messaging.languages.interface import AVRO, JSON, PROTOBUF
 from messaging.registry.wire import HEADER, Coder, WireError
 
@@ -35,7 +38,7 @@ def converted(copy: Copy, target: Coder, *, is_key: bool) -> bytes:
     if is_key and not target.is_canonical:
         raise WireError("in its language, equal keys may get other bytes, and so other partitions")
     if copy.data and copy.schema:
-        return _reencoded(copy.data, copy.schema, target)
+        return _reencoded(copy.data, copy.schema, target, is_key=is_key)
     data = _from_json(copy.value, target)
     if copy.data:
         part = "key" if is_key else "value"
@@ -43,11 +46,15 @@ def converted(copy: Copy, target: Coder, *, is_key: bool) -> bytes:
     return data
 
 
-def _reencoded(data: bytes, source: Coder, target: Coder) -> bytes:
+def _reencoded(data: bytes, source: Coder, target: Coder, *, is_key: bool) -> bytes:
     """Encode the decoded values, because each language has its own JSON for bytes, times and long numbers."""
     value = source.read(data)
     saved = as_json(source.read(data, logical=False))
-    if source.kind == JSON:
+    if isinstance(source, AvroCoder) and isinstance(target, AvroCoder):
+        encoded = target.write_copy(data, source)
+        if is_key:
+            _refuse_text_as_number(value, target.read(encoded))
+    elif source.kind == JSON:
         encoded = _from_json(saved, target)
     else:
         try:
@@ -103,6 +110,8 @@ def _says_the_same(copy: Copy, data: bytes, relabelled: bytes, target: Coder) ->
     if target.kind == JSON:  # JSON means the same under any schema
         return is_same_json(copy.value, value)
     if copy.schema and repr(copy.schema.read(data)) == repr(value):
+        if isinstance(copy.schema, AvroCoder) and isinstance(target, AvroCoder):
+            return target.keeps_branches(data, copy.schema)  # two records may have the same fields
         return True
     if target.kind == PROTOBUF:  # it shows defaults for fields that the data lacks, and hides unknown ones
         encoded = target.write_saved(copy.value)
@@ -112,22 +121,43 @@ def _says_the_same(copy: Copy, data: bytes, relabelled: bytes, target: Coder) ->
     return not copy.schema and is_same_json(copy.value, target.read(relabelled, logical=False))
 
 
-def _refuse_changes(before: Any, after: Any, path: str = "") -> None:
+def _refuse_text_as_number(before: Any, after: Any) -> None:
+    """Raise a WireError if a key's text has become a number: "7" and "007" would be the same key."""
+    for path, old, new in _pairs(before, after):
+        if isinstance(old, str) and isinstance(new, Decimal | float):
+            raise WireError(f"{path} is text in one schema, and a number in the other")
+
+
+def _refuse_changes(before: Any, after: Any) -> None:
     """Raise a WireError if a number or a time has lost digits, or if bytes and text are mixed up."""
+    for path, old, new in _pairs(before, after):
+        if {type(old), type(new)} == {bytes, str}:
+            raise WireError(f"{path} is bytes in one schema, and text in the other")
+        if _is_rounded(old, new):
+            raise WireError(f"{path} would change from {old} to {new}")
+
+
+def _is_rounded(old: Any, new: Any) -> bool:
+    if isinstance(old, str) and isinstance(new, datetime):
+        fraction = re.search(r"\.([0-9]+)", old)
+        return bool(fraction and fraction[1].rstrip("0") != f"{new.microsecond:06}".rstrip("0"))
+    if isinstance(old, Decimal) and isinstance(new, float):
+        return old not in {Decimal(new), Decimal(repr(new))}
+    if isinstance(old, datetime) and type(new) is date:
+        return old.time() != time.min
+    if type(old) is type(new) or {type(old), type(new)} == {int, float}:
+        # A text may be another spelling of the same time or decimal; NaN differs from itself.
+        return not (isinstance(old, str) or old == new or repr(old) == repr(new))
+    return False
+
+
+def _pairs(before: Any, after: Any, path: str = "") -> Iterator[tuple[str, Any, Any]]:
+    """Yield each single value that both have at the same place: its path, and its old and new form."""
     if isinstance(before, dict) and isinstance(after, dict):
         for name in before.keys() & after.keys():
-            _refuse_changes(before[name], after[name], f"{path}.{name}")
+            yield from _pairs(before[name], after[name], f"{path}.{name}")
     elif isinstance(before, list) and isinstance(after, list):
         for number, (old, new) in enumerate(zip(before, after, strict=False)):
-            _refuse_changes(old, new, f"{path}.{number}")
-    elif {type(before), type(after)} == {bytes, str}:
-        raise WireError(f"{path[1:] or 'it'} is bytes in one schema, and text in the other")
-    elif isinstance(before, str) and isinstance(after, datetime):
-        fraction = re.search(r"\.([0-9]+)", before)
-        if fraction and fraction[1].rstrip("0") != f"{after.microsecond:06}".rstrip("0"):
-            raise WireError(f"{path[1:] or 'it'} would change from {before} to {after}")
-    elif type(before) is type(after) or {type(before), type(after)} == {int, float}:
-        # A text may be another spelling of the same time or decimal; NaN differs from itself.
-        is_same = isinstance(before, str) or before == after or repr(before) == repr(after)
-        if not is_same:
-            raise WireError(f"{path[1:] or 'it'} would change from {before} to {after}")
+            yield from _pairs(old, new, f"{path}.{number}")
+    else:
+        yield path[1:] or "it", before, after

@@ -1,7 +1,7 @@
 """`produce --records` encodes copies by the target's subjects, or refuses them."""
 
 import json
-from datetime import UTC, datetime
+from datetime import UTC, date, datetime
 
 import pytest
 
@@ -167,6 +167,8 @@ def with_field(kind, type_):
 
 
 MILLISECONDS = ("AVRO", {"type": "long", "logicalType": "timestamp-millis"})
+DATE = ("AVRO", {"type": "int", "logicalType": "date"})
+DECIMAL = ("AVRO", {"type": "bytes", "logicalType": "decimal", "precision": 30, "scale": 2})
 TIMESTAMP = ("PROTOBUF", "google.protobuf.Timestamp")
 
 
@@ -182,6 +184,8 @@ TIMESTAMP = ("PROTOBUF", "google.protobuf.Timestamp")
         (("JSON", "string"), "1970-01-01T00:00:05.500000Z", MILLISECONDS, datetime.fromtimestamp(5.5, UTC)),
         (MILLISECONDS, 5000, TIMESTAMP, datetime.fromtimestamp(5, UTC)),
         (MILLISECONDS, 5000, ("PROTOBUF", "int64"), 5000),
+        (MILLISECONDS, 86_400_000, DATE, date(1970, 1, 2)),
+        (DECIMAL, "12.34", ("AVRO", "double"), 12.34),
         (TIMESTAMP, "1970-01-01T00:00:05.000000001Z", ("JSON", "string"), "1970-01-01T00:00:05.000000001Z"),
     ],
 )
@@ -203,6 +207,8 @@ def test_a_copy_into_another_language_keeps_bytes_numbers_and_times(
         (("AVRO", "bytes"), "abcd", ("JSON", "string")),
         (("JSON", "string"), "abcd", ("PROTOBUF", "bytes")),
         (("PROTOBUF", "int64"), 2**60 + 1, ("AVRO", "double")),
+        (DECIMAL, "12345678901234567890.12", ("AVRO", "double")),
+        (MILLISECONDS, 5000, DATE),
         (TIMESTAMP, "1970-01-01T00:00:05.000001Z", MILLISECONDS),
         (TIMESTAMP, "1970-01-01T00:00:05.000000001Z", MILLISECONDS),
         (("JSON", "string"), "1970-01-01T00:00:05.000001Z", MILLISECONDS),
@@ -215,6 +221,18 @@ def test_a_copy_that_would_change_bytes_or_lose_digits_is_refused(registry, sour
 
     with pytest.raises(MessagingError, match="cannot be encoded by t-value"):
         copied(registry, document)
+
+
+@pytest.mark.parametrize("number", [DECIMAL, ("AVRO", "double")])
+def test_text_is_copied_into_a_number_in_a_value_but_refused_in_a_key(registry, number):
+    for part in ("key", "value"):
+        registry.add(f"s-{part}", *with_field("AVRO", "string"))
+    registry.add("t-value", *with_field(*number))
+    assert copied(registry, saved(registry, x="007"))["value"] == written(registry, "t-value", x=7)
+
+    registry.add("t-key", *with_field(*number))
+    with pytest.raises(MessagingError, match="x is text in one schema"):
+        copied(registry, consumed(registry, None, written(registry, "s-key", x="007"), "s"))
 
 
 def test_a_number_that_the_target_would_round_is_refused(registry):

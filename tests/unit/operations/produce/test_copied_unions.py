@@ -1,0 +1,99 @@
+"""`produce --records` keeps the branches of Avro unions when it copies to another schema."""
+
+import json
+
+import pytest
+
+from messaging.admin.codec import TopicCodec
+from messaging.errors import MessagingError
+from messaging.operations.produce.records import Outgoing
+from tests.unit.admin.known import Registry
+from tests.unit.operations.produce.test_outgoing import consumed
+
+
+def degrees(name, **more):
+    return {"type": "record", "name": name, "fields": [{"name": "degrees", "type": "double"}], **more}
+
+
+def holder(type_, name="Holder"):
+    return {"type": "record", "name": name, "fields": [{"name": "x", "type": type_}]}
+
+
+def mode(*symbols, **more):
+    return {"type": "enum", "name": "Mode", "symbols": symbols, **more}
+
+
+CELSIUS = degrees("lab.Celsius")
+FAHRENHEIT = degrees("lab.Fahrenheit")
+WARM = {"degrees": 98.6}
+
+
+def copy(source, value, target):
+    """Copies a value from one schema to another; returns its bytes, and the target's coder."""
+    registry = Registry()
+    registry.add("s-value", source)
+    registry.add("t-value", target)
+    codec = TopicCodec(registry)
+    line = json.dumps(consumed(registry, codec.newest("s-value").write(value), topic="s"))
+    return Outgoing("t", codec).saved(line)["value"], codec.newest("t-value")
+
+
+@pytest.mark.parametrize(
+    ("target", "branch"),
+    [
+        ([FAHRENHEIT, CELSIUS], "lab.Fahrenheit"),
+        (["null", degrees("moved.Celsius"), degrees("moved.Fahrenheit")], "moved.Fahrenheit"),
+        (["null", CELSIUS, degrees("lab.Imperial", aliases=["Fahrenheit"])], "lab.Imperial"),
+    ],
+    ids=["reordered", "moved", "renamed"],
+)
+@pytest.mark.parametrize(
+    ("around", "inside"),
+    [
+        (lambda type_: type_, lambda value: value),
+        (holder, lambda value: {"x": value}),
+        (lambda type_: ["null", holder(type_)], lambda value: {"x": value}),
+        (lambda type_: {"type": "array", "items": type_}, lambda value: [value]),
+        (lambda type_: {"type": "map", "values": type_}, lambda value: {"k": value}),
+    ],
+    ids=["alone", "field", "optional record", "array", "map"],
+)
+def test_a_copied_record_keeps_its_branch_if_another_has_the_same_fields(target, branch, around, inside):
+    data, coder = copy(around([CELSIUS, FAHRENHEIT]), inside(("lab.Fahrenheit", WARM)), around(target))
+
+    assert data == coder.write(inside((branch, WARM)))
+
+
+def test_a_copied_record_keeps_its_branch_inside_a_record_with_another_name():
+    value = {"x": ("lab.Fahrenheit", WARM)}
+
+    data, coder = copy(holder([CELSIUS, FAHRENHEIT]), value, holder([FAHRENHEIT, CELSIUS], "Other"))
+
+    assert data == coder.write(value)
+
+
+@pytest.mark.parametrize("target", [CELSIUS, ["null", CELSIUS], [CELSIUS, degrees("lab.Kelvin")]])
+def test_a_copied_record_is_refused_if_the_target_has_only_the_other_records_of_its_union(target):
+    with pytest.raises(MessagingError, match=r"lab\.Fahrenheit.*alias"):
+        copy(holder([CELSIUS, FAHRENHEIT]), {"x": ("lab.Fahrenheit", WARM)}, holder(target))
+
+
+def test_a_copied_record_is_matched_by_its_fields_if_the_target_has_none_of_the_names():
+    target = ["null", holder("int"), degrees("Temperature")]
+
+    data, coder = copy([CELSIUS, holder("int", "Count")], WARM, target)
+
+    assert data == coder.write(("Temperature", WARM))
+
+
+def test_a_copied_symbol_stays_a_symbol_in_a_union_with_string():
+    data, coder = copy(holder([mode("ON"), "string"]), {"x": ("Mode", "ON")}, holder(["string", mode("ON")]))
+
+    assert data == coder.write({"x": ("Mode", "ON")})
+
+
+def test_a_copied_symbol_is_refused_if_its_enum_has_lost_it():
+    target = holder(["string", mode("UNKNOWN", default="UNKNOWN")])
+
+    with pytest.raises(MessagingError, match="UNKNOWN"):
+        copy(holder(["string", mode("ON")]), {"x": ("Mode", "ON")}, target)
