@@ -124,7 +124,7 @@ class Model:
         shared = []
         for name, definition in self.types.items():
             used = {other for other in self.types if json.dumps(other) in json.dumps(definition)}
-            if "." in name and name != self.root and used <= {*shared, name}:
+            if name != self.root and used <= {*shared, name}:
                 shared.append(name)
         texts = [self.text(name, shared[:number]) for number, name in enumerate(shared)]
         return (*texts, self.text(without=shared))
@@ -142,7 +142,7 @@ class Drawer:
 
     def model(self):
         is_record = self._random.random() < 0.85
-        self._model.root = self._record(3) if is_record else self._type(2, "")
+        self._model.root = self._record(3) if is_record else self._type(2)
         if self._model.kind(self._model.root) == "null":
             self._model.root = ["null", "string"]
         return deepcopy(self._model)
@@ -180,7 +180,7 @@ class Drawer:
         self._model.types[name] = definition
         return name
 
-    def _type(self, depth, space):  # noqa: PLR0911 - one for each kind
+    def _type(self, depth):  # noqa: PLR0911 - one for each kind
         random = self._random
         kinds = ["primitive"] * 4 + ["logical"] * 3 + ["ignored", "enum", "fixed", "known"]
         match random.choice(kinds + ["union", "union", "union", "record", "array", "map"] * (depth > 0)):
@@ -193,24 +193,20 @@ class Drawer:
                 return self._define({"type": "enum", "symbols": symbols})
             case "fixed":
                 return self._define({"type": "fixed", **random.choice(FIXED)})
-            case "known" if known := self._visible(self._model.types, space):
-                return random.choice(known)
+            case "known" if self._model.types:
+                return random.choice(list(self._model.types))
             case "union":
-                return self._union(depth, space)
+                return self._union(depth)
             case "record":
                 return self._record(depth)
             case "array" | "map" as kind:
-                return {"type": kind, INSIDE[kind]: self._type(depth - 1, space)}
+                return {"type": kind, INSIDE[kind]: self._type(depth - 1)}
         primitive = random.choice(PRIMITIVES)
         return primitive if random.random() < 0.9 else {"type": primitive}
 
-    def _visible(self, names, space):
-        """Inside a namespace, a type without one cannot be named."""
-        return [name for name in names if "." in name or not space]
-
-    def _union(self, depth, space):
+    def _union(self, depth):
         random = self._random
-        drawn = [self._type(depth - 1, space) for _ in range(random.choice((1, 1, 2, 3, 5)))]
+        drawn = [self._type(depth - 1) for _ in range(random.choice((1, 1, 2, 3, 5)))]
         if random.random() < 0.25:  # records that differ only in the type of a field
             twins = random.sample((*PRIMITIVES, *LOGICAL), 3)
             drawn += [self._define({"type": "record", "fields": [{"name": "x", "type": t}]}) for t in twins]
@@ -224,20 +220,19 @@ class Drawer:
     def _record(self, depth):
         random = self._random
         name = self._name()
-        space = name.rpartition(".")[0]
         self._open.append(name)
         names = random.sample(FIELDS, random.randint(2, 7) if depth == 3 else random.randint(0, 3))
-        fields = [self._field(field, depth, space, random.random() < 0.3) for field in names]
-        if random.random() < 0.15 and (outer := self._visible(self._open, space)):
-            again = random.choice(outer)
+        fields = [self._field(field, depth, random.random() < 0.3) for field in names]
+        if random.random() < 0.15:
+            again = random.choice(self._open)
             type_ = random.choice((["null", again], {"type": "array", "items": again}))
             fields.append({"name": "again", "type": type_})
         self._open.pop()
         self._model.types[name] = {"type": "error" if random.random() < 0.1 else "record", "fields": fields}
         return name
 
-    def _field(self, name, depth, space, has_default):
-        field = {"name": name, "type": self._type(depth - 1, space)}
+    def _field(self, name, depth, has_default):
+        field = {"name": name, "type": self._type(depth - 1)}
         try:
             return field | {"default": self._default(field["type"], 6)} if has_default else field
         except LookupError:  # it holds a record that is not complete, or holds itself
@@ -251,10 +246,12 @@ class Drawer:
         definition = self._model.types.get(type_, {}) if isinstance(type_, str) else type_
         match kind:
             case "union":
-                # Java takes any text for an enum or a fixed, and anything for a type that holds others.
+                # Against the specification, Java takes any text for an enum or a fixed, any number for an
+                # integer (0.1 becomes 0), and anything for a type that holds others.
                 kinds = [self._model.kind(branch) for branch in type_]
                 last = next((n for n, kind in enumerate(kinds) if kind in {"record", *INSIDE}), len(kinds))
                 groups = {"enum": "string", "fixed": "string", "bytes": "string"}
+                groups |= dict.fromkeys(("int", "long", "float", "double"), "number")
                 safe = list(zip(kinds, type_[: last + 1], strict=False))
                 firsts = {groups.get(kind, kind): branch for kind, branch in reversed(safe)}
                 return self._default(random.choice((type_[0], *firsts.values())), depth)
@@ -309,7 +306,7 @@ class Drawer:
     def _add(self, record):
         fields = self._model.types[record]["fields"]
         self._count += 1
-        field = self._field(f"new{self._count}", 3, record.rpartition(".")[0], has_default=True)
+        field = self._field(f"new{self._count}", 3, has_default=True)
         fields.insert(self._random.randint(0, len(fields)), field)
 
     def _drop(self, record):

@@ -181,6 +181,13 @@ def test_an_upper_case_uuid_keeps_its_bytes_through_decoding_and_encoding():
     assert schema.write(value) == data
 
 
+@pytest.mark.parametrize(("union", "default"), [(["long", "double"], 0.1), (["int", "long"], 2**40)])
+def test_a_unions_default_skips_an_integer_branch_that_cannot_hold_it(union, default):
+    before = record()
+
+    assert before.read(before.write({}), record(n=(union, default))) == {"n": default}
+
+
 def test_missing_fields_get_fresh_defaults_with_their_logical_types():
     older = record("int")
     newer = record(
