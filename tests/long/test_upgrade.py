@@ -13,6 +13,7 @@ import pytest
 
 from tests.support import cluster, harness
 from tests.support.releases import (
+    FIFTH_VERSION,
     FIRST_VERSION,
     FOURTH_VERSION,
     LAST_RELEASE,
@@ -20,6 +21,7 @@ from tests.support.releases import (
     PULUMI_CLI,
     SECOND_VERSION,
     THIRD_VERSION,
+    WITH_TODAYS_KAFKA,
     install,
 )
 
@@ -51,6 +53,7 @@ def deploy(release: str, earlier: Workspace) -> None:
         SECOND_VERSION,
         THIRD_VERSION,
         FOURTH_VERSION,
+        FIFTH_VERSION,
         pytest.param(LAST_RELEASE, id="last_release"),
     ],
 )
@@ -66,7 +69,7 @@ def test_upgrading_a_stack_of_an_earlier_release_keeps_its_messages(release: str
         today.pulumi("refresh", "--yes")
         today.up()
 
-        if release in {FOURTH_VERSION, LAST_RELEASE}:
+        if release in WITH_TODAYS_KAFKA:
             assert today.container("kafka-dev").id == broker
         today.pulumi("preview", "--expect-no-changes")
         assert "written before" in today.command("messaging", "topic", "consume", TOPIC).out

@@ -19,8 +19,12 @@ THIRD_VERSION = "d45656f4"
 """The last commit of 0.3.0, the last version with Kafka 4.1."""
 FOURTH_VERSION = "6d190590"
 """The last commit of 0.4.0."""
-LAST_RELEASE = "4b521877"
+FIFTH_VERSION = "4b521877"
+"""The last commit of 0.5.0."""
+LAST_RELEASE = "1dd9da77"
 """The last commit of the version before this one. The gate upgrades from it."""
+WITH_TODAYS_KAFKA = (FOURTH_VERSION, FIFTH_VERSION, LAST_RELEASE)
+"""The releases whose brokers an upgrade does not restart."""
 
 
 def install(release: str, folder: Path, today: Workspace) -> Workspace:
@@ -37,7 +41,7 @@ def install(release: str, folder: Path, today: Workspace) -> Workspace:
     site = yaml.safe_load((today.root / ".site.yaml").read_text())
     if release == OWN_ENGINE:
         site.get("images", {}).pop("monitoring", None)  # which that release refuses
-    if release in {FOURTH_VERSION, LAST_RELEASE}:
+    if release in WITH_TODAYS_KAFKA:
         # Today's Kafka with public images, too: its upgrade has a test of its own.
         public = yaml.safe_load((harness.ROOT / "images" / "registry.yaml").read_text())
         site.setdefault("images", {}).setdefault("kafka", public["kafka"])
