@@ -1,16 +1,19 @@
-"""Decodes Avro data so that another schema's encoder keeps the branches of its unions. Pure.
+"""Decodes Avro data so that another schema's encoder keeps its meaning. Pure.
 
-A plain value does not show its branch: two records may have the same fields, and a symbol looks like text.
+A plain value shows neither its unit nor its union's branch: two records may have the same fields, and a
+symbol looks like text.
 """
 
 from typing import Any
 
 from messaging.avro import logical, matching
+from messaging.avro.counterparts import Counterparts
 from messaging.avro.decoder import Decode, Decoder, union_of
 from messaging.avro.matching import Type
-from messaging.avro.scalars import MisfitError, definition, name_of
+from messaging.avro.scalars import MisfitError, definition, name_of, takes
 from messaging.avro.schema import PRIMITIVES, AvroSchema
 
+_INT = {"type": "int"}
 _STRING = {"type": "string"}
 _RECORD_OR_MAP = ("record", "map")
 
@@ -23,31 +26,30 @@ class Copier:
         self._source = source
         self._target = target
         self._decoder = _BranchDecoder(source, source, logical=True)
-        self._unions: dict[int, matching.Union] = {}
+        self._known: dict[tuple[int, int], Counterparts] = {}
 
     def read(self, data: bytes, start: int) -> Any:
-        """The value of valid data. In the target's unions, it names the branch that Avro would read it with.
+        """The value of valid data. In the target's unions, it names its branch unless it is primitive.
 
-        The encoder chooses the branch for a primitive value, and for a type that the target does not name.
-        Raises a MisfitError for a record that it could mistake for another record of the source.
+        Raises a MisfitError if a branch is in doubt, or if a time would change.
         """
         value, _ = self._decoder.read(data, start)
         return self._for_target(value, self._source.type, self._target.type)
 
     def _for_target(self, value: Any, source_type: Any, target_type: Any) -> Any:
         """`target_type` is None where the target has no such field."""
-        alternatives = source_type if isinstance(source_type, list) else []
-        if alternatives:
-            source_type, value = value
-        written = definition(source_type, self._source.types)
-        if written["type"] in PRIMITIVES:
+        written, value = value if isinstance(source_type, list) else (source_type, value)
+        written = definition(written, self._source.types)
+        is_time_as_number = isinstance(value, int) and logical.logical_type(written)
+        if written["type"] in PRIMITIVES and not is_time_as_number:
             return value
-        union = self._union(target_type)
-        branch = union.branch(written)
-        if branch is None and written["type"] == "record":
-            self._refuse_other_record(written, alternatives, union)
-        # A type that was only renamed, or a map that has become a record, still has unions inside.
-        value = self._contents(value, written, branch or _only_record_or_map(union))
+        counterparts = self._counterparts(source_type, target_type)
+        branch = counterparts.of(written, value)
+        if is_time_as_number:
+            branch = branch or next(iter(counterparts.target.namesakes(_INT)), None)
+            value = _in_unit_of(branch, value, written)
+        else:  # a map that has become a record, or the reverse, may have unions inside
+            value = self._contents(value, written, branch or _only_record_or_map(counterparts.target))
         return (name_of(branch), value) if branch and isinstance(target_type, list) else value
 
     def _contents(self, value: Any, written: Type, target: Type) -> Any:
@@ -67,22 +69,13 @@ class Copier:
             for name, inner in value.items()
         }
 
-    def _union(self, type_: Any) -> matching.Union:
-        """A target's type as a union, even if it has only one branch or none."""
-        if id(type_) not in self._unions:
-            branches = type_ if isinstance(type_, list) else [type_] if type_ else []
-            self._unions[id(type_)] = matching.Union(branches, self._target.types)
-        return self._unions[id(type_)]
-
-    def _refuse_other_record(self, written: Type, alternatives: list[Any], union: matching.Union) -> None:
-        for alternative in alternatives:
-            other = definition(alternative, self._source.types)
-            if other["type"] == "record" and union.branch(other):
-                problem = (
-                    f"has the record {written['name']}, but the target's union has only others, such as "
-                    f"{other['name']}. If it was renamed, give it its old name as an alias"
-                )
-                raise MisfitError(("", problem))
+    def _counterparts(self, source_type: Any, target_type: Any) -> Counterparts:
+        key = id(source_type), id(target_type)
+        if key not in self._known:
+            self._known[key] = Counterparts(
+                _as_union(source_type, self._source), _as_union(target_type, self._target)
+            )
+        return self._known[key]
 
 
 class _BranchDecoder(Decoder):
@@ -109,17 +102,32 @@ def _paired(branch: Any, decode_value: Decode) -> Decode:
     return decode
 
 
-def has_branches(wanted: Any, actual: Any) -> bool:
-    """Whether each branch that one value of a Copier names is the branch of another at the same place."""
-    if isinstance(wanted, tuple):
-        return isinstance(actual, tuple) and wanted[0] == actual[0] and has_branches(wanted[1], actual[1])
-    if isinstance(actual, tuple):
-        return has_branches(wanted, actual[1])
+def is_same_copy(wanted: Any, actual: Any) -> bool:
+    """Whether two values of a Copier are the same, and `actual` has each branch that `wanted` names."""
+    if isinstance(actual, tuple) and not isinstance(wanted, tuple):
+        return is_same_copy(wanted, actual[1])
     if isinstance(wanted, dict) and isinstance(actual, dict):
-        return all(has_branches(inner, actual.get(name)) for name, inner in wanted.items())
-    if isinstance(wanted, list) and isinstance(actual, list):
-        return all(map(has_branches, wanted, actual))
-    return True
+        return all(is_same_copy(inner, actual.get(name)) for name, inner in wanted.items())
+    if isinstance(wanted, list | tuple) and type(wanted) is type(actual):
+        return all(map(is_same_copy, wanted, actual))
+    return repr(wanted) == repr(actual)  # NaN differs from itself
+
+
+def _as_union(type_: Any, schema: AvroSchema) -> matching.Union:
+    """A type as a union, even if it has only one branch; None has no branch."""
+    branches = type_ if isinstance(type_, list) else [type_] if type_ else []
+    return matching.Union(branches, schema.types)
+
+
+def _in_unit_of(target: Type | None, number: int, written: Type) -> int:
+    """Converts a time that Python's types cannot hold, such as one in nanoseconds."""
+    if not target or logical.logical_type(target) in {"", logical.logical_type(written)}:
+        return number
+    if logical.family(target) == logical.family(written):
+        converted, rest = divmod(number * logical.unit_of(written), logical.unit_of(target))
+        if not rest:
+            return converted
+    raise MisfitError(("", f"has the {takes(written)} {number}, which a {takes(target)} cannot hold exactly"))
 
 
 def _only_record_or_map(union: matching.Union) -> Type:

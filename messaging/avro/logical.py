@@ -71,7 +71,7 @@ def family(type_: Any) -> str:
 def to_python(type_: Mapping[str, Any]) -> Convert | None:
     """Returns the converter from the underlying value to Python's; None if none is needed."""
     kind = family(type_)
-    step = _step(type_) // 1000
+    step = unit_of(type_) // 1000
     if kind == "decimal":
         exponent = -type_.get("scale", 0)
         return lambda data: Decimal(int.from_bytes(data, "big", signed=True)).scaleb(exponent, _EXACT)
@@ -107,7 +107,7 @@ def from_python(type_: Mapping[str, Any]) -> Convert | None:
     It leaves numbers as they are, and raises a ValueError or OverflowError for an invalid value.
     """
     kind = family(type_)
-    step = _step(type_)
+    step = unit_of(type_)
     if kind in {"uuid", "date"}:
         return _uuid_text if kind == "uuid" else _days
 
@@ -125,7 +125,7 @@ def from_python(type_: Mapping[str, Any]) -> Convert | None:
     return to_ticks if step else None
 
 
-def _step(type_: Mapping[str, Any]) -> int:
+def unit_of(type_: Mapping[str, Any]) -> int:
     """The unit of a time in nanoseconds; 0 for other types."""
     return _NANOSECONDS.get(logical_type(type_).rpartition("-")[2], 0)
 

@@ -47,10 +47,15 @@ class Union:
             for name in names:
                 self._by_name[branch["type"], _short(name)].append(branch)
 
+    def namesakes(self, written: Type) -> list[Type]:
+        """The branches of the same kind; for a named type, those with its name or alias in any namespace."""
+        name = written["name"] if written["type"] in NAMED else ""
+        return self._by_name.get((written["type"], _short(name)), [])
+
     def branch(self, written: Type) -> Type | None:
         """The branch that reads a type: the same type with the closest name, else the first promotion."""
         name = written["name"] if written["type"] in NAMED else ""
-        same = self._by_name.get((written["type"], _short(name)))
+        same = self.namesakes(written)
         if not same:
             return next((branch for branch in self.branches if is_promoted(written, branch)), None)
         if not name:

@@ -12,7 +12,7 @@ from typing import Any, Self
 
 from messaging.avro import compatibility
 from messaging.avro import schema as avro
-from messaging.avro.copying import Copier, has_branches
+from messaging.avro.copying import Copier, is_same_copy
 from messaging.avro.decoder import Decoder
 from messaging.avro.encoder import Encoder, Record
 from messaging.avro.from_json import AvroJsonEncoder, JsonEncoder, SavedEncoder
@@ -208,9 +208,9 @@ class AvroCoder(Coder):
         """Encodes a valid message of another schema by its field names. Unions keep their branches."""
         return self._encode_message(self._read_copy(data, source))
 
-    def keeps_branches(self, data: bytes, source: Self) -> bool:
-        """Whether data that is valid for both schemas has the same branches of unions in both."""
-        return has_branches(self._read_copy(data, source), self._read_copy(data, self))
+    def reads_alike(self, data: bytes, source: Self) -> bool:
+        """Whether data that is valid for both schemas has the same branches and times in both."""
+        return is_same_copy(self._read_copy(data, source), self._read_copy(data, self))
 
     def _read_copy(self, data: bytes, source: Self) -> Any:
         if source not in self._copiers:

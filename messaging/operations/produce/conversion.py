@@ -111,7 +111,7 @@ def _says_the_same(copy: Copy, data: bytes, relabelled: bytes, target: Coder) ->
         return is_same_json(copy.value, value)
     if copy.schema and repr(copy.schema.read(data)) == repr(value):
         if isinstance(copy.schema, AvroCoder) and isinstance(target, AvroCoder):
-            return target.keeps_branches(data, copy.schema)  # two records may have the same fields
+            return target.reads_alike(data, copy.schema)  # `repr` shows neither branches nor units
         return True
     if target.kind == PROTOBUF:  # it shows defaults for fields that the data lacks, and hides unknown ones
         encoded = target.write_saved(copy.value)

@@ -72,14 +72,43 @@ def test_a_copied_record_keeps_its_branch_inside_a_record_with_another_name():
     assert data == coder.write(value)
 
 
-@pytest.mark.parametrize("target", [CELSIUS, ["null", CELSIUS], [CELSIUS, degrees("lab.Kelvin")]])
-def test_a_copied_record_is_refused_if_the_target_has_only_the_other_records_of_its_union(target):
-    with pytest.raises(MessagingError, match=r"lab\.Fahrenheit.*alias"):
-        copy(holder([CELSIUS, FAHRENHEIT]), {"x": ("lab.Fahrenheit", WARM)}, holder(target))
+@pytest.mark.parametrize(
+    ("source", "target"),
+    [
+        ([CELSIUS, FAHRENHEIT], CELSIUS),
+        ([CELSIUS, FAHRENHEIT], ["null", CELSIUS]),
+        ([CELSIUS, FAHRENHEIT], [CELSIUS, degrees("lab.Kelvin")]),
+        ([CELSIUS, FAHRENHEIT], [degrees("F"), degrees("C")]),
+        (["null", FAHRENHEIT], ["null", degrees("C"), degrees("F")]),
+        ([degrees("other.Fahrenheit"), FAHRENHEIT], ["null", degrees("other.Fahrenheit")]),
+        ([degrees("other.Fahrenheit"), FAHRENHEIT], [degrees("a.Fahrenheit"), degrees("b.Fahrenheit")]),
+        ([holder("int", "lab.Celsius"), FAHRENHEIT], ["null", CELSIUS]),
+    ],
+)
+def test_a_copied_record_is_refused_if_it_could_become_another_one(source, target):
+    with pytest.raises(MessagingError, match=r"alias lab\.Fahrenheit"):
+        copy(holder(source), {"x": ("lab.Fahrenheit", WARM)}, holder(target))
 
 
-def test_a_copied_record_is_matched_by_its_fields_if_the_target_has_none_of_the_names():
-    target = ["null", holder("int"), degrees("Temperature")]
+@pytest.mark.parametrize("first", ["order.Created", "shop.order.Created"])
+def test_a_copied_record_gets_the_closest_namespace_among_records_of_one_name(first):
+    source = [degrees("order.Created"), degrees("refund.Created")]
+
+    data, coder = copy(source, ("refund.Created", WARM), [degrees(first), degrees("shop.refund.Created")])
+
+    assert data == coder.write(("shop.refund.Created", WARM))
+
+
+def test_a_copied_symbol_is_refused_if_the_target_has_only_another_enum_with_it():
+    source = holder([mode("ON"), mode("ON", name="Alarm")])
+
+    with pytest.raises(MessagingError, match="alias Alarm"):
+        copy(source, {"x": ("Alarm", "ON")}, holder([mode("ON"), "null"]))
+
+
+@pytest.mark.parametrize("other", ["Count", "Number"])
+def test_a_renamed_record_is_copied_if_no_other_has_its_fields(other):
+    target = ["null", holder("int", other), degrees("Temperature")]
 
     data, coder = copy([CELSIUS, holder("int", "Count")], WARM, target)
 

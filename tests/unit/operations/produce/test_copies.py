@@ -167,6 +167,8 @@ def with_field(kind, type_):
 
 
 MILLISECONDS = ("AVRO", {"type": "long", "logicalType": "timestamp-millis"})
+MICROSECONDS = ("AVRO", {"type": "long", "logicalType": "timestamp-micros"})
+NANOSECONDS = ("AVRO", {"type": "long", "logicalType": "timestamp-nanos"})
 DATE = ("AVRO", {"type": "int", "logicalType": "date"})
 DECIMAL = ("AVRO", {"type": "bytes", "logicalType": "decimal", "precision": 30, "scale": 2})
 TIMESTAMP = ("PROTOBUF", "google.protobuf.Timestamp")
@@ -184,6 +186,10 @@ TIMESTAMP = ("PROTOBUF", "google.protobuf.Timestamp")
         (("JSON", "string"), "1970-01-01T00:00:05.500000Z", MILLISECONDS, datetime.fromtimestamp(5.5, UTC)),
         (MILLISECONDS, 5000, TIMESTAMP, datetime.fromtimestamp(5, UTC)),
         (MILLISECONDS, 5000, ("PROTOBUF", "int64"), 5000),
+        (NANOSECONDS, 5 * 10**9, MILLISECONDS, datetime.fromtimestamp(5, UTC)),
+        (NANOSECONDS, 1_700_000_000 * 10**9, MICROSECONDS, datetime.fromtimestamp(1_700_000_000, UTC)),
+        (NANOSECONDS, 1_700_000_000 * 10**9 + 1, ("AVRO", "long"), 1_700_000_000 * 10**9 + 1),
+        (MILLISECONDS, 5000, NANOSECONDS, 5 * 10**9),
         (MILLISECONDS, 86_400_000, DATE, date(1970, 1, 2)),
         (DECIMAL, "12.34", ("AVRO", "double"), 12.34),
         (TIMESTAMP, "1970-01-01T00:00:05.000000001Z", ("JSON", "string"), "1970-01-01T00:00:05.000000001Z"),
@@ -209,6 +215,10 @@ def test_a_copy_into_another_language_keeps_bytes_numbers_and_times(
         (("PROTOBUF", "int64"), 2**60 + 1, ("AVRO", "double")),
         (DECIMAL, "12345678901234567890.12", ("AVRO", "double")),
         (MILLISECONDS, 5000, DATE),
+        (NANOSECONDS, 1_700_000_000_123_456_789, MILLISECONDS),
+        (NANOSECONDS, 5, DATE),
+        (NANOSECONDS, 5, TIMESTAMP),
+        (MILLISECONDS, 10**16, NANOSECONDS),
         (TIMESTAMP, "1970-01-01T00:00:05.000001Z", MILLISECONDS),
         (TIMESTAMP, "1970-01-01T00:00:05.000000001Z", MILLISECONDS),
         (("JSON", "string"), "1970-01-01T00:00:05.000001Z", MILLISECONDS),
