@@ -11,7 +11,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, ClassVar
 
-from messaging.avro import rules
+from messaging.avro import order, rules
 from messaging.avro.defaults import Defaults
 from messaging.avro.logical import logical_type
 from messaging.avro.scalars import INSIDE, NAMED, name_of
@@ -237,13 +237,19 @@ class _Reader:
         self._types: dict[str, dict[str, Any]] = {}
         self._used: dict[str, tuple[str, str]] = {}
         """The location where each type is first used."""
+        self._open: list[str] = []
+        """The records whose fields are being read."""
+        self._uses: list[order.Use] = []
 
     def schema(self, known: Mapping[str, AvroSchema] | None) -> AvroSchema:
         type_ = self._type(self._document, "", ("", ""))
         references = tuple(name for name in self._used if name not in self._types)
         for name in references:
             if known is not None and name not in known:
-                self._fault(self._used[name], f"has the type {name!r}, which is not defined")
+                problem = f"has the type {name!r}, which is not defined"
+                if name.rpartition(".")[2] in self._types:
+                    problem += ". A type without a namespace must be defined before a namespace uses it"
+                self._fault(self._used[name], problem)
         if self._faults:
             raise SchemaError(self._faults)
         return AvroSchema(one_line(self._document), type_, self._types, references)
@@ -271,6 +277,8 @@ class _Reader:
                 if part["default"] is None:
                     problem = 'has the default null, which needs a union such as ["null", "string"]'
                 self._fault((name, part["name"]), problem)
+        for location, problem in order.faults(self._uses, types):
+            self._fault(location, problem)
         return self._faults
 
     def _fault(self, location: tuple[str, str], problem: str) -> None:
@@ -289,6 +297,8 @@ class _Reader:
             name = self._referenced_name(node, namespace)
             if name not in PRIMITIVES:
                 self._used.setdefault(name, location)
+                is_early = name not in self._types and not self._is_shared(name)
+                self._uses.append(order.Use(name, namespace, location, is_early, name in self._open))
             return name
         kind = node.get("type") if isinstance(node, dict) else None
         if not isinstance(kind, str) and not isinstance(node, list):
@@ -339,6 +349,7 @@ class _Reader:
         self._used.setdefault(name, location)
         if node["type"] == "record":
             definition["fields"] = []
+            self._open.append(name)
             fields: list[Any] = node["fields"] if isinstance(node.get("fields"), list) else [None]
             for part in fields:
                 field_name = str(part.get("name", "")) if isinstance(part, dict) else ""
@@ -350,6 +361,7 @@ class _Reader:
                     break
                 type_ = self._type(part.get("type"), namespace, (name, field_name))
                 definition["fields"].append(_without_defaults(part, "") | {"type": type_})
+            self._open.pop()
         return name
 
 

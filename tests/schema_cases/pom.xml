@@ -10,7 +10,7 @@
     <dependency>
       <groupId>org.apache.avro</groupId>
       <artifactId>avro</artifactId>
-      <version>1.12.0</version>
+      <version>1.12.1</version>
       <exclusions>
         <exclusion>
           <groupId>org.apache.commons</groupId>

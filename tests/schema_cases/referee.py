@@ -38,6 +38,7 @@ def verdicts(questions):
         "java",
         "-XX:TieredStopAtLevel=1",
         "-XX:+UseSerialGC",
+        "-Dorg.apache.avro.fastread=false",  # the fast reader would not call Referee's newArray
         "-cp",
         f"{folder}:{folder}/*",
         "Referee",

@@ -211,15 +211,46 @@ WITHOUT_NAMESPACE = ENUM | {"namespace": ""}
     ],
 )
 def test_a_short_name_means_a_type_without_a_namespace_unless_its_own_namespace_has_one(types, meant):
-    schema = avro.parse(with_types(*types))
+    schema = avro.read(with_types(*types), {})
 
     assert schema.types[schema.name]["fields"][types.index("E")]["type"] == meant
-    assert avro.parse(avro.resolve_references(schema, {}).text) == schema
+    assert avro.read(avro.resolve_references(schema, {}).text) == schema
 
 
-def test_a_type_without_a_namespace_is_refused_inside_a_namespace_before_its_definition() -> None:
-    with pytest.raises(avro.SchemaError, match="not defined"):
-        avro.parse(with_types("E", WITHOUT_NAMESPACE))
+def with_early_default(type_: object, default: object) -> str:
+    """The record with a field that has a default, followed by the definition of `E`."""
+    return record(fields=[{"name": "f0", "type": type_, "default": default}, {"name": "e", "type": ENUM}])
+
+
+INNER = {"type": "record", "name": "lab.Inner", "fields": [{"name": "f0", "type": ["null", "Event"]}]}
+HOLDER = {"type": "record", "name": "Holder", "fields": [{"name": "e", "type": "E"}]}
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        with_types("E", WITHOUT_NAMESPACE),
+        record(namespace="", fields=[{"name": "inner", "type": INNER}]),
+        with_early_default("E", "A"),
+        with_early_default({"type": "array", "items": "E"}, ["A"]),
+        with_early_default(HOLDER, {"e": "A"}),
+    ],
+)
+def test_a_use_that_java_refuses_because_of_the_definitions_place_is_refused_with_its_field(text):
+    with pytest.raises(avro.SchemaError, match="field f0"):
+        avro.parse(text)
+
+
+@pytest.mark.parametrize(
+    "text", [with_early_default(["null", "E"], None), with_early_default({"type": "array", "items": "E"}, [])]
+)
+def test_a_default_is_accepted_if_it_does_not_need_the_type_that_is_defined_later(text):
+    assert "com.example.E" in avro.parse(text).types
+
+
+def test_a_new_schema_is_refused_if_a_short_name_could_mean_two_types() -> None:
+    with pytest.raises(avro.SchemaError, match=r"field f1 .*com\.example\.E"):
+        avro.parse(with_types(WITHOUT_NAMESPACE, "E", ENUM))
 
 
 def test_a_schema_is_refused_if_its_own_type_would_replace_one_inside_a_shared_type() -> None:
