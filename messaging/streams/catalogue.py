@@ -26,6 +26,7 @@ from messaging.streams.catalogue_keys import (
     ENVIRONMENTS,
     GENERAL_QUEUE,
     NO_QUEUE,
+    STRING_KEY,
 )
 from messaging.streams.catalogue_names import entries_with_paths, name_faults
 from messaging.streams.dead_letters import DeadLetterClass
@@ -77,6 +78,7 @@ class CatalogueReader:
         self._texts: dict[str, str] = {}
         """The contents of the files that the catalogue names."""
         self._types: dict[str, Subject] = {}
+        self._has_unread_schema = False
         self._pins: dict[str, Pin] = {}
         self._unjudged: dict[str, tuple[str, ...]] = {}
 
@@ -173,6 +175,7 @@ class CatalogueReader:
     def _subject(self, at: tuple[str, str], part: str, entry: Mapping[str, Any]) -> Subject | None:
         file = entry[part]
         if not languages.FILE.fullmatch(file) or not (schema := self._schema(file, (*at, part))):
+            self._has_unread_schema |= (part, file) != ("key", STRING_KEY)
             return None
         level = entry["compatibility" if part == "value" else "keyCompatibility"]
         subject = self._subject_of(f"{at[1]}-{part}", file, schema, level)
@@ -366,6 +369,8 @@ class CatalogueReader:
                 self._unjudged[subject.name] = (
                     *unjudged(subject.compatibility, recorded[-1].schema, recorded[:-1]),
                 )
+        if self._has_unread_schema:  # its subject, and the types inside its versions, are unknown
+            return
         for name in schema_history.subjects(self._folder):
             if name not in owners:
                 problem = "holds versions of a subject that no stream has. Remove it, or add its stream"

@@ -183,6 +183,17 @@ def test_history_of_a_type_that_no_schema_ever_used_is_refused(folder: Path) -> 
     assert "history/com.example.Renge:1: holds versions of a subject that no stream has" in refusal(folder)
 
 
+def test_a_typo_in_a_recorded_schema_brings_no_advice_to_remove_its_history(folder: Path) -> None:
+    write_shared(folder)
+    record_all(folder)
+    (folder / "readings.avsc").write_text(json.dumps(reading("itn")))
+
+    message = refusal(folder)
+
+    assert "'itn'" in message
+    assert "history" not in message
+
+
 def test_change_of_a_shared_type_is_checked_at_the_level_of_each_stream(folder: Path) -> None:
     write_shared(folder)
     record_all(folder)
