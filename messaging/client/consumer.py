@@ -264,11 +264,26 @@ class Consumer:
         )
 
     def _close(self) -> None:
-        # revokes the partitions, which ends their threads and commits offsets
-        self._consumer.close()
-        # after a fatal error, other members have the partitions
-        for partition in self._partitions.values():
-            partition.leave()
+        try:
+            self._finish_rebalance()
+        finally:
+            # revokes the partitions, which ends their threads and commits offsets
+            self._consumer.close()
+            # after a fatal error, other members have the partitions
+            for partition in self._partitions.values():
+                partition.leave()
+
+    def _finish_rebalance(self) -> None:
+        """Runs the callback of a waiting rebalance. The messages before it are left to the next consumer.
+
+        Otherwise, `close` would run that callback and then its own. librdkafka ends the group after the
+        first, and the second can wait forever for its answer, with Python's interpreter locked.
+        """
+        with contextlib.suppress(KafkaException):  # a consumer with a fatal error refuses these calls
+            while True:
+                self._consumer.pause(self._consumer.assignment())
+                if not self._consumer.consume(BATCH, 0):
+                    return
 
     def _dispatch(self) -> None:
         """Passes received messages to their partitions."""

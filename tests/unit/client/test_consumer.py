@@ -6,10 +6,12 @@ import signal
 import threading
 from dataclasses import replace
 
+import confluent_kafka
 import pytest
 from confluent_kafka import KafkaException
 
 from messaging.client import Consumer, InvalidMessage, Producer, SettingsError
+from tests.support.harness import wait_for
 from tests.unit.client.conftest import BROKEN, SENSOR_DATA, record
 
 READING = record(BROKEN["good"])
@@ -59,6 +61,32 @@ def test_run_names_group_and_user_if_group_authorization_fails(make_consumer, br
 
     for part in (topic, "alerting", "alerting-"):
         assert part in str(refused.value)
+
+
+def test_stopping_takes_a_waiting_assignment_before_it_closes(make_consumer, send, monkeypatch, capfd):
+    """Otherwise librdkafka's `close` hangs for good, about once in a hundred times."""
+    assigned_at_close = []
+
+    class Watched(confluent_kafka.Consumer):
+        def __init__(self, settings, **_):
+            super().__init__(settings)  # without a logger, librdkafka logs at once, not at the next poll
+
+        def subscribe(self, *arguments, **callbacks):
+            super().subscribe(*arguments, **callbacks)
+            wait_for(lambda: "-> wait-assign-call" in capfd.readouterr().err, "a waiting assignment")
+            consumer.stop()
+
+        def close(self):
+            assigned_at_close.extend(self.assignment())
+            super().close()
+
+    send()
+    monkeypatch.setattr(confluent_kafka, "Consumer", Watched)
+    consumer = make_consumer(print, debug="cgrp")
+
+    consumer.run()
+
+    assert assigned_at_close
 
 
 def test_stopping_keeps_the_partition_until_the_handler_returns(make_consumer, send, monkeypatch):
