@@ -38,7 +38,7 @@ def verdicts(questions):
         "java",
         "-XX:TieredStopAtLevel=1",
         "-XX:+UseSerialGC",
-        "-Dorg.apache.avro.fastread=false",  # the fast reader would not call Referee's newArray
+        "-Dorg.apache.avro.fastread=false",  # keeps the reader that Referee.java overrides
         "-cp",
         f"{folder}:{folder}/*",
         "Referee",

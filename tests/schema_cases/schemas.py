@@ -224,7 +224,7 @@ class Drawer:
         names = random.sample(FIELDS, random.randint(2, 7) if depth == 3 else random.randint(0, 3))
         fields = [self._field(field, depth, random.random() < 0.3) for field in names]
         if random.random() < 0.15:
-            # From inside a namespace, Java finds no record without one until its definition has ended.
+            # Inside a namespace, Java cannot refer to an enclosing record that has no namespace.
             has_namespace = any("." in outer for outer in self._open)
             again = random.choice([outer for outer in self._open if "." in outer or not has_namespace])
             type_ = random.choice((["null", again], {"type": "array", "items": again}))

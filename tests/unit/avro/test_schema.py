@@ -236,7 +236,7 @@ HOLDER = {"type": "record", "name": "Holder", "fields": [{"name": "e", "type": "
         with_early_default(HOLDER, {"e": "A"}),
     ],
 )
-def test_a_use_that_java_refuses_because_of_the_definitions_place_is_refused_with_its_field(text):
+def test_parsing_names_the_field_that_uses_a_type_too_early_for_java(text):
     with pytest.raises(avro.SchemaError, match="field f0"):
         avro.parse(text)
 
