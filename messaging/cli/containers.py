@@ -22,6 +22,7 @@ from messaging.stack import Stack
 from messaging.stack.containers import LogLine, StackContainers, unanswered
 from messaging.stack.state import DockerObject, StackState
 from messaging.text import counted
+from messaging.waiting import until
 
 app = typer.Typer(add_completion=False)
 
@@ -156,5 +157,5 @@ def logs(
         threads = [threading.Thread(target=show, args=(lines,), daemon=True) for lines in sources.values()]
         for thread in threads:
             thread.start()
-        for thread in threads:
-            thread.join()
+        # A Ctrl-C that another thread receives is handled only when this one wakes up.
+        until(lambda: not any(thread.is_alive() for thread in threads), pause=0.2)

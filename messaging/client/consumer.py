@@ -186,11 +186,14 @@ class Consumer:
         with self._signals(*([signal.SIGTERM] if has_default_handler else [])):
             running = in_thread(self._run)
             try:
-                await asyncio.shield(running)
+                # A signal that another thread receives is handled only when the event loop wakes up.
+                while not running.done():
+                    await asyncio.wait([running], timeout=POLL_SECONDS)
             except asyncio.CancelledError:
                 self.stop()
                 await running
                 raise
+            running.result()
 
     @contextlib.contextmanager
     def _signals(self, *numbers: int) -> Iterator[None]:

@@ -5,9 +5,11 @@ It listens only on 127.0.0.1, on a free port.
 
 import gc
 import importlib.util
+import os
+import select
+import signal
 import sys
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
 from pathlib import Path
 from types import ModuleType
 
@@ -36,8 +38,31 @@ def _skip_sdk_import() -> None:
         module.__path__ = [str(Path(spec.origin).parents[1].joinpath(*name.split(".")))]
 
 
+def _sigint_pipe() -> int:
+    """Returns a file descriptor that SIGINT makes readable.
+
+    An exception would not do: Python raises it only when the main thread wakes up, and that thread sleeps on
+    if the signal reaches another thread, or arrives just before the wait begins.
+    """
+    readable, writable = os.pipe()
+    os.set_blocking(writable, False)
+    signal.set_wakeup_fd(writable)
+    signal.signal(signal.SIGINT, lambda *_: None)
+    return readable
+
+
+def _wait_for_engine(sigint: int) -> None:
+    """Waits until Pulumi's engine sends SIGINT. If the engine is killed, standard input ends instead."""
+    stdin = sys.stdin.fileno()
+    while True:
+        readable, _, _ = select.select([stdin, sigint], [], [])
+        if sigint in readable or not os.read(stdin, 4096):
+            return
+
+
 def serve(package: Package) -> None:
     """Serves a package until standard input ends or SIGINT arrives. Running calls finish before the exit."""
+    sigint = _sigint_pipe()
     _skip_sdk_import()
     import grpc
     from pulumi.runtime.proto import provider_pb2_grpc
@@ -49,8 +74,6 @@ def serve(package: Package) -> None:
     port = server.add_insecure_port("127.0.0.1:0")
     server.start()
     print(port, flush=True)  # noqa: T201 - the plugin protocol: the first line is the port
-    # Pulumi's engine ends its plugins with SIGINT. If it is killed, its pipe closes instead.
-    with suppress(KeyboardInterrupt):
-        sys.stdin.buffer.read()
+    _wait_for_engine(sigint)
     server.stop(grace=None)
     gc.freeze()  # the engine waits for this process, which needs no clean-up

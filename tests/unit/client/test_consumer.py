@@ -11,6 +11,7 @@ import pytest
 from confluent_kafka import KafkaException
 
 from messaging.client import Consumer, InvalidMessage, Producer, SettingsError
+from tests.support import signals
 from tests.support.harness import wait_for
 from tests.unit.client.conftest import BROKEN, SENSOR_DATA, record
 
@@ -178,6 +179,18 @@ def test_cancelling_run_async_waits_for_the_current_message(make_consumer, send)
     asyncio.run(main())
 
     assert handled == [0]
+
+
+def test_run_async_ends_at_a_sigterm_that_reaches_another_thread(make_consumer):
+    consumer = make_consumer(lambda _: None)
+
+    def signal_when_the_loop_is_idle():
+        wait_for(lambda: consumer._partitions and signals.main_thread_is_in("select"), "an idle event loop")
+        signal.pthread_kill(threading.get_ident(), signal.SIGTERM)
+
+    threading.Thread(target=signal_when_the_loop_is_idle).start()
+
+    asyncio.run(asyncio.wait_for(consumer.run_async(), 60))
 
 
 def test_closing_the_event_loop_redelivers_the_current_message_without_a_dead_letter(make_consumer, send):

@@ -12,6 +12,7 @@ from google.protobuf import empty_pb2
 from pulumi.runtime.proto import provider_pb2, provider_pb2_grpc
 
 from plugins.cli import provide
+from tests.support import signals
 from tests.support.closed_port import CLOSED_ADDRESS
 
 if TYPE_CHECKING:
@@ -55,3 +56,13 @@ def test_a_plugin_serves_until_its_engine_is_done_or_gone(
             plugin.wait(timeout=20)  # before communicate() closes stdin, which ends a plugin, too
         assert plugin.communicate(timeout=20) == ("", "")
     assert plugin.returncode == 0
+
+
+@signals.needs_threads_of_others
+def test_a_plugin_ends_at_a_sigint_that_reaches_another_thread(plugin):
+    assert plugin.stdout.readline()
+
+    signals.send_to_another_thread(plugin.pid, signal.SIGINT)
+
+    assert plugin.wait(timeout=20) == 0
+    assert plugin.stderr.read() == ""

@@ -1,0 +1,34 @@
+"""`messaging logs --follow`, which waits for as long as a container runs."""
+
+import signal
+import threading
+from contextlib import nullcontext
+from types import SimpleNamespace
+
+from typer.testing import CliRunner
+
+from messaging.cli import containers, context
+from messaging.cli.main import app
+from tests.support import signals
+from tests.support.harness import wait_for
+
+
+def test_following_ends_at_a_ctrl_c_that_reaches_another_thread(monkeypatch):
+    command_ended = threading.Event()
+    container_ended = threading.Event()
+
+    def lines():
+        wait_for(lambda: signals.main_thread_is_in("until", "_wait_for_tstate_lock", "join"), "the wait")
+        signal.pthread_kill(threading.get_ident(), signal.SIGINT)
+        command_ended.wait(30)
+        container_ended.set()
+        yield from ()
+
+    stack = SimpleNamespace(logs=lambda *_, **__: {"kafka-1": lines()})
+    monkeypatch.setattr(context, "stack", lambda _: None)
+    monkeypatch.setattr(containers, "_reachable", lambda _: nullcontext(stack))
+
+    result = CliRunner().invoke(app, ["logs", "--follow"])
+
+    assert (result.exit_code, container_ended.is_set()) == (130, False)
+    command_ended.set()
