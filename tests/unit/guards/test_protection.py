@@ -164,3 +164,14 @@ def test_platform_with_another_clusters_kafka_provider_is_refused(engine):
 
     with pytest.raises(pulumi.RunError, match=r"kafka\.Provider is not allowed"):
         engine.run(program)
+
+
+def test_containers_get_their_certificates_one_after_another(engine):
+    engine.run(lambda: KafkaPlatform("shop", {"environment": "prod", "security": {"profile": "tls+scram"}}))
+
+    deliveries = engine.of_type(tokens.SECRET_FILES)
+    names = {delivery.name for delivery in deliveries}
+    predecessors = [name for delivery in deliveries for name in delivery.depends_on() & names]
+
+    assert len(names) > 3
+    assert len(set(predecessors)) == len(names) - 1, "each waits for another one, and no two for the same"

@@ -127,6 +127,15 @@ def test_messages_past_their_retention_are_announced_and_kept_with_keep_old(rest
     assert kafka.settings["orders"]["retention.ms"] == "-1"
 
 
+def test_old_messages_of_a_topic_that_is_only_compacted_are_not_announced_as_lost(restore, store, kafka):
+    save(store, config={"cleanup.policy": "compact", "retention.ms": "1000"})
+
+    assert "lose from orders" not in restore().stdout
+
+    restore("--keep-old", "--execute")
+    assert kafka.settings["orders"]["retention.ms"] == "1000"
+
+
 def test_newest_point_is_refused_if_an_earlier_one_has_messages_that_kafka_lost(restore, store):
     save(store)
     save(store, {("orders", 0): b""}, gaps=[Gap("orders", 0, 0, 3)])

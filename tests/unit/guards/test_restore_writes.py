@@ -85,6 +85,16 @@ class TestAfterAnInterruption:
         assert kafka.offsets["billing"] == {ORDERS: 2}
 
 
+def test_trimmed_messages_of_a_topic_that_is_only_compacted_do_not_pass_as_expired(restore, store, kafka):
+    save(store, config={"cleanup.policy": "compact", "retention.ms": "1000"})
+    kafka.before_write = lambda _: kafka.first_offsets.update({ORDERS: 2})
+
+    result = restore("--execute")
+
+    assert result.exit_code == 3
+    assert "orders-0 lacks its first 2 messages" in result.stderr
+
+
 def test_restore_stops_when_an_application_writes_between_its_batches(restore, store, kafka):
     save(store, groups=BILLING)
     kafka.before_write = lambda sequence: sequence == 1 and kafka.produce("orders", b"live")
