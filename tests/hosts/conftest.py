@@ -11,9 +11,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
-import yaml
 
 from tests.hosts.load import Load
+from tests.hosts.moving import step
 from tests.support import cluster, harness, machines
 from tests.support.course import build_node_client
 
@@ -54,7 +54,7 @@ def hosts(tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[machines.Ma
 
 
 @pytest.fixture(scope="module")
-def platform(
+def on_hosts(
     hosts: list[machines.Machine], tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest
 ) -> harness.Workspace:
     """Production with encryption and logins: on all three, or on the first if a test is going to move it."""
@@ -88,25 +88,6 @@ def node_client() -> None:
 
 
 @pytest.fixture
-def load(node_client: None, platform: harness.Workspace) -> Load:
+def load(node_client: None, on_hosts: harness.Workspace) -> Load:
     """Applications of both languages that write all the time."""
-    return Load(platform)
-
-
-def step(workspace: harness.Workspace, hosts: list[machines.Machine], transition: str) -> None:
-    """Deploys one step of docs/hosts.md's move to three hosts. `transition` is empty for a new platform."""
-    name_hosts(workspace, hosts, transition)
-    workspace.up("--skip-preview", timeout=1200)
-
-
-def name_hosts(workspace: harness.Workspace, hosts: list[machines.Machine], transition: str) -> None:
-    """Writes the hosts and the transition into the stack's file."""
-    file = workspace.root / f"Pulumi.{workspace.stack}.yaml"
-    content = yaml.safe_load(file.read_text())
-    config = content["config"]
-    config["messaging:hosts"] = {
-        name: {"docker": f"ssh://ops@{host.address}"} for name, host in zip("abcd", hosts, strict=False)
-    }
-    if transition:
-        config["messaging:listeners"] = {"transition": transition}
-    file.write_text(yaml.safe_dump(content))
+    return Load(on_hosts)

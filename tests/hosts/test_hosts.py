@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import docker
 import pytest
 
-from tests.hosts.conftest import name_hosts, step
+from tests.hosts.moving import name_hosts, step
 from tests.support import cluster, harness
 
 if TYPE_CHECKING:
@@ -25,10 +25,10 @@ def assert_kept(report: Report) -> None:
     assert (report.lost, report.refused) == (0, 0), report
 
 
-def wait_until_healthy(platform: Workspace) -> None:
+def wait_until_healthy(on_hosts: Workspace) -> None:
     """Waits until `health` succeeds. On a timeout, the error shows its last findings."""
     harness.wait_for(
-        lambda: platform.command("messaging", "health", "--stack", "prod"), "a healthy platform", 300, pause=2
+        lambda: on_hosts.command("messaging", "health", "--stack", "prod"), "a healthy platform", 300, pause=2
     )
 
 
@@ -42,27 +42,27 @@ def containers_on(host: Machine) -> set[str]:
 
 
 def test_moving_to_three_hosts_is_refused_unless_it_starts_with_prepare(
-    platform: Workspace, hosts: list[Machine]
+    on_hosts: Workspace, hosts: list[Machine]
 ) -> None:
     before = [containers_on(host) for host in hosts]
-    name_hosts(platform, hosts, "done")
-    refused = platform.up("--skip-preview", check=False, timeout=600)
+    name_hosts(on_hosts, hosts, "done")
+    refused = on_hosts.up("--skip-preview", check=False, timeout=600)
 
     assert refused.code != 0
     assert "listeners.transition to prepare" in refused.text
     assert [containers_on(host) for host in hosts] == before
 
-    name_hosts(platform, hosts, "prepare")
-    platform.pulumi("preview", timeout=600)
+    name_hosts(on_hosts, hosts, "prepare")
+    on_hosts.pulumi("preview", timeout=600)
 
 
 @pytest.mark.timeout(3600)
 def test_moving_from_one_host_to_three_under_load_loses_nothing(
-    platform: Workspace, hosts: list[Machine], load: Load
+    on_hosts: Workspace, hosts: list[Machine], load: Load
 ) -> None:
     with load.running() as report:
         for transition in ("prepare", "switch", "done"):
-            step(platform, hosts, transition)
+            step(on_hosts, hosts, transition)
 
     assert_kept(report)
     assert [{f"kafka-{number}"} & containers_on(host) for number, host in enumerate(hosts, start=1)] == [
@@ -71,19 +71,19 @@ def test_moving_from_one_host_to_three_under_load_loses_nothing(
         {"kafka-3"},
     ]
     assert all(any(name.startswith("kafka-lb") for name in containers_on(host)) for host in hosts)
-    platform.pulumi("preview", "--expect-no-changes")
+    on_hosts.pulumi("preview", "--expect-no-changes")
 
 
 def test_stopping_a_host_for_maintenance_loses_nothing_and_a_second_stop_is_refused(
-    platform: Workspace, hosts: list[Machine], load: Load
+    on_hosts: Workspace, hosts: list[Machine], load: Load
 ) -> None:
     with load.running() as report:
-        platform.command("messaging", "stop", "--host", "b", "--stack", "prod", timeout=600)
+        on_hosts.command("messaging", "stop", "--host", "b", "--stack", "prod", timeout=600)
         left = containers_on(hosts[1])
-        refused = platform.command(
+        refused = on_hosts.command(
             "messaging", "stop", "--host", "c", "--stack", "prod", check=False, timeout=600
         )
-        platform.command("messaging", "start", "--host", "b", "--stack", "prod", timeout=600)
+        on_hosts.command("messaging", "start", "--host", "b", "--stack", "prod", timeout=600)
         leaders = load.leaders()
 
     assert_kept(report)
@@ -91,22 +91,22 @@ def test_stopping_a_host_for_maintenance_loses_nothing_and_a_second_stop_is_refu
     assert refused.code != 0, refused.text
     assert "kafka-3" in containers_on(hosts[2]), "clients would miss it"
     assert leaders == {1, 2, 3}, "the next host to stop would lead half of all partitions"
-    wait_until_healthy(platform)
+    wait_until_healthy(on_hosts)
 
 
 @pytest.mark.parametrize("leads", [False, True], ids=["the first host", "the host of the active controller"])
 def test_killing_a_host_under_load_loses_nothing_and_health_names_it(
-    platform: Workspace, hosts: list[Machine], load: Load, *, leads: bool
+    on_hosts: Workspace, hosts: list[Machine], load: Load, *, leads: bool
 ) -> None:
-    health = json.loads(platform.command("messaging", "health", "--stack", "prod", "-o", "json").out)
+    health = json.loads(on_hosts.command("messaging", "health", "--stack", "prod", "-o", "json").out)
     host = hosts[health["quorumLeader"] - 1 if leads else 0]
     with load.running() as report:
         host.lose_host()
-        sick = platform.command("messaging", "health", "--stack", "prod", check=False)
+        sick = on_hosts.command("messaging", "health", "--stack", "prod", check=False)
         for kind in ("topic", "schema"):
-            assert "sensor-data" in platform.command("messaging", kind, "list", "--stack", "prod").out
+            assert "sensor-data" in on_hosts.command("messaging", kind, "list", "--stack", "prod").out
         host.start()
-        wait_until_healthy(platform)
+        wait_until_healthy(on_hosts)
 
     assert_kept(report)
     assert sick.code != 0
@@ -114,7 +114,7 @@ def test_killing_a_host_under_load_loses_nothing_and_health_names_it(
 
 
 def test_repair_of_a_host_that_lost_its_disk_loses_nothing(
-    platform: Workspace, hosts: list[Machine], load: Load
+    on_hosts: Workspace, hosts: list[Machine], load: Load
 ) -> None:
     lost = hosts[2]
     with load.running() as report:
@@ -123,34 +123,34 @@ def test_repair_of_a_host_that_lost_its_disk_loses_nothing(
         lost.data_root.mkdir()
         lost.share_images()
         lost.start()
-        platform.command("messaging", "repair", "--stack", "prod", timeout=900)
-        wait_until_healthy(platform)
+        on_hosts.command("messaging", "repair", "--stack", "prod", timeout=900)
+        wait_until_healthy(on_hosts)
 
     assert_kept(report)
     assert "kafka-3" in containers_on(lost)
 
 
-def test_a_rolling_restart_on_three_hosts_loses_nothing(platform: Workspace, load: Load) -> None:
-    cluster.set_kafka(platform, "queued.max.requests", 600)
+def test_a_rolling_restart_on_three_hosts_loses_nothing(on_hosts: Workspace, load: Load) -> None:
+    cluster.set_kafka(on_hosts, "queued.max.requests", 600)
     with load.running() as report:
-        platform.up("--skip-preview", timeout=900)
+        on_hosts.up("--skip-preview", timeout=900)
 
     assert_kept(report)
 
 
 def test_a_fourth_broker_shares_no_partition_with_the_other_one_on_its_host(
-    platform: Workspace, hosts: list[Machine], load: Load
+    on_hosts: Workspace, hosts: list[Machine], load: Load
 ) -> None:
     with load.running() as report:
-        cluster.change(platform, "cluster", {"brokers": 4})
-        platform.up(timeout=1200)
+        cluster.change(on_hosts, "cluster", {"brokers": 4})
+        on_hosts.up(timeout=1200)
         assert {"kafka-1", "kafka-4"} <= containers_on(hosts[0])
         assert load.placements() == {frozenset({1, 2, 3}), frozenset({2, 3, 4})}
 
-        cluster.change(platform, "cluster", {"brokers": 3})
-        platform.up(timeout=1200)
+        cluster.change(on_hosts, "cluster", {"brokers": 3})
+        on_hosts.up(timeout=1200)
 
     assert_kept(report)
     assert load.placements() == {frozenset({1, 2, 3})}
     assert "kafka-4" not in containers_on(hosts[0])
-    wait_until_healthy(platform)
+    wait_until_healthy(on_hosts)

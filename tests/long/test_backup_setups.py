@@ -14,10 +14,9 @@ import pytest
 import requests
 import yaml
 
-from tests.platform.conftest import installed  # noqa: F401 - a fixture
-from tests.platform.test_existing_kafka import ADOPTED, elsewhere  # noqa: F401 - a fixture
-from tests.platform.test_security import settings, written
+from tests.platform.applications import settings, written
 from tests.support import cluster, dashboards, harness, machines, programs
+from tests.support.elsewhere import ADOPTED
 
 EXAMPLE = harness.ROOT / "examples" / "pulumi"
 READINGS = [
@@ -159,7 +158,7 @@ def test_backup_continues_while_a_broker_joins_and_leaves_a_secured_platform(tmp
         workspace.remove()
 
 
-def test_backup_and_restore_work_in_a_users_own_program(installed, tmp_path, folder):  # noqa: F811
+def test_backup_and_restore_work_in_a_users_own_program(installed, tmp_path, folder):
     root = shutil.copytree(EXAMPLE, tmp_path / "shop", ignore=shutil.ignore_patterns(".pulumi"))
     program = (EXAMPLE / "__main__.py").read_text().partition("application = ")[0]
     backup = json.dumps({"to": str(folder), "every": "5s"})
@@ -175,7 +174,7 @@ def test_backup_and_restore_work_in_a_users_own_program(installed, tmp_path, fol
         workspace.remove()
 
 
-def test_backup_of_an_existing_kafka_restores_and_shows_in_console_and_prometheus(elsewhere, folder):  # noqa: F811
+def test_backup_of_an_existing_kafka_restores_and_shows_in_console_and_prometheus(elsewhere, folder):
     project = elsewhere.project
     elsewhere.configure(adopt=[ADOPTED])
     change(

@@ -14,12 +14,11 @@ from components.dynamic.haproxy import LoadBalancerConfigProvider
 from components.plan import haproxy_config, platform
 from messaging import ports
 from messaging.streams.model import Catalogue
-from tests.support import harness, site_images
+from tests.support import default_settings, harness, site_images
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from messaging.config.settings import Settings
 
 SILENT = """\
 log-forward questions
@@ -42,9 +41,7 @@ def network() -> Iterator[Any]:
         created.remove()
 
 
-def test_the_load_balancer_loads_its_configuration_while_dns_does_not_answer(
-    network: Any, prod: Settings
-) -> None:
+def test_the_load_balancer_loads_its_configuration_while_dns_does_not_answer(network: Any) -> None:
     containers = harness.client().containers
     image = site_images.images_in_use()["loadBalancer"]
     silent = containers.run(
@@ -63,7 +60,7 @@ def test_the_load_balancer_loads_its_configuration_while_dns_does_not_answer(
         volumes=[haproxy_config.FOLDER],
         detach=True,
     )
-    (config,) = platform.plan(prod, Catalogue(streams=())).haproxy_configs.values()
+    (config,) = platform.plan(default_settings.prod(), Catalogue(streams=())).haproxy_configs.values()
     wanted = {
         "container": balancer.name,
         "dockerHost": "",

@@ -7,6 +7,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+from confluent_kafka import Producer
+
 from tests.support import harness
 
 CLIENTS = ("python", "java", "nodejs", "kcat")
@@ -107,3 +109,21 @@ def _kcat(printed, topic, folder, _image):
 
 
 _COMMANDS = {"python": _python, "java": _java, "nodejs": _nodejs, "kcat": _kcat}
+
+
+def settings(platform, user):
+    """What `messaging client-config` prints for a user, as people paste it."""
+    names = {}
+    printed = platform.command("messaging", "client-config", "--user", user).out
+    exec(printed, names)  # noqa: S102 - it is what people do with them
+    return names["producer"] | {"log_level": 0}
+
+
+def written(client, topic="sensor-data"):
+    """Writes a record. Returns its delivery error or None, and the client's other errors as text."""
+    errors = []
+    results = []
+    producer = Producer(client | {"error_cb": errors.append, "message.timeout.ms": 8000, "retries": 1})
+    producer.produce(topic, b"21.5", on_delivery=lambda error, _: results.append(error))
+    producer.flush(15)
+    return results[0], " ".join(error.str() for error in errors)

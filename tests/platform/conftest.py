@@ -6,8 +6,9 @@ from pathlib import Path
 import pytest
 
 from tests.support import backups, cluster, harness, package
+from tests.support.elsewhere import prepared
+from tests.support.harness import CONTAINERS
 
-CONTAINERS = ("kafka-dev", "schema-registry-dev", "kafka-ui-dev")
 FAILED = pytest.StashKey[str]()
 """The last test that has failed."""
 
@@ -65,3 +66,10 @@ def installed(tmp_path_factory):
     """A virtual environment with the package, installed from its wheel."""
     folder = tmp_path_factory.mktemp("installed")
     return package.environment(folder / "environment", package.wheel(folder))
+
+
+@pytest.fixture
+def elsewhere(tmp_path):
+    """An existing cluster with data, and a project that deploys to it."""
+    with prepared(tmp_path) as existing:
+        yield existing

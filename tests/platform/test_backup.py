@@ -7,7 +7,6 @@ import time
 import uuid
 from contextlib import closing
 from functools import partial
-from pathlib import Path
 
 import pytest
 from confluent_kafka import Producer
@@ -31,11 +30,12 @@ from messaging.operations.backup.restore.target import TargetTopic
 from messaging.registry.client import RegistryClient
 from tests.platform import letters
 from tests.support.backups import killed_after
+from tests.support.harness import ROOT
 
 pytestmark = pytest.mark.filterwarnings("ignore:(read|open)_text is deprecated")  # kafka-python's
 HEADERS = [("null", None), ("empty", b""), ("again", b"1"), ("again", b"2"), ("binary", bytes(range(256)))]
 DAY = 86_400_000
-RELEASED = Path(__file__).parents[1] / "data" / "released"
+RELEASED = ROOT / "tests" / "data" / "released"
 
 
 @pytest.fixture

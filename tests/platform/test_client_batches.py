@@ -14,9 +14,9 @@ from confluent_kafka.admin import AdminClient, NewTopic
 from messaging.client import Producer
 from messaging.client.codec import Codec
 from messaging.registry.client import RegistryClient
-from tests.platform.test_clients import gate
 from tests.support import harness
 from tests.support.course import PARTITIONS, Stream, build_node_client
+from tests.support.registry_gate import gate
 
 pytestmark = harness.needs("node", "npm")
 APPLICATIONS = harness.ROOT / "tests" / "applications"

@@ -2,17 +2,14 @@
 
 import os
 import random
-import threading
-from contextlib import contextmanager
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from itertools import count
 
 import pytest
-import requests
 
 from messaging.streams.dead_letters import queue_names
 from tests.support import harness
 from tests.support.course import PARTITIONS, Group, Stream, build_node_client, judge, queue_of
+from tests.support.registry_gate import gate
 
 READINGS = int(os.environ.get("READINGS", "15000"))
 """Enough to trigger every fault of the examples. READINGS=100000 is the full run."""
@@ -29,29 +26,6 @@ def stream(platform, node_client):
     """A stream on the test's platform."""
     with Stream(f"localhost:{platform.port(9092)}", f"http://localhost:{platform.port(8081)}") as created:
         yield created
-
-
-@contextmanager
-def gate(registry):
-    """A proxy for a registry. It answers 503 until its event is set."""
-    opened = threading.Event()
-
-    class Handler(BaseHTTPRequestHandler):
-        def do_GET(self):
-            answer = requests.get(registry + self.path, timeout=30) if opened.is_set() else None
-            self.send_response(503 if answer is None else answer.status_code)
-            self.end_headers()
-            self.wfile.write(b"" if answer is None else answer.content)
-
-        def log_message(self, *_):
-            pass
-
-    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
-        thread = threading.Thread(target=server.serve_forever)
-        thread.start()
-        yield f"http://127.0.0.1:{server.server_port}", opened
-        server.shutdown()
-        thread.join()
 
 
 def course(group, chance, break_broker):

@@ -10,8 +10,8 @@ from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic, Resourc
 
 from messaging.registry.check import refusal, subject_from_inputs
 from messaging.registry.client import RegistryClient
-from tests.platform.conftest import CONTAINERS
 from tests.support import evolution, site_images
+from tests.support.harness import CONTAINERS
 
 TOOLS = """
     acls broker-api-versions configs console-consumer console-producer consumer-groups delete-records

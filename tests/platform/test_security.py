@@ -13,6 +13,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 from messaging.security import certificates
 from messaging.security.certificates import Pair
 from tests.platform import applications
+from tests.platform.applications import settings, written
 from tests.support import harness
 from tests.support.course import build_node_client
 
@@ -35,24 +36,6 @@ def secured(tmp_path_factory):
         yield workspace
     finally:
         workspace.remove()
-
-
-def settings(platform, user):
-    """What `messaging client-config` prints for a user, as people paste it."""
-    names = {}
-    printed = platform.command("messaging", "client-config", "--user", user).out
-    exec(printed, names)  # noqa: S102 - it is what people do with them
-    return names["producer"] | {"log_level": 0}
-
-
-def written(client, topic=STREAM):
-    """Writes a record. Returns its delivery error or None, and the client's other errors as text."""
-    errors = []
-    results = []
-    producer = Producer(client | {"error_cb": errors.append, "message.timeout.ms": 8000, "retries": 1})
-    producer.produce(topic, b"21.5", on_delivery=lambda error, _: results.append(error))
-    producer.flush(15)
-    return results[0], " ".join(error.str() for error in errors)
 
 
 def assert_turned_away(client, reason):

@@ -14,8 +14,8 @@ import yaml
 
 from messaging.streams import dead_letters
 from tests.platform import readings
-from tests.platform.conftest import CONTAINERS
 from tests.support import harness
+from tests.support.harness import CONTAINERS
 
 SENSOR = f"sensor-{uuid.uuid4().hex[:8]}"
 """Its reading is written once, and must be there to the end."""

@@ -24,7 +24,7 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 
 
 @pytest.fixture(scope="session")
-def production(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Workspace]:
+def shared_production(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Workspace]:
     """Three brokers, a load balancer and two registries, brought up from nothing."""
     with cluster.deployed(tmp_path_factory.mktemp("production")) as workspace:
         yield workspace

@@ -32,22 +32,22 @@ TOTALS = ("FRONTEND", "BACKEND")
 MONTH = str(30 * 24 * 3600 * 1000)
 
 
-def test_the_outputs_name_every_address(production: Workspace) -> None:
-    outputs = production.outputs()
+def test_the_outputs_name_every_address(shared_production: Workspace) -> None:
+    outputs = shared_production.outputs()
 
-    assert outputs["bootstrapServers"] == entry(production)
-    assert outputs["schemaRegistryUrl"] == f"http://localhost:{production.port(8081)}"
-    assert outputs["loadBalancerUrl"] == f"http://localhost:{production.port(8404)}/stats"
+    assert outputs["bootstrapServers"] == entry(shared_production)
+    assert outputs["schemaRegistryUrl"] == f"http://localhost:{shared_production.port(8081)}"
+    assert outputs["loadBalancerUrl"] == f"http://localhost:{shared_production.port(8404)}/stats"
     assert set(outputs["topics"]) == TOPICS
 
 
-def test_docker_ps_shows_every_container_healthy(production: Workspace) -> None:
+def test_docker_ps_shows_every_container_healthy(shared_production: Workspace) -> None:
     for name in CONTAINERS:
-        harness.wait_for(partial(says_healthy, production, name), f"{name} healthy", 120)
+        harness.wait_for(partial(says_healthy, shared_production, name), f"{name} healthy", 120)
 
 
-def test_applications_write_and_read_through_the_load_balancer(production: Workspace) -> None:
-    write_and_read(entry(production), "system-logs")
+def test_applications_write_and_read_through_the_load_balancer(shared_production: Workspace) -> None:
+    write_and_read(entry(shared_production), "system-logs")
 
 
 @pytest.mark.parametrize(
@@ -65,45 +65,49 @@ def test_applications_write_and_read_through_the_load_balancer(production: Works
     ],
 )
 def test_kafka_tools_and_df_work_inside_the_broker_containers(
-    production: Workspace, broker: str, command: str, shows: str
+    shared_production: Workspace, broker: str, command: str, shows: str
 ) -> None:
-    assert shows in production.execute(broker, *command.split())
+    assert shows in shared_production.execute(broker, *command.split())
 
 
-def test_the_log_of_a_broker_is_on_docker_logs(production: Workspace) -> None:
+def test_the_log_of_a_broker_is_on_docker_logs(shared_production: Workspace) -> None:
     for name in BROKERS:
-        assert b"Kafka Server started" in production.container(name).logs()
+        assert b"Kafka Server started" in shared_production.container(name).logs()
 
 
-def test_remote_jmx_answers_on_the_port_of_each_broker(production: Workspace) -> None:
-    port = production.port(9103)
+def test_remote_jmx_answers_on_the_port_of_each_broker(shared_production: Workspace) -> None:
+    port = shared_production.port(9103)
     address = f"service:jmx:rmi:///jndi/rmi://localhost:{port}/jmxrmi"
     read = f"--jmx-url {address} --object-name kafka.server:type=app-info --one-time true"
 
     assert not harness.is_free(port)
-    assert "version" in production.execute(
+    assert "version" in shared_production.execute(
         "kafka-3", "kafka-run-class", "org.apache.kafka.tools.JmxTool", *read.split()
     )
 
 
-def test_a_container_on_the_network_bootstraps_through_the_load_balancer(production: Workspace) -> None:
+def test_a_container_on_the_network_bootstraps_through_the_load_balancer(
+    shared_production: Workspace,
+) -> None:
     listed = harness.run_once(
-        production.container("kafka-1").image.tags[0],
-        ["kafka-topics", "--bootstrap-server", f"{production.name('kafka-lb')}:9095", "--list"],
-        name=production.name("tools"),
-        network=production.name("iot-platform-prod"),
+        shared_production.container("kafka-1").image.tags[0],
+        ["kafka-topics", "--bootstrap-server", f"{shared_production.name('kafka-lb')}:9095", "--list"],
+        name=shared_production.name("tools"),
+        network=shared_production.name("iot-platform-prod"),
     )
 
     assert set(listed.split()) >= TOPICS
 
 
-def test_the_load_balancer_shows_every_backend_up_and_exports_metrics(production: Workspace) -> None:
-    page = f"http://localhost:{production.port(8404)}"
+def test_the_load_balancer_shows_every_backend_up_and_exports_metrics(shared_production: Workspace) -> None:
+    page = f"http://localhost:{shared_production.port(8404)}"
 
     def all_up() -> bool:
         rows = csv.DictReader(requests.get(f"{page}/stats;csv", timeout=10).text.splitlines())
         servers = [(row["svname"], row["status"]) for row in rows if row["svname"] not in TOTALS]
-        assert {name for name, _ in servers} == {production.name(name) for name in (*BROKERS, *REGISTRIES)}
+        assert {name for name, _ in servers} == {
+            shared_production.name(name) for name in (*BROKERS, *REGISTRIES)
+        }
         return all(status.startswith("UP") for _, status in servers)
 
     harness.wait_for(all_up, "every server up")
@@ -111,9 +115,9 @@ def test_the_load_balancer_shows_every_backend_up_and_exports_metrics(production
 
 
 def test_topics_have_the_partitions_replicas_and_durability_settings_of_production(
-    production: Workspace,
+    shared_production: Workspace,
 ) -> None:
-    admin = AdminClient({"bootstrap.servers": entry(production)})
+    admin = AdminClient({"bootstrap.servers": entry(shared_production)})
     topics = admin.list_topics(timeout=20).topics
     resources = {name: ConfigResource(ResourceType.TOPIC, name) for name in (*TOPICS, "__consumer_offsets")}
     described = admin.describe_configs(list(resources.values()))
@@ -135,18 +139,18 @@ def test_topics_have_the_partitions_replicas_and_durability_settings_of_producti
     assert {settings[name]["compression.type"] for name in STREAMS} == {"snappy"}
 
 
-def test_preview_shows_no_change_after_a_schema_is_registered_by_hand(production: Workspace) -> None:
-    address = f"http://localhost:{production.port(8081)}"
+def test_preview_shows_no_change_after_a_schema_is_registered_by_hand(shared_production: Workspace) -> None:
+    address = f"http://localhost:{shared_production.port(8081)}"
     schema = json.dumps({"type": "record", "name": "Hand", "fields": []})
     response = requests.post(f"{address}/subjects/hand-value/versions", json={"schema": schema}, timeout=10)
 
     assert response.status_code == 200, response.text
     assert {"hand-value", "sensor-data-value"} <= set(requests.get(f"{address}/subjects", timeout=10).json())
     assert requests.get(f"{address}/config", timeout=10).json()["compatibilityLevel"] == "BACKWARD"
-    production.pulumi("preview", "--expect-no-changes")
+    shared_production.pulumi("preview", "--expect-no-changes")
 
 
-def test_the_legacy_scripts_work_on_production(production: Workspace) -> None:
+def test_the_legacy_scripts_work_on_production(shared_production: Workspace) -> None:
     for line, answer in (
         ("topic-manager.sh -e prod -p 6 -r 3 create user-events", "created"),
         ("topic-manager.sh -e prod -p 12 alter user-events", "12 partitions"),
@@ -155,5 +159,5 @@ def test_the_legacy_scripts_work_on_production(production: Workspace) -> None:
         ("schema-manager.sh -e prod register-iot-schemas", "all 14 subjects"),
         ("deploy-prod.sh --health-check", "healthy"),
     ):
-        assert answer in production.shell(f"./scripts/{line}").out, line
-    production.command("messaging", "topic", "delete", "user-events", "--yes", "--stack", "prod")
+        assert answer in shared_production.shell(f"./scripts/{line}").out, line
+    shared_production.command("messaging", "topic", "delete", "user-events", "--yes", "--stack", "prod")

@@ -20,34 +20,38 @@ if TYPE_CHECKING:
 MONITORING = ROOT / "monitoring"
 
 
-def query_prometheus(production: Workspace, query: str) -> list[dict[str, Any]]:
-    address = f"http://localhost:{production.port(9090)}/api/v1/query"
+def query_prometheus(shared_production: Workspace, query: str) -> list[dict[str, Any]]:
+    address = f"http://localhost:{shared_production.port(9090)}/api/v1/query"
     answer = requests.get(address, params={"query": query}, timeout=10).json()
     assert answer["status"] == "success", answer
     return list(answer["data"]["result"])
 
 
-def test_prometheus_scrapes_every_target_and_health_reports_the_monitoring(production: Workspace) -> None:
+def test_prometheus_scrapes_every_target_and_health_reports_the_monitoring(
+    shared_production: Workspace,
+) -> None:
     def all_answer() -> bool:
-        jobs = {series["metric"]["job"] for series in query_prometheus(production, "up")}
+        jobs = {series["metric"]["job"] for series in query_prometheus(shared_production, "up")}
         assert jobs == {"kafka", "offsets", "load-balancer", "host", "alertmanager", "canary"}
-        assert len(query_prometheus(production, 'up{job="kafka"}')) == 3
-        return not query_prometheus(production, "up == 0")
+        assert len(query_prometheus(shared_production, 'up{job="kafka"}')) == 3
+        return not query_prometheus(shared_production, "up == 0")
 
     wait_for(all_answer, "an answer of all", 120)
 
-    assert "monitoring" in production.command("messaging", "health", "--stack", "prod", "--json").json()
+    assert (
+        "monitoring" in shared_production.command("messaging", "health", "--stack", "prod", "--json").json()
+    )
 
 
-def test_every_panel_has_data(production: Workspace) -> None:
+def test_every_panel_has_data(shared_production: Workspace) -> None:
     # This platform has no backup.
     names = {file.stem for file in dashboards.FOLDER.glob("*.json")} - {"backup"}
 
-    dashboards.wait_for_data(f"http://localhost:{production.port(9090)}", names)
+    dashboards.wait_for_data(f"http://localhost:{shared_production.port(9090)}", names)
 
 
-def test_the_link_of_each_alert_opens_its_runbook(production: Workspace) -> None:
-    address = f"http://localhost:{production.port(9090)}/api/v1/rules?type=alert"
+def test_the_link_of_each_alert_opens_its_runbook(shared_production: Workspace) -> None:
+    address = f"http://localhost:{shared_production.port(9090)}/api/v1/rules?type=alert"
     groups = requests.get(address, timeout=10).json()["data"]["groups"]
     rules = [rule for group in groups for rule in group["rules"]]
 
@@ -58,7 +62,7 @@ def test_the_link_of_each_alert_opens_its_runbook(production: Workspace) -> None
         assert f"<code>{rule['name']}</code>" in section
 
 
-def promtool_passes(production: Workspace, test: str, **files: str) -> bool:
+def promtool_passes(shared_production: Workspace, test: str, **files: str) -> bool:
     """Copies `files` into Prometheus' container, and returns whether `promtool test rules` passes `test`."""
     packed = io.BytesIO()
     with tarfile.open(fileobj=packed, mode="w") as tar:
@@ -66,17 +70,19 @@ def promtool_passes(production: Workspace, test: str, **files: str) -> bool:
             member = tarfile.TarInfo(f"rules/{name}")
             member.size = len(text.encode())
             tar.addfile(member, io.BytesIO(text.encode()))
-    production.container("prometheus").put_archive("/tmp", packed.getvalue())
-    return "SUCCESS" in production.execute("prometheus", "promtool", "test", "rules", f"/tmp/rules/{test}")
+    shared_production.container("prometheus").put_archive("/tmp", packed.getvalue())
+    return "SUCCESS" in shared_production.execute(
+        "prometheus", "promtool", "test", "rules", f"/tmp/rules/{test}"
+    )
 
 
-def test_the_alert_rules_pass_their_promtool_tests(production: Workspace) -> None:
+def test_the_alert_rules_pass_their_promtool_tests(shared_production: Workspace) -> None:
     files = {name: (MONITORING / name).read_text() for name in ("alerts.yaml", "alerts.test.yaml")}
 
-    assert promtool_passes(production, "alerts.test.yaml", **files)
+    assert promtool_passes(shared_production, "alerts.test.yaml", **files)
 
 
-def test_the_heap_is_shown_under_the_names_of_every_metrics_agent(production: Workspace) -> None:
+def test_the_heap_is_shown_under_the_names_of_every_metrics_agent(shared_production: Workspace) -> None:
     board = json.loads((MONITORING / "dashboards" / "brokers.json").read_text())
     (panel,) = [panel for panel in board["panels"] if "heap" in panel["title"]]
     # The second name is that of the agent in the public images.
@@ -92,16 +98,16 @@ def test_the_heap_is_shown_under_the_names_of_every_metrics_agent(production: Wo
     given = [{"series": series, "values": "7 7"} for series in shown]
     test = {"tests": [{"interval": "1m", "input_series": given, "promql_expr_test": [asked]}]}
 
-    assert promtool_passes(production, "heap.test.yaml", **{"heap.test.yaml": json.dumps(test)})
+    assert promtool_passes(shared_production, "heap.test.yaml", **{"heap.test.yaml": json.dumps(test)})
 
 
-def test_a_dead_letter_raises_an_alert_that_the_console_shows(production: Workspace) -> None:
-    producer = Producer({"bootstrap.servers": entry(production)})
+def test_a_dead_letter_raises_an_alert_that_the_console_shows(shared_production: Workspace) -> None:
+    producer = Producer({"bootstrap.servers": entry(shared_production)})
     producer.produce("sensor-data.dlq.poison", b"no Avro")
     assert producer.flush(30) == 0
 
-    wait_for(lambda: query_prometheus(production, 'ALERTS{alertname="DeadLetters"}'), "the alert", 120)
+    wait_for(lambda: query_prometheus(shared_production, 'ALERTS{alertname="DeadLetters"}'), "the alert", 120)
 
     if site_images.are_built():  # public images bring Kafka UI, which shows no alerts
-        page = f"http://localhost:{production.port(8080)}/clusters/{production.name('iot-platform-prod')}"
+        page = f"http://localhost:{shared_production.port(8080)}/clusters/{shared_production.name('iot-platform-prod')}"
         assert "sensor-data.dlq.poison" in requests.get(f"{page}/monitoring", timeout=30).text

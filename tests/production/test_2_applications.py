@@ -60,12 +60,12 @@ def numbers_by_sensor(records: Iterable[Any]) -> dict[str, list[int]]:
 
 @harness.needs("node", "npm")
 def test_applications_lose_nothing_while_brokers_are_restarted_and_killed(
-    production: Workspace, tmp_path: Path
+    shared_production: Workspace, tmp_path: Path
 ) -> None:
     build_node_client()
     reports = {language: tmp_path / f"{language}.json" for language in SENDERS}
     with (
-        Stream(bootstrap(production), f"http://localhost:{production.port(8081)}") as stream,
+        Stream(bootstrap(shared_production), f"http://localhost:{shared_production.port(8081)}") as stream,
         ExitStack() as running,
     ):
         groups = [running.enter_context(Group(stream, language, tmp_path)) for language in SENDERS]
@@ -88,12 +88,12 @@ def test_applications_lose_nothing_while_brokers_are_restarted_and_killed(
             )
 
         wait_for_progress()
-        set_kafka(production, "queued.max.requests", 550)
-        production.up("--skip-preview", timeout=UP_SECONDS)
-        production.container("kafka-2").kill("SIGKILL")
+        set_kafka(shared_production, "queued.max.requests", 550)
+        shared_production.up("--skip-preview", timeout=UP_SECONDS)
+        shared_production.container("kafka-2").kill("SIGKILL")
         wait_for_progress()
-        production.container("kafka-2").start()
-        harness.wait_for(lambda: is_healthy(production), "a healthy cluster", 180, pause=1)
+        shared_production.container("kafka-2").start()
+        harness.wait_for(lambda: is_healthy(shared_production), "a healthy cluster", 180, pause=1)
         wait_for_progress()
 
         for sender in senders:

@@ -43,82 +43,89 @@ if TYPE_CHECKING:
 
 
 @pytest.fixture(scope="module")
-def traffic(production: Workspace) -> Iterator[Traffic]:
-    with Traffic(production, bootstrap(production), list(BROKERS)) as running:
+def traffic(shared_production: Workspace) -> Iterator[Traffic]:
+    with Traffic(shared_production, bootstrap(shared_production), list(BROKERS)) as running:
         yield running
 
 
 @pytest.fixture(autouse=True)
-def healthy_cluster(production: Workspace) -> None:
+def healthy_cluster(shared_production: Workspace) -> None:
     """Waits for a healthy cluster before each test."""
     health = ("messaging", "health", "--stack", "prod")
-    harness.wait_for(lambda: production.command(*health), "a healthy cluster", 300, pause=1)
+    harness.wait_for(lambda: shared_production.command(*health), "a healthy cluster", 300, pause=1)
 
 
 def test_changing_a_static_setting_restarts_all_brokers_without_disturbing_clients(
-    production: Workspace, traffic: Traffic
+    shared_production: Workspace, traffic: Traffic
 ) -> None:
-    before = ids(production)
-    set_kafka(production, "queued.max.requests", 600)
+    before = ids(shared_production)
+    set_kafka(shared_production, "queued.max.requests", 600)
 
     with traffic.stretch() as stretch:
-        run = production.up(timeout=UP_SECONDS)
+        run = shared_production.up(timeout=UP_SECONDS)
 
     assert "canary during the rolling restart" in run.text
     assert "but lost" not in run.text
 
     assert_unnoticed(stretch, nodes=3)
-    assert not set(ids(production)) & set(before)
-    partitions = kafka.read_view(broker(production, 3)).partitions
+    assert not set(ids(shared_production)) & set(before)
+    partitions = kafka.read_view(broker(shared_production, 3)).partitions
     assert misplaced_leaders(partitions, {1, 2}) == [], "those that came back before lead what is theirs"
-    assert alarmed(production) <= {"DeadLetters", "DiskNearlyFull"}, "a planned roll wakes nobody"
-    production.pulumi("preview", "--expect-no-changes")
+    assert alarmed(shared_production) <= {"DeadLetters", "DiskNearlyFull"}, "a planned roll wakes nobody"
+    shared_production.pulumi("preview", "--expect-no-changes")
 
 
-def test_changing_a_dynamic_setting_restarts_no_broker(production: Workspace, traffic: Traffic) -> None:
-    before = ids(production)
+def test_changing_a_dynamic_setting_restarts_no_broker(
+    shared_production: Workspace, traffic: Traffic
+) -> None:
+    before = ids(shared_production)
     wanted = {"log.retention.ms": "86400000", "message.max.bytes": "2000000"}
     for name, value in wanted.items():
-        set_kafka(production, name, int(value))
+        set_kafka(shared_production, name, int(value))
 
     with traffic.stretch() as stretch:
-        production.up("--skip-preview", timeout=UP_SECONDS)
+        shared_production.up("--skip-preview", timeout=UP_SECONDS)
 
     assert_unnoticed(stretch, nodes=0)
-    assert ids(production) == before
+    assert ids(shared_production) == before
     for number in (1, 2, 3):
-        live = kafka.configuration(broker(production, number), kafka.BROKER, [str(number)], keys=list(wanted))
+        live = kafka.configuration(
+            broker(shared_production, number), kafka.BROKER, [str(number)], keys=list(wanted)
+        )
         assert live[str(number)] == wanted
 
 
 def test_a_rolling_restart_that_is_killed_midway_is_finished_by_the_next_up(
-    production: Workspace, traffic: Traffic
+    shared_production: Workspace, traffic: Traffic
 ) -> None:
-    before = ids(production)
-    set_kafka(production, "queued.max.requests", 700)
+    before = ids(shared_production)
+    set_kafka(shared_production, "queued.max.requests", 700)
 
     def first_is_replaced() -> bool:
-        return ids(production)[0] != before[0] and production.container("kafka-1").status == "running"
+        return (
+            ids(shared_production)[0] != before[0]
+            and shared_production.container("kafka-1").status == "running"
+        )
 
     with traffic.stretch() as stretch:
-        run = production.start("pulumi", "up", "--yes", "--skip-preview", "--stack", "prod")
+        run = shared_production.start("pulumi", "up", "--yes", "--skip-preview", "--stack", "prod")
         with killed(run, first_is_replaced, "the first broker replaced"):
-            assert ids(production)[2] == before[2], "it was killed in the middle"
-            production.pulumi("cancel", "--yes")
-            production.up("--skip-preview", timeout=UP_SECONDS)
+            assert ids(shared_production)[2] == before[2], "it was killed in the middle"
+            shared_production.pulumi("cancel", "--yes")
+            shared_production.up("--skip-preview", timeout=UP_SECONDS)
 
     assert_unnoticed(stretch, nodes=3)
-    assert not set(ids(production)) & set(before)
-    production.pulumi("preview", "--expect-no-changes")
+    assert not set(ids(shared_production)) & set(before)
+    shared_production.pulumi("preview", "--expect-no-changes")
 
 
-def test_killing_the_active_controller_loses_nothing(production: Workspace, traffic: Traffic) -> None:
-    active = f"kafka-{kafka.quorum(broker(production, 1)).leader_id}"
+def test_killing_the_active_controller_loses_nothing(shared_production: Workspace, traffic: Traffic) -> None:
+    active = f"kafka-{kafka.quorum(broker(shared_production, 1)).leader_id}"
     with traffic.stretch() as stretch:
-        production.container(active).kill("SIGKILL")
-        sick = production.command("messaging", "health", "--stack", "prod", check=False)
+        shared_production.container(active).kill("SIGKILL")
+        sick = shared_production.command("messaging", "health", "--stack", "prod", check=False)
         # Docker treats a manual kill like a manual stop, and does not restart the container.
-        production.container(active).start()
+        shared_production.container(active).start()
 
     assert_nothing_lost(stretch)
     assert stretch.most_down == 1, stretch
@@ -126,43 +133,43 @@ def test_killing_the_active_controller_loses_nothing(production: Workspace, traf
 
 
 def test_a_broken_setting_stops_only_the_first_broker_and_can_be_reverted(
-    production: Workspace, traffic: Traffic
+    shared_production: Workspace, traffic: Traffic
 ) -> None:
-    before = ids(production)
-    file = production.root / "Pulumi.prod.yaml"
+    before = ids(shared_production)
+    file = shared_production.root / "Pulumi.prod.yaml"
     original = file.read_text()
-    change(production, "cluster", {"readyTimeout": "60s"})
+    change(shared_production, "cluster", {"readyTimeout": "60s"})
     # A missing class, in a setting that Kafka loads at startup but not when it validates its configuration.
-    set_kafka(production, "kafka.metrics.reporters", "com.example.Nowhere")
+    set_kafka(shared_production, "kafka.metrics.reporters", "com.example.Nowhere")
     with traffic.stretch() as stretch:
-        broken = production.up("--skip-preview", check=False, timeout=UP_SECONDS)
-        touched = ids(production)
+        broken = shared_production.up("--skip-preview", check=False, timeout=UP_SECONDS)
+        touched = ids(shared_production)
         file.write_text(original)
-        production.up("--skip-preview", timeout=UP_SECONDS)
+        shared_production.up("--skip-preview", timeout=UP_SECONDS)
 
     assert broken.code != 0, broken.text
     assert touched[0] != before[0]
     assert touched[1:] == before[1:], "nothing behind the broken one"
-    assert ids(production)[1:] == before[1:]
+    assert ids(shared_production)[1:] == before[1:]
     assert_nothing_lost(stretch)
     assert stretch.most_down == 1, stretch
     assert_never_under_min(stretch)
 
 
 def test_a_broker_that_lost_its_volume_is_rebuilt_from_its_peers(
-    production: Workspace, traffic: Traffic
+    shared_production: Workspace, traffic: Traffic
 ) -> None:
-    before = ids(production)
+    before = ids(shared_production)
     with traffic.stretch() as stretch:
-        production.container("kafka-2").remove(force=True, v=True)
-        harness.client().volumes.get(production.name("kafka-2-data")).remove()
-        sick = production.command("messaging", "health", "--stack", "prod", check=False)
-        production.command("messaging", "repair", "--stack", "prod", timeout=UP_SECONDS)
+        shared_production.container("kafka-2").remove(force=True, v=True)
+        harness.client().volumes.get(shared_production.name("kafka-2-data")).remove()
+        sick = shared_production.command("messaging", "health", "--stack", "prod", check=False)
+        shared_production.command("messaging", "repair", "--stack", "prod", timeout=UP_SECONDS)
 
     assert_nothing_lost(stretch)
     assert sick.code == 3, sick.text
-    assert production.name("kafka-2") in sick.out
-    assert ids(production)[::2] == before[::2], "nothing else was touched"
+    assert shared_production.name("kafka-2") in sick.out
+    assert ids(shared_production)[::2] == before[::2], "nothing else was touched"
 
 
 class RepeatedRequest:
@@ -201,55 +208,55 @@ class RepeatedRequest:
 
 @pytest.mark.parametrize("lost", REGISTRIES)
 def test_killing_either_registry_fails_no_read_and_schemas_can_still_be_registered(
-    production: Workspace, lost: str
+    shared_production: Workspace, lost: str
 ) -> None:
-    subjects = f"http://localhost:{production.port(8081)}/subjects"
+    subjects = f"http://localhost:{shared_production.port(8081)}/subjects"
     schema = {"schema": '{"type": "record", "name": "Lost", "fields": []}'}
 
     with RepeatedRequest(
         lambda: requests.get(f"{subjects}/sensor-data-value/versions/1", timeout=30).json()["schema"]
     ) as asking:
-        production.container(lost).kill()
+        shared_production.container(lost).kill()
         asking.go_on()
         harness.wait_for(
             lambda: requests.post(f"{subjects}/{lost}/versions", json=schema, timeout=10).ok,
             "a new schema",
             30,
         )
-        production.command("messaging", "repair", "--stack", "prod")
+        shared_production.command("messaging", "repair", "--stack", "prod")
 
     assert asking.failures == []
-    harness.wait_for(lambda: says_healthy(production, lost), "Docker's next health check", 15)
+    harness.wait_for(lambda: says_healthy(shared_production, lost), "Docker's next health check", 15)
 
 
 def test_the_load_balancer_reloads_a_new_configuration_without_a_restart(
-    production: Workspace,
+    shared_production: Workspace,
 ) -> None:
     def run() -> tuple[str, str]:
-        container = production.container("kafka-lb")
+        container = shared_production.container("kafka-lb")
         return container.id, container.attrs["State"]["StartedAt"]
 
     before = run()
-    used = configuration_in_use(production)
-    client = {"bootstrap.servers": entry(production), "socket.timeout.ms": 10_000} | QUIET
-    change(production, "loadBalancer", {"drain": "17s"})
+    used = configuration_in_use(shared_production)
+    client = {"bootstrap.servers": entry(shared_production), "socket.timeout.ms": 10_000} | QUIET
+    change(shared_production, "loadBalancer", {"drain": "17s"})
 
     with RepeatedRequest(lambda: AdminClient(client).list_topics(timeout=10)) as asking:
-        production.up()
+        shared_production.up()
         asking.go_on()
 
     assert asking.failures == []
-    assert configuration_in_use(production) != used
+    assert configuration_in_use(shared_production) != used
     assert run() == before
 
 
 def test_stopping_and_starting_all_brokers_is_graceful_and_loses_nothing(
-    production: Workspace, traffic: Traffic
+    shared_production: Workspace, traffic: Traffic
 ) -> None:
     with traffic.stretch(settle=180) as stretch:
-        production.command("messaging", "stop", "--stack", "prod", timeout=UP_SECONDS)
-        exit_codes = [production.container(name).attrs["State"]["ExitCode"] for name in BROKERS]
-        production.command("messaging", "start", "--stack", "prod", timeout=UP_SECONDS)
+        shared_production.command("messaging", "stop", "--stack", "prod", timeout=UP_SECONDS)
+        exit_codes = [shared_production.container(name).attrs["State"]["ExitCode"] for name in BROKERS]
+        shared_production.command("messaging", "start", "--stack", "prod", timeout=UP_SECONDS)
 
     assert exit_codes == [143] * 3, (
         "each was let go by the others, and none was killed when its time was over"

@@ -32,8 +32,8 @@ def test_creating_the_production_stack_is_refused_with_an_empty_passphrase(tmp_p
     assert "encryptionsalt" not in (tmp_path / "Pulumi.prod.yaml").read_text()
 
 
-def test_up_is_refused_with_a_wrong_passphrase(production: Workspace) -> None:
-    refused = production.up(check=False, environment={"PULUMI_CONFIG_PASSPHRASE": "another one"})
+def test_up_is_refused_with_a_wrong_passphrase(shared_production: Workspace) -> None:
+    refused = shared_production.up(check=False, environment={"PULUMI_CONFIG_PASSPHRASE": "another one"})
 
     assert refused.code != 0
     assert "passphrase" in refused.text
@@ -44,13 +44,13 @@ def test_up_is_refused_with_a_wrong_passphrase(production: Workspace) -> None:
     [("minInsyncReplicas", 3), ("controllers", "dedicated"), ("memory", "900g")],
 )
 def test_settings_that_would_endanger_the_cluster_are_refused_by_the_preview(
-    production: Workspace, setting: str, value: object
+    shared_production: Workspace, setting: str, value: object
 ) -> None:
-    file = production.root / "Pulumi.prod.yaml"
+    file = shared_production.root / "Pulumi.prod.yaml"
     original = file.read_text()
-    change(production, "cluster", {setting: value})
+    change(shared_production, "cluster", {setting: value})
     try:
-        refused = production.pulumi("preview", check=False)
+        refused = shared_production.pulumi("preview", check=False)
     finally:
         file.write_text(original)
 
@@ -59,13 +59,15 @@ def test_settings_that_would_endanger_the_cluster_are_refused_by_the_preview(
 
 
 def test_a_colleagues_site_file_is_refused_until_the_stacks_file_has_the_values(
-    production: Workspace, tmp_path: Path
+    shared_production: Workspace, tmp_path: Path
 ) -> None:
-    (tmp_path / ".pulumi").symlink_to(production.root / ".pulumi")  # the state, in a folder that others share
+    (tmp_path / ".pulumi").symlink_to(
+        shared_production.root / ".pulumi"
+    )  # the state, in a folder that others share
     shared = {"PULUMI_BACKEND_URL": tmp_path.as_uri()}
-    production = replace(production, environment=production.environment | shared)
-    site = production.root / ".site.yaml"
-    file = production.root / "Pulumi.prod.yaml"
+    shared_production = replace(shared_production, environment=shared_production.environment | shared)
+    site = shared_production.root / ".site.yaml"
+    file = shared_production.root / "Pulumi.prod.yaml"
     own = site.read_text()
     config = file.read_text()
     other_host = own + "advertisedHost: colleague.localhost\n"
@@ -73,27 +75,27 @@ def test_a_colleagues_site_file_is_refused_until_the_stacks_file_has_the_values(
     try:
         for text in dict.fromkeys((other_host, other_builds)):  # public images have no builds
             site.write_text(text)
-            refused = production.pulumi("preview", check=False)
+            refused = shared_production.pulumi("preview", check=False)
             assert refused.code != 0, refused.text
             keeping = refused.text.rpartition("To keep what is deployed")[2].partition("To deploy")[0]
             for command in re.findall(r"pulumi config set .*", keeping):
-                production.command(*command.split())
+                shared_production.command(*command.split())
 
-        production.pulumi("preview", "--expect-no-changes")
+        shared_production.pulumi("preview", "--expect-no-changes")
     finally:
         site.write_text(own)
         file.write_text(config)
 
 
-def test_destroy_is_refused_until_the_data_is_unprotected(production: Workspace) -> None:
-    before = ids(production)
-    refused = production.pulumi("destroy", "--yes", check=False)
+def test_destroy_is_refused_until_the_data_is_unprotected(shared_production: Workspace) -> None:
+    before = ids(shared_production)
+    refused = shared_production.pulumi("destroy", "--yes", check=False)
 
     assert refused.code != 0
     assert "protect" in refused.text
-    assert ids(production) == before
-    assert {production.container(name).status for name in BROKERS} == {"running"}
+    assert ids(shared_production) == before
+    assert {shared_production.container(name).status for name in BROKERS} == {"running"}
 
-    production.pulumi("state", "unprotect", "--all", "--yes")
-    production.pulumi("destroy", "--yes", timeout=600)
-    assert production.remains() == []
+    shared_production.pulumi("state", "unprotect", "--all", "--yes")
+    shared_production.pulumi("destroy", "--yes", timeout=600)
+    assert shared_production.remains() == []

@@ -16,9 +16,9 @@ from messaging.errors import CommandError
 from messaging.operations.produce.records import Outgoing
 from messaging.registry.wire import HEADER, id_of
 from messaging.text import visible_in_json
+from tests.fakes.kafka_reader import FakeKafka
 from tests.schema_cases.binary import is_decimal, plain, record_names, shown
 from tests.unit.admin.known import Registry
-from tests.unit.console.conftest import FakeKafka
 
 PAGE = "/clusters/c/topics/t/messages?mode=earliest"
 

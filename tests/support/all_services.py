@@ -5,7 +5,8 @@ from functools import cache
 
 from messaging.streams.catalogue import load
 from messaging.streams.model import Catalogue
-from tests.conftest import IMAGES, PRODUCTION_IMAGES, PROJECT
+from tests.support.default_settings import IMAGES, PRODUCTION_IMAGES
+from tests.support.harness import ROOT
 
 ALL_ON = {
     "environment": "prod",
@@ -22,7 +23,7 @@ STREAM = "sensor-data"
 @cache
 def catalogue():
     """Returns a stream that devices fill, and a topic that the backup saves only because it is declared."""
-    (stream,) = (stream for stream in load(PROJECT / "schemas").streams if stream.name == STREAM)
+    (stream,) = (stream for stream in load(ROOT / "schemas").streams if stream.name == STREAM)
     from_devices = replace(stream, mqtt_topic="devices/{sensor_id}/readings")
     audit = replace(stream, name="_audit", subjects=(), queues=(), mqtt_topic="")
     return Catalogue(streams=(from_devices,), topics=(audit,))

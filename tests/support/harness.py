@@ -33,6 +33,8 @@ if TYPE_CHECKING:
 
 ROOT = Path(__file__).resolve().parents[2]
 BIN = Path(sys.executable).parent
+CONTAINERS = ("kafka-dev", "schema-registry-dev", "kafka-ui-dev")
+"""Those of a development platform."""
 PUBLISHED = (
     1883,
     3000,

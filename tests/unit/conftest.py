@@ -1,173 +1,35 @@
-"""What several unit tests need: a Schema Registry to talk to, and settings of a made-up configuration.
-
-The registry is real HTTP, has the paths and codes of the real one, and keeps everything in memory.
-"""
+"""Fixtures of the unit tests: a recording engine, settings, a Schema Registry on real HTTP, and a project."""
 
 from __future__ import annotations
 
+import asyncio
 import json
-import re
 import sys
 import threading
 from base64 import b64encode
-from dataclasses import dataclass, field
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
-from urllib.parse import unquote
 
 import pytest
+from pulumi.runtime import mocks, stack
+from pulumi.runtime.config import _SECRET_KEYS, CONFIG
+from pulumi.runtime.settings import reset_options
 
 from messaging.config import settings as configuration
-from messaging.registry.client import RegistryClient
 from tests.fakes.pulumi_cli import Pulumi
+from tests.fakes.pulumi_engine import PulumiEngine
+from tests.fakes.registry import FakeRegistry
+from tests.support import default_settings
+from tests.support.default_settings import IMAGES, PRODUCTION_IMAGES
 from tests.unit.configured import PINS
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
     from pathlib import Path
 
     from messaging.config.settings import Settings
-    from tests.conftest import PulumiEngine
     from tests.unit.configured import Configure, Load
-
-
-@dataclass
-class FakeRegistry:
-    """A Schema Registry in memory, whose content and failures a test can set."""
-
-    url: str = ""
-    versions: dict[str, list[str]] = field(default_factory=dict)
-    """Each subject's schemas, in the order of their versions from 1. A deleted version is an empty string."""
-    schemas: dict[int, str] = field(default_factory=dict)
-    """Schemas without a subject, by their ids."""
-    references: dict[tuple[str, int], list[dict[str, Any]]] = field(default_factory=dict)
-    """Schema references, by subject and version."""
-    tells_references: bool = True
-    """Whether responses include the references."""
-    levels: dict[str, str] = field(default_factory=dict)
-    refuses: str = ""
-    """The reason with which new versions are rejected; empty to accept them."""
-    failures: list[int] = field(default_factory=list)
-    """Statuses that the next requests get instead of an answer."""
-    retry_after: str = ""
-    """The header Retry-After of all answers."""
-    leaderless: list[int] = field(default_factory=list)
-    """Error codes that the next writes get instead of an answer."""
-    password: str = ""
-    """The password of the user ``ops``; empty if nobody needs to log in."""
-    base: str = ""
-    """The path prefix of the API. Other paths get status 404."""
-    instead: dict[str, tuple[int, Any]] = field(default_factory=dict)
-    """Status and content of fixed answers, by path; an empty path stands for all."""
-    ready: threading.Event = field(default_factory=threading.Event)
-    """Responses wait for this event, for at most 10 s."""
-    requests: list[str] = field(default_factory=list)
-    """Method and path of everything that was asked."""
-
-    def client(self) -> RegistryClient:
-        """Returns a client of this registry."""
-        return RegistryClient(self.url)
-
-    def answer(self, method: str, path: str, body: dict[str, Any]) -> tuple[int, Any]:
-        """Status and content for a request."""
-        self.requests.append(f"{method} {path}")
-        self.ready.wait(10)
-        if fixed := self.instead.get(path) or self.instead.get(""):
-            return fixed
-        if self.failures:
-            return self.failures.pop(0), {"message": "not now"}
-        if path.startswith("/schemas/ids/"):
-            return self._by_id(int(path.rpartition("/")[2]))
-        kind, subject = self._place(path)
-        writes = method in {"PUT", "DELETE"} or (kind == "versions" and method == "POST")
-        if writes and self.leaderless:
-            return 500, {"error_code": self.leaderless.pop(0), "message": "Leader not known."}
-        if kind == "config":
-            if method == "PUT":
-                self.levels[subject] = body["compatibility"]
-            return 200, {"compatibilityLevel": self.levels.get(subject, "BACKWARD")}
-        if kind == "versions" and method == "POST":
-            return self._register(subject, body)
-        if subject not in self.versions:
-            names = 200, sorted(self.versions)
-            missing = 404, {"error_code": 40401, "message": f"Subject '{subject}' not found."}
-            return names if path == "/subjects" else missing
-        return self._of_known(method, kind, subject, body)
-
-    def _by_id(self, number: int) -> tuple[int, Any]:
-        texts = {self._id(text): text for texts in self.versions.values() for text in texts if text}
-        text = (texts | self.schemas).get(number)
-        return (
-            (200, {"schema": text}) if text else (404, {"error_code": 40403, "message": "Schema not found"})
-        )
-
-    def _of_known(self, method: str, kind: str, subject: str, body: dict[str, Any]) -> tuple[int, Any]:
-        known = self.versions[subject]
-        if kind == "compatibility":
-            return 200, {
-                "is_compatible": not self.refuses,
-                "messages": [self.refuses] if self.refuses else [],
-            }
-        if kind == "versions":
-            return 200, self._numbers(subject)
-        if kind.isdigit() or kind == "latest":
-            number = self._numbers(subject)[-1] if kind == "latest" else int(kind)
-            if method == "DELETE":
-                known[number - 1] = ""
-                return 200, number
-            return 200, self._version(subject, number)
-        if method == "DELETE":
-            del self.versions[subject]
-            return 200, list(range(1, len(known) + 1))
-        version = self._find(subject, body)
-        if version is None:
-            return 404, {"error_code": 40403, "message": "Schema not found"}
-        return 200, self._version(subject, version)
-
-    def _numbers(self, subject: str) -> list[int]:
-        return [number for number, text in enumerate(self.versions[subject], 1) if text]
-
-    def _find(self, subject: str, body: dict[str, Any]) -> int | None:
-        """Returns the version that has this text and these references, which together identify a schema."""
-        for number, text in enumerate(self.versions.get(subject, []), 1):
-            references = self.references.get((subject, number), [])
-            if text == body["schema"] and references == body.get("references", []):
-                return number
-        return None
-
-    def _register(self, subject: str, body: dict[str, Any]) -> tuple[int, Any]:
-        if self._find(subject, body) is None:
-            if self.refuses:
-                return 409, {"error_code": 409, "message": self.refuses}
-            self.versions.setdefault(subject, []).append(body["schema"])
-            self.references[subject, len(self.versions[subject])] = body.get("references", [])
-        return 200, {"id": self._id(body["schema"])}
-
-    def _version(self, subject: str, number: int) -> dict[str, Any]:
-        schema = self.versions[subject][number - 1]
-        content = {"subject": subject, "id": self._id(schema), "version": number, "schema": schema}
-        references = self.references.get((subject, number))
-        return content | ({"references": references} if references and self.tells_references else {})
-
-    def _id(self, schema: str) -> int:
-        schemas = list(dict.fromkeys(text for texts in self.versions.values() for text in texts))
-        return schemas.index(schema) + 1
-
-    @staticmethod
-    def _place(path: str) -> tuple[str, str]:
-        for kind, pattern in (
-            ("latest", r"/subjects/([^/]+)/versions/latest"),
-            ("versions", r"/subjects/([^/]+)/versions"),
-            ("subject", r"/subjects/([^/]+)"),
-            ("config", r"/config/([^/]+)"),
-            ("compatibility", r"/compatibility/subjects/([^/]+)/versions/latest"),
-        ):
-            if match := re.fullmatch(pattern, path):
-                return kind, unquote(match[1])
-        if match := re.fullmatch(r"/subjects/([^/]+)/versions/(\d+)", path):
-            return match[2], unquote(match[1])
-        return "nothing", path
 
 
 @pytest.fixture
@@ -258,3 +120,107 @@ def pulumi(project, tmp_path, monkeypatch):
     folder.mkdir()
     monkeypatch.setattr(sys, "executable", str(folder / "python"))
     return Pulumi(folder, project.folder.as_uri())
+
+
+@pytest.fixture
+def configure() -> Iterator[Callable[[dict[str, str]], None]]:
+    """Sets the stack's configuration, keys without a namespace being the project's; undone afterwards.
+
+    A password is a secret unless its key ends in ``!``.
+    """
+    before = CONFIG.get(), _SECRET_KEYS.get()
+
+    def set_config(values: dict[str, str]) -> None:
+        full = {key if ":" in key else f"messaging:{key}": value for key, value in values.items()}
+        CONFIG.set({key.removesuffix("!"): value for key, value in full.items()})
+        _SECRET_KEYS.set({key for key in full if key.endswith(("Password", "Secret", "Secrets"))})
+
+    set_config({})
+    yield set_config
+    CONFIG.set(before[0])
+    _SECRET_KEYS.set(before[1])
+
+
+@pytest.fixture(scope="session")
+def platforms() -> dict[str, PulumiEngine]:
+    """Caches the program's registrations by environment. It runs once, so tests must not change them."""
+    return {}
+
+
+@pytest.fixture
+def program(platforms: dict[str, PulumiEngine], request: pytest.FixtureRequest) -> PulumiEngine:
+    """The project's own program for the development stack."""
+    return _run_once("dev", IMAGES, platforms, request)
+
+
+@pytest.fixture
+def production_program(platforms: dict[str, PulumiEngine], request: pytest.FixtureRequest) -> PulumiEngine:
+    """The project's own program for the production stack."""
+    return _run_once("prod", IMAGES | PRODUCTION_IMAGES, platforms, request)
+
+
+def _run_once(
+    environment: str,
+    images: dict[str, str],
+    platforms: dict[str, PulumiEngine],
+    request: pytest.FixtureRequest,
+) -> PulumiEngine:
+    if environment not in platforms:
+        request.getfixturevalue("configure")({"environment": environment, "images": json.dumps(images)})
+        engine = request.getfixturevalue("recording_engine")(environment)
+        engine.run_project()
+        platforms[environment] = engine
+    return platforms[environment]
+
+
+@pytest.fixture
+def engine(recording_engine: Callable[[str], PulumiEngine]) -> PulumiEngine:
+    """A fresh recording engine with an event loop of its own."""
+    return recording_engine("dev")
+
+
+@pytest.fixture
+def recording_engine(configure: Callable[[dict[str, str]], None]) -> Iterator[Callable[[str], PulumiEngine]]:
+    """Makes the one recording engine of a test, for a stack."""
+    loop = asyncio.new_event_loop()
+    asyncio.set_event_loop(loop)
+
+    def make(stack_name: str) -> PulumiEngine:
+        recording = PulumiEngine()
+        mocks.set_mocks(
+            recording.mocks, project="messaging", stack=stack_name, preview=False, monitor=recording
+        )
+        # The stack itself is registered by now, also for a test that registers nothing else.
+        loop.run_until_complete(stack.wait_for_rpcs())
+        return recording
+
+    yield make
+    # A test that forgets this fixture must not run on what another one left behind.
+    reset_options()
+    loop.close()
+    asyncio.set_event_loop(None)
+
+
+@pytest.fixture(autouse=True)
+def restore_tracebacks() -> Iterator[None]:
+    """Restores full tracebacks, which a provider's refusal shortens for the whole process."""
+    yield
+    sys.__dict__.pop("tracebacklimit", None)
+
+
+@pytest.fixture(autouse=True)
+def reset_output_options() -> Iterator[None]:
+    """Resets options such as `-o json`, which a command sets for the whole process."""
+    yield
+    if output := sys.modules.get("messaging.cli.output"):
+        vars(output.options).update(vars(output.OutputOptions()))
+
+
+@pytest.fixture
+def dev() -> Settings:
+    return default_settings.dev()
+
+
+@pytest.fixture
+def prod() -> Settings:
+    return default_settings.prod()

@@ -12,16 +12,9 @@ import yaml
 from components.plan import platform
 from components.plan.blueprint import arguments, built_from
 from messaging.streams.model import Catalogue
-from tests.conftest import IMAGES, PRODUCTION_IMAGES
+from tests.support.default_settings import STACKS
 
 GOLDEN = Path(__file__).parent / "golden"
-HOSTS = {name: {"docker": f"ssh://10.0.0.{number}"} for number, name in enumerate("abc", 1)}
-PRODUCTION = {"environment": "prod", "images": IMAGES | PRODUCTION_IMAGES}
-STACKS = {
-    "dev": {"images": IMAGES},
-    "prod": PRODUCTION,
-    "hosts": PRODUCTION | {"hosts": HOSTS, "security": {"profile": "tls+scram"}},
-}
 
 
 @pytest.mark.parametrize("stack", STACKS)

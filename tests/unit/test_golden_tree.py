@@ -11,7 +11,7 @@ import pytest
 GOLDEN = Path(__file__).parent / "golden"
 
 
-@pytest.mark.parametrize(("file", "fixture"), [("dev.txt", "program"), ("prod.txt", "production")])
+@pytest.mark.parametrize(("file", "fixture"), [("dev.txt", "program"), ("prod.txt", "production_program")])
 def test_a_platform_has_the_resources_that_were_reviewed(file, fixture, request):
     program = request.getfixturevalue(fixture)
     lines = sorted(

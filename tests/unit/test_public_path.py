@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 
-from tests.conftest import PROJECT
+from tests.support.harness import ROOT
 
 NOTING = """#!/bin/sh
 echo "$(basename "$0") $*" >> "$NOTES"
@@ -34,7 +34,7 @@ def run(tmp_path):
     notes = tmp_path / "notes"
     (root / ".ci").mkdir(parents=True)
     commands.mkdir()
-    shutil.copy(PROJECT / ".ci" / "public", root / ".ci")
+    shutil.copy(ROOT / ".ci" / "public", root / ".ci")
     for file, text in {
         root / "Makefile": MAKEFILE,
         root / "noting": NOTING,

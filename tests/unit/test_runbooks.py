@@ -14,7 +14,8 @@ from components.plan import manual, platform
 from components.plan.blueprint import arguments
 from messaging.cli.main import app
 from messaging.streams.model import Catalogue
-from tests.conftest import IMAGES, PRODUCTION_IMAGES, PROJECT
+from tests.support.default_settings import IMAGES, PRODUCTION_IMAGES
+from tests.support.harness import ROOT
 from tests.unit.configured import refusal
 
 FORM = re.compile(
@@ -31,7 +32,7 @@ def annotations_by_alert(text):
 
 def sections(page):
     """Returns the text under each heading below the title, by anchor."""
-    _, *parts = re.split(r"(?m)^##+ (.+)$", (PROJECT / page).read_text())
+    _, *parts = re.split(r"(?m)^##+ (.+)$", (ROOT / page).read_text())
     anchors = (re.sub(r"[^\w\- ]", "", title.lower()).replace(" ", "-") for title in parts[::2])
     return dict(zip(anchors, parts[1::2], strict=True))
 
@@ -53,7 +54,7 @@ def runbook_urls(settings):
 
 @pytest.fixture(scope="module")
 def alerts():
-    return annotations_by_alert((PROJECT / "monitoring" / "alerts.yaml").read_text())
+    return annotations_by_alert((ROOT / "monitoring" / "alerts.yaml").read_text())
 
 
 def test_each_alert_has_a_runbook_in_the_common_form_that_names_it(alerts):
@@ -138,7 +139,7 @@ def test_editing_a_page_changes_the_copy_and_replaces_no_container(prod, tmp_pat
 
 
 def test_the_package_includes_all_served_pages():
-    assert set(re.findall(r"include (docs/.+)", (PROJECT / "MANIFEST.in").read_text())) == set(manual.PAGES)
+    assert set(re.findall(r"include (docs/.+)", (ROOT / "MANIFEST.in").read_text())) == set(manual.PAGES)
 
 
 @pytest.mark.parametrize("encoding", ["utf-16", "cp1252"])

@@ -11,7 +11,6 @@ import shutil
 import subprocess
 import sys
 from dataclasses import dataclass
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import grpc
@@ -19,13 +18,13 @@ import pytest
 from pulumi.runtime.proto import provider_pb2, provider_pb2_grpc, status_pb2
 
 from plugins.provider.values import from_struct, to_struct
+from tests.support.harness import ROOT
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from plugins.provider.values import Values
 
-ROOT = Path(__file__).resolve().parents[3]
 IS_OFFICIAL = os.environ.get("PLUGINS") == "official"
 """Whether the tests run against Pulumi's official plugins, as in `make parity`."""
 ours_only = pytest.mark.skipif(IS_OFFICIAL, reason="a promise of the project's own plugins")

@@ -2,7 +2,9 @@
 
 import json
 
+from messaging.admin import record
 from messaging.admin.codec import TopicCodec
+from messaging.admin.model import Record
 from messaging.registry.client import RegisteredSchema
 
 
@@ -52,3 +54,8 @@ class Registry:
 
     def by_id(self, number):
         return self._schemas[number - 1] if number <= len(self._schemas) else None
+
+
+def consumed(registry, value=b"v", key=None, topic="t"):
+    message = Record(topic=topic, partition=0, offset=0, key=key, value=value)
+    return json.loads(record.json_line(record.document(message, TopicCodec(registry))))

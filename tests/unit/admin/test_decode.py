@@ -16,8 +16,8 @@ from messaging.admin.model import Record
 from messaging.admin.timed_reads import attempt
 from messaging.registry.client import RegisteredSchema, SchemaReference
 from messaging.registry.wire import Schema, WireCodec, WireError
+from tests.unit.admin.avro_messages import messages
 from tests.unit.admin.known import Known
-from tests.unit.admin.test_record import messages
 
 MOMENT = {"type": "long", "logicalType": "timestamp-millis"}
 NODE = {"type": "record", "name": "Node", "fields": [{"name": "next", "type": ["null", "Node"]}]}

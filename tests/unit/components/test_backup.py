@@ -18,7 +18,8 @@ from messaging.operations.backup.store import Location
 from messaging.security import own_users
 from messaging.services import backup_settings
 from messaging.streams.model import Catalogue
-from tests.conftest import IMAGES, PRODUCTION_IMAGES, PROJECT
+from tests.support.default_settings import IMAGES, PRODUCTION_IMAGES
+from tests.support.harness import ROOT
 
 SECRET = "a-secret-that-nobody-sees"
 BUCKET = {"to": "s3://acme-kafka/prod/", "endpoint": "https://s3.example.org", "accessKey": "backup-key"}
@@ -145,7 +146,7 @@ def test_invalid_backup_settings_are_refused_with_every_faulty_key(configure, ba
     configure(config(backup, more))
 
     with pytest.raises(pulumi.RunError) as raised:
-        load(PROJECT)
+        load(ROOT)
 
     assert [key for key in keys if key not in str(raised.value)] == []
     assert SECRET not in str(raised.value)

@@ -4,13 +4,15 @@ import base64
 import json
 import pickle
 
-from tests.conftest import IMAGES
+from tests.support.default_settings import IMAGES
 
 
-def test_the_guard_depends_on_every_other_resource(production):
-    others = {resource.name for resource in production.registered if resource.custom} - {"docker-guard"}
+def test_the_guard_depends_on_every_other_resource(production_program):
+    others = {resource.name for resource in production_program.registered if resource.custom} - {
+        "docker-guard"
+    }
 
-    assert production.named("docker-guard").depends_on() == others
+    assert production_program.named("docker-guard").depends_on() == others
 
 
 def test_inputs_do_not_depend_on_the_operators_environment_or_python_version(engine, configure, monkeypatch):

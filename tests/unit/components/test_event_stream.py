@@ -9,9 +9,9 @@ from messaging.config.settings import RegistryAccess
 from messaging.streams import catalogue
 from messaging.streams.model import Catalogue
 from messaging.streams.topics import TopicConstraints, plan
-from tests.conftest import PROJECT
+from tests.support.harness import ROOT
 
-STREAM = catalogue.load(PROJECT / "schemas").streams[0]
+STREAM = catalogue.load(ROOT / "schemas").streams[0]
 PLAIN = replace(STREAM, subjects=(), queues=())
 REGISTRY = RegistryAccess(url="http://registry:8081")
 

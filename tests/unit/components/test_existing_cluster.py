@@ -17,13 +17,14 @@ from messaging.config import existing_cluster, keys
 from messaging.config.fields import Fields
 from messaging.errors import MessagingError
 from messaging.streams import catalogue
-from tests.conftest import IMAGES, PRODUCTION_IMAGES, PROJECT
+from tests.support.default_settings import IMAGES, PRODUCTION_IMAGES
+from tests.support.harness import ROOT
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from messaging.config.settings import Settings
-    from tests.conftest import PulumiEngine
+    from tests.fakes.pulumi_engine import PulumiEngine
 
 SECTION = {"brokers": "b-1.example.org:9096", "login": "scram-sha-512", "user": "platform"}
 
@@ -53,9 +54,9 @@ def test_existing_cluster_needs_a_registry_only_if_the_catalogue_has_schemas(
 ) -> None:
     section = Fields({"kafka": {"brokers": "b-1.example.org:9092"}}, [])
     given = next(key for key in keys.TREE if key.path == "kafka").rule.read(section, "kafka", None)
-    existing = existing_cluster.read(given, section, PROJECT, password="", key="")
+    existing = existing_cluster.read(given, section, ROOT, password="", key="")
     assert existing
-    whole = catalogue.load(PROJECT / "schemas")
+    whole = catalogue.load(ROOT / "schemas")
     plain = replace(whole, streams=(), topics=(replace(whole.streams[0], subjects=(), queues=()),))
 
     engine.run(lambda: KafkaPlatform.as_stack(replace(dev, existing=existing), plain))

@@ -65,7 +65,7 @@ def comparable(engine, prefix):
     return rows
 
 
-def test_component_registers_the_same_resources_as_the_projects_program(production, recording_engine):
+def test_component_registers_the_same_resources_as_the_projects_program(production_program, recording_engine):
     images = {"source": "local", "kafka": "i/kafka:1", "schema_registry": "i/registry:1", "console": "i/ui:1"}
     images |= {"load_balancer": "i/haproxy:1", "services": "i/services:1"}
     images |= dict.fromkeys(("prometheus", "alertmanager", "node_exporter"), "i/monitoring:1")
@@ -75,13 +75,15 @@ def test_component_registers_the_same_resources_as_the_projects_program(producti
 
     engine.run(lambda: KafkaPlatform("shop", args))
 
-    ours = comparable(production, "shop-")
+    ours = comparable(production_program, "shop-")
     theirs = comparable(engine, "shop-")
     assert theirs.keys() == ours.keys()
     for name, options in ours.items():
         assert theirs[name] == options, name
-    assert engine.outputs["shop"] == production.outputs["messaging-prod"] | {
-        "clusterId": production.named("kafka-identity").inputs["clusterId"],  # the stack's is an Output
+    assert engine.outputs["shop"] == production_program.outputs["messaging-prod"] | {
+        "clusterId": production_program.named("kafka-identity").inputs[
+            "clusterId"
+        ],  # the stack's is an Output
         "instance": "",
         "environment": "prod",
     }

@@ -109,11 +109,11 @@ def test_node_container_waits_for_the_cluster_identity(program):
     assert "kafka-identity" in program.named("kafka-1-container").depends_on()
 
 
-def test_the_network_and_with_it_every_container_waits_for_the_checks(production):
-    (catalogue,) = production.of_type("messaging:CatalogueCheck")
+def test_the_network_and_with_it_every_container_waits_for_the_checks(production_program):
+    (catalogue,) = production_program.of_type("messaging:CatalogueCheck")
 
-    assert production.named("docker-network").depends_on() == {"kafka-identity", catalogue.name}
-    for container in production.of_type("container:Container"):
+    assert production_program.named("docker-network").depends_on() == {"kafka-identity", catalogue.name}
+    for container in production_program.of_type("container:Container"):
         assert "docker-network" in container.depends_on(), container.name
 
 

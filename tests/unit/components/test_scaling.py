@@ -18,7 +18,7 @@ from messaging.kafka.protocol import Address, NodeError
 from messaging.kafka.roll import NodeContainer
 from messaging.stack.containers import KafkaNodes
 from messaging.streams.model import Catalogue
-from tests.unit.test_golden_containers import HOSTS, PRODUCTION
+from tests.support.default_settings import HOSTS, PRODUCTION
 
 
 @pytest.mark.parametrize("more", [{}, {"hosts": HOSTS, "security": {"profile": "tls+scram"}}])

@@ -9,7 +9,7 @@ from components import Client, KafkaPlatform, SharedPlatform, Stream
 from components.dynamic.provider import STAND_IN_TEXT, stand_ins
 from components.plan import haproxy_teams
 from messaging.security import certificates
-from tests.conftest import PulumiEngine
+from tests.fakes.pulumi_engine import PulumiEngine
 
 SECURED = {"environment": "dev", "security": {"profile": "tls+scram"}, "services": ["checkout"]}
 STREAM = {"owner": "billing", "purpose": "Invoices.", "value": '{"type":"record","name":"I","fields":[]}'}

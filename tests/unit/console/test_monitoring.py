@@ -8,7 +8,7 @@ from messaging.admin.prometheus import Prometheus
 from messaging.console import boards
 from messaging.console.app import create_app
 from messaging.console.views import ConsoleCluster
-from tests.conftest import PROJECT
+from tests.support.harness import ROOT
 
 PAGE = "/clusters/dev/monitoring"
 WATCHDOG = {"state": "firing", "labels": {"alertname": "Watchdog"}, "annotations": {}, "activeAt": "2026"}
@@ -28,7 +28,7 @@ def series(*values, **labels):
 @pytest.fixture
 def prometheus(registry, monkeypatch):
     """Answers any query with what a test puts there."""
-    monkeypatch.setattr(boards, "FOLDER", PROJECT / "monitoring" / "dashboards")
+    monkeypatch.setattr(boards, "FOLDER", ROOT / "monitoring" / "dashboards")
 
     def answer_with(alerts=(), number="0", lines=()):
         sample = {"metric": {}, "value": [0, number]}

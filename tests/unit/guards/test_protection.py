@@ -25,7 +25,8 @@ from messaging.config.environments import ENVIRONMENT_DEFAULTS
 from messaging.config.settings import RegistryAccess
 from messaging.streams import catalogue
 from messaging.streams.model import Catalogue
-from tests.conftest import IMAGES, PRODUCTION_IMAGES, PROJECT
+from tests.support.default_settings import IMAGES, PRODUCTION_IMAGES
+from tests.support.harness import ROOT
 
 HOSTS = {name: {"docker": f"ssh://192.0.2.{number}"} for number, name in enumerate("abc", 1)}
 PRODUCTION = {"environment": "prod", "images": IMAGES | PRODUCTION_IMAGES}
@@ -114,7 +115,7 @@ def test_volume_of_an_earlier_release_is_retained_under_an_alias_when_its_broker
 
 
 def test_catalogues_shared_types_are_protected_with_its_data(engine):
-    types = catalogue.load(PROJECT / "schemas").streams[0].subjects
+    types = catalogue.load(ROOT / "schemas").streams[0].subjects
     registry = RegistryAccess(url="http://registry:8081")
     target = StreamTarget(provider=None, registry=registry, identity=None, depends_on=[], protect_data=True)
 

@@ -15,13 +15,13 @@ from plugins.provider.service import Service
 from plugins.provider.values import to_struct
 
 if TYPE_CHECKING:
-    from tests.conftest import PulumiEngine
+    from tests.fakes.pulumi_engine import PulumiEngine
 
 
 RELEASED = Path(__file__).resolve().parents[2] / "data" / "released" / "dev.json"
 
 
-@pytest.mark.parametrize("stack", ["program", "production"])
+@pytest.mark.parametrize("stack", ["program", "production_program"])
 def test_plugins_accept_all_inputs_of_the_program(stack: str, request: pytest.FixtureRequest) -> None:
     program: PulumiEngine = request.getfixturevalue(stack)
     context: Any = None

@@ -14,13 +14,13 @@ from guardrails.rule import RULES
 from pulumi_policy import ResourceValidationArgs, StackValidationArgs, StackValidationPolicy
 from pulumi_policy.proxy import UNKNOWN_STRING_VALUE, UnknownValueError, unknown_checking_proxy
 
-from tests.conftest import PROJECT
+from tests.support.harness import ROOT
 from tests.unit.policies.judging import QUEUES, broker, resource, stack, topic
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-FOLDER = PROJECT / "policies"
+FOLDER = ROOT / "policies"
 TODAY = date(2026, 11, 25)
 
 

@@ -8,13 +8,14 @@ from typing import TYPE_CHECKING, Any
 from guardrails.reading import EXISTING_CLUSTER, STREAM_CHECK
 from guardrails.rule import RULES
 
-from tests.conftest import PRODUCTION_IMAGES, PROJECT
+from tests.support.default_settings import PRODUCTION_IMAGES
+from tests.support.harness import ROOT
 from tests.unit.policies.judging import resource, said
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
-    from tests.conftest import PulumiEngine, Registered
+    from tests.fakes.pulumi_engine import PulumiEngine, Registered
 
 
 def violated(environment: str, registered: Iterable[Registered], level: str = "mandatory") -> set[str]:
@@ -27,16 +28,16 @@ def violated(environment: str, registered: Iterable[Registered], level: str = "m
         judged = resource(item.type, item.name, item.inputs, protect=protect, ignoring=ignoring, after=after)
         judged.urn = f"urn:pulumi:{environment}::messaging::{item.parent_type}${item.type}::{item.name}"
         by_urn[judged.urn] = judged
-    levels = json.loads((PROJECT / "policies" / f"{environment}.json").read_text())
+    levels = json.loads((ROOT / "policies" / f"{environment}.json").read_text())
     policies = [name for name in RULES if levels.get(name, levels["all"]) == level]
     return {name for name in policies if said(name, by_urn.values())}
 
 
-def test_the_production_program_breaks_no_mandatory_policy(production: PulumiEngine) -> None:
-    assert violated("prod", production.registered) == set()
+def test_the_production_program_breaks_no_mandatory_policy(production_program: PulumiEngine) -> None:
+    assert violated("prod", production_program.registered) == set()
     # A policy would never run if its resource type had been renamed.
     judged = {kind for rule in RULES.values() for kind in rule.types}
-    assert judged - {EXISTING_CLUSTER, STREAM_CHECK} <= {item.type for item in production.registered}
+    assert judged - {EXISTING_CLUSTER, STREAM_CHECK} <= {item.type for item in production_program.registered}
 
 
 def test_development_program_violates_no_advisory_policy(program: PulumiEngine) -> None:
@@ -59,14 +60,16 @@ def test_public_plaintext_ports_and_retention_by_size_violate_policies(
     assert violated("prod", engine.registered) == {"ports-on-loopback", "topic-retention"}
 
 
-def test_cluster_identity_inputs_match_the_declared_topics_and_nodes(production: PulumiEngine) -> None:
+def test_cluster_identity_inputs_match_the_declared_topics_and_nodes(
+    production_program: PulumiEngine,
+) -> None:
     """The identity refuses changes by these inputs, so they must match the real resources."""
-    facts = production.named("kafka-identity").inputs
-    nodes = {item.inputs["name"]: item.inputs for item in production.of_type("container:Container")}
+    facts = production_program.named("kafka-identity").inputs
+    nodes = {item.inputs["name"]: item.inputs for item in production_program.of_type("container:Container")}
 
     assert facts["topics"] == {
         item.inputs["name"]: {key: item.inputs[key] for key in ("partitions", "replicationFactor")}
-        for item in production.of_type("topic:Topic")
+        for item in production_program.of_type("topic:Topic")
     }
     assert facts["data"] == {
         name: {item["containerPath"]: item["volumeName"] for item in nodes[name]["volumes"]}

@@ -20,7 +20,7 @@ from guardrails.reading import (
 )
 from guardrails.rule import RULES
 
-from tests.conftest import PROJECT
+from tests.support.harness import ROOT
 from tests.unit.policies.judging import DATA, acls, broker, reader, resource, said, stack, topic
 
 UNCLEAN = "unclean.leader.election.enable"
@@ -320,7 +320,7 @@ def test_load_balancer_may_publish_only_tls_ports_and_only_with_a_certificate() 
 
 
 def test_only_images_that_a_stack_chooses_itself_need_a_digest() -> None:
-    pins = yaml.safe_load((PROJECT / "images" / "registry.yaml").read_text()).values()
+    pins = yaml.safe_load((ROOT / "images" / "registry.yaml").read_text()).values()
 
     assert [image for image in pins if said("image-digest", [broker(image=image)])] == []
     assert said("image-digest", [broker(image="confluentinc/cp-kafka:0.0.1")])

@@ -22,7 +22,7 @@ from messaging.registry.client import (
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from tests.unit.conftest import FakeRegistry
+    from tests.fakes.registry import FakeRegistry
 
 SUBJECT = "readings-value"
 

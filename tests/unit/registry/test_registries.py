@@ -15,7 +15,7 @@ from messaging.avro import schema
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from tests.unit.conftest import FakeRegistry
+    from tests.fakes.registry import FakeRegistry
 
 NAME = "readings-value"
 UNIT = "lab.Unit"

@@ -14,7 +14,7 @@ from messaging.registry.wire import Schema, WireCodec, WireError, id_of
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from tests.unit.conftest import FakeRegistry
+    from tests.fakes.registry import FakeRegistry
 
 UNIT = {"type": "enum", "name": "lab.Unit", "symbols": ["K", "C"]}
 FIELDS = [

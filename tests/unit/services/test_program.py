@@ -16,8 +16,8 @@ from components.plan import service_settings, topology
 from components.plan.services import PLANNERS
 from messaging.service_table import SERVICES
 from messaging.services.settings_file import VARIABLE
-from tests.conftest import PROJECT
 from tests.support.all_services import ALL_ON, catalogue
+from tests.support.harness import ROOT
 
 PROGRAMS = [entry for entry in SERVICES if entry.program.startswith("messaging.services.")]
 FAULTY = """
@@ -50,7 +50,7 @@ def start(tmp_path):
         file.write_text(json.dumps({"host": "127.0.0.1", "port": 0} | members))
         environment = os.environ | {VARIABLE: str(file), "no_proxy": "*"}
         process = subprocess.Popen(
-            [sys.executable, *arguments], cwd=PROJECT, env=environment, stdout=subprocess.PIPE, text=True
+            [sys.executable, *arguments], cwd=ROOT, env=environment, stdout=subprocess.PIPE, text=True
         )
         stack.enter_context(process)
         stack.callback(process.kill)

@@ -22,7 +22,7 @@ from tests.unit.streams.catalogues import ENTRY, refusal, write
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from tests.unit.conftest import FakeRegistry
+    from tests.fakes.registry import FakeRegistry
 
 SHARED: dict[str, dict[str, Any]] = {
     "unit.avsc": {"type": "enum", "name": "com.example.Unit", "symbols": ["K"]},

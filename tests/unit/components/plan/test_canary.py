@@ -8,7 +8,7 @@ from messaging.config.settings import SettingsError
 from messaging.services.canary import read_settings
 from messaging.services.settings_file import SettingsFile
 from messaging.streams.model import Catalogue
-from tests.conftest import IMAGES, PRODUCTION_IMAGES
+from tests.support.default_settings import IMAGES, PRODUCTION_IMAGES
 
 
 @pytest.fixture

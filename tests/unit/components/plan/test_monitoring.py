@@ -11,7 +11,7 @@ from components.plan import platform
 from components.plan.blueprint import arguments
 from messaging.config.monitoring_settings import Receiver
 from messaging.streams.model import Catalogue
-from tests.conftest import PROJECT
+from tests.support.harness import ROOT
 
 HOSTILE = 'x"}} {{ .Env }}\n- evil: true'
 
@@ -117,10 +117,10 @@ def test_receiver_settings_are_escaped_and_their_secrets_stay_in_files(prod):
 
 
 def test_every_alert_has_a_summary_an_action_and_an_existing_runbook():
-    groups = yaml.safe_load((PROJECT / "monitoring" / "alerts.yaml").read_text())["groups"]
+    groups = yaml.safe_load((ROOT / "monitoring" / "alerts.yaml").read_text())["groups"]
     for rule in (rule for group in groups for rule in group["rules"]):
         file, _, place = rule["annotations"]["runbook"].partition("#")
-        titles = re.findall(r"^#+ (.+)$", Path(PROJECT, file).read_text(), re.MULTILINE)
+        titles = re.findall(r"^#+ (.+)$", Path(ROOT, file).read_text(), re.MULTILINE)
         anchors = {re.sub(r"[^\w\- ]", "", title.lower()).replace(" ", "-") for title in titles}
         assert place in anchors, rule["alert"]
         assert rule["annotations"].keys() == {"summary", "action", "runbook"}

@@ -11,7 +11,7 @@ from messaging.errors import MessagingError
 from messaging.naming import Owner
 from messaging.streams import catalogue
 from messaging.streams.model import Catalogue
-from tests.conftest import PROJECT
+from tests.support.harness import ROOT
 
 NO_STREAMS = Catalogue(streams=())
 
@@ -121,7 +121,7 @@ def test_several_confluent_registries_get_the_shortest_session_timeout_that_brok
 
 
 def test_production_refuses_every_stream_without_a_spare_replica(dev, prod):
-    ours = catalogue.load(PROJECT / "schemas")
+    ours = catalogue.load(ROOT / "schemas")
     first, second, *others = ours.streams
     few = {name: replace(size, replicas=2) for name, size in first.sizes.items()}
     weak = Catalogue(streams=(replace(first, sizes=few), replace(second, sizes=few), *others))

@@ -8,8 +8,7 @@ import pytest
 from components.plan import platform
 from messaging.naming import SCHEMA_REGISTRY
 from messaging.streams.model import Catalogue
-from tests.conftest import IMAGES, PRODUCTION_IMAGES
-from tests.unit.test_golden_containers import STACKS
+from tests.support.default_settings import IMAGES, PRODUCTION_IMAGES, STACKS
 
 CONFLUENT = "confluentinc/cp-schema-registry:8.1.2"
 CLIENT_TIMEOUT_MS = 20_000

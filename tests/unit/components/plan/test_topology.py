@@ -5,7 +5,7 @@ from dataclasses import replace
 from components.plan import topology
 from messaging import ports
 from messaging.naming import Owner
-from tests.conftest import places
+from tests.support.default_settings import places
 
 
 def test_voters_are_named_by_container_and_controller_port(prod):

@@ -1,42 +1,13 @@
 """Stored batches become what a producer sends: the same records, compressed or not, with gaps or without."""
 
-import struct
-
-import cramjam
 import pytest
-from kafka.record import MemoryRecords, MemoryRecordsBuilder
+from kafka.record import MemoryRecords
 
 from messaging.operations.backup.log import batches
 from messaging.operations.backup.restore.schema_ids import NewIds
+from tests.unit.operations.backup.log_batches import read, stored
 
 SCHEMA_7 = b"\0\0\0\0\7data"
-
-
-def stored(first, records, codec=0, attributes=0, producer=-1):
-    """Builds a batch as a log stores it, with offsets from `first` on."""
-    builder = MemoryRecordsBuilder(magic=2, compression_type=0, batch_size=1 << 20)
-    for number, (key, value) in enumerate(records):
-        builder.append(timestamp=1000 + number, key=key, value=value, headers=[("h", b"x")])
-    builder.close()
-    data = bytearray(builder.buffer())
-    if codec == 2:  # raw, as librdkafka writes it
-        data[61:] = bytes(cramjam.snappy.compress_raw(bytes(data[61:])))
-    for form, place, value in ((">qi", 0, (first, len(data) - 12)), (">h", 21, (attributes | codec,))):
-        struct.pack_into(form, data, place, *value)
-    struct.pack_into(">q", data, 43, producer)
-    return next(batches.split(bytes(data)))
-
-
-def read(pieces):
-    records = []
-    for data, _ in pieces:
-        assert MemoryRecords(data).next_batch().validate_crc()
-        for batch in batches.split(data):
-            records += [
-                (record.offset, record.timestamp, record.key, record.value, record.headers)
-                for record in batch.records()
-            ]
-    return records
 
 
 @pytest.mark.parametrize("codec", [0, 2])

@@ -10,7 +10,7 @@ from messaging.operations.backup.archive import records
 from messaging.operations.backup.archive.archive import ArchiveReader, ArchiveWriter
 from messaging.operations.backup.log import batches, reader
 from messaging.operations.backup.log.brokers import Fetched
-from tests.unit.operations.backup.test_batches import stored
+from tests.unit.operations.backup.log_batches import stored
 
 CLUSTER = SimpleNamespace(metadata=lambda *_, **__: SimpleNamespace(topics={"t": None}))
 

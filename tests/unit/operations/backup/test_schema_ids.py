@@ -7,7 +7,7 @@ from kafka.record.default_records import DefaultRecordBatchBuilder
 
 from messaging.operations.backup.log import batches
 from messaging.operations.backup.restore.schema_ids import NewIds, SchemaIds, subjects_of
-from tests.unit.operations.backup.test_batches import read
+from tests.unit.operations.backup.log_batches import read
 
 ORDER = json.dumps({"type": "record", "name": "Order", "fields": [{"name": "n", "type": "long"}]})
 SEVEN = b"\0\0\0\0\7"

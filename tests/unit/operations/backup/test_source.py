@@ -8,7 +8,7 @@ from kafka.record.default_records import DefaultRecordBatchBuilder
 
 from messaging.operations.backup.log import batches
 from messaging.operations.backup.restore.source import Chunk, SavedLog
-from tests.unit.operations.backup.test_batches import read
+from tests.unit.operations.backup.log_batches import read
 
 OLD_ID = b"\0\0\0\0\7"
 NEW_ID = b"\0\0\0\1\0"

@@ -19,7 +19,7 @@ from tests.unit.policies import judging
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from tests.unit.conftest import FakeRegistry
+    from tests.fakes.registry import FakeRegistry
 
 EMPTY = Catalogue(streams=())
 IN_FORCE = {

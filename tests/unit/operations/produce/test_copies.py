@@ -8,8 +8,7 @@ import pytest
 from messaging.admin.codec import TopicCodec
 from messaging.errors import MessagingError
 from messaging.operations.produce.records import Outgoing
-from tests.unit.admin.known import Registry
-from tests.unit.operations.produce.test_outgoing import consumed
+from tests.unit.admin.known import Registry, consumed
 
 KINDS = ["AVRO", "PROTOBUF", "JSON"]
 

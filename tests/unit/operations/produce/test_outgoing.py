@@ -7,16 +7,14 @@ from types import SimpleNamespace
 import pytest
 
 from messaging.admin import messages as pages
-from messaging.admin import record
 from messaging.admin.codec import TopicCodec
-from messaging.admin.model import Record
 from messaging.admin.search import Texts
 from messaging.admin.timed_reads import Deadline
 from messaging.cli import messages
 from messaging.errors import MessagingError
 from messaging.operations.produce.records import Outgoing
 from tests.fakes.kafka_reader import FakeKafka
-from tests.unit.admin.known import Registry
+from tests.unit.admin.known import Registry, consumed
 
 ORDER = {"type": "record", "name": "shop.Order", "fields": [{"name": "total", "type": "int"}]}
 CUSTOMER = {"type": "record", "name": "shop.Customer", "fields": [{"name": "id", "type": "int"}]}
@@ -26,11 +24,6 @@ PROTO = 'syntax = "proto3"; message Order { int32 id = 1; }'
 @pytest.fixture
 def registry():
     return Registry()
-
-
-def consumed(registry, value=b"v", key=None, topic="t"):
-    message = Record(topic=topic, partition=0, offset=0, key=key, value=value)
-    return json.loads(record.json_line(record.document(message, TopicCodec(registry))))
 
 
 def copied(registry, document, **options):

@@ -1,0 +1,30 @@
+"""A Schema Registry that is down until a test opens it."""
+
+import threading
+from contextlib import contextmanager
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+
+import requests
+
+
+@contextmanager
+def gate(registry):
+    """A proxy for a registry. It answers 503 until its event is set."""
+    opened = threading.Event()
+
+    class Handler(BaseHTTPRequestHandler):
+        def do_GET(self):
+            answer = requests.get(registry + self.path, timeout=30) if opened.is_set() else None
+            self.send_response(503 if answer is None else answer.status_code)
+            self.end_headers()
+            self.wfile.write(b"" if answer is None else answer.content)
+
+        def log_message(self, *_):
+            pass
+
+    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+        thread = threading.Thread(target=server.serve_forever)
+        thread.start()
+        yield f"http://127.0.0.1:{server.server_port}", opened
+        server.shutdown()
+        thread.join()
