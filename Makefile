@@ -78,7 +78,7 @@ test-long: tools test-host ## the shards with tests in tests/long
 	@$(call tests_under,tests/long)
 
 parity: tools ## the same questions to Pulumi's docker and kafka plugins, where those are on PATH
-	@PLUGINS=official $(PYTEST) tests/platform/plugins
+	@PLUGINS=official $(PYTEST) tests/system/deploy/plugins
 
 public: ## what a user with internet access gets: public images, official plugins; build/public has the report
 	@.ci/public

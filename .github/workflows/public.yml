@@ -15,8 +15,8 @@ on:
       - messaging/operations/backup/restore/schemas.py
       - messaging/registry/**
       - requirements.lock
-      - tests/platform/test_registry_contract.py
-      - tests/platform/test_schema_story.py
+      - tests/system/schemas/test_registry_contract.py
+      - tests/system/schemas/test_schema_story.py
 permissions:
   contents: read
 concurrency:

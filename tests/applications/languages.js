@@ -1,5 +1,5 @@
 /**
- * Reads and writes Protobuf and JSON with the client's codec, for tests/platform/test_languages.py.
+ * Reads and writes Protobuf and JSON with the client's codec, for tests/system/schemas/test_languages.py.
  *
  * node languages.js REGISTRY. Takes [topic, hex] pairs on standard input, and prints each value encoded again.
  */

@@ -1,5 +1,5 @@
 /**
- * Reads and writes generated values with the client's codec, for tests/platform/test_node_schemas.py.
+ * Reads and writes generated values with the client's codec, for tests/system/schemas/test_node_schemas.py.
  *
  * Takes the cases as JSON on standard input, and prints what became of each value. What JSON cannot hold is a list
  * that begins with its kind, such as ["long", "7"].

@@ -1,4 +1,4 @@
-"""A registry in memory with the answers of Confluent's. tests/platform/test_registry_contract.py checks them.
+"""A registry in memory with the answers of Confluent's. test_registry_contract.py checks them.
 
 It treats every valid schema as compatible.
 """

@@ -111,7 +111,7 @@ def main() -> int:
     results = []
     if options.tier == "test":
         say(head)
-        platforms = [shard for shard in shards if shard.paths[0].startswith("tests/platform")]
+        platforms = [shard for shard in shards if shard.paths[0].startswith("tests/system")]
         places = {shard.name: f"{number}/{len(platforms)}" for number, shard in enumerate(platforms)}
         run_part = partial(run, seeds=seeds(shards[0]), workers=options.workers)
         with ThreadPoolExecutor(options.parts) as pool:

@@ -8,7 +8,6 @@ import uuid
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING
 
-import pytest
 import requests
 import yaml
 from confluent_kafka import Consumer, Producer, TopicPartition
@@ -44,26 +43,6 @@ SMALL = {
     "settings": {"broker.heartbeat.interval.ms": 1000},
 }
 """`messaging:cluster` of the tests' production stacks."""
-
-
-def put_in_order(items: list[pytest.Item], folder: Path, *, seconds: float, last: str = "") -> None:
-    """Sorts a folder's tests by file and line, within the positions that they occupy in the run.
-
-    Args:
-        items: all tests of a run, changed in place.
-        folder: the folder whose tests are sorted.
-        seconds: the timeout for each test that has none of its own.
-        last: the name of a file that goes after all others.
-    """
-
-    def position(item: pytest.Item) -> tuple[bool, str, int, str]:
-        return item.path.name == last, str(item.path), item.reportinfo()[1] or 0, item.name
-
-    places = [place for place, item in enumerate(items) if folder in item.path.parents]
-    for place, item in zip(places, sorted((items[place] for place in places), key=position), strict=True):
-        if item.get_closest_marker("timeout") is None:
-            item.add_marker(pytest.mark.timeout(seconds))
-        items[place] = item
 
 
 def make(folder: Path) -> Workspace:

@@ -1,5 +1,5 @@
 /**
- * Confluent's serializers beside our client for Node.js, for tests/platform/test_languages.py.
+ * Confluent's serializers beside our client for Node.js, for tests/system/schemas/test_languages.py.
  *
  * node both.js CLIENT BROKERS REGISTRY METERS VISITS. Each writes what the other reads; prints what was read.
  */

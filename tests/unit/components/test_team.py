@@ -1,4 +1,4 @@
-"""team() and SharedPlatform. tests/platform shows what HAProxy and Kafka then refuse."""
+"""team() and SharedPlatform. tests/system/security shows what HAProxy and Kafka then refuse."""
 
 import json
 

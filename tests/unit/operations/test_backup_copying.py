@@ -1,4 +1,4 @@
-"""A log that loses records, played by a model of Kafka's leader epochs. tests/long has the real broker."""
+"""A log that loses records, played by a model of Kafka's leader epochs. The shard `backup` has a broker."""
 
 import struct
 

@@ -1,4 +1,4 @@
-"""The check of the backup's store without a Docker engine. tests/long/test_backup_stack.py has one."""
+"""The check of the backup's store without a Docker engine. The shard `backup` has one."""
 
 import gc
 import warnings

@@ -1,0 +1,394 @@
+"""A secured platform under load loses every volume; a new one is restored from the continuous backup.
+
+Before that, its brokers restart, its backup service is killed, and its store is away for a minute. The new
+platform has only the project and the store. It runs the commands of the runbook "The whole platform is lost".
+
+Takes Docker on Linux, `weed`, 8 GB of memory and 10 to 30 minutes for each stack. `-s` shows the figures.
+"""
+
+import json
+import random
+import re
+import shutil
+import threading
+import time
+import uuid
+from collections import defaultdict
+from contextlib import closing, contextmanager
+from typing import NamedTuple
+from urllib.parse import urlsplit
+
+import pytest
+import yaml
+from confluent_kafka import Consumer, Producer
+
+from messaging.admin.scan import scan
+from messaging.admin.timed_reads import Deadline
+from messaging.operations.backup.log.reader import watermarks
+from messaging.operations.backup.store import Location, Store
+from messaging.registry import wire
+from messaging.security import credentials
+from messaging.stack import Stack
+from tests.support import backends, cluster, harness, letters
+from tests.support.relay import Relay
+from tests.support.restore_site import printed
+from tests.support.traffic import QUIET
+
+pytestmark = [
+    backends.NEEDS_S3,
+    pytest.mark.timeout(3600),
+    pytest.mark.filterwarnings("ignore:(read|open)_text is deprecated"),  # kafka-python's
+]
+STREAM = "sensor-data"
+RAW = "readings"
+GROUP = "billing"
+QUEUE = f"{STREAM}.dlq.processing_error"
+RATE = 400
+"""Messages a second."""
+EVERY = 5
+"""Seconds between restore points."""
+AWAY = 60
+"""Seconds for which the store is unreachable."""
+TRIMMED = 50
+"""Messages that are deleted from the start of each partition of RAW."""
+
+
+class Message(NamedTuple):
+    """All that a restore must keep of a record."""
+
+    timestamp: int
+    key: bytes
+    value: bytes
+    headers: tuple
+
+
+class Site:
+    """One platform with tls+scram that backs up to a prefix of the bucket."""
+
+    def __init__(self, folder, stack, store, prefix):
+        folder.mkdir()
+        if stack == "prod":
+            self.workspace = cluster.make(folder)
+        else:
+            self.workspace = harness.new_workspace(folder, f"t{uuid.uuid4().hex[:6]}")
+        self.to = f"s3://{backends.BUCKET}/{prefix}"
+        keys = {"access_key": store["AWS_ACCESS_KEY_ID"], "secret": store["AWS_SECRET_ACCESS_KEY"]}
+        self.store = Store.open(Location(self.to, endpoint=store["direct"], **keys))
+        self.change("cluster", readyTimeout="300s")
+        self.change("security", profile="tls+scram")
+        self.change("canary", enabled=True)
+        self.change(
+            "backup", to=self.to, endpoint=store["url"], accessKey=keys["access_key"], every=f"{EVERY}s"
+        )
+        self.workspace.pulumi("config", "set", "--secret", "messaging:backupSecret", text=keys["secret"])
+
+    def change(self, key, **values):
+        file = self.workspace.root / f"Pulumi.{self.workspace.stack}.yaml"
+        content = yaml.safe_load(file.read_text())
+        content["config"].setdefault(f"messaging:{key}", {}).update(values)
+        file.write_text(yaml.safe_dump(content, sort_keys=False))
+
+    def up(self):
+        done = self.workspace.up("--skip-preview", timeout=1200)
+        self.connect()
+        return done.text
+
+    def connect(self):
+        credentials._readings.clear()  # the new platform's broker has the old name
+        with pytest.MonkeyPatch.context() as patch:
+            for name, value in self.workspace.variables().items():
+                patch.setenv(name, value)
+            self.platform, self.kafka = Stack(self.workspace.root, self.workspace.stack).platform.connect()
+            with self.platform.registry_client() as registry:
+                self.schema = wire.WireCodec(registry).newest(f"{STREAM}-value")
+
+    def follow_runbook(self, old):
+        """Runs its commands in a checkout that has the old stack's file, and no state."""
+        root = self.workspace.root
+        stack = self.workspace.stack
+        shutil.rmtree(root / ".pulumi")
+        shutil.copy(old.workspace.root / f"Pulumi.{stack}.yaml", root)
+        self.workspace.instance, self.workspace.offset = old.workspace.instance, old.workspace.offset
+        for line in printed("restore.md", "The whole platform is lost"):
+            own = line.replace("s3://acme-kafka/prod-2", self.to).replace("s3://acme-kafka/prod", old.to)
+            own = own.replace(" prod", f" {stack}").replace("pulumi up", "pulumi up --yes")
+            with timed(line):
+                done = self.workspace.shell(own, timeout=1200)
+            report(done.text if "restore" in line else "")
+        self.connect()
+
+    def write_keys(self):
+        """Writes readings with Avro keys; returns bytes and partition of each such key in the topic."""
+        reading = {"timestamp": 1, "value": 1.5, "unit": "K"}
+        for number in range(8):
+            value = json.dumps(reading | {"sensor_id": f"keyed-{number}"})
+            self.run("topic", "produce", STREAM, "--key", f"keyed-{number}", "-v", value)
+        partitions = self.messages(STREAM).items()
+        return {
+            (message.key, partition)
+            for partition, by_offset in partitions
+            for message in by_offset.values()
+            if b"keyed" in message.key
+        }
+
+    def command(self, *words, **options):
+        """Runs a command on the stack. `tests.support.letters` calls this, too."""
+        return self.workspace.command(*words, "--stack", self.workspace.stack, **options)
+
+    def run(self, *words):
+        return self.command("messaging", *words, timeout=600)
+
+    def service(self):
+        filters = {"name": f"^/{self.workspace.instance}-kafka-backup"}
+        (container,) = harness.client().containers.list(all=True, filters=filters)
+        return container
+
+    def wait_for_point(self):
+        """Waits for a restore point that contains every message acknowledged so far."""
+        now = time.time() * 1000
+        harness.wait_for(lambda: self.store.newest().time > now, "a new point", 180, pause=1)
+
+    def messages(self, *topics):
+        """The messages of each partition, by offset."""
+        known = self.kafka.metadata(Deadline(20), fresh=True).topics
+        marks = watermarks(
+            self.kafka, [partition for topic in topics for partition in known[topic].online_partitions]
+        )
+        begin, end = (
+            {partition: getattr(mark, side) for partition, mark in marks.items()} for side in ("low", "high")
+        )
+        by_partition = defaultdict(dict)
+        for record in scan(self.kafka.client, begin, end):
+            headers = tuple(map(tuple, record.headers))
+            message = Message(record.timestamp, record.key, record.value, headers)
+            by_partition[record.topic, record.partition][record.offset] = message
+        return by_partition
+
+    def schemas(self):
+        with self.platform.registry_client() as registry:
+            return {
+                (subject, number): (registry.version(subject, number), registry.compatibility(subject))
+                for subject in registry.subjects()
+                for number in registry.versions(subject)
+            } | {"global": registry.compatibility()}
+
+    def to_replay(self):
+        rows = self.run("dlq", "replay", STREAM, "-o", "json").json()
+        return sorted((row["what"], row["messages"], row["group"]) for row in rows)
+
+
+class Load:
+    """Writes Avro to a stream and random bytes to a topic, which a group reads."""
+
+    def __init__(self, site):
+        self.acknowledged = defaultdict(dict)
+        """Each message with the time of its acknowledgement, by partition and offset."""
+        self.failed = []
+        self.read = {}
+        self._site = site
+        self._stop = threading.Event()
+        # Not the reader's own settings: with those, a client that loses its brokers does not look for them.
+        address = {"bootstrap.servers": site.kafka.client["bootstrap.servers"]}
+        self._client = address | site.kafka.login.librdkafka() | QUIET
+        self._threads = [threading.Thread(target=work, daemon=True) for work in (self._write, self._read)]
+
+    def __enter__(self):
+        for thread in self._threads:
+            thread.start()
+        return self
+
+    def __exit__(self, *_):
+        self._stop.set()
+        for thread in self._threads:
+            thread.join(30)
+
+    def _write(self):
+        settings = {"enable.idempotence": True, "compression.type": "lz4", "linger.ms": 50}
+        producer = Producer(self._client | settings | {"delivery.timeout.ms": 600_000})
+        chance = random.Random(1)  # noqa: S311
+        began = time.monotonic()
+        number = 0
+        while not self._stop.wait(0.05):
+            while number < (time.monotonic() - began) * RATE and len(producer) < 10 * RATE:
+                number = number + 1
+                now = int(time.time() * 1000)
+                reading = {"sensor_id": f"s{number}", "timestamp": now, "value": number / 7, "unit": "K"}
+                value = self._site.schema.write(reading) if number % 2 else chance.randbytes(number % 900 + 1)
+                message = Message(now, b"%d" % number, value, (("trace", chance.randbytes(8)),))
+                producer.produce(
+                    STREAM if number % 2 else RAW,
+                    **message._asdict() | {"headers": [*message.headers]},
+                    on_delivery=lambda error, stored, message=message: self._note(error, stored, message),
+                )
+            producer.poll(0)
+        producer.purge()
+
+    def wait_until_flowing(self):
+        """Waits until each partition acknowledges a message: a load that has stalled proves nothing."""
+        before = {partition: len(written) for partition, written in [*self.acknowledged.items()]}
+        harness.wait_for(
+            lambda: all(len(self.acknowledged[partition]) > count for partition, count in before.items()),
+            "new acknowledgements",
+            180,
+        )
+
+    def _note(self, error, stored, message):
+        if error:
+            self.failed.append(error)
+        else:
+            self.acknowledged[stored.topic(), stored.partition()][stored.offset()] = (time.time(), message)
+
+    def _read(self):
+        settings = {"group.id": GROUP, "auto.offset.reset": "earliest", "auto.commit.interval.ms": 1000}
+        with closing(Consumer(self._client | settings)) as consumer:
+            consumer.subscribe([RAW])
+            while not self._stop.is_set():
+                for message in consumer.consume(1000, 0.2):
+                    if not message.error():
+                        self.read[RAW, message.partition()] = message.offset()
+
+
+@pytest.fixture
+def store():
+    with backends.s3() as variables:
+        direct = variables["PULUMI_BACKEND_URL"].partition("endpoint=")[2].partition("&")[0]
+        with Relay(urlsplit(direct).port) as relay:
+            yield variables | {"direct": direct, "url": relay.url, "relay": relay}
+
+
+@pytest.fixture(params=["dev", "prod"])
+def sites(request, tmp_path, store):
+    """Makes platforms that share neither state nor passwords."""
+    created = []
+
+    def make(prefix):
+        created.append(Site(tmp_path / prefix, request.param, store, prefix))
+        return created[-1]
+
+    yield make
+    for site in created:
+        site.workspace.remove()
+
+
+def report(line):
+    print(f"{time.strftime('%H:%M:%S')} {line}", flush=True)  # noqa: T201 - the figures are to be reported
+
+
+@contextmanager
+def timed(what):
+    began = time.monotonic()
+    yield
+    report(f"{what}: {time.monotonic() - began:.0f} s")
+
+
+def prepare(site, load):
+    """Makes offsets differ from counts, and adds a group that stands still, dead letters and a schema."""
+    harness.wait_for(lambda: len(load.read) == 3 and min(load.read.values()) > 4 * TRIMMED, "traffic", 180)
+    site.wait_for_point()  # a trim of messages that the backup has not read yet leaves a gap
+    site.run("topic", "trim", RAW, "--before", str(TRIMMED), "--yes")
+    site.run("group", "reset-offsets", "archive", "--to", str(TRIMMED + 37), "-t", RAW, "--execute")
+    letters.write(site, STREAM, 8)
+    site.run("dlq", "replay", STREAM, "--where", "database", "--execute")
+    letters.write(site, STREAM, 3)
+    with site.platform.registry_client() as registry:
+        for number in range(3):
+            fields = [{"name": f"n{number}", "type": "int", "default": 0}]
+            registry.register(
+                "audit-value", json.dumps({"type": "record", "name": "Audit", "fields": fields})
+            )
+        registry.delete_version("audit-value", 2)
+        registry.set_compatibility("", "FULL")
+
+
+def disturb(site, relay):
+    """Restarts the brokers, kills the service and takes the store away; returns what the canary saw."""
+    with timed("rolling restart"):
+        site.change("cluster", heap="480m")
+        canary = re.findall("canary during the .*", site.up())
+    report(canary)
+    site.wait_for_point()
+
+    service = site.service()
+    service.kill()
+    service.wait()
+    service.start()
+    with timed("next point after the kill"):
+        site.wait_for_point()
+
+    with relay.away():
+        back_at = time.monotonic() + AWAY
+        last = site.store.newest().number
+        harness.wait_for(lambda: time.monotonic() > back_at, "the end of the outage", 2 * AWAY)
+        assert site.store.newest().number <= last + 1
+    with timed("next point after the store was away"):
+        site.wait_for_point()
+    return canary
+
+
+def compare(new, load, point, restored):
+    """Checks messages and groups; returns how many messages had to come back, and how many did not."""
+    needed = lost = 0
+    committed = new.kafka.committed([GROUP, "archive"], Deadline(20))
+    for partition, written in load.acknowledged.items():
+        first = TRIMMED if partition[0] == RAW else 0
+        expected = {offset: message for offset, (_, message) in sorted(written.items()) if offset >= first}
+        due = sum(written[offset][0] * 1000 < point.time for offset in expected)
+        got = [message for message in restored[partition].values() if message.key.isdigit()]
+        assert len(got) >= due > 0, partition
+        assert got[: len(expected)] == [*expected.values()][: len(got)], partition
+        needed = needed + due
+        lost = lost + max(0, len(expected) - len(got))
+    for group in (GROUP, "archive"):
+        assert len(committed[group]) == len(point.groups[group]) == 3
+        for topic, number, offset in point.groups[group]:
+            last_read = restored[topic, number][committed[group][topic, number] - 1]
+            assert last_read == load.acknowledged[topic, number][offset - 1][1], group
+    assert set(committed["archive"].values()) == {37}
+    return needed, lost
+
+
+def test_a_new_platform_gets_back_all_that_was_acknowledged_before_the_last_point(sites, store):
+    old = sites("first")
+    with timed("first platform"):
+        old.up()
+    old.run("topic", "create", RAW, "-p", "3")
+    with Load(old) as load:
+        prepare(old, load)
+        keys = old.write_keys()
+        canary = disturb(old, store["relay"])
+        schemas = old.schemas()
+        dead_letters = old.messages(QUEUE)
+        to_replay = old.to_replay()
+        load.wait_until_flowing()
+        old.wait_for_point()
+        assert load.failed == []
+        lost_at = time.time()
+        for container in harness.client().containers.list(filters={"name": f"^/{old.workspace.instance}-"}):
+            container.kill()
+        old.workspace.remove()
+    assert old.workspace.remains() == []
+    point = old.store.newest()
+
+    new = sites("second")
+    new.follow_runbook(old)
+    new.run("backup", "verify", old.to, "--deep")
+
+    restored = new.messages(STREAM, RAW)
+    needed, lost = compare(new, load, point, restored)
+    assert new.schemas() == schemas
+    assert new.messages(QUEUE) == dead_letters
+    assert new.to_replay() == to_replay
+    assert sum(count for what, count, _ in to_replay if what.startswith("goes")) == 7
+    report(
+        f"{needed:,} messages are back; the point was {lost_at - point.time / 1000:.1f} s old, {lost} lost"
+    )
+
+    new.wait_for_point()
+    new.run("backup", "verify", "--deep")
+    saved = sum(span.end - span.start for span in new.store.newest().spans if span.topic in (STREAM, RAW))
+    assert saved == sum(map(len, restored.values())), "the new platform backs up what was restored"
+    assert new.write_keys() == keys, "each key has its old bytes and partition"
+    assert len(keys) == 8
+    assert old.store.newest() == point
+    new.workspace.pulumi("preview", "--expect-no-changes", timeout=600)
+    assert old.workspace.stack == "dev" or re.search(r"all [\d,]+ probes came back", canary[0]), canary
