@@ -8,7 +8,7 @@ import json
 import threading
 from contextlib import contextmanager
 from dataclasses import dataclass
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import BaseHTTPRequestHandler
 from urllib.parse import parse_qsl, unquote
 
 from google.protobuf.descriptor_pb2 import FileDescriptorProto
@@ -17,6 +17,7 @@ from messaging import languages
 from messaging.errors import SchemaError
 from messaging.languages.protobuf.descriptors import all_messages
 from messaging.languages.protobuf.printing import printed
+from tests.support.http_server import serving
 
 
 class ApiError(Exception):
@@ -221,10 +222,6 @@ def running():
 
         do_GET = do_POST = do_PUT = do_DELETE = respond  # noqa: N815 - the names that the server calls
 
-    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
-        registry.url = f"http://127.0.0.1:{server.server_port}"
-        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
-        try:
-            yield registry
-        finally:
-            server.shutdown()
+    with serving(Handler) as port:
+        registry.url = f"http://127.0.0.1:{port}"
+        yield registry

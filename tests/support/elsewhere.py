@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import shutil
 import ssl
-import threading
 import uuid
 from contextlib import closing, contextmanager
 from dataclasses import dataclass
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import BaseHTTPRequestHandler
 from typing import TYPE_CHECKING, Any
 
 import requests
@@ -20,6 +19,7 @@ from messaging.security import certificates
 from messaging.security.credentials import load
 from tests.support import foreign_cluster, harness
 from tests.support.foreign_cluster import PASSWORD, USER
+from tests.support.http_server import serving
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -72,15 +72,8 @@ def registry(cluster: ForeignCluster, authority: Pair) -> Iterator[str]:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         pair = certificates.issue(authority, "registry", [cluster.host], days=2)
         load(context, pair.key + pair.certificate)
-        with ThreadingHTTPServer((cluster.host, 0), Door) as server:
-            server.socket = context.wrap_socket(
-                server.socket, server_side=True, do_handshake_on_connect=False
-            )
-            thread = threading.Thread(target=server.serve_forever)
-            thread.start()
-            yield f"https://{cluster.host}:{server.server_port}"
-            server.shutdown()
-            thread.join()
+        with serving(Door, cluster.host, context) as port:
+            yield f"https://{cluster.host}:{port}"
 
 
 @dataclass

@@ -5,9 +5,8 @@ from __future__ import annotations
 import asyncio
 import json
 import sys
-import threading
 from base64 import b64encode
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import BaseHTTPRequestHandler
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
 
@@ -22,6 +21,7 @@ from tests.fakes.pulumi_engine import PulumiEngine
 from tests.fakes.registry import FakeRegistry
 from tests.support import default_settings
 from tests.support.default_settings import IMAGES, PRODUCTION_IMAGES
+from tests.support.http_server import serving
 from tests.unit.configured import PINS
 
 if TYPE_CHECKING:
@@ -74,14 +74,10 @@ def registry() -> Iterator[FakeRegistry]:
         def log_message(self, format: str, *args: object) -> None:  # noqa: A002 - the base class's name
             return
 
-    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
-        server.daemon_threads = True
-        fake.url = f"http://127.0.0.1:{server.server_port}"
-        thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.01})
-        thread.start()
+    with serving(Handler) as port:
+        fake.url = f"http://127.0.0.1:{port}"
         yield fake
-        server.shutdown()
-        thread.join()
+        fake.ready.set()
 
 
 @pytest.fixture

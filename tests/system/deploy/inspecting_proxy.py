@@ -14,13 +14,15 @@ import ssl
 import threading
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import BaseHTTPRequestHandler
 from typing import TYPE_CHECKING, Any
 
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
+
+from tests.support.http_server import serving
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -130,15 +132,8 @@ def running(folder: Path, plain: set[str]) -> Iterator[Proxy]:
     class Handler(_Handler):
         settings = (authority, inspected, plain)
 
-    server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-    thread = threading.Thread(target=server.serve_forever)
-    thread.start()
-    try:
-        yield Proxy(port=server.server_address[1], authority=authority, inspected=inspected)
-    finally:
-        server.shutdown()
-        server.server_close()
-        thread.join()
+    with serving(Handler) as port:
+        yield Proxy(port=port, authority=authority, inspected=inspected)
 
 
 class _Handler(BaseHTTPRequestHandler):

@@ -6,13 +6,13 @@ It needs one development platform and about five minutes.
 import json
 import shutil
 import subprocess
-import threading
 import uuid
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import BaseHTTPRequestHandler
 
 import pytest
 
 from tests.support import harness, manual
+from tests.support.http_server import serving
 
 pytestmark = harness.needs("git")
 UNSET = dict.fromkeys(("PULUMI_CONFIG_PASSPHRASE", "SHARED_PASSPHRASE", "PULUMI_ACCESS_TOKEN"), "")
@@ -38,10 +38,8 @@ class Transit(BaseHTTPRequestHandler):
 
 @pytest.fixture
 def vault():
-    with ThreadingHTTPServer(("127.0.0.1", 0), Transit) as server:
-        threading.Thread(target=server.serve_forever).start()
-        yield {"VAULT_ADDR": f"http://127.0.0.1:{server.server_port}", "VAULT_TOKEN": "of-this-test"}
-        server.shutdown()
+    with serving(Transit) as port:
+        yield {"VAULT_ADDR": f"http://127.0.0.1:{port}", "VAULT_TOKEN": "of-this-test"}
 
 
 @pytest.fixture

@@ -1,16 +1,16 @@
 """The real registry carries out a change, but its answer is lost, so the client sends the request again."""
 
 import json
-import threading
 import uuid
 from contextlib import closing
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import BaseHTTPRequestHandler
 
 import pytest
 import requests
 
 from messaging.registry import transport as schema_registry
 from messaging.registry.client import CONTENT_TYPE, RegistryClient
+from tests.support.http_server import serving
 
 SECONDS = 3.0
 
@@ -39,11 +39,11 @@ def registry(platform, monkeypatch):
         do_GET = do_POST = do_PUT = do_DELETE = forward  # noqa: N815 - the names that the server calls
 
     monkeypatch.setattr(schema_registry, "ANSWER_SECONDS", SECONDS)
-    with ThreadingHTTPServer(("127.0.0.1", 0), Proxy) as server:
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        with closing(RegistryClient(f"http://127.0.0.1:{server.server_port}", seconds=SECONDS)) as client:
-            yield client
-        server.shutdown()
+    with (
+        serving(Proxy) as port,
+        closing(RegistryClient(f"http://127.0.0.1:{port}", seconds=SECONDS)) as client,
+    ):
+        yield client
 
 
 def door(field):

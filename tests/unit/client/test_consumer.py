@@ -130,10 +130,11 @@ def test_a_message_that_was_replayed_for_another_group_is_skipped(make_consumer,
 def test_a_second_signal_stops_the_consumer_while_the_handler_hangs(make_consumer, send):
     send()
     handling = threading.Event()
+    stopped = threading.Event()
 
     def handle(_):
         handling.set()
-        threading.Event().wait()
+        stopped.wait()
 
     def interrupt():
         handling.wait()
@@ -145,6 +146,7 @@ def test_a_second_signal_stops_the_consumer_while_the_handler_hangs(make_consume
     threading.Thread(target=interrupt).start()
 
     consumer.run()
+    stopped.set()
 
 
 def test_run_refuses_a_returned_coroutine_and_does_not_commit_its_message(make_consumer, send):

@@ -1,5 +1,6 @@
 """Stream in somebody's own program, with the checks that guard it."""
 
+import asyncio
 import json
 import sys
 
@@ -40,7 +41,11 @@ def refusal(engine, program):
 def run_as_program(program):
     """Runs a program as Pulumi's language host does, so that the hooks at its end run."""
     settings.set_root_resource(None)
-    _sync_await(stack.run_in_stack(program))
+    task = asyncio.ensure_future(stack.run_in_stack(program))
+    try:
+        _sync_await(task)
+    finally:
+        task.exception()  # SystemExit leaves the event loop before anybody has asked the task for it
 
 
 def failures(provider, olds, news):

@@ -1,13 +1,13 @@
 """A registry that reads a request and never answers it. The real one does so too rarely for a test."""
 
-import threading
 from contextlib import closing, contextmanager
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import BaseHTTPRequestHandler
 
 import pytest
 
 from messaging.registry import transport as schema_registry
 from messaging.registry.client import RegistryClient, UnreachableError
+from tests.support.http_server import serving
 
 SECONDS = 1.0
 ANSWER = b'HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\n["a"]'
@@ -31,13 +31,11 @@ def dropping(*numbers, after=0, closes=False):
             self.wfile.write(ANSWER[:after] if len(paths) in numbers else ANSWER)
             self.close_connection = closes
 
-    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
-        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
-        try:
-            with closing(RegistryClient(f"http://127.0.0.1:{server.server_port}", seconds=SECONDS)) as client:
-                yield client
-        finally:
-            server.shutdown()
+    with (
+        serving(Handler) as port,
+        closing(RegistryClient(f"http://127.0.0.1:{port}", seconds=SECONDS)) as client,
+    ):
+        yield client
 
 
 @pytest.mark.usefixtures("patient")

@@ -1,0 +1,237 @@
+"""A pytest plugin: a task, thread, process or exception that outlives its test fails that test.
+
+Left alone, these disturb whichever test runs when they end or are collected. What a fixture of a wider scope
+starts belongs to that fixture, and must be gone after its teardown.
+"""
+
+import asyncio
+import gc
+import logging
+import os
+import signal
+import sys
+import threading
+import time
+import traceback
+import uuid
+from collections.abc import Generator, Iterator
+from concurrent.futures.thread import _worker as _pool_worker
+from contextlib import suppress
+from dataclasses import dataclass
+from pathlib import Path
+from types import FrameType
+
+import pytest
+from _pytest.threadexception import collect_thread_exception
+from _pytest.unraisableexception import collect_unraisable
+
+RUN_VARIABLE = "TEST_RUN"
+"""Processes inherit it, so an orphan still shows which run of pytest it came from."""
+
+
+@dataclass(frozen=True)
+class Process:
+    """A process that descends from this one."""
+
+    pid: int
+
+    def is_alive(self) -> bool:
+        """Whether it still runs. A zombie does not."""
+        return _status(self.pid)[0] not in "ZX"
+
+    def __str__(self) -> str:
+        return f"the process {self.pid}: {' '.join(_words(self.pid, 'cmdline'))[:200]}"
+
+
+Running = threading.Thread | Process
+
+
+class AsyncioLog(logging.Handler):
+    """Keeps asyncio's reports of the tasks that were collected while the test ran."""
+
+    def __init__(self) -> None:
+        super().__init__(logging.ERROR)
+        self._lost: list[str] = []
+
+    def emit(self, record: logging.LogRecord) -> None:
+        """Keeps a report, unformatted: formatting a traceback inside `ast.parse` breaks Python 3.11."""
+        if "never retrieved" in str(record.msg) or "destroyed but it is pending" in str(record.msg):
+            self._lost.append(" ".join(str(record.msg).split())[:500])
+
+    def take(self) -> list[str]:
+        """Returns the reports since the last call."""
+        lost, self._lost = self._lost, []
+        return lost
+
+
+class Leaks:
+    """Knows who started each thread and process, and checks after each test what should have ended."""
+
+    def __init__(self, grace_seconds: float) -> None:
+        self._grace_seconds = grace_seconds
+        self._run = os.environ[RUN_VARIABLE] = uuid.uuid4().hex
+        self._pids = _pids()
+        self._threads: set[threading.Thread] = set()
+        self._due: dict[Running, str] = {}
+        """What must be gone when the current test ends, with who started it."""
+        self._handed_over: dict[Running, str] = {}
+        """What must be gone when the last test ends."""
+        self._asyncio_log = AsyncioLog()
+        logging.getLogger("asyncio").addHandler(self._asyncio_log)
+
+    def pytest_collection_finish(self) -> None:
+        """Takes what the imports have started and allocated as given."""
+        self._newly_started()
+        gc.collect()
+        gc.freeze()
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_fixture_setup(self, fixturedef: pytest.FixtureDef) -> Generator[None, object, object]:
+        """Lets a fixture of a wider scope keep what it starts until its teardown."""
+        if fixturedef.scope == "function":
+            return (yield)
+        self._due |= dict.fromkeys(self._newly_started(), "this test")
+        try:
+            return (yield)
+        finally:
+            kept = dict.fromkeys(self._newly_started(), f"the fixture {fixturedef.argname}")
+            fixturedef.addfinalizer(lambda: self._due.update(kept))
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_runtest_teardown(self, item: pytest.Function, nextitem: pytest.Item | None) -> Iterator[None]:
+        """Fails the test for all that it has left behind."""
+        try:
+            yield
+        finally:
+            if item.get_closest_marker("hands_over"):
+                self._handed_over |= dict.fromkeys(self._newly_started(), item.nodeid)
+            self._due |= dict.fromkeys(self._newly_started(), "this test")
+            if nextitem is None:
+                self._due |= self._handed_over
+            item.funcargs.clear()  # pytest would keep the fixtures' values until after its report
+            leaks = _unfinished_tasks()
+            gc.collect()
+            leaks += self._still_running() + self._asyncio_log.take() + _late_exceptions(item.config)
+            # The next collection then looks only at the next test's objects, which takes about a millisecond.
+            gc.freeze()
+        if leaks:
+            pytest.fail("left behind: " + "\nleft behind: ".join(leaks), pytrace=False)
+
+    def _newly_started(self) -> list[Running]:
+        """Returns the threads and processes that have appeared since the last call."""
+        threads = set(threading.enumerate())
+        pids = _pids()
+        # Python lists a native library's thread once it has called back, and cannot tell when it ends.
+        started: list[Running] = [
+            thread for thread in threads - self._threads if not thread.name.startswith("Dummy-")
+        ]
+        started += [Process(pid) for pid in pids - self._pids if self._is_descendant(pid)]
+        self._threads = threads
+        self._pids = pids
+        return started
+
+    def _is_descendant(self, pid: int) -> bool:
+        while pid > 1:
+            if pid == os.getpid() or f"{RUN_VARIABLE}={self._run}" in _words(pid, "environ"):
+                return True
+            pid = _status(pid)[1]
+        return False
+
+    def _still_running(self) -> list[str]:
+        """Waits for what is due, which may be about to end. Names the rest, and kills its processes."""
+        deadline = time.monotonic() + self._grace_seconds
+        while any(map(_is_busy, self._due)) and time.monotonic() < deadline:
+            time.sleep(0.005)
+        left = [*filter(_is_busy, self._due)]
+        leaks = [f"{_describe(running)}, started by {self._due[running]}" for running in left]
+        self._threads -= self._due.keys() - {*left}  # a later test may give a pool's idle thread work again
+        self._due.clear()
+        for running in left:
+            if isinstance(running, Process):
+                with suppress(ProcessLookupError, PermissionError):
+                    os.kill(running.pid, signal.SIGKILL)
+        return leaks
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    """Adds the plugin's setting."""
+    parser.addini("leak_grace", "seconds in which threads and processes must end", type="float", default=10)
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    """Starts watching."""
+    config.addinivalue_line(
+        "markers", "hands_over: the test may start threads and processes that a shared fixture ends later"
+    )
+    config.pluginmanager.register(Leaks(config.getini("leak_grace")))
+
+
+def _late_exceptions(config: pytest.Config) -> list[str]:
+    """Returns what finalizers and threads have just raised. pytest would report it in the next test."""
+    raised = []
+    for collect in (collect_unraisable, collect_thread_exception):
+        try:
+            collect(config)
+        except (pytest.PytestWarning, ExceptionGroup) as warnings:
+            raised.append("".join(traceback.format_exception(warnings)))
+    return raised
+
+
+def _unfinished_tasks() -> list[str]:
+    """Names the test's tasks that are pending, or whose exception nobody has retrieved, and silences them.
+
+    asyncio would report them only when they are collected, and a module may hold them until a later test.
+    """
+    leaks = []
+    # Frozen objects are not listed. `type` spares proxies, which `isinstance` would ask for their class.
+    for future in [born for born in gc.get_objects() if issubclass(type(born), asyncio.Future)]:
+        if future._log_traceback:
+            leaks.append(f"a failed task: {future!r}"[:500])
+            future.exception()
+        elif isinstance(future, asyncio.Task) and not future.done() and not future.get_loop().is_running():
+            leaks.append(f"a pending task: {future!r}"[:500])
+            future._log_destroy_pending = False
+    return leaks
+
+
+def _is_busy(running: Running) -> bool:
+    """Whether it runs, and is not a pool's thread that waits for work. Modules keep such pools."""
+    frame = _frame(running) if isinstance(running, threading.Thread) else None
+    if frame and frame.f_code is _pool_worker.__code__:
+        return not frame.f_locals["work_queue"].empty()
+    return running.is_alive()
+
+
+def _frame(thread: threading.Thread) -> FrameType | None:
+    return sys._current_frames().get(thread.ident or 0)
+
+
+def _describe(running: Running) -> str:
+    if isinstance(running, Process):
+        return str(running)
+    frame = _frame(running)
+    place = f" at {frame.f_code.co_filename}:{frame.f_lineno}" if frame else ""
+    return f"the thread {running.name}{place}"
+
+
+def _pids() -> set[int]:
+    """The ids of all processes. Empty without /proc, as on macOS."""
+    with suppress(FileNotFoundError):
+        return {int(name) for name in os.listdir("/proc") if name.isdigit()}  # noqa: PTH208 - twice as fast
+    return set()
+
+
+def _status(pid: int) -> tuple[str, int]:
+    """A process's state and parent."""
+    try:
+        state, parent, *_ = Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2].split()
+    except (OSError, ValueError):
+        return "X", 0
+    return state.decode(), int(parent)
+
+
+def _words(pid: int, file: str) -> list[str]:
+    try:
+        return Path(f"/proc/{pid}/{file}").read_text(errors="replace").split("\0")
+    except OSError:
+        return []
