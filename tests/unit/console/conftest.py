@@ -1,6 +1,8 @@
 """Fixtures for tests that read a cluster."""
 
 import pytest
+from flask import Flask
+from jinja2 import FileSystemBytecodeCache
 
 from tests.fakes.kafka_reader import FakeKafka
 
@@ -8,3 +10,11 @@ from tests.fakes.kafka_reader import FakeKafka
 @pytest.fixture
 def kafka():
     return FakeKafka()
+
+
+@pytest.fixture(autouse=True)
+def compile_templates_once(monkeypatch, tmp_path_factory):
+    """Each test makes an application of its own, which would compile all its templates again."""
+    folder = tmp_path_factory.getbasetemp() / "templates"
+    folder.mkdir(exist_ok=True)
+    monkeypatch.setattr(Flask, "jinja_options", {"bytecode_cache": FileSystemBytecodeCache(folder)})

@@ -13,6 +13,7 @@ import pytest
 from images import catalogue
 from images.build import missing
 from images.catalogue import IMAGES, PROJECT
+from messaging import imports
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -21,6 +22,7 @@ if TYPE_CHECKING:
 REGISTRY = {"kafka", "schema-registry"}
 OWN = {"console", "services"}
 ALL = {"base", "java", "haproxy", "python", "monitoring"} | REGISTRY | OWN
+IMPORTS: dict[bytes, list[str]] = {}
 
 
 @pytest.fixture(scope="module")
@@ -39,6 +41,19 @@ def copied(original: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
     monkeypatch.setattr(catalogue, "CERTIFICATES", original / "certificates")
     yield
     clear_cached_inputs()
+
+
+@pytest.fixture(autouse=True)
+def parse_each_text_once(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Naming the images parses 200 modules, of which a test changes at most one."""
+    parse = imports._imports
+
+    def known_imports(file: Path) -> list[str]:
+        if (text := file.read_bytes()) not in IMPORTS:
+            IMPORTS[text] = [*parse(file)]
+        return IMPORTS[text]
+
+    monkeypatch.setattr(imports, "_imports", known_imports)
 
 
 @pytest.fixture
