@@ -18,8 +18,9 @@ DOCKER_DATA_ROOT ?=
 # What `make reclaim` does with volumes: `yes` removes them with the data in them.
 VOLUMES ?=
 
-# How many unit tests run at the same time, and how many parts of `make test`: two platforms fill two processors.
-WORKERS ?= 2
+# How many unit tests run at the same time: some only wait. And how many parts of `make test-all`: two platforms fill two
+# processors.
+WORKERS ?= 3
 PLATFORMS ?= 2
 # Which shards of tests/shards.toml run; empty for all. For test-slow, test-production and test-long: pytest's -k.
 ONLY ?=
@@ -27,16 +28,19 @@ ONLY ?=
 CHANGED ?=
 # `yes` also runs the proofs whose result still holds.
 AGAIN ?=
+# `yes` accepts an earlier result only if no source at all has changed since, guarded or not.
+RELEASE ?=
 RUNNER = $(BIN)/python -m tests.runner
-CHOICE = --only '$(ONLY)' --changed '$(CHANGED)' $(if $(filter yes,$(AGAIN)),--again)
-# $(call tests_under,FOLDER): the shards with tests in that folder, or those of its tests that ONLY selects.
-tests_under = $(if $(ONLY),$(PYTEST) $(1) -k '$(ONLY)',$(RUNNER) proofs --under $(1) $(CHOICE))
+CHOICE = --only '$(ONLY)' --changed '$(CHANGED)' $(if $(filter yes,$(AGAIN)),--again) $(if $(filter yes,$(RELEASE)),--release)
+# The shards that tests/shards.toml lists for this target, or those of their tests that ONLY selects.
+OF_TARGET = $(RUNNER) proofs --target $@
+LISTED_TESTS = $(if $(ONLY),$(PYTEST) $$($(OF_TARGET) --files) -k '$(ONLY)',$(OF_TARGET) $(CHOICE))
 
 # Selects or creates the stack, and runs the Pulumi command that follows on it.
 ON_STACK = $(BIN)/python -m plugins.cli.stack $(STACK)
 
 .DEFAULT_GOAL := help
-.PHONY: help up destroy preview test proofs soak test-slow test-production test-hosts test-long parity public check format docs site images ready tools host lock reclaim clean
+.PHONY: help up destroy preview test test-all proofs soak test-slow test-production test-hosts test-long parity public check format docs site images ready tools host lock reclaim clean
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -54,28 +58,21 @@ destroy: $(VENV)/.installed ## remove the platform with its data
 reclaim: $(VENV)/.installed ## remove this stack's Docker objects that no state knows (VOLUMES=yes: with their data)
 	@$(BIN)/messaging reclaim --yes --stack $(STACK) $(if $(filter yes,$(VOLUMES)),--volumes)
 
-test: tools test-host ## what every change must pass: units, Node.js, and the main story on two development platforms
-	@$(RUNNER) test $(CHOICE) --workers $(WORKERS) --parts $(PLATFORMS)
-
-# A mistake in ONLY or CHANGED is refused before the set-up.
-proofs soak:
-	@$(PYTHON) -m tests.runner $@ $(CHOICE) --list >/dev/null
-	@$(MAKE) tools test-host
-	@$(RUNNER) $@ $(CHOICE)
-proofs: ## all other tests, in shards; continues where it stopped (ONLY=shard, CHANGED=commit, AGAIN=yes)
+# A mistake in ONLY or CHANGED is refused before the set-up. The parts of `make test` need only what `make up` needs.
+test test-all proofs soak:
+	@needs=$$($(PYTHON) -m tests.runner $@ $(CHOICE) --set-up) && $(MAKE) $$needs
+	@$(RUNNER) $@ $(CHOICE) --workers $(WORKERS) --parts $(PLATFORMS)
+test: ## the unit tests, and a short story on real containers: 3 minutes
+test-all: ## what every change must pass: `make test`, the slow unit tests, Node.js, and the long stories
+proofs: ## all other tests, in shards; continues where it stopped (ONLY=shard, CHANGED=commit, AGAIN=yes, RELEASE=yes)
 soak: ## what takes hours, and the generated tests with fresh seeds (ONLY=shard, SEEDS='7 8')
 
-test-slow: tools test-host ## the shards with tests on development platforms
-	@$(call tests_under,tests/platform)
-
-test-production: tools test-host ## the shards with tests in tests/production
-	@$(call tests_under,tests/production)
-
-test-hosts: tools test-host ## the shards with platforms on other machines
-	@$(call tests_under,tests/hosts)
-
-test-long: tools test-host ## the shards with tests in tests/long
-	@$(call tests_under,tests/long)
+test-slow test-production test-hosts test-long: tools test-host
+	@$(LISTED_TESTS)
+test-slow: ## the proofs on development platforms
+test-production: ## the proofs of production's promises: roll, production and growth
+test-hosts: ## the proofs with platforms on other machines
+test-long: ## the proofs that take long or need the whole machine
 
 parity: tools ## the same questions to Pulumi's docker and kafka plugins, where those are on PATH
 	@PLUGINS=official $(PYTEST) tests/system/deploy/plugins

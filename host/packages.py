@@ -96,7 +96,7 @@ TESTS: tuple[Need, ...] = (
     Need(package="openssh-client", command="ssh", why="tests with a Docker engine on another machine"),
     Need(package="openssh-server", command="sshd", why="tests with a Docker engine on another machine"),
 )
-"""Additional packages for ``make test``."""
+"""Additional packages for ``make test-all`` and the proofs."""
 
 BENCHMARKS: tuple[Need, ...] = (
     Need(package="docker-compose", command="docker-compose", why="the benchmarks' baseline"),

@@ -18,7 +18,14 @@ def test_actionlint_accepts_all_workflows():
 
 @needs("bash")
 @pytest.mark.parametrize(
-    "failing", ["", "make lint-node", "make test", "python -m tests.runner gate --changed v1"]
+    "failing",
+    [
+        "",
+        "make test",
+        "make lint-node",
+        "python -m tests.runner ci",
+        "python -m tests.runner gate --changed v1",
+    ],
 )
 def test_ci_run_fails_if_lint_tests_or_proofs_fail(tmp_path, failing):
     script = f'#!/bin/sh\ncall="$(basename "$0") $*"\necho "$call"\n[ "$call" != "{failing}" ]\n'

@@ -18,17 +18,31 @@ TABLE = """
 [needs]
 absent = { commands = ["no-such-command"] }
 [paths]
+source = [".", ":!*.md", ":!tests"]
+common = ["lock"]
 product = [".", ":!*.md", ":!tests"]
+[targets]
+test-old = ["slow", "second"]
 [test.unit]
 about = "units"
 tests = ["tests/test_unit.py"]
+[test.smoke]
+about = "the short story"
+tests = ["tests/test_long.py::test_smoke"]
+[ci.slow]
+about = "the slow ones"
+minutes = 7
+tests = ["tests/test_long.py::test_slow"]
 [proofs.first]
 about = "the first"
+minutes = 50
 tests = ["tests/test_long.py"]
 guards = ["product"]
 gate = true
 [proofs.second]
 about = "the second"
+minutes = 20
+formerly = ["earlier"]
 tests = ["tests/test_long.py::test_second"]
 guards = ["manual.md"]
 [soak.fresh]
@@ -58,10 +72,14 @@ def ran(name):
 
 def test_first(): ran("first")
 def test_second(): ran("second")
+def test_smoke(): ran("smoke")
+def test_slow(): ran("slow")
 """
 FILES = {
     ".gitignore": "build\n__pycache__\n.pytest_cache\n",
     "pytest.ini": "[pytest]\naddopts = --disable-plugin-autoload\nmarkers = shard\n",
+    "host/__init__.py": "",
+    "lock": "",
     "manual.md": "",
     "source.py": "",
     "tests/shards.toml": TABLE,
@@ -84,7 +102,7 @@ class Repository:
 
     def git(self, *words):
         person = ("-c", "user.name=test", "-c", "user.email=test@example.org")
-        subprocess.run(["git", *person, *words], cwd=self.root, check=True, capture_output=True)
+        return subprocess.check_output(["git", *person, *words], cwd=self.root, text=True).strip()
 
     def commit(self, *changed):
         for name in changed:
@@ -130,7 +148,7 @@ def test_a_test_belongs_to_the_entry_that_names_it_most_exactly():
         "case": "t/a.py::x[1]",
         "twice": "t/a.py::x[1]",
     }
-    shards = [Shard("proofs", name, "", [entry]) for name, entry in entries.items()]
+    shards = [Shard("proofs", name, "", tests=[entry]) for name, entry in entries.items()]
     expected = {
         "t/b.py::x": ["folder"],
         "t/a.py::xy": ["file"],
@@ -208,6 +226,82 @@ def test_make_test_shows_skips_and_nothing_of_what_passed(repository):
     assert "test_one" in (repository.root / "build" / "tests" / "unit.log").read_text()
 
 
+def test_make_test_shows_a_failed_unit_before_the_story_ends(repository):
+    repository.write("tests/test_unit.py", "\ndef test_three(): assert 1 == 2")
+    repository.write("build/smoke", "os.read(os.open('build/go-on', os.O_RDONLY), 1)")
+    os.mkfifo(repository.root / "build" / "go-on")
+    command = [sys.executable, "-m", "tests.runner", "test"]
+    options = {"cwd": repository.root, "env": {"PATH": os.environ["PATH"]}, "text": True}
+
+    with subprocess.Popen(command, stdout=subprocess.PIPE, **options) as runner:
+        assert any("test_three" in line for line in runner.stdout)
+        (repository.root / "build" / "go-on").write_text("now")
+        rest = runner.stdout.read()
+
+    assert runner.returncode == 1
+    assert "2 passed, 1 failed, 1 skipped" in rest
+
+
+def test_make_test_names_what_test_all_adds_and_test_all_runs_both(repository):
+    added = repository.run("test").stdout.partition("make test-all")[2]
+    assert repository.ran == ["smoke"]
+    assert "the slow ones" in added
+    assert "7 minutes" in added
+
+    assert "3 passed, 0 failed" in repository.run("test-all").stdout
+    assert repository.ran == ["smoke", "slow"]
+
+
+@pytest.mark.parametrize(
+    ("words", "installs_more"), [(["test"], False), (["test", "--only", "slow"], True), (["test-all"], True)]
+)
+def test_only_the_parts_of_make_test_need_no_more_than_make_up(repository, words, installs_more):
+    assert ("test-host" in repository.run(*words, "--set-up").stdout) == installs_more
+
+
+def test_a_shard_runs_by_a_former_name_from_another_tier_and_for_a_released_target(repository):
+    assert repository.chosen("proofs", "--only", "earlier,second,slow") == ["second", "slow"]
+
+    repository.run("proofs", "--target", "test-old")
+
+    assert repository.ran == ["second"]
+
+
+def test_a_run_begins_with_the_minutes_that_are_left_and_names_the_commit_of_an_earlier_pass(repository):
+    first = repository.run("proofs").stdout
+    proved = repository.git("rev-parse", "--short", "HEAD")
+    repository.commit("manual.md")
+
+    second = repository.run("proofs").stdout
+
+    assert "1 h 10 min" in first.splitlines()[0]
+    assert "20 minutes" in second.splitlines()[0]
+    assert re.findall(r"(?m)^(\w+) .*earlier, at (.+)\)", second) == [("first", proved)]
+
+
+def test_a_pass_on_uncommitted_changes_is_not_credited_to_the_commit_alone(repository):
+    repository.write("source.py")
+    repository.run("proofs", "--only", "first")
+
+    assert "with changes" in repository.run("proofs", "--only", "first").stdout
+
+
+def test_a_release_takes_no_result_from_other_source_even_if_the_shard_does_not_guard_it(repository):
+    proof = ("proofs", "--only", "second")
+    repository.run(*proof)
+    repository.commit("source.py")
+
+    for options, expected in (((), []), (("--release",), ["second"]), (("--release",), [])):
+        repository.run(*proof, *options)
+        assert repository.ran == expected
+
+
+def test_a_damaged_record_of_a_proof_counts_as_none(repository):
+    repository.write("build/tests/second.json", '{"verdict": "pas')
+
+    assert (repository.run("proofs", "--only", "second").returncode, repository.ran) == (0, ["second"])
+
+
 def test_the_soak_prints_the_fresh_seeds_of_each_run(repository):
     seeds = []
     for _ in range(2):
@@ -218,7 +312,7 @@ def test_the_soak_prints_the_fresh_seeds_of_each_run(repository):
     assert seeds[0] != seeds[1]
 
 
-@pytest.mark.parametrize("words", [("--only", "first,frist"), ("--only", "unit"), ("--changed", "frist")])
+@pytest.mark.parametrize("words", [("--only", "first,frist"), ("--changed", "frist")])
 def test_an_unknown_shard_or_commit_is_refused_before_anything_runs(repository, words):
     done = repository.run("proofs", *words)
 
@@ -234,6 +328,7 @@ def test_an_unknown_shard_or_commit_is_refused_before_anything_runs(repository, 
         ("manual.md", ["second"]),
         ("tests/support/helper.py", ["first", "second"]),
         ("tests/conftest.py", ["first", "second"]),
+        ("lock", ["first", "second"]),
         ("tests/support/unused.py", []),
     ],
 )

@@ -6,6 +6,7 @@ from collections import Counter
 
 import pytest
 
+from tests.runner.summary import MOST_MINUTES
 from tests.runner.table import ROOT, SHARDS, TABLE, git, names, owners
 from tests.support.harness import needs
 
@@ -13,15 +14,21 @@ PROOFS = [shard for shard in SHARDS if shard.tier == "proofs"]
 pytestmark = [needs("git"), pytest.mark.skipif(not (ROOT / ".git").exists(), reason="this is no clone")]
 
 
+def listed(*pathspecs):
+    names = git("ls-files", "--cached", "--others", "--exclude-standard", "--", *pathspecs).splitlines()
+    return {name for name in names if (ROOT / name).exists()}
+
+
 @pytest.fixture(scope="module")
 def every_test():
-    """Each test by its id. The table takes unit tests by whole files, which spares importing them again."""
-    command = [sys.executable, "-m", "pytest", "--collect-only", "--quiet", "--ignore=tests/unit", "tests"]
-    listed = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
-    assert listed.returncode == 0, listed.stdout
-    files = [*ROOT.glob("tests/unit/**/test_*.py"), *ROOT.glob("clients/node/test/*.test.js")]
-    ids = [line for line in listed.stdout.splitlines() if "::" in line]
-    return ids + [file.relative_to(ROOT).as_posix() for file in files]
+    """Each test by its id. To save time, a unit file that the table does not split stands for its tests."""
+    split = {entry.partition("::")[0] for shard in SHARDS for entry in shard.tests if "::" in entry}
+    files = listed(":(glob)tests/**/test_*.py", "clients/node/test/*.test.js")
+    collected = {file for file in files if file in split or file.startswith("tests/system/")}
+    command = [sys.executable, "-m", "pytest", "--collect-only", "--quiet", *sorted(collected)]
+    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout
+    return [line for line in done.stdout.splitlines() if "::" in line] + sorted(files - collected)
 
 
 def test_each_test_is_in_one_shard_and_each_entry_has_a_test(every_test):
@@ -40,17 +47,61 @@ def test_each_test_is_in_one_shard_and_each_entry_has_a_test(every_test):
 
 
 def test_shards_have_unique_names_and_known_needs():
-    assert [name for name, count in Counter(shard.name for shard in SHARDS).items() if count > 1] == []
+    used = Counter(name for shard in SHARDS for name in (shard.name, *shard.formerly))
+
+    assert [name for name, count in used.items() if count > 1] == []
+    assert {name for target in TABLE["targets"].values() for name in target} <= {
+        shard.name for shard in SHARDS
+    }
     assert {need for shard in SHARDS for need in shard.needs} == TABLE["needs"].keys()
 
 
 def test_each_proof_guards_paths_that_exist():
-    guards = {guard for shard in PROOFS for guard in shard.guards}
+    guards = {guard for shard in PROOFS for guard in shard.guards} | {"common", "source"}
     pathspecs = {path.removeprefix(":!") for guard in guards for path in TABLE["paths"].get(guard, [guard])}
 
     assert [shard.name for shard in PROOFS if not shard.guards] == []
     assert TABLE["paths"].keys() <= guards
     assert [path for path in pathspecs if not git("ls-files", "--", path)] == []
+
+
+def test_each_source_file_has_a_guard_of_its_own_or_is_listed_as_needing_none():
+    guards = {guard for shard in PROOFS for guard in shard.guards} - {"product"} | {"common"}
+    guarded = {file for guard in guards for file in listed(*TABLE["paths"].get(guard, [guard]))}
+    exempt = {path: listed(path) for paths in TABLE["unguarded"].values() for path in paths}
+
+    assert listed(*TABLE["paths"]["source"]).difference(guarded, *exempt.values()) == set()
+    assert [path for path, files in exempt.items() if not files or files & guarded] == []
+    assert guards & {".", "components", "messaging", "source"} == set(), "these would cover any new module"
+
+
+@pytest.mark.parametrize(
+    ("module", "shards"),
+    [
+        ("messaging/admin/alter/topic_setting.py", {"restore", "backup", "site-loss", "histories"}),
+        ("messaging/admin/alter/groups.py", {"restore", "backup", "site-loss", "histories"}),
+        ("components/dynamic/secret_files.py", {"security", "securing"}),
+        ("messaging/naming.py", {"releases", "production", "restore", "hosts-loss"}),
+    ],
+)
+def test_proofs_guard_the_modules_of_other_folders_that_they_rely_on(module, shards):
+    assert {
+        shard.name for shard in PROOFS if shard.name in shards and module in shard.files("ls-files")
+    } == shards
+
+
+def test_each_shard_has_minutes_within_the_limit_of_its_tier():
+    assert [shard.name for shard in SHARDS if not shard.minutes] == []
+    assert sum(shard.minutes for shard in SHARDS if shard.tier == "test") <= 3
+    assert [shard.name for shard in PROOFS if shard.minutes > MOST_MINUTES] == []
+
+
+def test_ci_runs_every_test_that_needs_no_containers():
+    without_containers = [
+        shard for shard in SHARDS if not all(path.startswith("tests/system") for path in shard.paths)
+    ]
+
+    assert [shard.name for shard in without_containers if shard.is_proof and not shard.gate] == []
 
 
 def test_each_proof_that_loads_several_hosts_guards_its_applications_and_their_clients():

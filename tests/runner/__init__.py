@@ -1,1 +1,3 @@
-"""Runs the tiers of tests/shards.toml. It imports only Python's own modules: workflows read the table too."""
+"""Runs the tiers of tests/shards.toml. It needs no packages: make asks it before the set-up."""
+
+import host  # noqa: F401 - refuses a Python that is too old, with advice

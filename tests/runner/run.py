@@ -24,7 +24,11 @@ class Result:
     """How a shard ended. Failures and skips are a line each."""
 
     verdict: str
+    commit: str = ""
     fingerprint: str = ""
+    """Of the files that the shard guards."""
+    source: str = ""
+    """The fingerprint of all source, guarded or not."""
     seconds: float = 0
     passed: int = 0
     failures: list[str] = field(default_factory=list)
@@ -38,7 +42,7 @@ def seeds(shard: Shard) -> str:
 
 
 def run(shard: Shard, *, seeds: str = "", workers: int = 1, place: str = "0/1") -> Result:
-    """Runs it. A skip or a missing need fails it, except in `make test`, which runs on any machine.
+    """Runs it. A skip or a missing need fails it, except in `make test-all`, which runs on any machine.
 
     Args:
         shard: what to run.
@@ -49,7 +53,7 @@ def run(shard: Shard, *, seeds: str = "", workers: int = 1, place: str = "0/1") 
     log, report = (LOGS / f"{shard.name}.{suffix}" for suffix in ("log", "xml"))
     LOGS.mkdir(parents=True, exist_ok=True)
     report.unlink(missing_ok=True)
-    is_strict = shard.tier != "test"
+    is_strict = shard.is_proof
     is_node = shard.paths == ["clients/node/test"]
     missing = [*dict.fromkeys(filter(None, map(needs.provide, shard.needs)))]
     log.write_text("".join(f"{line}\n" for line in [*missing, f"SEEDS={seeds!r}"]))
@@ -66,10 +70,10 @@ def run(shard: Shard, *, seeds: str = "", workers: int = 1, place: str = "0/1") 
         command += shard.repeats or [*shard.paths, "-m", f"shard(name='{shard.name}')"]
         command += ["-n", str(workers)] if shard.parallel else []
         command += ["-raP"] if is_strict else []  # the log keeps the figures that passed tests print
-    # Tests run make and pytest themselves, and nobody's options may leave a test out.
-    variables = {
-        name: value for name, value in os.environ.items() if not name.startswith(("MAKE", "PYTEST_"))
-    }
+    # Tests run make and pytest themselves, and nobody's options may leave a test out. Without bytecode, each
+    # of their processes would compile pytest and the tests again.
+    dropped = ("MAKE", "PYTEST_", "PYTHONDONTWRITEBYTECODE")
+    variables = {name: value for name, value in os.environ.items() if not name.startswith(dropped)}
     variables |= {"PATH": needs.search_path([*shard.needs]), "SEEDS": seeds, "TEST_PLACE": place}
     began = time.monotonic()
     with log.open("a") as output:

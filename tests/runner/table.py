@@ -7,13 +7,11 @@ import subprocess
 import sys
 import tomllib
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 TABLE = tomllib.loads((ROOT / "tests" / "shards.toml").read_text(encoding="utf-8"))
-LOCKS = ("requirements.lock", "requirements-dev.lock")
-"""Every test runs on these packages."""
 REGISTRY_IMAGE_VARIABLE = "MESSAGING_TEST_REGISTRY_IMAGE"
 """Names the Schema Registry image of all platforms that tests start."""
 
@@ -25,6 +23,7 @@ class Shard:
     tier: str
     name: str
     about: str
+    minutes: float = 0
     tests: Sequence[str] = ()
     needs: Sequence[str] = ()
     guards: Sequence[str] = ()
@@ -32,6 +31,12 @@ class Shard:
     parallel: bool = False
     repeats: Sequence[str] = ()
     seeds: int = 0
+    formerly: Sequence[str] = ()
+
+    @property
+    def is_proof(self) -> bool:
+        """Whether it belongs to `make proofs` or `make soak`, where a skipped test is a failure."""
+        return self.tier in {"proofs", "soak"}
 
     @property
     def paths(self) -> list[str]:
@@ -41,13 +46,14 @@ class Shard:
     def files(self, *listing: str) -> set[str]:
         """Those files of a git command's listing that it guards, or that its tests consist of."""
         # One call for each guard: a pathspec that excludes would also exclude from the others.
-        guards = [TABLE["paths"].get(guard, [guard]) for guard in self.guards]
-        pathspecs = [*guards, [*self.paths, *_test_modules(self.paths), *LOCKS]]
+        guards = [TABLE["paths"].get(guard, [guard]) for guard in [*self.guards, "common"]]
+        pathspecs = [*guards, [*self.paths, *_test_modules(self.paths)]]
         return {name for paths in pathspecs for name in git(*listing, "-z", "--", *paths).split("\0") if name}
 
     def fingerprint(self) -> str:
         """Changes with its row, Python, the choice of images, and its files, committed or not."""
-        digest = hashlib.sha256(f"{self} {[*map(TABLE['needs'].get, self.needs)]} {sys.version}".encode())
+        row = replace(self, about="", minutes=0)
+        digest = hashlib.sha256(f"{row} {[*map(TABLE['needs'].get, self.needs)]} {sys.version}".encode())
         digest.update(f"{image_source()} {os.environ.get(REGISTRY_IMAGE_VARIABLE, '')}".encode())
         for name in sorted(self.files("ls-files", "--cached", "--others", "--exclude-standard")):
             if (ROOT / name).is_file():
@@ -61,7 +67,7 @@ class Shard:
 
 
 SHARDS = [
-    Shard(tier, name, **row) for tier in ("test", "proofs", "soak") for name, row in TABLE[tier].items()
+    Shard(tier, name, **row) for tier in ("test", "ci", "proofs", "soak") for name, row in TABLE[tier].items()
 ]
 
 
@@ -81,6 +87,11 @@ def image_source() -> str:
     """The source of images that this machine has chosen."""
     site = ROOT / ".site.yaml"
     return "local" if site.exists() and "imageSource: local" in site.read_text() else "registry"
+
+
+def commit() -> str:
+    """Names the checkout's commit, and says so if files differ from it."""
+    return git("rev-parse", "--short", "HEAD").strip() + " with changes" * bool(git("status", "--porcelain"))
 
 
 def git(*words: str) -> str:

@@ -29,9 +29,17 @@ def pytest_collection_modifyitems(items):
     places = [place for place, item in enumerate(items) if Path(__file__).parent in item.path.parents]
     for place, item in zip(places, sorted((items[place] for place in places), key=position), strict=True):
         items[place] = item
+        if _shares_a_fixture(item):
+            item.add_marker(pytest.mark.hands_over)
         if item.get_closest_marker("timeout") is None:
-            is_proof = any(shard.tier in {"proofs", "soak"} for shard in table.owners(item.nodeid))
+            is_proof = any(shard.is_proof for shard in table.owners(item.nodeid))
             item.add_marker(pytest.mark.timeout(1800 if is_proof else 900))
+
+
+def _shares_a_fixture(item):
+    """Whether a test uses a fixture of ours that outlives it, such as a server that it may restart."""
+    fixtures = [definitions[-1] for definitions in item._fixtureinfo.name2fixturedefs.values()]
+    return any(fixture.scope != "function" and fixture.baseid for fixture in fixtures)
 
 
 @pytest.hookimpl(wrapper=True)
