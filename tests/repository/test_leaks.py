@@ -16,6 +16,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 kept = []
+children = []
 gate = threading.Event()
 begun = threading.Semaphore(0)
 pool = ThreadPoolExecutor(1)
@@ -51,7 +52,7 @@ def test_pool_that_is_busy(): pool.submit(lambda: (begun.release(), gate.wait())
 def test_failed_task(): kept.append(task(fail()))
 def test_failed_task_that_is_collected(): task(fail())
 def test_pending_task(): kept.append(task(asyncio.sleep(60)))
-def test_process(): kept.append(subprocess.Popen(["sleep", "60"], env={}))
+def test_process(): children.append(subprocess.Popen(["sleep", "60"], env={}))
 def test_orphan(): subprocess.run("sleep 60 & echo $! > orphan", shell=True)
 
 def test_finalizer():

@@ -68,7 +68,7 @@ def run(shard: Shard, *, seeds: str = "", workers: int = 1, place: str = "0/1") 
     else:
         command = [sys.executable, "-m", "pytest", "--verbose", "--durations=20", f"--junitxml={report}"]
         command += shard.repeats or [*shard.paths, "-m", f"shard(name='{shard.name}')"]
-        command += ["-n", str(workers)] if shard.parallel else []
+        command += ["-n", str(workers), "--dist=worksteal"] if shard.parallel else []
         command += ["-raP"] if is_strict else []  # the log keeps the figures that passed tests print
     # Tests run make and pytest themselves, and nobody's options may leave a test out. Without bytecode, each
     # of their processes would compile pytest and the tests again.

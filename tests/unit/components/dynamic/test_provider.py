@@ -11,7 +11,7 @@ from google.protobuf import struct_pb2
 from pulumi.dynamic.dynamic import serialize_provider
 from pulumi.runtime.proto import provider_pb2, provider_pb2_grpc
 
-from components.dynamic.gate import ClusterReadyProvider
+from components.dynamic.gate import GRACE_SECONDS, ClusterReadyProvider
 from components.dynamic.identity import ClusterIdentityProvider
 from components.dynamic.provider import EmptyProvider
 from tests.support.closed_port import CLOSED_ADDRESS, CLOSED_PORT
@@ -48,16 +48,15 @@ def test_refusal_reaches_the_user_without_a_traceback(server):
         "nodes": nodes,
         "voters": [1],
         "containers": ["c1"],
-        "timeoutSeconds": 0,
+        "timeoutSeconds": -GRACE_SECONDS,  # so that it gives up at once
     }
 
     with pytest.raises(grpc.RpcError) as refused:
         server.Create(provider_pb2.CreateRequest(properties=struct(properties)))
 
     details = refused.value.details() or ""
-    assert details.startswith(
-        "Refusal: the Kafka cluster was not ready within 0 s. Missing:\n  - kafka-dev: "
-    )
+    assert details.startswith("Refusal: the Kafka cluster was not ready")
+    assert "\n  - kafka-dev: " in details
     assert "docker logs kafka-dev --tail 50" in details
     assert "Traceback" not in details
 
