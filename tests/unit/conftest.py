@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from pulumi.runtime import mocks, stack
 from pulumi.runtime.config import _SECRET_KEYS, CONFIG
+from pulumi.runtime.proto import source_pb2
 from pulumi.runtime.settings import reset_options
 
 from messaging.config import settings as configuration
@@ -176,8 +177,12 @@ def engine(recording_engine: Callable[[str], PulumiEngine]) -> PulumiEngine:
 
 
 @pytest.fixture
-def recording_engine(configure: Callable[[dict[str, str]], None]) -> Iterator[Callable[[str], PulumiEngine]]:
+def recording_engine(
+    configure: Callable[[dict[str, str]], None], monkeypatch: pytest.MonkeyPatch
+) -> Iterator[Callable[[str], PulumiEngine]]:
     """Makes the one recording engine of a test, for a stack."""
+    # The SDK sends each resource's call stack. Below pytest, that takes a quarter of a program's time.
+    monkeypatch.setattr("pulumi.runtime.resource._get_stack_trace", source_pb2.StackTrace)
     loop = asyncio.new_event_loop()
     asyncio.set_event_loop(loop)
 
