@@ -28,10 +28,12 @@ ONLY ?=
 CHANGED ?=
 # `yes` also runs the proofs whose result still holds.
 AGAIN ?=
-# `yes` accepts an earlier result only if no source at all has changed since, guarded or not.
-RELEASE ?=
+# `yes` accepts an earlier result only if no file at all has changed since, guarded or not.
+RELEASE :=
+# $(call switch,VARIABLE,OPTION): the option if the variable is `yes`. A typo must not pass for `no`.
+switch = $(if $(filter-out yes no,$($(1))),$(error $(1) is '$($(1))': it takes yes or no))$(if $(filter yes,$($(1))),$(2))
 RUNNER = $(BIN)/python -m tests.runner
-CHOICE = --only '$(ONLY)' --changed '$(CHANGED)' $(if $(filter yes,$(AGAIN)),--again) $(if $(filter yes,$(RELEASE)),--release)
+CHOICE = --only '$(ONLY)' --changed '$(CHANGED)' $(call switch,AGAIN,--again) $(call switch,RELEASE,--release)
 # The shards that tests/shards.toml lists for this target, or those of their tests that ONLY selects.
 OF_TARGET = $(RUNNER) proofs --target $@
 LISTED_TESTS = $(if $(ONLY),$(PYTEST) $$($(OF_TARGET) --files) -k '$(ONLY)',$(OF_TARGET) $(CHOICE))

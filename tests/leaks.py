@@ -27,6 +27,9 @@ from _pytest.unraisableexception import collect_unraisable
 
 RUN_VARIABLE = "TEST_RUN"
 """Processes inherit it, so an orphan still shows which run of pytest it came from."""
+_ADVICE = "End these in the test. If a shared fixture ends them later, give the test the marker hands_over."
+_OF_PYTHON = ("multiprocessing.resource_tracker", "multiprocessing.forkserver")
+"""Processes that Python starts on first use, and ends at its exit."""
 
 
 @dataclass(frozen=True)
@@ -47,7 +50,7 @@ Running = threading.Thread | Process
 
 
 class AsyncioLog(logging.Handler):
-    """Keeps asyncio's reports of the tasks that were collected while the test ran."""
+    """Keeps asyncio's reports of lost tasks and of failed callbacks."""
 
     def __init__(self) -> None:
         super().__init__(logging.ERROR)
@@ -55,7 +58,7 @@ class AsyncioLog(logging.Handler):
 
     def emit(self, record: logging.LogRecord) -> None:
         """Keeps a report, unformatted: formatting a traceback inside `ast.parse` breaks Python 3.11."""
-        if "never retrieved" in str(record.msg) or "destroyed but it is pending" in str(record.msg):
+        if any(words in str(record.msg) for words in ("never retrieved", "is pending", "in callback")):
             self._lost.append(" ".join(str(record.msg).split())[:500])
 
     def take(self) -> list[str]:
@@ -95,6 +98,7 @@ class Leaks:
             return (yield)
         finally:
             kept = dict.fromkeys(self._newly_started(), f"the fixture {fixturedef.argname}")
+            gc.freeze()  # its tasks are not the test's
             fixturedef.addfinalizer(lambda: self._due.update(kept))
 
     @pytest.hookimpl(wrapper=True)
@@ -103,19 +107,20 @@ class Leaks:
         try:
             yield
         finally:
-            if item.get_closest_marker("hands_over"):
+            hands_over = item.get_closest_marker("hands_over") is not None
+            if hands_over:
                 self._handed_over |= dict.fromkeys(self._newly_started(), item.nodeid)
             self._due |= dict.fromkeys(self._newly_started(), "this test")
             if nextitem is None:
                 self._due |= self._handed_over
             item.funcargs.clear()  # pytest would keep the fixtures' values until after its report
-            leaks = _unfinished_tasks()
+            leaks = _unfinished_tasks(self._grace_seconds, hands_over=hands_over)
             gc.collect()
             leaks += self._still_running() + self._asyncio_log.take() + _late_exceptions(item.config)
             # The next collection then looks only at the next test's objects, which takes about a millisecond.
             gc.freeze()
         if leaks:
-            pytest.fail("left behind: " + "\nleft behind: ".join(leaks), pytrace=False)
+            pytest.fail("".join(f"left behind: {leak}\n" for leak in leaks) + _ADVICE, pytrace=False)
 
     def _newly_started(self) -> list[Running]:
         """Returns the threads and processes that have appeared since the last call."""
@@ -140,9 +145,15 @@ class Leaks:
     def _still_running(self) -> list[str]:
         """Waits for what is due, which may be about to end. Names the rest, and kills its processes."""
         deadline = time.monotonic() + self._grace_seconds
-        while any(map(_is_busy, self._due)) and time.monotonic() < deadline:
+        while True:
+            left = [*filter(_is_busy, self._due)]
+            # What has ended may have started a successor, as a timer does that sets itself again.
+            successors = self._newly_started()
+            self._due |= dict.fromkeys(successors, "this test")
+            left += filter(_is_busy, successors)
+            if not (left or successors) or time.monotonic() > deadline:
+                break
             time.sleep(0.005)
-        left = [*filter(_is_busy, self._due)]
         leaks = [f"{_describe(running)}, started by {self._due[running]}" for running in left]
         self._threads -= self._due.keys() - {*left}  # a later test may give a pool's idle thread work again
         self._due.clear()
@@ -161,7 +172,8 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 def pytest_configure(config: pytest.Config) -> None:
     """Starts watching."""
     config.addinivalue_line(
-        "markers", "hands_over: the test may start threads and processes that a shared fixture ends later"
+        "markers",
+        "hands_over: the test may start tasks, threads and processes that a shared fixture ends later",
     )
     config.pluginmanager.register(Leaks(config.getini("leak_grace")))
 
@@ -177,26 +189,35 @@ def _late_exceptions(config: pytest.Config) -> list[str]:
     return raised
 
 
-def _unfinished_tasks() -> list[str]:
+def _unfinished_tasks(grace_seconds: float, *, hands_over: bool) -> list[str]:
     """Names the test's tasks that are pending, or whose exception nobody has retrieved, and silences them.
 
     asyncio would report them only when they are collected, and a module may hold them until a later test.
     """
-    leaks = []
     # Frozen objects are not listed. `type` spares proxies, which `isinstance` would ask for their class.
-    for future in [born for born in gc.get_objects() if issubclass(type(born), asyncio.Future)]:
+    futures = [born for born in gc.get_objects() if issubclass(type(born), asyncio.Future)]
+    tasks = [future for future in futures if isinstance(future, asyncio.Task)]
+    deadline = time.monotonic() + (0 if hands_over else grace_seconds)
+    while time.monotonic() < deadline and any(
+        not task.done() and task.get_loop().is_running() for task in tasks
+    ):
+        time.sleep(0.005)
+    leaks = []
+    for future in futures:
         if future._log_traceback:
             leaks.append(f"a failed task: {future!r}"[:500])
             future.exception()
-        elif isinstance(future, asyncio.Task) and not future.done() and not future.get_loop().is_running():
+        elif isinstance(future, asyncio.Task) and not future.done() and not hands_over:
             leaks.append(f"a pending task: {future!r}"[:500])
             future._log_destroy_pending = False
     return leaks
 
 
 def _is_busy(running: Running) -> bool:
-    """Whether it runs, and is not a pool's thread that waits for work. Modules keep such pools."""
-    frame = _frame(running) if isinstance(running, threading.Thread) else None
+    """Whether it runs, and is no helper of Python's or idle thread of a pool. Modules keep such pools."""
+    if isinstance(running, Process):
+        return running.is_alive() and not any(name in str(running) for name in _OF_PYTHON)
+    frame = _frame(running)
     if frame and frame.f_code is _pool_worker.__code__:
         return not frame.f_locals["work_queue"].empty()
     return running.is_alive()

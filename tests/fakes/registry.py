@@ -2,13 +2,19 @@
 
 from __future__ import annotations
 
+import json
 import re
 import threading
+from base64 import b64encode
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass, field
+from http.server import BaseHTTPRequestHandler
 from typing import TYPE_CHECKING, Any
 from urllib.parse import unquote
 
 from messaging.registry.client import RegistryClient
+from tests.support.http_server import serving
 
 if TYPE_CHECKING:
     pass
@@ -150,3 +156,52 @@ class FakeRegistry:
         if match := re.fullmatch(r"/subjects/([^/]+)/versions/(\d+)", path):
             return match[2], unquote(match[1])
         return "nothing", path
+
+
+@contextmanager
+def running() -> Iterator[FakeRegistry]:
+    """An empty registry on a free port."""
+    fake = FakeRegistry()
+    fake.ready.set()
+
+    class Handler(BaseHTTPRequestHandler):
+        protocol_version = "HTTP/1.1"
+        wbufsize = -1  # one packet for each answer: two would wait for each other
+
+        def handle_one_request(self) -> None:
+            self.raw_requestline = self.rfile.readline(65537)
+            if not self.raw_requestline:
+                self.close_connection = True
+                return
+            if not self.parse_request():
+                return
+            length = int(self.headers.get("Content-Length") or 0)
+            body = json.loads(self.rfile.read(length) or b"{}")
+            path = self.path.partition("?")[0]
+            login = b64encode(f"ops:{fake.password}".encode()).decode()
+            status: int
+            content: Any
+            if fake.password and self.headers.get("Authorization") != f"Basic {login}":
+                status = 401
+                content = {"error_code": 401, "message": "Unauthorized"}
+            elif not path.startswith(fake.base):
+                status = 404
+                content = "nothing here"
+            else:
+                status, content = fake.answer(self.command, path.removeprefix(fake.base), body)
+            text = content if isinstance(content, bytes) else json.dumps(content).encode()
+            self.send_response(status)
+            self.send_header("Content-Length", str(len(text)))
+            if fake.retry_after:
+                self.send_header("Retry-After", fake.retry_after)
+            self.end_headers()
+            self.wfile.write(text)
+            self.wfile.flush()
+
+        def log_message(self, format: str, *args: object) -> None:  # noqa: A002 - the base class's name
+            return
+
+    with serving(Handler) as port:
+        fake.url = f"http://127.0.0.1:{port}"
+        yield fake
+        fake.ready.set()

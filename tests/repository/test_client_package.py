@@ -7,6 +7,7 @@ from zipfile import ZipFile
 
 import pytest
 
+from tests.fakes import registry as fake_registry
 from tests.support import harness, package
 
 NAME = "iot-platform-messaging-client"
@@ -26,6 +27,12 @@ TYPED = "from importlib.resources import files; print((files('messaging') / 'py.
 @pytest.fixture(scope="module")
 def wheel(tmp_path_factory):
     return package.wheel(tmp_path_factory.mktemp("client"), package.CLIENT)
+
+
+@pytest.fixture
+def registry():
+    with fake_registry.running() as fake:
+        yield fake
 
 
 def python(environment, *arguments):

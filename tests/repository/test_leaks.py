@@ -11,7 +11,7 @@ from tests.leaks import Process
 from tests.support.harness import ROOT
 
 TESTS = """
-import asyncio, pathlib, subprocess, sys, threading
+import asyncio, multiprocessing, subprocess, threading
 from concurrent.futures import ThreadPoolExecutor
 import pytest
 
@@ -61,7 +61,28 @@ def test_finalizer():
     circle = Failing()
     circle.itself = circle
 
+def test_timer_that_sets_itself_again():
+    def tick():
+        if not gate.is_set(): threading.Timer(0.05, tick).start()
+    tick()
+
 def test_innocent(): gate.set(); kept.clear()
+
+def test_multiprocessing():
+    child = multiprocessing.get_context("spawn").Process(target=int)
+    child.start(); child.join(); child.close()
+
+@pytest.fixture(scope="class")
+def loop():
+    with asyncio.Runner() as runner:
+        background = runner.get_loop().create_task(asyncio.sleep(60))
+        yield runner.get_loop()
+
+class TestSharedLoop:
+    def test_beside_a_fixtures_task(self, loop): pass
+    def test_failed_callback(self, loop):
+        loop.call_soon(int, "no number")
+        loop.run_until_complete(asyncio.sleep(0))
 
 class TestTidy:
     def test_first_with_a_tidy_fixture(self, tidy): pass
@@ -105,6 +126,8 @@ def failures(folder):
         ("test_failed_task", "nobody asks for this"),
         ("test_failed_task_that_is_collected", "nobody asks for this"),
         ("test_pending_task", "pending"),
+        ("test_timer_that_sets_itself_again", "thread"),
+        ("test_failed_callback", "no number"),
         ("test_finalizer", "too late"),
         ("test_last_with_an_untidy_fixture", "fixture untidy"),
         ("test_last", "test_handed_over_and_forgotten"),
@@ -120,6 +143,8 @@ def test_tests_that_leave_nothing_behind_pass_among_those_that_do(failures):
     tidy = {
         "test_pool_that_is_idle",
         "test_innocent",
+        "test_multiprocessing",
+        "test_beside_a_fixtures_task",
         "test_first_with_a_tidy_fixture",
         "test_last_with_a_tidy_fixture",
         "test_first_with_an_untidy_fixture",

@@ -183,3 +183,12 @@ def test_make_tools_selects_no_stack(checkout, prepare):
     prepare("tools")
 
     assert not (checkout.folder / ".venv" / "bin" / "selected").exists()
+
+
+@pytest.mark.parametrize("word", ["RELEASE=true", "AGAIN=1"])
+def test_a_switch_of_the_proofs_that_is_neither_yes_nor_no_is_refused(checkout, prepare, word):
+    with pytest.raises(subprocess.CalledProcessError) as refused:
+        prepare("proofs", word)
+
+    assert word.partition("=")[0] in refused.value.stderr
+    assert not [call for call in checkout.calls if "tests.runner" in call]

@@ -18,7 +18,6 @@ TABLE = """
 [needs]
 absent = { commands = ["no-such-command"] }
 [paths]
-source = [".", ":!*.md", ":!tests"]
 common = ["lock"]
 product = [".", ":!*.md", ":!tests"]
 [targets]
@@ -70,6 +69,7 @@ def ran(name):
     if (order := pathlib.Path("build", name)).exists():
         exec(order.read_text())
 
+PAGE = "docs/examples.md"
 def test_first(): ran("first")
 def test_second(): ran("second")
 def test_smoke(): ran("smoke")
@@ -289,7 +289,7 @@ def test_a_pass_on_uncommitted_changes_is_not_credited_to_the_commit_alone(repos
 def test_a_release_takes_no_result_from_other_source_even_if_the_shard_does_not_guard_it(repository):
     proof = ("proofs", "--only", "second")
     repository.run(*proof)
-    repository.commit("source.py")
+    repository.commit("README.md")
 
     for options, expected in (((), []), (("--release",), ["second"]), (("--release",), [])):
         repository.run(*proof, *options)
@@ -328,6 +328,7 @@ def test_an_unknown_shard_or_commit_is_refused_before_anything_runs(repository, 
         ("manual.md", ["second"]),
         ("tests/support/helper.py", ["first", "second"]),
         ("tests/conftest.py", ["first", "second"]),
+        ("docs/examples.md", ["first", "second"]),
         ("lock", ["first", "second"]),
         ("tests/support/unused.py", []),
     ],

@@ -10,6 +10,7 @@ from tests.runner.summary import MOST_MINUTES
 from tests.runner.table import ROOT, SHARDS, TABLE, git, names, owners
 from tests.support.harness import needs
 
+TEST_FILES = (":(glob)tests/**/test_*.py", "clients/node/test/*.test.js")
 PROOFS = [shard for shard in SHARDS if shard.tier == "proofs"]
 pytestmark = [needs("git"), pytest.mark.skipif(not (ROOT / ".git").exists(), reason="this is no clone")]
 
@@ -23,7 +24,7 @@ def listed(*pathspecs):
 def every_test():
     """Each test by its id. To save time, a unit file that the table does not split stands for its tests."""
     split = {entry.partition("::")[0] for shard in SHARDS for entry in shard.tests if "::" in entry}
-    files = listed(":(glob)tests/**/test_*.py", "clients/node/test/*.test.js")
+    files = listed(*TEST_FILES)
     collected = {file for file in files if file in split or file.startswith("tests/system/")}
     command = [sys.executable, "-m", "pytest", "--collect-only", "--quiet", *sorted(collected)]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
@@ -34,7 +35,7 @@ def every_test():
 def test_each_test_is_in_one_shard_and_each_entry_has_a_test(every_test):
     owned = {test: [shard.name for shard in owners(test)] for test in every_test}
 
-    assert {test: shards for test, shards in owned.items() if len(shards) != 1} == {}
+    assert {test: shards for test, shards in owned.items() if len(shards) != 1} == {}, "see tests/shards.toml"
     idle = [
         (shard.name, entry)
         for shard in SHARDS
@@ -44,6 +45,23 @@ def test_each_test_is_in_one_shard_and_each_entry_has_a_test(every_test):
     assert idle == []
     repeated = [entry for shard in SHARDS for entry in shard.repeats if entry.startswith("tests/")]
     assert [entry for entry in repeated if not any(names(entry, test) for test in every_test)] == []
+
+
+def test_each_test_file_is_in_a_shard():
+    named = {path for shard in SHARDS for path in shard.paths}
+    forgotten = [file for file in listed(*TEST_FILES) if file not in named and not owners(file)]
+
+    assert not forgotten, f"in tests/shards.toml, add to a shard's tests: {forgotten}"
+
+
+def test_the_proofs_have_all_their_fixtures():
+    """No other test of CI would notice: most proofs do not run there."""
+    files = sorted({path for shard in SHARDS if shard.is_proof for path in shard.paths})
+    command = [sys.executable, "-m", "pytest", "--setup-plan", "--quiet", *files]
+
+    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
+
+    assert done.returncode == 0, done.stdout[-5000:]
 
 
 def test_shards_have_unique_names_and_known_needs():
@@ -70,7 +88,11 @@ def test_each_source_file_has_a_guard_of_its_own_or_is_listed_as_needing_none():
     guarded = {file for guard in guards for file in listed(*TABLE["paths"].get(guard, [guard]))}
     exempt = {path: listed(path) for paths in TABLE["unguarded"].values() for path in paths}
 
-    assert listed(*TABLE["paths"]["source"]).difference(guarded, *exempt.values()) == set()
+    forgotten = listed(*TABLE["paths"]["source"]).difference(guarded, *exempt.values())
+
+    assert not forgotten, (
+        f"in tests/shards.toml, add to a proof's guards or to [unguarded]: {sorted(forgotten)}"
+    )
     assert [path for path, files in exempt.items() if not files or files & guarded] == []
     assert guards & {".", "components", "messaging", "source"} == set(), "these would cover any new module"
 

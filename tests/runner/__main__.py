@@ -156,5 +156,6 @@ if __name__ == "__main__":
     try:
         sys.exit(main())
     except KeyboardInterrupt:
-        say("interrupted; the proofs that have passed are remembered")
+        is_proving = sys.argv[1] in {"proofs", "gate"}
+        say("interrupted" + "; the proofs that have passed are remembered" * is_proving)
         sys.exit(130)

@@ -47,5 +47,5 @@ def _is_repeatable(shard: Shard) -> bool:
 
 
 def _source(shard: Shard) -> str:
-    """The fingerprint that the shard would have if it guarded all source."""
-    return replace(shard, guards=[*shard.guards, "source"]).fingerprint()
+    """The fingerprint that the shard would have if it guarded every file."""
+    return replace(shard, guards=["."]).fingerprint()

@@ -28,7 +28,7 @@ class Result:
     fingerprint: str = ""
     """Of the files that the shard guards."""
     source: str = ""
-    """The fingerprint of all source, guarded or not."""
+    """The fingerprint of all files, guarded or not."""
     seconds: float = 0
     passed: int = 0
     failures: list[str] = field(default_factory=list)

@@ -47,7 +47,8 @@ class Shard:
         """Those files of a git command's listing that it guards, or that its tests consist of."""
         # One call for each guard: a pathspec that excludes would also exclude from the others.
         guards = [TABLE["paths"].get(guard, [guard]) for guard in [*self.guards, "common"]]
-        pathspecs = [*guards, [*self.paths, *_test_modules(self.paths)]]
+        modules = _test_modules(self.paths)
+        pathspecs = [*guards, [*self.paths, *modules, *_pages(modules)]]
         return {name for paths in pathspecs for name in git(*listing, "-z", "--", *paths).split("\0") if name}
 
     def fingerprint(self) -> str:
@@ -115,3 +116,9 @@ def _test_modules(paths: Sequence[str]) -> set[str]:
                     *(place / f"{name}.py" for name in re.findall(r"\w+", imported)),
                 ]
     return {file.relative_to(ROOT).as_posix() for file in loaded}
+
+
+def _pages(modules: set[str]) -> set[str]:
+    """Pathspecs of the manual's pages whose names are strings in these modules: tests run their examples."""
+    texts = [(ROOT / module).read_text() for module in modules]
+    return {f":(glob)**/{page}" for text in texts for page in re.findall(r'["/]([\w-]+\.md)"', text)}

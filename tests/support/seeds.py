@@ -4,4 +4,4 @@ import os
 
 
 def chosen(*fixed: int) -> list[int]:
-    return [int(seed) for seed in os.environ.get("SEEDS", "").split()] or list(fixed)
+    return [int(seed) for seed in os.environ.get("SEEDS", "").replace(",", " ").split()] or list(fixed)

@@ -5,8 +5,6 @@ from __future__ import annotations
 import asyncio
 import json
 import sys
-from base64 import b64encode
-from http.server import BaseHTTPRequestHandler
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
 
@@ -17,12 +15,11 @@ from pulumi.runtime.proto import source_pb2
 from pulumi.runtime.settings import reset_options
 
 from messaging.config import settings as configuration
+from tests.fakes import registry as fake_registry
 from tests.fakes.pulumi_cli import Pulumi
 from tests.fakes.pulumi_engine import PulumiEngine
-from tests.fakes.registry import FakeRegistry
 from tests.support import default_settings
 from tests.support.default_settings import IMAGES, PRODUCTION_IMAGES
-from tests.support.http_server import serving
 from tests.unit.configured import PINS
 
 if TYPE_CHECKING:
@@ -34,51 +31,9 @@ if TYPE_CHECKING:
 
 
 @pytest.fixture
-def registry() -> Iterator[FakeRegistry]:
-    fake = FakeRegistry()
-    fake.ready.set()
-
-    class Handler(BaseHTTPRequestHandler):
-        protocol_version = "HTTP/1.1"
-        wbufsize = -1  # one packet for each answer: two would wait for each other
-
-        def handle_one_request(self) -> None:
-            self.raw_requestline = self.rfile.readline(65537)
-            if not self.raw_requestline:
-                self.close_connection = True
-                return
-            if not self.parse_request():
-                return
-            length = int(self.headers.get("Content-Length") or 0)
-            body = json.loads(self.rfile.read(length) or b"{}")
-            path = self.path.partition("?")[0]
-            login = b64encode(f"ops:{fake.password}".encode()).decode()
-            status: int
-            content: Any
-            if fake.password and self.headers.get("Authorization") != f"Basic {login}":
-                status = 401
-                content = {"error_code": 401, "message": "Unauthorized"}
-            elif not path.startswith(fake.base):
-                status = 404
-                content = "nothing here"
-            else:
-                status, content = fake.answer(self.command, path.removeprefix(fake.base), body)
-            text = content if isinstance(content, bytes) else json.dumps(content).encode()
-            self.send_response(status)
-            self.send_header("Content-Length", str(len(text)))
-            if fake.retry_after:
-                self.send_header("Retry-After", fake.retry_after)
-            self.end_headers()
-            self.wfile.write(text)
-            self.wfile.flush()
-
-        def log_message(self, format: str, *args: object) -> None:  # noqa: A002 - the base class's name
-            return
-
-    with serving(Handler) as port:
-        fake.url = f"http://127.0.0.1:{port}"
+def registry():
+    with fake_registry.running() as fake:
         yield fake
-        fake.ready.set()
 
 
 @pytest.fixture

@@ -254,13 +254,12 @@ def test_first_answer_fails_only_if_all_nodes_fail(broker):
         first_answer([away, away], check_access)
 
 
-def test_silent_node_does_not_block_requests_to_another():
+def test_silent_node_does_not_block_requests_to_another(broker):
     def wait_for(port):
         with suppress(NodeError):
             check_access(Address(host="127.0.0.1", port=port), timeout=30)
 
-    broker = Broker()
-    with broker.server, socket.create_server(("127.0.0.1", 0)) as silent:
+    with socket.create_server(("127.0.0.1", 0)) as silent:
         waiting = threading.Thread(target=wait_for, args=[silent.getsockname()[1]], daemon=True)
         waiting.start()
         with silent.accept()[0] as connection:
