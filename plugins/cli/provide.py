@@ -14,6 +14,7 @@ import os
 import re
 import shlex
 import shutil
+import signal
 import subprocess
 import sys
 import sysconfig
@@ -202,15 +203,24 @@ def _compile(work: Path, environment: Mapping[str, str]) -> None:
     build = [go, "build", *COMPILER, "-v", "-o", f"{work / 'out'}/", "-ldflags", version, *packages]
     lines = []
     with subprocess.Popen(
-        build, cwd=HERE, env=variables, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
+        build,
+        cwd=HERE,
+        env=variables,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        process_group=0,
     ) as building:
         try:
             for line in building.stdout or ():
                 lines.append(line)
                 if (tenths := 10 * len(lines) // total) > 10 * (len(lines) - 1) // total:
                     _say(f"{tenths}0 % is built")
-        finally:
-            building.terminate()
+        except BaseException:
+            # The whole group: Go itself would end, and leave its compilers running.
+            with suppress(ProcessLookupError):
+                os.killpg(building.pid, signal.SIGTERM)
+            raise
     if building.returncode:
         raise _failed("".join(lines))
     sdk = Path(_run([go, "list", "-m", "-f", "{{.Dir}}", SDK], variables).strip())
