@@ -17,6 +17,10 @@ from messaging.own_image import PYTHON
 
 LIST = "artifacts.sha256"
 """The file with an image's artifacts and their checksums, in the format of ``sha256sum -c``."""
+_GLIBC = 41
+"""The images are Debian 13, which has glibc 2.41."""
+_LINUX_TAGS = (*(f"manylinux_2_{minor}" for minor in range(_GLIBC, 16, -1)), "manylinux2014")
+"""The wheels that run on it, the preferred ones first. pip does not take older tags than it is given."""
 
 
 def artifacts(image: Image, *, target: Path, repository: Path, log: Log) -> None:
@@ -73,7 +77,7 @@ def pip_command(lock: Path, target: Path, machine: str) -> list[str]:
         "--no-compile",
         f"--python-version={PYTHON}",
         "--implementation=cp",
-        *(f"--platform=manylinux{libc}_{machine}" for libc in ("_2_28", "_2_17", "2014")),
+        *(f"--platform={tag}_{machine}" for tag in _LINUX_TAGS),
         f"--target={target}",
         f"--requirement={lock}",
     ]
