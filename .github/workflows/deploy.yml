@@ -21,7 +21,7 @@ jobs:
       DEPLOY_WAIT_SECONDS: ${{ vars.DEPLOY_WAIT_SECONDS }}
       SITE_FILE: ${{ vars.SITE_FILE }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           ref: main # its newest commit: a run that is repeated must not bring back an older one
           persist-credentials: false

@@ -18,7 +18,7 @@ jobs:
       # The .site.yaml of the machine that deploys, as a path on the runner, if the stack's file lacks its values.
       SITE_FILE: ${{ vars.SITE_FILE }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: make .venv/.installed

@@ -17,13 +17,13 @@ env:
   TIER: ${{ inputs.tier || (github.event.schedule == '47 5 * * 6' && 'soak' || 'proofs') }}
 jobs:
   table:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 5
     outputs:
       shards: ${{ steps.list.outputs.shards }}
       minutes: ${{ env.TIER == 'soak' && 180 || 60 }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - id: list
@@ -35,28 +35,28 @@ jobs:
   shard:
     name: ${{ matrix.name }}
     needs: table
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: ${{ fromJSON(needs.table.outputs.minutes) }}
     strategy:
       fail-fast: false
       matrix:
         include: ${{ fromJSON(needs.table.outputs.shards) }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # earlier releases are installed from the history
           persist-credentials: false
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - name: let root use the checkout
         run: sudo git config --system --add safe.directory '*'
-      # sudo replaces PATH even with -E, and would not find micromamba.
-      - run: sudo -E env "PATH=$PATH" make "$TIER" ONLY="$SHARD"
+      # sudo passes only the variables that are named: some of its versions ignore -E.
+      - run: sudo env "PATH=$PATH" "MESSAGING_IMAGE_SOURCE=$MESSAGING_IMAGE_SOURCE" make "$TIER" ONLY="$SHARD"
         env:
           SHARD: ${{ matrix.name }}
           MESSAGING_IMAGE_SOURCE: ${{ contains(matrix.needs, 'built-images') && 'local' || 'registry' }}
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: ${{ always() }}
         with:
           name: ${{ matrix.name }}

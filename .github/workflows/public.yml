@@ -24,17 +24,17 @@ concurrency:
   cancel-in-progress: true
 jobs:
   public:
-    runs-on: ubuntu-latest
-    timeout-minutes: 60
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - run: sudo -E make public
+      - run: sudo make public
       - name: report
         if: ${{ !cancelled() }}
         run: cat build/public/report.md >> "$GITHUB_STEP_SUMMARY"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: ${{ failure() }}
         with:
           name: logs

@@ -118,6 +118,7 @@ class Machine:
             f"--exec-root={self.folder}/run",
             f"--pidfile={self.folder}/pid",
             f"--cgroup-parent=/{self.folder.name}",
+            "--exec-opt=native.cgroupdriver=cgroupfs",  # systemd's driver refuses a parent that is no slice
             *(["--host=unix:///run/docker.sock"] if self.address else []),
         )
         share_processors(self.folder.name)
