@@ -145,7 +145,7 @@ kafka-ui:
   KAFKA_CLUSTERS_0_NAME: iot-platform-prod
   KAFKA_CLUSTERS_0_PROMETHEUS: http://prometheus:9090
   KAFKA_CLUSTERS_0_SCHEMAREGISTRY: http://kafka-lb:8081
-  built-from: 23291c8c5ad480dd
+  built-from: 45b19c451fae1503
   command: ''
   image: i/ui:1
   ports: 8080:8080
