@@ -19,8 +19,11 @@ if TYPE_CHECKING:
 _MIB = 1024 * 1024
 _LISTENING = "0A"
 """The kernel's number for a socket that waits for connections."""
-_INSPECT = "stat --file-system --format='%a %S' /; cat /proc/net/tcp /proc/net/tcp6 2>/dev/null"
-"""Prints the free space of the engine's disk, which holds the container's files, and the TCP sockets."""
+_INSPECT = "stat --file-system --format='%a %S' /etc/hosts; cat /proc/net/tcp /proc/net/tcp6 2>/dev/null"
+"""Prints the free space of the volumes' disk, and the TCP sockets.
+
+Docker keeps a container's hosts file beside the volumes. With containerd's image store, `/` is elsewhere.
+"""
 _CONNECT = """\
 for place; do
   {

@@ -38,6 +38,8 @@ def service(settings: Settings, cluster: Topology, _streams: Iterable[StreamEntr
         command=command(bridge.client_id(settings)),
         files=files(settings.mqtt.memory_mib),
         ports={ports.MQTT: ports.MQTT + settings.port_offset},
+        # Each device takes one. Mosquitto does not raise its own limit, which Docker 29 sets to 1,024.
+        open_files=settings.deployment.open_files,
         data_volume=f"{name}-data",
         data_folder=_DATA,
     )
