@@ -78,6 +78,13 @@ def api(request):
 # --- what every registry must do ---
 
 
+@pytest.mark.parametrize("accepted", ["application/json", "application/vnd.schemaregistry.v1+json"])
+def test_an_answer_has_the_type_that_the_client_accepts(real_api, accepted):
+    answer = requests.get(f"{real_api.url}/subjects", headers={"Accept": accepted}, timeout=30)
+
+    assert answer.headers["Content-Type"].partition(";")[0] == accepted
+
+
 def test_ids_are_sequential_and_a_schema_has_the_same_id_in_all_subjects(api):
     first = api.register(api.type, api.record())
     second = api.register(api.type, api.record(mine=1))
