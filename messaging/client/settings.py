@@ -10,6 +10,7 @@ from urllib.parse import urlsplit
 
 import confluent_kafka
 
+from messaging import client_addresses
 from messaging.client.errors import SettingsError
 from messaging.client_timeouts import FETCH_BYTES, TIMEOUTS
 from messaging.registry.client import RegistryClient, UnreachableError
@@ -106,6 +107,7 @@ def complete(
     registry = dict(registry or {})
     if "bootstrap.servers" not in kafka:
         kafka = {**KAFKA, **_environment(_KAFKA_VARIABLES), **kafka}
+    kafka = client_addresses.family(str(kafka["bootstrap.servers"])) | kafka
     if "url" not in registry:
         registry = {**REGISTRY, **_environment(_REGISTRY_VARIABLES), **registry}
     if not registry.keys() & {*_TEXTS, *_FILES}:

@@ -87,7 +87,7 @@ export function connection(
     return { ...trusting(address, settings), ...(bearer && { bearer }) };
   };
   if (isKafka(kafka)) {
-    return settingsOf(kafka).then(({ settings, log }) => ({ kafka: settings, registry: access(settings), log }));
+    return settingsOf(kafka).then(({ settings, log }) => ({ kafka: withFamily(settings), registry: access(settings), log }));
   }
   const settings = complete(kafka);
   return { kafka: settings, registry: access(settings), log: complain };
@@ -99,7 +99,14 @@ export function check(kafka: Kafka | Settings | undefined): void {
 }
 
 function complete(kafka: Settings = {}): Settings {
-  return kafka["bootstrap.servers"] ? kafka : { "bootstrap.servers": BROKERS, ...environment(VARIABLES), ...kafka };
+  return withFamily(kafka["bootstrap.servers"] ? kafka : { "bootstrap.servers": BROKERS, ...environment(VARIABLES), ...kafka });
+}
+
+/** A platform publishes its ports on 127.0.0.1. Where localhost is also ::1, librdkafka would log an error for each try of that. */
+function withFamily(kafka: Settings): Settings {
+  const servers = String(kafka["bootstrap.servers"]).split(",");
+  const isLocal = servers.every((server) => /^\s*(\w+:\/\/)?localhost(:\d+)?\s*$/i.test(server));
+  return isLocal ? { "broker.address.family": "v4", ...kafka } : kafka;
 }
 
 function variablesOf(prefix: string, names: string[]): Record<string, string> {

@@ -17,8 +17,16 @@ afterEach(() => {
 
 const settingsOf = async (config) => (await connection(new Kafka(config))).kafka;
 
+test("brokers on localhost are reached by IPv4, unless the program chooses", async () => {
+  const family = (settings) => connection(settings).kafka["broker.address.family"];
+  assert.equal(family({ "bootstrap.servers": "localhost:9092, LOCALHOST:9093" }), "v4");
+  assert.equal(family({ "bootstrap.servers": "localhost:9092", "broker.address.family": "any" }), "any");
+  assert.equal(family({ "bootstrap.servers": "localhost:9092,[::1]:9093" }), undefined);
+  assert.equal((await settingsOf({ brokers: ["localhost:9092"] }))["broker.address.family"], "v4");
+});
+
 test("without settings it is the development platform, or what the environment says", () => {
-  assert.deepEqual(connection().kafka, { "bootstrap.servers": "localhost:9092" });
+  assert.deepEqual(connection().kafka, { "bootstrap.servers": "localhost:9092", "broker.address.family": "v4" });
   assert.deepEqual(connection().registry, { host: "http://localhost:8081" });
   Object.assign(process.env, {
     KAFKA_BOOTSTRAP_SERVERS: "kafka:9192",

@@ -7,6 +7,7 @@ from typing import Any
 
 import yaml
 
+from messaging import client_addresses
 from messaging.client_timeouts import FETCH_BYTES, REQUEST, TIMEOUTS
 from messaging.errors import CommandError
 from messaging.security import client_files, oauth_settings
@@ -56,6 +57,11 @@ class ClientConfig:
     def kafka(self) -> dict[str, Setting]:
         """The connection settings; the platform's own clients choose all others themselves."""
         return {name: self.settings[name] for name in CONNECTION if name in self.settings}
+
+    @property
+    def family(self) -> dict[str, str]:
+        """What librdkafka needs to reach these addresses without a refused connection."""
+        return client_addresses.family(str(self.settings["bootstrap.servers"]))
 
     @property
     def consumer(self) -> dict[str, Setting]:
@@ -157,6 +163,7 @@ def _kcat(config: ClientConfig) -> str:
     lines = {name: str(value) for name, value in settings.items() if name not in texts}
     lines |= {name: str(value).lower() for name, value in settings.items() if isinstance(value, bool)}
     lines |= {name.replace(".pem", ".location"): name.removeprefix("ssl.") for name in texts} | _MURMUR
+    lines |= config.family
     files = [
         f"# The file {name.removeprefix('ssl.')}:\n{text}".replace("\n", "\n# ")
         for name, text in texts.items()
@@ -172,8 +179,8 @@ def _python(config: ClientConfig) -> str:
         "# The platform's own clients: Producer(kafka, schema_registry)",
         f"kafka = {{\n{_entries(config.kafka)}}}",
         "# confluent-kafka:",
-        f"producer = {{\n    **kafka,\n{_entries(more)}}}",
-        f"consumer = {{\n    **kafka,\n{_entries(config.consumer)}}}",
+        f"producer = {{\n    **kafka,\n{_entries(more | config.family)}}}",
+        f"consumer = {{\n    **kafka,\n{_entries({**config.consumer, **config.family})}}}",
     ]
     if _AUDIENCE in settings:
         lines[2:] = ["# confluent-kafka alone cannot ask for an audience: it needs an oauth_cb"]

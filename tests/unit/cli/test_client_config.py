@@ -185,3 +185,10 @@ def test_platforms_producer_defaults_to_a_short_timeout_only_if_idempotent():
     assert settings.producer({})["socket.timeout.ms"] == 5000
     assert settings.producer({"socket.timeout.ms": 9000})["socket.timeout.ms"] == 9000
     assert "socket.timeout.ms" not in settings.producer({"enable.idempotence": "false"})
+
+
+@pytest.mark.parametrize(("client", "times"), [("python", 2), ("kcat", 1), ("java", 0)])
+def test_settings_for_librdkafka_reach_localhost_by_ipv4(printed, client, times):
+    outputs = {"bootstrapServers": "localhost:9092", "schemaRegistryUrl": "http://localhost:8081"}
+
+    assert printed("--for", client, **outputs).count("broker.address.family") == times

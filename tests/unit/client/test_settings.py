@@ -107,7 +107,10 @@ def test_missing_settings_come_from_the_environment_unless_the_address_is_given(
     for name, value in environment.items():
         monkeypatch.setenv(name, value)
 
-    assert settings.complete(*given) == wanted
+    kafka, registry = settings.complete(*given)
+    kafka.pop("broker.address.family", None)  # follows the address, wherever that comes from
+
+    assert (kafka, registry) == wanted
 
 
 def test_the_registry_client_trusts_both_the_system_cas_and_a_given_ca(tmp_path, monkeypatch):
@@ -161,3 +164,19 @@ def test_creating_a_consumer_with_a_setting_without_effect_is_refused(name, valu
 
 def test_creating_a_consumer_with_its_own_group_and_a_producers_settings_works():
     Consumer("sensor-data", "new", print, kafka={"group.id": "new", "acks": "1", "retries": 3})
+
+
+@pytest.mark.parametrize(
+    ("given", "family"),
+    [
+        ({"bootstrap.servers": "localhost:9092, LOCALHOST:9093"}, "v4"),
+        ({"bootstrap.servers": "PLAINTEXT://localhost"}, "v4"),
+        ({"bootstrap.servers": "localhost:9092", "broker.address.family": "any"}, "any"),
+        ({"bootstrap.servers": "localhost:9092,[::1]:9093"}, None),
+        ({"bootstrap.servers": "localhost.example.org:9092"}, None),
+    ],
+)
+def test_brokers_on_localhost_are_reached_by_ipv4_unless_the_program_chooses(given, family):
+    kafka, _ = settings.complete(given, {})
+
+    assert kafka.get("broker.address.family") == family
