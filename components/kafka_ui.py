@@ -13,6 +13,10 @@ class KafkaUI(pulumi.ComponentResource):
     def __init__(self, name: str, args: ServiceArgs, opts: pulumi.ResourceOptions) -> None:
         opts = component_options("KafkaUI", name, opts, engine=args.settings.host.engine)
         super().__init__(tokens.KAFKA_UI, name, None, opts)
-        (blueprint,) = args.service.containers
-        args.container(f"{name}-container", blueprint, parent=self)
+        # The first has the page's name and port. It stays one resource, so that a change of the product
+        # frees them before it takes them again.
+        page, *servers = args.service.containers
+        args.container(f"{name}-container", page, parent=self)
+        for server in servers:
+            args.container(f"{name}-server", server, parent=self)
         self.register_outputs({"url": args.url})

@@ -16,6 +16,7 @@ from components.existing_cluster import ExistingCluster
 from components.kafka_cluster import KafkaCluster
 from components.kafka_ui import KafkaUI
 from components.monitoring import Monitoring
+from components.plan import pages
 from components.plan.platform import PlatformPlan
 from components.plan.service import ServicePlan
 from components.plan.services import PLANNERS
@@ -44,6 +45,8 @@ class Foundation:
 
 def declare_services(base: Foundation) -> None:
     """Declares each planned service, except those that the platform declares with its cluster."""
+    for warning in pages.refused_by_browsers(base.plan.pages, base.plan.settings):
+        pulumi.log.warn(warning)
     for role in base.plan.services:
         if role in _DECLARED_WITH_CLUSTER:
             continue

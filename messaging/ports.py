@@ -26,6 +26,10 @@ GRAFANA = 3000
 STATISTICS = 8404
 MQTT, MQTT_TLS = 1883, 8883
 """Only the first is published. The second is the default of another broker with TLS."""
+REFUSED_BY_BROWSERS = frozenset(
+    {1719, 1720, 1723, 2049, 3659, 4045, 4190, 5060, 5061, 6000, 6566, *range(6665, 6670), 6679, 6697, 10_080}
+)
+"""The Fetch standard's bad ports above 1,023."""
 
 
 def broker(number: int) -> int:

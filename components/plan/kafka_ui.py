@@ -1,6 +1,8 @@
-"""Plans the container of Kafka UI, or of the project's console, which reads the same environment."""
+"""Plans Kafka UI behind its proxy, or the project's console, which reads the same environment."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from typing import Any
 
 from components.plan import (
     backup,
@@ -10,6 +12,7 @@ from components.plan import (
     monitoring_files,
     pages,
     schema_registry,
+    ui_proxy,
 )
 from components.plan.blueprint import Blueprint
 from components.plan.pages import Page
@@ -26,7 +29,12 @@ from messaging.streams.model import StreamEntry
 from messaging.streams.rights import AclRule
 
 _HEALTH_PATH = "/actuator/health"
-_KAFKA_UI = {"JAVA_OPTS": "-XX:MaxRAMPercentage=60", "GITHUB_RELEASE_INFO_ENABLED": "false"}
+_KAFKA_UI = {
+    # Large messages need much memory outside the heap, and so does the optimizing compiler.
+    "JAVA_OPTS": "-XX:MaxRAMPercentage=50 -XX:TieredStopAtLevel=1",
+    "GITHUB_RELEASE_INFO_ENABLED": "false",
+    "SERVER_PORT": str(ui_proxy.SERVER_PORT),
+}
 _RULES = (
     AclRule(own_users.UI, rights.TOPIC, "*", "Read"),
     AclRule(own_users.UI, rights.TOPIC, "*", "DescribeConfigs"),
@@ -45,8 +53,17 @@ def service(
     if not settings.ui_product:
         return None
     page = _page(cluster, settings)
+    containers: tuple[Blueprint, ...] = (page,)
+    if settings.ui_product == KAFKA_UI:
+        server = replace(
+            page,
+            name=settings.owner.name(f"kafka-ui-server{settings.deployment.suffix}"),
+            health=health_checks.http_by_wget(ui_proxy.SERVER_PORT, _HEALTH_PATH),
+            ports={},
+        )
+        containers = ui_proxy.container(page.name, server, settings), server
     return ServicePlan(
-        containers=(page,),
+        containers=containers,
         pages=(Page(port=ports.UI, container=page.name, host=page.host, output="uiUrl", is_for_tools=False),),
         metrics={"offsets": (f"{page.name}:{ports.UI}",)} if settings.ui_product == CONSOLE else {},
         rules=_RULES,
@@ -55,9 +72,6 @@ def service(
 
 def _page(cluster: Topology, settings: Settings) -> Blueprint:
     has_dashboards = settings.ui_product == CONSOLE and settings.monitoring is not None
-    check = health_checks.http(ports.UI, _HEALTH_PATH)
-    if settings.ui_product == KAFKA_UI:
-        check = health_checks.http_by_wget(ports.UI, _HEALTH_PATH)
     return Blueprint(
         name=settings.owner.name(f"kafka-ui{settings.deployment.suffix}"),
         role=UI,
@@ -65,7 +79,7 @@ def _page(cluster: Topology, settings: Settings) -> Blueprint:
         network=cluster.network,
         host=pages.host(settings),
         memory_mib=settings.ui_memory_mib,
-        health=check,
+        health=health_checks.http(ports.UI, _HEALTH_PATH),
         environment=dict(sorted((_variables(cluster, settings) | _backup(settings)).items())),
         files=monitoring_files.dashboards(settings) if has_dashboards else {},
         secret_files=_files(cluster, settings),
@@ -81,7 +95,16 @@ def _files(cluster: Topology, settings: Settings) -> dict[str, str]:
         return {}
     has_prometheus = settings.ui_product == CONSOLE and settings.monitoring
     prometheus = monitoring.address(settings) if has_prometheus else ""
-    return login_files.of_page(cluster.network, settings.existing, settings.registry_access, prometheus)
+    access = settings.registry_access
+    reading = _reading(has_registry=access is not None) if settings.ui_product == KAFKA_UI else {}
+    return login_files.of_page(cluster.network, settings.existing, access, prometheus, reading)
+
+
+def _reading(*, has_registry: bool) -> dict[str, Any]:
+    """Returns the settings with which Kafka UI shows messages as `messaging topic consume` does."""
+    # A key or value that has no schema falls back to text.
+    serdes = {"defaultKeySerde": "SchemaRegistry", "defaultValueSerde": "SchemaRegistry"}
+    return {"consumerProperties": {"isolation.level": "read_committed"}, **(serdes if has_registry else {})}
 
 
 def _backup(settings: Settings) -> dict[str, str]:
@@ -109,8 +132,19 @@ def _variables(cluster: Topology, settings: Settings) -> dict[str, str]:
     if settings.ui_product == CONSOLE:
         if settings.monitoring:
             of_cluster["PROMETHEUS"] = monitoring.address(settings)
-    elif settings.deployment.protect_data:
-        # Kafka UI requires no login, and deletes a topic in two clicks.
-        of_cluster["READONLY"] = "true"
+    else:
+        of_cluster |= _as_variables(_reading(has_registry=True))
+        if settings.deployment.protect_data:
+            # Kafka UI requires no login, and deletes a topic in two clicks.
+            of_cluster["READONLY"] = "true"
     variables = {f"KAFKA_CLUSTERS_0_{name}": value for name, value in of_cluster.items()}
     return variables | (_KAFKA_UI if settings.ui_product == KAFKA_UI else {})
+
+
+def _as_variables(values: Mapping[str, Any], prefix: str = "") -> dict[str, str]:
+    """Spells a part of Kafka UI's configuration file as variables."""
+    variables: dict[str, str] = {}
+    for key, value in values.items():
+        name = prefix + key.upper().replace(".", "_")
+        variables |= _as_variables(value, f"{name}_") if isinstance(value, Mapping) else {name: value}
+    return variables

@@ -3,6 +3,8 @@
 They contain credentials, which must not appear in a container's arguments or environment.
 """
 
+from collections.abc import Mapping
+
 import yaml
 
 from messaging.config.existing_cluster import ExistingClusterSettings
@@ -19,9 +21,13 @@ _AUTHORITY, _CERTIFICATE, _KEY = (f"{_FOLDER}/{name}.pem" for name in ("ca", "ce
 
 
 def of_page(
-    name: str, existing: ExistingClusterSettings, access: RegistryAccess | None, prometheus: str
+    name: str,
+    existing: ExistingClusterSettings,
+    access: RegistryAccess | None,
+    prometheus: str,
+    more: Mapping[str, object],
 ) -> dict[str, str]:
-    """Returns the UI's files, by path in the container."""
+    """Returns the UI's files, by path in the container. ``more`` has further settings of the cluster."""
     login = existing.credentials
     properties = java(login.settings()) if login else {}
     if access and access.bearer:  # only the console reads these
@@ -32,6 +38,7 @@ def of_page(
         # The UI requires no login.
         "readOnly": True,
         "properties": properties,
+        **more,
     }
     files = {}
     if prometheus:

@@ -4,9 +4,12 @@ On a secured platform, the load balancer has a TLS port for each page. Pages req
 network, or on the host of a platform without a load balancer.
 """
 
+from collections.abc import Iterable
 from dataclasses import dataclass, replace
+from urllib.parse import urlsplit
 
 from components.plan.listeners import OPERATOR, SECURE
+from messaging import ports
 from messaging.config.hosts import Host
 from messaging.config.security import DONE
 from messaging.config.settings import Settings
@@ -55,3 +58,12 @@ def host(settings: Settings) -> Host:
     if settings.security.is_on and settings.load_balancer is None:
         return replace(chosen, bind_address="127.0.0.1")
     return chosen
+
+
+def refused_by_browsers(pages: Iterable[Page], settings: Settings) -> list[str]:
+    """Returns a warning for each page that the stack's offset puts on a port that browsers do not open."""
+    return [
+        f"browsers refuse the port of {url}. To open that page, choose another portOffset"
+        for url in dict.fromkeys(page.url(settings) for page in pages if page.output)
+        if urlsplit(url).port in ports.REFUSED_BY_BROWSERS
+    ]

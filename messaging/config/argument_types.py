@@ -114,7 +114,7 @@ class ClusterArgs(TypedDict, total=False):
     cpus: int | None
     """CPU limit of a Kafka node, which also sets its number of threads; 0: none."""
     open_files: int | None
-    """Limit of open files of a Kafka node."""
+    """Limit of open files of a Kafka node, HAProxy and Mosquitto."""
     data_folder: str | None
     """A folder on a mounted disk of the Docker host, in which the Kafka nodes keep their data."""
     ready_timeout: str | None
@@ -209,6 +209,8 @@ class UiArgs(TypedDict, total=False):
     """The host on which the web page and monitoring run."""
     memory: str | None
     """Memory limit of its container."""
+    other_names: Sequence[str] | None
+    """Further names under which Kafka UI answers."""
 
 
 MonitoringReceiversArgs = TypedDict("MonitoringReceiversArgs", {

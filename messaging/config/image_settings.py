@@ -27,6 +27,8 @@ class Images:
     """Empty for a platform without one."""
     monitoring: Mapping[str, str]
     """By role; empty without monitoring. Optional roles that the source lacks are left out."""
+    ui_proxy: str = ""
+    """HAProxy in front of Kafka UI; empty with another web page."""
     services: str = ""
     """Runs the backup, the canary and the bridge; empty if none of them runs."""
     mosquitto: str = ""

@@ -51,8 +51,8 @@ from messaging.phrases import bare_key, join_phrases, phrase, stack_key
 from messaging.security.credentials import Login, TokenAccount
 from messaging.security.oauth_logins import Bearer
 
-_UI_MIB = {CONSOLE: 128, KAFKA_UI: 512}
-"""An idle console takes 32 MiB; Kafka UI is a JVM."""
+_UI_MIB = {CONSOLE: 128, KAFKA_UI: 1024}
+"""An idle console takes 32 MiB; Kafka UI is a JVM, and holds a page of messages in memory."""
 _UI_ROLES = {CONSOLE: "console", KAFKA_UI: "kafkaUi", "": ""}
 _BUILT_KAFKA = "iot-platform/kafka:4."
 _PASSWORD = "schemaRegistryPassword"  # noqa: S105 - the name of the key
@@ -123,6 +123,8 @@ class Settings:
     monitoring: MonitoringSettings | None
     overrides: Mapping[str, str]
     free_disk_mib: int
+    ui_other_names: tuple[str, ...] = ()
+    """Names under which Kafka UI answers, besides its host's."""
     security: Security = OPEN
     existing: ExistingClusterSettings | None = None
     """The cluster that somebody else runs; None for a stack with brokers of its own."""
@@ -243,7 +245,7 @@ def read(sources: Sources) -> Settings:
     roles = [
         *(() if existing else ("kafka", "schemaRegistry")),
         *([_UI_ROLES[product]] if product else ()),
-        *(["loadBalancer"] if balancer else ()),
+        *(["loadBalancer"] if balancer or product == KAFKA_UI else ()),
         *(keys.MONITORING_ROLES if monitoring else ()),
         *([keys.SERVICES] if has_canary or backup or mqtt else ()),
         *([keys.MOSQUITTO] if mqtt and not mqtt.url else ()),
@@ -268,7 +270,8 @@ def read(sources: Sources) -> Settings:
             kafka_is_chosen=bool(named_kafka) and not named_kafka.startswith(_BUILT_KAFKA),
             schema_registry=images.get("schemaRegistry", ""),
             ui=images.get(_UI_ROLES[product], ""),
-            load_balancer=images.get("loadBalancer", ""),
+            ui_proxy=images.get("loadBalancer", "") if product == KAFKA_UI else "",
+            load_balancer=images.get("loadBalancer", "") if balancer else "",
             monitoring={role: images[role] for role in keys.MONITORING_ROLES if role in images},
             services=images.get(keys.SERVICES, ""),
             mosquitto=images.get(keys.MOSQUITTO, ""),
@@ -292,6 +295,7 @@ def read(sources: Sources) -> Settings:
         registry_access=read_registry(values["schemaRegistry"], values[_PASSWORD], config, root, existing),
         ui_product=product,
         ui_memory_mib=ui_memory,
+        ui_other_names=values["ui"]["otherNames"],
         monitoring=monitoring,
         security=security,
         overrides=overrides,

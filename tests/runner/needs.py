@@ -29,6 +29,8 @@ def provide(need: str) -> str:
         return "it needs root"
     if "images" in row and row["images"] != image_source():
         return f"it needs built images: set MESSAGING_IMAGE_SOURCE={row['images']}"
+    if "image" in row and image_source() == "local" and not os.environ.get(row["image"]):
+        return f"it needs an image that is not built here: name one in {row['image']}, or use public images"
     absent = [name for name in row.get("commands", ()) if not shutil.which(name, path=search_path([]))]
     if "conda" in row and (absent or "commands" not in row):
         return _install(row["conda"], programs(need).parent)

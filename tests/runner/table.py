@@ -3,6 +3,7 @@
 import hashlib
 import os
 import re
+import shutil
 import subprocess
 import sys
 import tomllib
@@ -14,6 +15,8 @@ ROOT = Path(__file__).resolve().parents[2]
 TABLE = tomllib.loads((ROOT / "tests" / "shards.toml").read_text(encoding="utf-8"))
 REGISTRY_IMAGE_VARIABLE = "MESSAGING_TEST_REGISTRY_IMAGE"
 """Names the Schema Registry image of all platforms that tests start."""
+UI_IMAGE_VARIABLE = "MESSAGING_TEST_UI_IMAGE"
+"""Names the image of Kafka UI, which is not among the built ones."""
 
 
 @dataclass(frozen=True)
@@ -52,10 +55,12 @@ class Shard:
         return {name for paths in pathspecs for name in git(*listing, "-z", "--", *paths).split("\0") if name}
 
     def fingerprint(self) -> str:
-        """Changes with its row, Python, the choice of images, and its files, committed or not."""
+        """Changes with its row, Python, the choice of images and plugins, and its files, committed or not."""
         row = replace(self, about="", minutes=0)
         digest = hashlib.sha256(f"{row} {[*map(TABLE['needs'].get, self.needs)]} {sys.version}".encode())
-        digest.update(f"{image_source()} {os.environ.get(REGISTRY_IMAGE_VARIABLE, '')}".encode())
+        images = [os.environ.get(name, "") for name in (REGISTRY_IMAGE_VARIABLE, UI_IMAGE_VARIABLE)]
+        plugins = [shutil.which(f"pulumi-resource-{name}") for name in ("docker", "kafka")]
+        digest.update(f"{image_source()} {images} {plugins}".encode())
         for name in sorted(self.files("ls-files", "--cached", "--others", "--exclude-standard")):
             if (ROOT / name).is_file():
                 digest.update(name.encode() + hashlib.sha256((ROOT / name).read_bytes()).digest())

@@ -26,6 +26,7 @@ import docker
 import pytest
 
 from host import context
+from messaging.ports import REFUSED_BY_BROWSERS
 from tests.support import site_images
 
 if TYPE_CHECKING:
@@ -361,7 +362,7 @@ def free_offset() -> int:
     while True:
         # Not from `random`: runs side by side with the same seed would choose the same.
         offset = lowest + secrets.randbelow(share - (max(PUBLISHED) - min(PUBLISHED)))
-        if all(is_free(port + offset) for port in PUBLISHED):
+        if all(is_free(port + offset) and port + offset not in REFUSED_BY_BROWSERS for port in PUBLISHED):
             return offset
 
 

@@ -12,7 +12,7 @@ from messaging.config.image_settings import is_confluent_registry
 from messaging.config.keys import LOCAL, REGISTRY
 from messaging.config.sources import PINS_FILE, SITE_FILE
 from messaging.engine.docker_engine import connected, has_image, pull_if_missing
-from tests.runner.table import REGISTRY_IMAGE_VARIABLE, ROOT
+from tests.runner.table import REGISTRY_IMAGE_VARIABLE, ROOT, UI_IMAGE_VARIABLE
 
 
 def are_built() -> bool:
@@ -45,6 +45,11 @@ def python_image() -> str:
 def mosquitto_image() -> str:
     """The image of a stack's Mosquitto."""
     return images_in_use()["console" if are_built() else "mosquitto"]
+
+
+def kafka_ui_image() -> str:
+    """The image of Kafka UI: the one that this run has chosen, or the public one."""
+    return os.environ.get(UI_IMAGE_VARIABLE) or yaml.safe_load((ROOT / PINS_FILE).read_text())["kafkaUi"]
 
 
 def provide_all() -> set[str]:

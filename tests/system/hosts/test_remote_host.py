@@ -78,6 +78,7 @@ def test_a_platform_is_deployed_updated_and_destroyed_over_ssh_despite_a_broken_
         assert f"copying 1 image to ssh://ops@{machine.address}: {page}" in first
     else:
         workspace.up()
+        containers.add(workspace.name("kafka-ui-server-dev"))
     assert running(engine) == containers
     assert not workspace.remains(), "nothing is on this machine"
     assert workspace.outputs()["bootstrapServers"] == f"{machine.address}:{workspace.port(9092)}"

@@ -218,9 +218,8 @@ def test_kafka_ui_and_lag_exporter_get_their_logins_in_files(run: Callable[..., 
 
     engine = run("dev", more=public)
 
-    (cluster,) = yaml.safe_load(uploads(engine, "kafka-ui-container")["/etc/messaging/clusters.yaml"])[
-        "kafka"
-    ]["clusters"]
+    clusters = uploads(engine, "kafka-ui-server")["/etc/messaging/clusters.yaml"]
+    (cluster,) = yaml.safe_load(clusters)["kafka"]["clusters"]
     assert cluster["bootstrapServers"] == SECTION["brokers"]
     assert 'password="secret-word"' in cluster["properties"]["sasl.jaas.config"]
     assert cluster["readOnly"]

@@ -254,7 +254,8 @@ def test_custom_labels_reach_all_containers_and_the_gates_fingerprint(engine):
         for container in engine.of_type("container:Container")
     }
     (gate,) = engine.of_type("BrokerGate")
-    assert [own["acme.team"] for own in labels.values()] == ["shop"] * 3
+    assert len(labels) >= 3
+    assert {own["acme.team"] for own in labels.values()} == {"shop"}
     assert gate.inputs["nodes"][0]["wanted"] == labels["shop-kafka-dev"][BUILT_FROM_LABEL]
 
 

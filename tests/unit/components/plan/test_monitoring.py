@@ -68,7 +68,8 @@ def test_public_images_add_grafana_and_without_the_console_the_lag_exporter(prod
 
     assert "grafana" in containers
     assert ("kafka-exporter" in containers) == (source == "kafka-ui")
-    assert containers["grafana"].files.keys() >= containers["kafka-ui"].files.keys()
+    page = containers["kafka-ui-server" if source == "kafka-ui" else "kafka-ui"]
+    assert containers["grafana"].files.keys() >= page.files.keys()
 
 
 @pytest.fixture
