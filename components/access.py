@@ -10,6 +10,7 @@ import pulumi_kafka as kafka
 
 from messaging import tokens
 from messaging.config.security import SCRAM
+from messaging.security import team_access
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -53,13 +54,8 @@ class Users(pulumi.ComponentResource):
         self.service_acls = [acls[rule] for rule in own]
         self.credentials = {}
         for user, login in certificates.logins.items() if certificates.profile == SCRAM else ():
-            self.credentials[user] = kafka.UserScramCredential(
-                f"{prefix}{user}-credential",
-                username=user,
-                password=login["password"],
-                scram_mechanism="SCRAM-SHA-512",
-                scram_iterations=8192,
-                opts=options,
+            self.credentials[user] = credential(
+                f"{prefix}{user}-credential", user, login["password"], options
             )
         self.register_outputs({})
 
@@ -119,6 +115,24 @@ class Rights(pulumi.ComponentResource):
             if rule not in self._own:
                 self._own[rule] = acl(rule, principal, options, self._prefix)
         return [self._own[rule] for rule in needed]
+
+
+def credential(
+    name: str, user: str, password: pulumi.Input[str], options: pulumi.ResourceOptions
+) -> kafka.UserScramCredential:
+    """Declares a user's SCRAM credential. A new password replaces it.
+
+    If an update in place fails, the plugin saves the new password as set, and never sets it.
+    """
+    replacing = pulumi.ResourceOptions(replace_on_changes=["password"], delete_before_replace=True)
+    return kafka.UserScramCredential(
+        name,
+        username=user,
+        password=password,
+        scram_mechanism=team_access.MECHANISM,
+        scram_iterations=8192,
+        opts=pulumi.ResourceOptions.merge(options, replacing),
+    )
 
 
 def own_rules(rules: Iterable[AclRule]) -> list[AclRule]:

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 import pulumi
 import pulumi_docker as docker
 
+from components.container_updates import ignored_changes, limit_hooks
 from components.dynamic.container_files import ContainerFiles
 from components.dynamic.data_folder import DataFolder
 from components.dynamic.inputs import FolderInputs
@@ -139,7 +140,8 @@ def container(
             # The provider changes these in its state and leaves the running container as it was.
             replace_on_changes=["healthcheck", "init", "tmpfs"],
             # The plugins report Docker's default under different names.
-            ignore_changes=["networkMode"],
+            ignore_changes=sorted({"networkMode", *ignored_changes(logical_name, blueprint, inputs)}),
+            hooks=limit_hooks(logical_name, blueprint),
             delete_before_replace=True,
         ),
     )

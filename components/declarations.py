@@ -7,6 +7,7 @@ from typing import Any, Protocol
 
 import pulumi
 
+from components.deployed_comparison import recorded_sizes
 from components.dynamic.catalogue import PLATFORM, REGISTRY_MUST_ANSWER, CatalogueCheck
 from components.dynamic.provider import PREVIEWING
 from components.dynamic.subject import Subject
@@ -131,6 +132,7 @@ class Declarations:
                 for topic in planned
             },
             PREVIEWING: pulumi.runtime.is_dry_run(),
+            **recorded_sizes(planned, self.target.prefix),
         }
         if not self.promises.has_other_topics:
             return inputs

@@ -1,10 +1,12 @@
 """Compares a plan with the deployed stack, to keep the first broker's name and to warn of deletions."""
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
+from typing import Any
 
 import pulumi
 
+from components.dynamic.topics import RECORDED
 from components.plan import bridge, service_settings
 from components.plan.platform import PlatformPlan
 from components.runtime import deployed
@@ -45,6 +47,19 @@ def brokers_settings(settings: Settings, prefix: str) -> tuple[Mapping[str, str]
     """Returns the brokers' settings, from which topics inherit, as deployed and as planned."""
     before = deployed.outputs(tokens.CLUSTER_SETTINGS, f"{prefix}kafka-settings").get("settings", {})
     return before, settings.cluster.kafka_settings
+
+
+def recorded_sizes(topics: Iterable[TopicSpec], prefix: str) -> dict[str, Any]:
+    """Returns the input by which a check compares deployed topics' sizes with Kafka's, if there are any."""
+    sizes = {}
+    for topic in topics:
+        known = deployed.outputs(tokens.TOPIC, f"{prefix}{topic.name}-topic")
+        if known.keys() >= {"partitions", "replicationFactor"}:
+            sizes[topic.name] = {
+                "state": {"partitions": known["partitions"], "replicationFactor": known["replicationFactor"]},
+                "wanted": {"partitions": topic.partitions, "replicationFactor": topic.replication_factor},
+            }
+    return {RECORDED: sizes} if sizes else {}
 
 
 def warn_of_topic(

@@ -156,6 +156,7 @@ class EventStream(pulumi.ComponentResource):
         inputs = args.cluster.connection_inputs | {
             "partitions": {topic.name: topic.partitions for topic in args.topics},
             PREVIEWING: pulumi.runtime.is_dry_run(),
+            **deployed_comparison.recorded_sizes(args.topics, args.target.prefix),
         }
         options = pulumi.ResourceOptions(
             parent=self, depends_on=[args.cluster.ready], deleted_with=args.target.identity

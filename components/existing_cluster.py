@@ -6,6 +6,7 @@ from typing import Any
 import pulumi
 import pulumi_kafka as kafka
 
+from components.deployed_comparison import recorded_sizes
 from components.dynamic.existing import ExistingIdentity, login_inputs
 from components.plan.platform import PlatformPlan
 from messaging import tokens
@@ -34,6 +35,7 @@ class ExistingCluster(pulumi.ComponentResource):
         *,
         after: pulumi.Resource,
         parent: pulumi.Resource | None = None,
+        prefix: str = "",
     ) -> None:
         super().__init__(tokens.EXISTING_CLUSTER, name, None, pulumi.ResourceOptions(parent=parent))
         entries = catalogue.entries
@@ -50,6 +52,7 @@ class ExistingCluster(pulumi.ComponentResource):
             },
             "quotas": sorted(quota.client for entry in entries for quota in entry.quotas),
             "login": pulumi.Output.secret(login_inputs(cluster.credentials)),
+            **recorded_sizes(plan.topics, prefix),
         }
         options = pulumi.ResourceOptions(parent=self, depends_on=[after])
         self.identity = ExistingIdentity(f"{name}-identity", inputs, options)

@@ -12,6 +12,7 @@ import pulumi_kafka as kafka
 
 from components import scaling
 from components.container import container
+from components.deployed_comparison import recorded_sizes
 from components.dynamic.broker_gate import CHOSEN, BrokerGate
 from components.dynamic.broker_guard import BrokerGuard
 from components.dynamic.cluster_settings import ClusterSettings
@@ -69,6 +70,8 @@ class KafkaClusterArgs:
     """Set it if something outside the cluster must wait until leaving brokers are empty."""
     canary: Blueprint | None = None
     """The canary's container, which reports on its probes after a rolling restart."""
+    prefix: str = ""
+    """The prefix of the topics' logical names."""
 
 
 class KafkaCluster(pulumi.ComponentResource):
@@ -114,7 +117,7 @@ class KafkaCluster(pulumi.ComponentResource):
         self.started = [*args.depends_on, self.identity] if len(brokers) == 1 else [self.ready]
         dynamic_settings = ClusterSettings(
             f"{name}-settings",
-            self.connection_inputs | _settings_inputs(args),
+            self.connection_inputs | _settings_inputs(args) | recorded_sizes(args.topics, args.prefix),
             pulumi.ResourceOptions(parent=self, depends_on=[self.ready], deleted_with=self.identity),
         )
         # Topics change only when no replica moves any more.

@@ -278,6 +278,7 @@ class KafkaPlatform(pulumi.ComponentResource):
                 providers=hosts.providers,
                 drain=drain,
                 canary=next(iter(plan.containers_of(CANARY)), None),
+                prefix=prefix,
             )
             self.cluster = cluster = KafkaCluster(f"{prefix}kafka", cluster_args, hosts.options)
             checks += [streams.checked, cluster.identity]
@@ -363,7 +364,7 @@ class KafkaPlatform(pulumi.ComponentResource):
 
         streams = StreamCatalogue(f"{prefix}streams", catalogue, registry, is_external=True, parent=parent)
         self.cluster = cluster = ExistingCluster(
-            f"{prefix}kafka", existing, plan, catalogue, after=streams.checked, parent=parent
+            f"{prefix}kafka", existing, plan, catalogue, after=streams.checked, parent=parent, prefix=prefix
         )
         self.target = StreamTarget(
             provider=cluster.provider,

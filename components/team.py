@@ -7,9 +7,8 @@ and ports of nodes and operators refuse them during the TLS handshake.
 from typing import Any
 
 import pulumi
-import pulumi_kafka as kafka
 
-from components.access import acl
+from components.access import acl, credential
 from components.certificates import Certificates
 from components.declarations import Declarations, refusal
 from components.dynamic.password import Password
@@ -82,14 +81,7 @@ class Team(pulumi.ComponentResource):
         if self._certificates.profile != SCRAM:
             issued = self._certificates.client_certificate(user)
             return login | {"certificate": issued.certificate, "key": issued.key}
-        kafka.UserScramCredential(
-            f"{self._name}.{role}-credential",
-            username=user,
-            password=password,
-            scram_mechanism=team_access.MECHANISM,
-            scram_iterations=8192,
-            opts=self._in_kafka,
-        )
+        credential(f"{self._name}.{role}-credential", user, password, self._in_kafka)
         return login
 
 

@@ -43,7 +43,7 @@ class ClusterSettingsProvider(EmptyProvider):
 
     id_format = "settings"
     ignored_inputs = ("nodes", "clusterId")
-    check_only = (PREVIEWING, "partitions", "topicSettings", "overrides")
+    check_only = (PREVIEWING, "partitions", "topicSettings", "overrides", topics.RECORDED)
 
     def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
         """Refuse values that the brokers reject or that are unsafe, and report the dynamic changes."""

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from components.dynamic.provider import DynamicResource, EmptyProvider, notify
+from components.dynamic.topics import RECORDED, warn_of_stale_state
 from messaging.config.broker_settings import same
 from messaging.kafka import cluster, wanted_topics
 from messaging.kafka.protocol import Address, NodeError, first_accessible
@@ -45,6 +46,8 @@ _OF_OWN_PLUGIN = {
     "https.ca.pem": "kafka.tokenAuthority",
 }
 _PLUGIN = "pulumi-resource-kafka"
+_ASKED = ("login", "mustBeNamed", "adopted", "without")
+"""The inputs that every check has, and that are not stored."""
 
 
 class ExistingIdentityProvider(EmptyProvider):
@@ -53,11 +56,11 @@ class ExistingIdentityProvider(EmptyProvider):
     id_format = "{clusterId}"
     # Only the next check reads this input, and Pulumi stores new inputs even without an update.
     ignored_inputs = ("overruled",)
-    check_only = ("login", "mustBeNamed", "adopted", "without")
+    check_only = (*_ASKED, RECORDED)
 
     def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
         """Refuse the wrong cluster and unacceptable topics; fill in the cluster's id and settings."""
-        login, must_be_named, adopted, without = (news[key] for key in self.check_only)
+        login, must_be_named, adopted, without = (news[key] for key in _ASKED)
         wanted = {name: WantedTopic.of(topic) for name, topic in news["topics"].items()}
         news["topics"] = sorted(wanted)
         try:
@@ -79,6 +82,7 @@ class ExistingIdentityProvider(EmptyProvider):
                 *_ignored(live, new),
                 *_quota_conflicts(live, set(news["quotas"]) - {*olds.get("quotas", ())}),
             ]
+            warn_of_stale_state(live.topics, news.get(RECORDED, {}))
             if gone := sorted(wanted.keys() & {*olds.get("topics", ())} - live.topics.keys() - {*adopted}):
                 notify(f"topics of this stack are missing in the cluster: {', '.join(gone)}. {_RECREATE}")
             in_force = partial(wanted_topics.effective_settings, live.controller, timeout=ANSWER_SECONDS)

@@ -4,18 +4,22 @@ Kafka cannot remove partitions. If a refresh has recorded partitions that were a
 kafka plugin deletes the topic with its messages and creates it again. The brokers validate the settings.
 """
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from contextlib import suppress
-from typing import Any
+from typing import Any, Final
 
-from components.dynamic.provider import PREVIEWING, DynamicResource, EmptyProvider, addresses
+from components.dynamic.provider import PREVIEWING, DynamicResource, EmptyProvider, addresses, notify
 from messaging.kafka import cluster, wanted_topics
 from messaging.kafka.protocol import ANSWER_SECONDS, Address, NodeError, first_answer
 from messaging.kafka.wanted_topics import Size, WantedTopic
 from messaging.phrases import CATALOGUE_FILE, phrase, unless_stream
+from messaging.text import short_list
 
 LOOK_SECONDS = 2.0
 """How long a preview waits for all brokers together."""
+RECORDED: Final = "recorded"
+"""A check-only input: the size of each deployed topic as the state has it, and as it is wanted."""
+RecordedSizes = Mapping[str, Mapping[str, Mapping[str, float]]]
 
 
 class TopicCheckProvider(EmptyProvider):
@@ -23,7 +27,7 @@ class TopicCheckProvider(EmptyProvider):
 
     id_format = "topics"
     ignored_inputs = ("nodes", "clusterId")
-    check_only = (PREVIEWING,)
+    check_only = (PREVIEWING, RECORDED)
 
     def check_inputs(self, _olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
         """Refuse topics that would be replaced or rejected."""
@@ -41,17 +45,20 @@ def refusals(props: Mapping[str, Any]) -> list[str]:
     """
     timeout = LOOK_SECONDS / len(props["nodes"]) if props.get(PREVIEWING) else ANSWER_SECONDS
 
-    def present(address: Address) -> tuple[Address, dict[str, int]]:
+    def present(address: Address) -> tuple[Address, Mapping[str, Size]]:
         cluster.check_cluster_id(address, str(props["clusterId"]), timeout=timeout)
-        return address, cluster.partition_counts(address, wanted, timeout=timeout)
+        return address, wanted_topics.find(address, wanted, timeout=timeout).topics
 
     wanted = {topic: int(count) for topic, count in props.get("partitions", {}).items()}
     if not wanted:
         return []
     refused = []
     with suppress(NodeError):
-        address, counts = first_answer(addresses(props).values(), present)
+        address, sizes = first_answer(addresses(props).values(), present)
+        counts = {name: size.partitions for name, size in sizes.items()}
         refused += shrinking(counts, wanted, props.get("overrides", ()))
+        refused += _more_replicas(sizes, props.get(RECORDED, {}))
+        warn_of_stale_state(sizes, props.get(RECORDED, {}))
         if foreign := [name for name in props.get("newTopics", ()) if name in counts]:
             refused.append(
                 f"the cluster already has topics that it would create: {', '.join(foreign)}. If the Stream "
@@ -93,3 +100,38 @@ def shrinking(present: Mapping[str, int], wanted: Mapping[str, int], overrides: 
         for topic, count in sorted(present.items())
         if count > wanted[topic] and f"{topic} partitions {count} -> {wanted[topic]}" not in overrides
     ]
+
+
+def warn_of_stale_state(present: Mapping[str, Size], recorded: RecordedSizes) -> None:
+    """Warn of topics whose change the plugin would skip or repeat, because it trusts the state.
+
+    This refuses nothing: a run with ``--refresh`` reads the same state, and is the cure.
+    """
+    stale = [
+        name
+        for name, size, state, wanted in _compared(present, recorded)
+        if (state.partitions != size.partitions and wanted.partitions in {state.partitions, size.partitions})
+        or (state.replicas != size.replicas == wanted.replicas)
+    ]
+    if stale:
+        notify(
+            f"Kafka and Pulumi's state differ in the partitions or replicas of {short_list(stale)}, as "
+            "after a failed or killed update. Run `pulumi up --refresh` to finish it"
+        )
+
+
+def _more_replicas(present: Mapping[str, Size], recorded: RecordedSizes) -> Iterator[str]:
+    """Refuse to add replicas. The official plugin would copy at full speed, and to brokers of any rack."""
+    for name, size, state, wanted in _compared(present, recorded):
+        if wanted.replicas > max(size.replicas, state.replicas):
+            yield (
+                f"topic {name} has {size.replicas} replicas and would have {wanted.replicas}: an update "
+                f"moves no data. First run `messaging rebalance --copies {wanted.replicas} --execute`, then "
+                "`pulumi up --refresh`"
+            )
+
+
+def _compared(present: Mapping[str, Size], recorded: RecordedSizes) -> Iterator[tuple[str, Size, Size, Size]]:
+    """Yield each deployed topic with its size in Kafka, in the state and in the program."""
+    for name in sorted(present.keys() & recorded.keys()):
+        yield name, present[name], Size.of(recorded[name]["state"]), Size.of(recorded[name]["wanted"])

@@ -7,6 +7,7 @@ raises an error that names the SDK's version, because checks that protect data d
 import asyncio
 import atexit
 import os
+import re
 import traceback
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager, suppress
@@ -157,3 +158,9 @@ def stop(reason: str, *, inline: bool) -> NoReturn:
     pulumi.log.error(reason)
     atexit._run_exitfuncs()
     os._exit(ERROR_WAS_SHOWN)
+
+
+def camel_case(name: str) -> str:
+    """Returns the engine's name of an argument in snake case; any other name stays."""
+    is_snake_case = re.fullmatch(r"[a-z]+(_[a-z]+)+", name)
+    return re.sub(r"_(.)", lambda match: match[1].upper(), name) if is_snake_case else name

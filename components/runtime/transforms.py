@@ -4,7 +4,6 @@ A gate compares the running container with the planned one. It would not see a l
 would be replaced without waiting for their replicas. Each check here runs after the user's functions.
 """
 
-import re
 from collections.abc import Mapping
 from typing import Any
 
@@ -15,7 +14,6 @@ from components.runtime import sdk
 from messaging import tokens
 from messaging.naming import ROLE_LABEL
 
-_SNAKE_CASE = re.compile(r"[a-z]+(_[a-z]+)+")
 _OPTIONS = ("replace_on_changes", "replace_with", "replacement_trigger", "delete_before_replace")
 
 
@@ -106,9 +104,5 @@ def _is_set(option: object) -> bool:
 def _as_sent(value: Any) -> Any:
     """Returns a value as Pulumi's engine gets it: keys in camel case, and without those that are None."""
     if isinstance(value, Mapping):
-        return {_camel_case(key): _as_sent(item) for key, item in value.items() if item is not None}
+        return {sdk.camel_case(key): _as_sent(item) for key, item in value.items() if item is not None}
     return [_as_sent(item) for item in value] if isinstance(value, list | tuple) else value
-
-
-def _camel_case(key: str) -> str:
-    return re.sub(r"_(.)", lambda match: match[1].upper(), key) if _SNAKE_CASE.fullmatch(key) else key

@@ -109,14 +109,6 @@ def check_cluster_id(address: Address, cluster_id: str, *, timeout: float = ANSW
     _metadata(address, [], cluster_id, timeout)
 
 
-def partition_counts(
-    address: Address, topics: Iterable[str], *, timeout: float = ANSWER_SECONDS
-) -> dict[str, int]:
-    """The number of partitions of these topics; unknown topics are left out."""
-    answer = _metadata(address, sorted(topics), "", timeout)
-    return {topic.name: len(topic.partitions) for topic in answer.topics if not topic.error_code}
-
-
 def _metadata(address: Address, topics: list[str] | None, cluster_id: str, timeout: float) -> Any:
     """The node's metadata of these topics; of all topics for None."""
     answer = call(

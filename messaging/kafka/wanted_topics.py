@@ -21,6 +21,11 @@ class Size:
     partitions: int
     replicas: int
 
+    @staticmethod
+    def of(inputs: Mapping[str, Any]) -> "Size":
+        """From a resource's inputs, in which numbers are floats."""
+        return Size(partitions=int(inputs["partitions"]), replicas=int(inputs["replicationFactor"]))
+
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class WantedTopic:
@@ -31,9 +36,8 @@ class WantedTopic:
 
     @staticmethod
     def of(inputs: Mapping[str, Any]) -> "WantedTopic":
-        """From a resource's inputs, in which numbers are floats."""
-        size = Size(partitions=int(inputs["partitions"]), replicas=int(inputs["replicationFactor"]))
-        return WantedTopic(size=size, settings=inputs["config"])
+        """From a resource's inputs."""
+        return WantedTopic(size=Size.of(inputs), settings=inputs["config"])
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

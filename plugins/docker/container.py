@@ -37,13 +37,21 @@ class Container(DockerResource):
 
     def describe(self, details: dict[str, Any], known: Values) -> Values:
         """Describes the container as the official provider does."""
-        return outputs(details, known)
+        described = outputs(details, known)
+        # Docker calls a container running, but lists no ports, while it restarts or is off its network.
+        if details["State"]["Running"] and not any((details["NetworkSettings"].get("Ports") or {}).values()):
+            described |= {"ports": []} if known.get("ports") else {}
+        return described
 
     def update(self, identifier: str, olds: Values, news: Values, call: Call) -> Values:  # noqa: ARG002
         """Changes limits, starts a stopped container, and finishes what an earlier run left undone."""
         if _LIMITS & self.diff(olds, news).keys():
-            with self.system.translate_errors(f"cannot change the limits of container {news['name']}"):
-                self.system.api.update_container(identifier, **limits(news))
+            try:
+                with self.system.translate_errors(f"cannot change the limits of container {news['name']}"):
+                    self.system.api.update_container(identifier, **limits(news))
+            except ProviderError as error:
+                # As the official plugin does: the state gets the new limits, although they do not apply.
+                raise Unfinished(str(error), identifier, olds | news) from None
         return self._connect_and_start(identifier, news)
 
     def delete(self, identifier: str, outputs: Values, call: Call) -> None:

@@ -227,7 +227,11 @@ class Entry(Resource[Cluster]):
 
     def update(self, identifier: str, olds: Values, news: Values, call: Call) -> Values:
         """Changes it, and waits until the cluster shows the change."""
-        self.request_change(olds, news)
+        try:
+            self.request_change(olds, news)
+        except ProviderError as error:
+            # As the official plugin does: the state gets the new values, although they do not apply.
+            raise Unfinished(str(error), identifier, news) if olds else error from None
         otherwise = f"{identifier} does not show the change yet: see the brokers' logs"
         try:
             call.wait_for(

@@ -15,10 +15,12 @@ class UserScramCredential(Entry):
         """User and mechanism."""
         return f"{inputs['username']}|{inputs['scramMechanism']}"
 
-    def request_change(self, olds: Values, news: Values) -> None:  # noqa: ARG002 - a password is set, old or new
-        """Sets the password, whether or not the user had one."""
+    def request_change(self, olds: Values, news: Values) -> None:
+        """Sets the password, unless the state has it already. The official plugin trusts the state, too."""
         from confluent_kafka.admin import ScramCredentialInfo, UserScramCredentialUpsertion
 
+        if olds and not self.diff(olds, news):
+            return
         info = ScramCredentialInfo(_mechanism(news["scramMechanism"]), news["scramIterations"])
         self._alter(UserScramCredentialUpsertion(news["username"], info, news["password"].encode()), "set")
 

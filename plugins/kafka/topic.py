@@ -64,9 +64,13 @@ class Topic(Entry):
         name = news["name"]
         partitions = news["partitions"]
         if olds:
-            # In this order, a run after a failed one can request both again.
+            # Like the official plugin, this sends all settings, but adds partitions by what the state says.
             self._configure(name, olds.get("config", {}), news.get("config", {}))
             if partitions > olds["partitions"]:
+                if len(self._describe(name) or ()) >= partitions:
+                    raise ProviderError(
+                        f"topic {name} has {partitions} partitions already: run `pulumi up` again"
+                    )
                 more = [NewPartitions(name, partitions)]
                 self.system.ask(
                     f"cannot add partitions to topic {name}", "create_partitions", more, unless=_GROWN
@@ -145,11 +149,13 @@ class Topic(Entry):
         return None if answers is None else not any(answer.offset for answer in answers.values())
 
     def _configure(self, name: str, previous: dict[str, str], config: dict[str, str]) -> None:
-        """Changes only the keys that differ."""
+        """Sets the declared keys and removes those that were declared; settings of others stay."""
         from confluent_kafka.admin import AlterConfigOpType, ConfigEntry, ConfigResource, ResourceType
 
         changes = {
-            key: config.get(key) for key in {**previous, **config} if previous.get(key) != config.get(key)
+            key: config.get(key)
+            for key in {**previous, **config}
+            if key not in THROTTLES or previous.get(key) != config.get(key)
         }
         if not changes:
             return

@@ -76,6 +76,8 @@ def test_every_step_is_reported_and_nothing_is_left(run, tmp_path):
             "preview",
             "contract",
             "schemas",
+            "updates",
+            "ui",
             "up",
             "health",
             "message",

@@ -15,6 +15,7 @@ from components.dynamic.catalogue import CatalogueCheckProvider
 from components.dynamic.stream_check import StreamCheckProvider
 from messaging.kafka import cluster, wanted_topics
 from messaging.operations.release import without_entry
+from tests.fakes import topic_sizes
 
 MONEY = '{"type": "fixed", "name": "shop.Money", "size": 8}'
 ORDER = json.dumps({"type": "record", "name": "Order", "fields": [{"name": "total", "type": "shop.Money"}]})
@@ -209,7 +210,9 @@ def test_fewer_partitions_or_replicas_and_refused_schemas_stop_a_stream(engine, 
 
 def test_stream_without_state_is_refused_if_its_topic_exists(engine, monkeypatch):
     monkeypatch.setattr(cluster, "check_cluster_id", lambda *_, **__: None)
-    monkeypatch.setattr(cluster, "partition_counts", lambda *_, **__: {"orders": 1})
+    monkeypatch.setattr(
+        wanted_topics, "find", lambda address, *_, **__: topic_sizes.existing(address, {"orders": 1})
+    )
     monkeypatch.setattr(wanted_topics, "refused_settings", lambda *_, **__: [])
     engine.run(lambda: stream(platform()))
     inputs = engine.mocks.inputs("StreamCheck")["shop-orders-check"]

@@ -19,6 +19,7 @@ from messaging.kafka.cluster import Broker, View
 from messaging.kafka.protocol import NodeError
 from messaging.kafka.roll import NodeContainer, NodeFacts
 from tests.fakes import docker_api
+from tests.fakes.topic_sizes import existing
 
 RUNNING = NodeContainer(state="running", built_from="old")
 MISSING = NodeContainer(state=roll.MISSING, built_from="")
@@ -155,7 +156,9 @@ def test_fewer_partitions_are_refused_even_if_another_cluster_answers_first(monk
 
     counts = {"foreign": {}, "localhost": {"orders": 6}}
     monkeypatch.setattr(cluster, "check_cluster_id", confirm)
-    monkeypatch.setattr(cluster, "partition_counts", lambda address, *_, **__: counts[address.host])
+    monkeypatch.setattr(
+        wanted_topics, "find", lambda address, *_, **__: existing(address, counts[address.host])
+    )
     monkeypatch.setattr(wanted_topics, "refused_topics", Mock(return_value=[]))
     monkeypatch.setattr(wanted_topics, "refused_settings", Mock(return_value=[]))
     news = inputs(partitions={"orders": 3})

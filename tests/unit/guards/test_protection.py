@@ -17,6 +17,8 @@ from components.dynamic.provider import stand_ins
 from components.event_stream import EventStream, SharedTypes, StreamTarget
 from components.kafka_cluster import KafkaCluster
 from components.plan import platform
+from components.plan.blueprint import arguments
+from components.runtime import deployed
 from components.runtime.options import component_options
 from components.schema_registry import SchemaRegistry
 from components.standalone import Standalone
@@ -176,3 +178,31 @@ def test_containers_get_their_certificates_one_after_another(engine):
 
     assert len(names) > 3
     assert len(set(predecessors)) == len(names) - 1, "each waits for another one, and no two for the same"
+
+
+@pytest.mark.parametrize("is_changed", [False, True], ids=["the same fingerprint", "another one"])
+def test_only_a_new_fingerprint_or_cpu_limit_can_replace_a_deployed_broker(
+    engine, prod, monkeypatch, is_changed
+):
+    blueprint = plan(prod).nodes[0]
+    before = replace(blueprint, image="i/kafka:0") if is_changed else blueprint
+    monkeypatch.setattr(deployed, "outputs", lambda *_: arguments(before, prod.owner))
+
+    engine.run(lambda: container("node", blueprint, prod.owner, parent=parent(), depends_on=[]))
+
+    node = engine.named("node")
+    watched = node.inputs.keys() - {*node.options["ignoreChanges"]}
+    in_place = {"destroyGraceSeconds", "memory", "memorySwap", "mustRun", "restart"}
+    assert watched - in_place - {"cpus"} == (
+        node.inputs.keys() - in_place - {"cpus"} if is_changed else {"labels"}
+    )
+
+
+def test_a_new_password_replaces_its_credential_after_the_old_one_is_deleted(engine):
+    secured = {"environment": "dev", "security": {"profile": "tls+scram"}, "services": ["checkout"]}
+    engine.run(lambda: KafkaPlatform("shop", secured).team("billing"))
+
+    options = [credential.options for credential in engine.of_type("UserScramCredential")]
+
+    assert len(options) == 3
+    assert all(each["replaceOnChanges"] == ["password"] and each["deleteBeforeReplace"] for each in options)

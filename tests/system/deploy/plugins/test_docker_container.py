@@ -156,6 +156,29 @@ def test_reading_a_stopped_container_causes_no_diff(
     assert plugin.changes(started, everything) == []
 
 
+def test_reading_a_running_container_without_ports_leads_to_a_replacement_unless_they_are_ignored(
+    plugin: Driver, engine: docker.DockerClient, everything: Values
+) -> None:
+    """Docker lists no ports of a container that is off its network, or restarts."""
+    created = plugin.create("Container", everything)
+    engine.networks.get(everything["networksAdvanced"][0]["name"]).disconnect(created.id)
+
+    seen: Any = plugin.read(created)
+
+    assert plugin.diff(seen, everything).replaces
+    assert not plugin.diff(seen, everything, ["ports"]).replaces
+
+
+def test_a_limit_that_docker_refuses_is_saved_and_not_tried_again(plugin: Driver, everything: Values) -> None:
+    created = plugin.create("Container", everything)
+    too_small = everything | {"memory": 1, "memorySwap": 1}
+
+    with pytest.raises(Refused) as refused:
+        plugin.update(created, too_small)
+
+    assert plugin.changes(refused.value.unfinished, too_small) == []
+
+
 @ours_only
 def test_a_minimal_container_has_all_outputs_that_the_official_plugin_expects(
     plugin: Driver, image: str, name: Callable[[str], str]

@@ -7,7 +7,7 @@ import re
 import socket
 import time
 import uuid
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -229,10 +229,9 @@ def test_a_topic_takes_new_settings_and_partitions(kafka: Driver, broker: Broker
 
 
 @ours_only
-def test_updating_a_topic_keeps_manually_added_settings_and_partitions(kafka: Driver, broker: Broker) -> None:
+def test_updating_a_topic_keeps_manually_added_settings(kafka: Driver, broker: Broker) -> None:
     topic = kafka.create("Topic", TOPIC)
     broker.tool("configs", "--alter", "--topic", "orders", "--add-config", "segment.ms=60000")
-    broker.tool("topics", "--alter", "--topic", "orders", "--partitions", "3")
 
     topic = kafka.update(topic, TOPIC | {"partitions": 3, "config": {"cleanup.policy": "compact, delete"}})
 
@@ -259,6 +258,35 @@ def test_create_adopts_an_existing_topic_only_if_it_is_identical_and_empty(
     with pytest.raises(Refused, match="exists already"):
         start("kafka", servers).create("Topic", TOPIC)
     kafka.delete(left)
+
+
+def test_adding_partitions_that_a_killed_run_has_added_fails_and_is_saved(
+    kafka: Driver, broker: Broker
+) -> None:
+    topic = kafka.create("Topic", TOPIC)
+    kafka.update(topic, TOPIC | {"partitions": 3})
+
+    with pytest.raises(Refused) as refused:
+        kafka.update(topic, TOPIC | {"partitions": 3})
+
+    assert refused.value.unfinished.outputs["partitions"] == 3
+    kafka.delete(topic)
+
+
+def test_a_password_whose_update_failed_is_saved_and_never_set(
+    kafka: Driver, broker: Broker, start: Callable[..., Driver]
+) -> None:
+    credential = kafka.create("UserScramCredential", CREDENTIAL)
+    changed = CREDENTIAL | {"password": "another one"}
+    cut_off = start("kafka", {"bootstrapServers": json.dumps([CLOSED_ADDRESS]), "tlsEnabled": "false"})
+    with pytest.raises(Refused) as refused:
+        cut_off.update(credential, changed)
+
+    saved = replace(credential, outputs=refused.value.unfinished.outputs)
+    kafka.update(saved, changed)
+
+    assert broker.admits(PASSWORD)
+    kafka.delete(credential)
 
 
 def test_a_scram_credential_admits_only_its_current_password(kafka: Driver, broker: Broker) -> None:

@@ -4,28 +4,31 @@ import pytest
 
 from components.dynamic.cluster_settings import ClusterSettingsProvider
 from components.dynamic.provider import PREVIEWING
-from messaging.kafka import cluster, wanted_topics
+from components.dynamic.topics import RECORDED
+from messaging.kafka import wanted_topics
 from messaging.kafka.protocol import NodeError
 from tests.fakes.broker_settings import props
+from tests.fakes.topic_sizes import existing
 
 WRONG = {"segment.bytes": "0"}
 
 
 @pytest.fixture
 def failures(brokers, monkeypatch):
-    """Returns the check's refusals for a cluster whose topic ``readings`` has 3 partitions."""
+    """Returns the check's refusals for a cluster whose topic ``readings`` has 3 partitions of 2 replicas."""
 
     def counts(address, topics, **_):
         if address.port in brokers.silent:
             raise NodeError("does not answer")
-        return {name: 3 for name in topics if name == "readings"}
+        return existing(address, {name: 3 for name in topics if name == "readings"}, replicas=2)
 
-    def failures(wanted, overrides=(), *, previewing=True, **settings):
+    def failures(wanted, overrides=(), *, previewing=True, recorded=(), **settings):
         news = props() | {
             "partitions": wanted,
             "topicSettings": settings,
             "overrides": dict.fromkeys(overrides, "r"),
             PREVIEWING: previewing,
+            RECORDED: dict(recorded),
         }
         checked = ClusterSettingsProvider().check({}, news)
         assert checked.inputs == props(), "the state keeps settings alone"
@@ -34,7 +37,7 @@ def failures(brokers, monkeypatch):
     def refused(_address, topics, **_):
         return [(name, "Value must be at least 1") for name in topics if topics[name].settings == WRONG]
 
-    monkeypatch.setattr(cluster, "partition_counts", counts)
+    monkeypatch.setattr(wanted_topics, "find", counts)
     monkeypatch.setattr(wanted_topics, "refused_topics", refused)
     monkeypatch.setattr(wanted_topics, "refused_settings", refused)
     return failures
@@ -70,3 +73,36 @@ def test_check_refuses_topic_settings_that_the_brokers_reject(failures):
     reasons = failures({"readings": 3.0, "new": 1.0, "other": 1.0}, readings=WRONG, new=WRONG, other=right)
 
     assert [reason.partition(":")[0].rsplit(" ", 1)[1] for reason in reasons] == ["new", "readings"]
+
+
+def sizes(state, wanted):
+    keys = ("partitions", "replicationFactor")
+    return {
+        "readings": {
+            "state": dict(zip(keys, state, strict=True)),
+            "wanted": dict(zip(keys, wanted, strict=True)),
+        }
+    }
+
+
+@pytest.mark.parametrize(
+    ("state", "wanted", "needs_refresh"),
+    [
+        pytest.param((1, 2), (3, 2), True, id="killed after Kafka added the partitions"),
+        pytest.param((6, 2), (6, 2), True, id="failed before Kafka added them"),
+        pytest.param((3, 1), (3, 2), True, id="replicas were added by a rebalance"),
+        pytest.param((3, 2), (6, 2), False, id="an ordinary change"),
+        pytest.param((4, 2), (6, 2), False, id="a further change after a failed one"),
+    ],
+)
+def test_a_change_that_the_plugin_would_skip_or_repeat_names_the_refresh(
+    failures, capsys, state, wanted, needs_refresh
+):
+    assert failures({"readings": wanted[0]}, recorded=sizes(state, wanted)) == []
+    assert ("pulumi up --refresh" in capsys.readouterr().out) == needs_refresh
+
+
+def test_more_replicas_are_refused_with_the_command_that_adds_them(failures):
+    (reason,) = failures({"readings": 3}, recorded=sizes((3, 2), (3, 3)))
+
+    assert "messaging rebalance --copies 3 --execute" in reason
