@@ -21,9 +21,11 @@ FOURTH_VERSION = "6d190590"
 """The last commit of 0.4.0."""
 FIFTH_VERSION = "4b521877"
 """The last commit of 0.5.0."""
-LAST_RELEASE = "1dd9da77"
+SIXTH_VERSION = "1dd9da77"
+"""The last commit of 0.6.0."""
+LAST_RELEASE = "f265b305"
 """The last commit of the version before this one. The gate upgrades from it."""
-WITH_TODAYS_KAFKA = (FOURTH_VERSION, FIFTH_VERSION, LAST_RELEASE)
+WITH_TODAYS_KAFKA = (FOURTH_VERSION, FIFTH_VERSION, SIXTH_VERSION, LAST_RELEASE)
 """The releases whose brokers an upgrade does not restart."""
 
 

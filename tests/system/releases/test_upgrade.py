@@ -20,6 +20,7 @@ from tests.support.releases import (
     OWN_ENGINE,
     PULUMI_CLI,
     SECOND_VERSION,
+    SIXTH_VERSION,
     THIRD_VERSION,
     WITH_TODAYS_KAFKA,
     install,
@@ -54,6 +55,7 @@ def deploy(release: str, earlier: Workspace) -> None:
         THIRD_VERSION,
         FOURTH_VERSION,
         FIFTH_VERSION,
+        SIXTH_VERSION,
         pytest.param(LAST_RELEASE, id="last_release"),
     ],
 )
