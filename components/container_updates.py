@@ -15,7 +15,7 @@ from messaging.engine.docker_engine import connected
 from messaging.naming import BROKER, BUILT_FROM_LABEL, CONTROLLER
 
 _MIB = 1024 * 1024
-_WATCHED_IN_NODES = {*IN_PLACE, "cpus", "labels", "must_run"}
+_WATCHED_IN_NODES = {*IN_PLACE, "cpu_set", "cpu_shares", "memory_reservation", "must_run", "cpus", "labels"}
 """These change in place, or the gate sees their change."""
 
 
@@ -26,11 +26,12 @@ def ignored_changes(logical_name: str, blueprint: Blueprint, inputs: Mapping[str
     unseen while its fingerprint is unchanged, so no other finding may replace a node, either. With a new
     fingerprint, nothing is ignored: previews and policies would otherwise see the old values.
     """
-    labels = deployed.outputs(tokens.CONTAINER, logical_name).get("labels") or ()
-    if {"label": BUILT_FROM_LABEL, "value": built_from(inputs)} not in labels:
+    known = deployed.outputs(tokens.CONTAINER, logical_name)
+    if {"label": BUILT_FROM_LABEL, "value": built_from(inputs)} not in (known.get("labels") or ()):
         return []
     if blueprint.role not in {BROKER, CONTROLLER}:
-        return ["ports"]
+        # Only if they are lost: a user's transform may change them, and the fingerprint does not show that.
+        return ["ports"] if inputs.get("ports") and not known.get("ports") else []
     properties = inspect.signature(docker.ContainerArgs).parameters.keys() - _WATCHED_IN_NODES
     return sorted(map(sdk.camel_case, properties))
 
@@ -41,16 +42,16 @@ def limit_hooks(logical_name: str, blueprint: Blueprint) -> pulumi.ResourceHookB
     The plugin saves a limit that Docker has refused as if it applied, and would never try again.
     """
 
-    def apply(container_id: str) -> None:
-        limit = blueprint.memory_mib * _MIB
+    def apply(container_id: str, inputs: Mapping[str, Any]) -> None:
+        limit, with_swap = (int(inputs.get(name) or 0) * _MIB for name in ("memory", "memorySwap"))
         with connected(blueprint.host.engine) as client:
             # Without the container, the plugin reports that it is gone.
             exists = client.containers(all=True, filters={"id": container_id})
-            if exists and client.inspect_container(container_id)["HostConfig"]["Memory"] != limit:
-                client.update_container(container_id, mem_limit=limit, memswap_limit=limit)
+            if limit and exists and client.inspect_container(container_id)["HostConfig"]["Memory"] != limit:
+                client.update_container(container_id, mem_limit=limit, memswap_limit=max(with_swap, -1))
 
     async def before_update(args: pulumi.ResourceHookArgs) -> None:
-        await asyncio.to_thread(apply, args.id)
+        await asyncio.to_thread(apply, args.id, args.new_inputs or {})
 
     if not deployed.has(tokens.CONTAINER, logical_name):
         return None

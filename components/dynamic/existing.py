@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from components.dynamic.provider import DynamicResource, EmptyProvider, notify
-from components.dynamic.topics import RECORDED, warn_of_stale_state
+from components.dynamic.topics import RECORDED, stale_state_refusals
 from messaging.config.broker_settings import same
 from messaging.kafka import cluster, wanted_topics
 from messaging.kafka.protocol import Address, NodeError, first_accessible
@@ -76,13 +76,13 @@ class ExistingIdentityProvider(EmptyProvider):
             refused = [
                 *plugin_faults(login, os.environ),
                 *_conflicts(live, wanted, known),
+                *stale_state_refusals(live.topics, news.get(RECORDED, {})),
                 *_absent(live, adopted, olds.get("topics", ())),
                 *_without_effect(live, olds, news.get("overruled", {})),
                 *_refused(live.controller, new, kept),
                 *_ignored(live, new),
                 *_quota_conflicts(live, set(news["quotas"]) - {*olds.get("quotas", ())}),
             ]
-            warn_of_stale_state(live.topics, news.get(RECORDED, {}))
             if gone := sorted(wanted.keys() & {*olds.get("topics", ())} - live.topics.keys() - {*adopted}):
                 notify(f"topics of this stack are missing in the cluster: {', '.join(gone)}. {_RECREATE}")
             in_force = partial(wanted_topics.effective_settings, live.controller, timeout=ANSWER_SECONDS)

@@ -58,7 +58,7 @@ def refusals(props: Mapping[str, Any]) -> list[str]:
         counts = {name: size.partitions for name, size in sizes.items()}
         refused += shrinking(counts, wanted, props.get("overrides", ()))
         refused += _more_replicas(sizes, props.get(RECORDED, {}))
-        warn_of_stale_state(sizes, props.get(RECORDED, {}))
+        refused += stale_state_refusals(sizes, props.get(RECORDED, {}))
         if foreign := [name for name in props.get("newTopics", ()) if name in counts]:
             refused.append(
                 f"the cluster already has topics that it would create: {', '.join(foreign)}. If the Stream "
@@ -102,22 +102,32 @@ def shrinking(present: Mapping[str, int], wanted: Mapping[str, int], overrides: 
     ]
 
 
-def warn_of_stale_state(present: Mapping[str, Size], recorded: RecordedSizes) -> None:
-    """Warn of topics whose change the plugin would skip or repeat, because it trusts the state.
+def stale_state_refusals(present: Mapping[str, Size], recorded: RecordedSizes) -> list[str]:
+    """Find the topics that the plugin would treat wrongly, because it trusts the state.
 
-    This refuses nothing: a run with ``--refresh`` reads the same state, and is the cure.
+    Refuse if it would replace one. If it would only skip or repeat a change, warn: a run with ``--refresh``
+    reads the same state, and is the cure.
     """
-    stale = [
-        name
-        for name, size, state, wanted in _compared(present, recorded)
-        if (state.partitions != size.partitions and wanted.partitions in {state.partitions, size.partitions})
-        or (state.replicas != size.replicas == wanted.replicas)
-    ]
-    if stale:
+    replaced = []
+    unfinished = []
+    for name, size, state, wanted in _compared(present, recorded):
+        is_stale = state.partitions != size.partitions
+        if state.partitions > wanted.partitions >= size.partitions:
+            replaced.append(name)
+        elif (is_stale and wanted.partitions in {state.partitions, size.partitions}) or (
+            state.replicas != size.replicas == wanted.replicas
+        ):
+            unfinished.append(name)
+    if unfinished:
         notify(
-            f"Kafka and Pulumi's state differ in the partitions or replicas of {short_list(stale)}, as "
+            f"Kafka and Pulumi's state differ in the partitions or replicas of {short_list(unfinished)}, as "
             "after a failed or killed update. Run `pulumi up --refresh` to finish it"
         )
+    return [
+        f"Pulumi's state has partitions of {name} that Kafka never added, so this update would delete the "
+        "topic with its messages. Run `pulumi refresh` first"
+        for name in replaced
+    ]
 
 
 def _more_replicas(present: Mapping[str, Size], recorded: RecordedSizes) -> Iterator[str]:
@@ -125,9 +135,10 @@ def _more_replicas(present: Mapping[str, Size], recorded: RecordedSizes) -> Iter
     for name, size, state, wanted in _compared(present, recorded):
         if wanted.replicas > max(size.replicas, state.replicas):
             yield (
-                f"topic {name} has {size.replicas} replicas and would have {wanted.replicas}: an update "
-                f"moves no data. First run `messaging rebalance --copies {wanted.replicas} --execute`, then "
-                "`pulumi up --refresh`"
+                f"topic {name} has {size.replicas} replicas and would have {wanted.replicas}, but an update "
+                f"moves no data. Put {size.replicas} back. Once {wanted.replicas} brokers run, `messaging "
+                f"rebalance --copies {wanted.replicas} --execute` raises all topics, and all streams must "
+                "then declare that: see docs/runbooks.md#more-copies"
             )
 
 

@@ -42,8 +42,8 @@ global
   maxconn 200
   hard-stop-after 1s
 
-resolvers docker
-  nameserver engine 127.0.0.11:53
+resolvers engine
+  parse-resolv-conf
   hold valid 1s
 
 defaults
@@ -56,6 +56,7 @@ defaults
 frontend page
   bind :{ports.UI}
   monitor-uri {_HEALTH_PATH}
+  monitor fail if {{ nbsrv(kafka-ui) eq 0 }}
 {_known_names(server, settings)}\
   # To https and localhost, browsers say where a request comes from. Another site may only link to the page.
   acl is_told req.hdr(sec-fetch-site) -m found
@@ -72,20 +73,20 @@ frontend page
   default_backend kafka-ui
 
 backend kafka-ui
-  server {server.name} {server.name}:{SERVER_PORT} init-addr none resolvers docker
+  server {server.name} {server.name}:{SERVER_PORT} init-addr none resolvers engine
 """
 
 
 def _known_names(server: Blueprint, settings: Settings) -> str:
     """Refuses names that another site could resolve to this host, which would make it the page's origin."""
-    if pages.are_behind_balancer(settings):
-        return ""  # the certificate does that
+    # A load balancer's certificate limits the names, except in a request to this container's own port.
+    is_direct = f" {{ req.fhdr(host) -m end :{ports.UI} }}" if pages.are_behind_balancer(settings) else ""
     names = " ".join(dict.fromkeys((server.host.address, *settings.ui_other_names))).lower()
     return f"""\
   # An address, a name without a domain, or a name of the stack. Another site could point its own name here.
   acl is_known req.fhdr(host) -m reg -i ^(\\[.*\\]|[0-9.]+|[^.]+|.*\\.localhost)(:[0-9]+)?$
   acl is_known req.fhdr(host),lower,field(1,:) -m str {names}
-  http-request {_refusal(_OTHER_NAME)} unless is_known
+  http-request {_refusal(_OTHER_NAME)} if !is_known{is_direct}
 """
 
 

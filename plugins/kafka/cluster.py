@@ -231,7 +231,9 @@ class Entry(Resource[Cluster]):
             self.request_change(olds, news)
         except ProviderError as error:
             # As the official plugin does: the state gets the new values, although they do not apply.
-            raise Unfinished(str(error), identifier, news) if olds else error from None
+            # Settings that were to be removed stay in it, or the next update would not remove them.
+            kept = {"config": olds["config"] | news.get("config", {})} if "config" in olds else {}
+            raise Unfinished(str(error), identifier, news | kept) if olds else error from None
         otherwise = f"{identifier} does not show the change yet: see the brokers' logs"
         try:
             call.wait_for(

@@ -273,6 +273,21 @@ def test_adding_partitions_that_a_killed_run_has_added_fails_and_is_saved(
     kafka.delete(topic)
 
 
+def test_a_setting_whose_removal_failed_is_removed_by_the_next_update(
+    kafka: Driver, broker: Broker, start: Callable[..., Driver]
+) -> None:
+    topic = kafka.create("Topic", TOPIC | {"config": {"retention.ms": "2000", "retention.bytes": "4096"}})
+    changed = TOPIC | {"config": {"retention.ms": "2000"}}
+    cut_off = start("kafka", {"bootstrapServers": json.dumps([CLOSED_ADDRESS]), "tlsEnabled": "false"})
+    with pytest.raises(Refused) as refused:
+        cut_off.update(topic, changed)
+
+    kafka.update(replace(topic, outputs=refused.value.unfinished.outputs), changed)
+
+    assert "retention.bytes=4096" not in broker.tool("topics", "--describe", "--topic", "orders")
+    kafka.delete(topic)
+
+
 def test_a_password_whose_update_failed_is_saved_and_never_set(
     kafka: Driver, broker: Broker, start: Callable[..., Driver]
 ) -> None:
