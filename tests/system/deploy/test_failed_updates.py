@@ -13,6 +13,16 @@ from tests.support import applications, harness
 
 USER = "sensor-gateway"
 REGISTRY = "schema-registry-container"
+ONE_MEBIBYTE = f"""
+import pulumi
+
+def shrink(args):
+    limits = {{"memory": 1, "memory_swap": 1}} if args.name == "{REGISTRY}" else {{}}
+    return pulumi.ResourceTransformationResult({{**args.props, **limits}}, args.opts) if limits else None
+
+pulumi.runtime.register_stack_transformation(shrink)
+"""
+"""A program's first lines, which give the registry less memory than Docker and the settings allow."""
 
 
 @pytest.fixture(scope="module")
@@ -118,12 +128,11 @@ def test_a_refresh_while_containers_have_no_ports_replaces_none_and_a_later_chan
 
 
 def test_a_memory_limit_that_docker_refuses_fails_the_second_update_too(project):
-    project.configure("schemaRegistry.memory", "1g")
-    # Docker refuses a limit below the reservation.
-    project.container("schema-registry-dev").update(mem_reservation="1500m")
+    program = project.root / "__main__.py"
+    program.write_text(ONE_MEBIBYTE + program.read_text())
 
     for _ in range(2):
         refused = project.up("--skip-preview", check=False)
         assert refused.code != 0
-        assert "reservation" in refused.text
+        assert "Minimum memory limit" in refused.text
         assert "Traceback" not in refused.text
