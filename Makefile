@@ -20,7 +20,7 @@ VOLUMES ?=
 
 # How many unit tests run at the same time: some only wait. And how many parts of `make test-all`: two platforms fill two
 # processors.
-WORKERS ?= 3
+WORKERS ?= 4
 PLATFORMS ?= 2
 # Which shards of tests/shards.toml run; empty for all. For test-slow, test-production and test-long: pytest's -k.
 ONLY ?=

@@ -125,7 +125,7 @@ def main() -> int:
     parser.add_argument("--list", action="store_true", help="print the shards as JSON, and run nothing")
     parser.add_argument("--files", action="store_true", help="print their tests' files, and run nothing")
     parser.add_argument("--set-up", action="store_true", help="print the targets of make that they need")
-    parser.add_argument("--workers", type=int, default=3, help="unit tests at a time")
+    parser.add_argument("--workers", type=int, default=4, help="unit tests at a time")
     parser.add_argument("--parts", type=int, default=2, help="parts of `make test-all` at a time")
     options = parser.parse_args()
     if min(options.workers, options.parts) < 1:
