@@ -88,7 +88,12 @@ def test_each_source_file_has_a_guard_of_its_own_or_is_listed_as_needing_none():
     guarded = {file for guard in guards for file in listed(*TABLE["paths"].get(guard, [guard]))}
     exempt = {path: listed(path) for paths in TABLE["unguarded"].values() for path in paths}
 
-    forgotten = listed(*TABLE["paths"]["source"]).difference(guarded, *exempt.values())
+    # Only code that git tracks: people keep logs, certificates and scratch scripts in their checkouts.
+    tracked = git("ls-files", "--", *TABLE["paths"]["source"]).splitlines()
+    code = {
+        file for file in tracked if file.endswith((".py", ".ts", ".js", ".sh")) and (ROOT / file).exists()
+    }
+    forgotten = code.difference(guarded, *exempt.values())
 
     assert not forgotten, (
         f"in tests/shards.toml, add to a proof's guards or to [unguarded]: {sorted(forgotten)}"
