@@ -1,7 +1,5 @@
 """The check of the backup's store without a Docker engine. The shard `backup` has one."""
 
-import gc
-import warnings
 from dataclasses import replace
 
 import pytest
@@ -12,11 +10,14 @@ from messaging import tokens
 from messaging.report.changes import Impact, changes
 from messaging.report.preview import SAME, UPDATE, Diagnostic, Step
 
+# Docker's library leaves the socket of a failed connection to the garbage collector, whenever that runs.
+pytestmark = pytest.mark.filterwarnings("ignore:unclosed <socket.socket:ResourceWarning")
+
 
 @pytest.fixture
 def inputs(tmp_path):
     store = dict.fromkeys(("endpoint", "region", "authority", "accessKey", "secret", "host", "owner"), "")
-    yield store | {
+    return store | {
         "to": str(tmp_path / "backup"),
         "dockerHost": f"unix://{tmp_path}/absent.sock",
         "container": "kafka-backup",
@@ -25,8 +26,6 @@ def inputs(tmp_path):
         "previewing": True,
         "keepSeconds": 14 * 86400.0,
     }
-    with warnings.catch_warnings(action="ignore", category=ResourceWarning):
-        gc.collect()  # Docker's library leaves the socket of a failed connection open
 
 
 def test_preview_without_docker_reports_an_unchecked_store_and_creates_nothing(inputs, tmp_path, capsys):
