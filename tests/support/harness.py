@@ -207,7 +207,7 @@ class Workspace:
 
     def use_console(self) -> None:
         """Runs the project's own web page: with public images, the default is Kafka UI."""
-        if not site_images.are_built():
+        if site_images.page_is_kafka_ui():
             self.configure("ui.product", "console")
             self.up("--skip-preview")
 
@@ -335,6 +335,8 @@ def new_workspace(
     site_images.copy_to(root)
     workspace.claim(names_images=False)  # a stack on an existing cluster may not have that key
     workspace.pulumi("stack", "select", "--create")
+    if site_images.are_built() and site_images.page_is_kafka_ui():
+        workspace.configure("ui.product", "kafka-ui")
     return workspace
 
 

@@ -1,4 +1,4 @@
-"""Which images the tests' platforms run: those of this machine's source, or another registry image."""
+"""Which images the tests' platforms run: those of this machine's source, or those that variables name."""
 
 import os
 from pathlib import Path
@@ -22,8 +22,8 @@ def are_built() -> bool:
 
 def chosen() -> dict[str, str]:
     """The images that replace the source's in this run, by role."""
-    image = os.environ.get(REGISTRY_IMAGE_VARIABLE)
-    return {"schemaRegistry": image} if image else {}
+    variables = {"schemaRegistry": REGISTRY_IMAGE_VARIABLE, "kafkaUi": UI_IMAGE_VARIABLE}
+    return {role: image for role, name in variables.items() if (image := os.environ.get(name))}
 
 
 def images_in_use() -> dict[str, str]:
@@ -35,6 +35,11 @@ def images_in_use() -> dict[str, str]:
 def registry_is_confluent() -> bool:
     """Whether platforms run Confluent's registry, and not Apicurio's."""
     return not are_built() or is_confluent_registry(images_in_use()["schemaRegistry"])
+
+
+def page_is_kafka_ui() -> bool:
+    """Whether platforms run Kafka UI, and not the console."""
+    return "kafkaUi" in images_in_use()
 
 
 def python_image() -> str:
@@ -49,7 +54,7 @@ def mosquitto_image() -> str:
 
 def kafka_ui_image() -> str:
     """The image of Kafka UI: the one that this run has chosen, or the public one."""
-    return os.environ.get(UI_IMAGE_VARIABLE) or yaml.safe_load((ROOT / PINS_FILE).read_text())["kafkaUi"]
+    return chosen().get("kafkaUi") or yaml.safe_load((ROOT / PINS_FILE).read_text())["kafkaUi"]
 
 
 def provide_all() -> set[str]:

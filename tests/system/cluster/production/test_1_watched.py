@@ -108,6 +108,6 @@ def test_a_dead_letter_raises_an_alert_that_the_console_shows(shared_production:
 
     wait_for(lambda: query_prometheus(shared_production, 'ALERTS{alertname="DeadLetters"}'), "the alert", 120)
 
-    if site_images.are_built():  # public images bring Kafka UI, which shows no alerts
+    if not site_images.page_is_kafka_ui():  # that shows no alerts
         page = f"http://localhost:{shared_production.port(8080)}/clusters/{shared_production.name('iot-platform-prod')}"
         assert "sensor-data.dlq.poison" in requests.get(f"{page}/monitoring", timeout=30).text
