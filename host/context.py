@@ -149,6 +149,19 @@ def connect(configured: str = "", *, seconds: int) -> APIClient:
     return client
 
 
+def login_fault(error: BaseException) -> str:
+    """Says what to do if an error comes from the program that keeps registry logins; otherwise empty."""
+    from docker.credentials.errors import StoreError
+
+    if not isinstance(error.__cause__, StoreError):
+        return ""
+    file = Path(os.environ.get("DOCKER_CONFIG") or "~/.docker", "config.json")
+    return (
+        f"Docker's logins to registries cannot be read: {error.__cause__}. Install or unlock that program, or "
+        f"remove its entry `credsStore` or `credHelpers` from {file}"
+    )
+
+
 def _api_version(engine: Mapping[str, Any]) -> str:
     """The engine's newest API version up to :data:`NEWEST_API`, or its oldest if that is newer."""
 

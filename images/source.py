@@ -101,7 +101,8 @@ def _engine() -> Iterator["APIClient"]:
             yield client
     except (DockerException, RequestException) as error:
         raise HostError(
-            f"The Docker engine at {context.address()} failed a request about images: {error}\n"
+            context.login_fault(error)
+            or f"The Docker engine at {context.address()} failed a request about images: {error}\n"
             "Start it, or set DOCKER_HOST to where it is."
         ) from None
 

@@ -69,6 +69,8 @@ def connected(configured: str = "") -> Iterator[docker.APIClient]:
             "must be a folder with ca.pem, cert.pem and key.pem"
         ) from None
     except (docker.errors.DockerException, requests.RequestException) as error:
+        if fault := context.login_fault(error):
+            raise DockerEngineError(fault) from None
         if isinstance(root_error(error), PermissionError):
             raise DockerEngineError(
                 f"permission denied at {address}: this user may not use the Docker engine. Join its group "

@@ -82,6 +82,8 @@ class DockerConnection:
             kind = {404: Missing, 409: Conflict}.get(error.status_code or 0, Refused)
             raise kind(f"{problem}: {str(error.explanation or error).strip()}") from None
         except (DockerException, RequestException) as error:
+            if fault := context.login_fault(error):
+                raise ProviderError(f"{problem}: {fault}") from None
             address = context.address(self.config.get("host", ""))
             raise ProviderError(
                 f"{problem}: no Docker engine answers at {address} ({root_cause(error)}): start it, or set "

@@ -60,6 +60,21 @@ def test_failed_pull_names_the_image_the_reason_and_what_to_do(answer, reason):
         assert words in str(refused.value)
 
 
+@pytest.mark.filterwarnings("ignore:docker-credential-gone")
+def test_pull_with_a_missing_keeper_of_logins_names_the_entry_and_works_without_it(monkeypatch, tmp_path):
+    monkeypatch.setenv("DOCKER_CONFIG", str(tmp_path))
+    (tmp_path / "config.json").write_text('{"credsStore": "gone"}')
+
+    with docker_api.serve({"/images/create": {}}) as address:
+        with pytest.raises(DockerEngineError, match="credsStore") as refused, connected(address) as client:
+            pull_if_missing(client, "example/kafka:1")
+        (tmp_path / "config.json").write_text("{}")
+        with connected(address) as client:
+            pull_if_missing(client, "example/kafka:1")
+
+    assert f"{tmp_path}/config.json" in str(refused.value)
+
+
 class Archive(contextlib.nullcontext):
     """The HTTP response in which a Docker engine exports images."""
 

@@ -118,6 +118,13 @@ def test_images_that_are_built_already_need_no_tools(engine, without_tools, monk
     assert noted == ["local"]
 
 
+def test_deciding_names_the_file_that_asks_for_a_missing_keeper_of_logins(tmp_path):
+    (tmp_path / "config.json").write_text('{"credsStore": "gone"}')
+
+    with pytest.raises(HostError, match=f"docker-credential-gone.*{tmp_path}/config.json"):
+        source.decide(None, {})
+
+
 @pytest.mark.filterwarnings("ignore::ResourceWarning")  # Docker's library leaves the socket open
 def test_deciding_fails_if_the_docker_engine_does_not_answer(monkeypatch, tmp_path):
     monkeypatch.setenv("DOCKER_HOST", f"unix://{tmp_path}/none")
