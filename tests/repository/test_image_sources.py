@@ -30,7 +30,7 @@ def faults(source: str) -> Iterator[str]:
     """Yields what a module uses that only built images have."""
     module = ast.parse(source)
     constants = {ast.unparse(node.targets[0]): node for node in module.body if isinstance(node, ast.Assign)}
-    has_console = re.search(r"use_console\(\)|product\W+console", source)
+    has_console = re.search(r"use_console\(\)|page_is_kafka_ui\(\)|product\W+console", source)
     for statement in module.body:
         names = {node.id for node in ast.walk(statement) if isinstance(node, ast.Name)}
         code = "\n".join(

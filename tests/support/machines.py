@@ -1,7 +1,7 @@
 """Simulated machines, each with its own Docker engine, that a test can fill up, stop, kill or lose.
 
 They are Linux namespaces on this machine's files, and need root. Each engine has its own data, and shares
-the images of this machine's engine without copying them.
+the images of this machine's engine. They are copied only if that keeps them in containerd's store.
 """
 
 from __future__ import annotations
@@ -22,6 +22,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from host.daemon import Daemon, share_processors
+from messaging.engine.docker_engine import connected, copy_images
 from tests.support import harness, site_images, ssh
 
 if TYPE_CHECKING:
@@ -38,6 +39,8 @@ while True:
     signal.pause()
 """
 """PID 1 of a machine. It reaps processes, which would otherwise look alive."""
+SYSTEM_CONTAINERD = Path("/run/containerd")
+"""Hidden from a machine: its engine would use the containerd there, whose containers outlive the machine."""
 NETWORK = "10.77.0"
 SSH_SERVER = """\
 set -o errexit
@@ -67,15 +70,30 @@ class Machine:
         """`data_root` is for the Docker engine's data. `client` may log in by SSH at `address`."""
         self.folder = Path(tempfile.mkdtemp(prefix="engine-"))  # a socket's path may not be long
         self.engine = f"unix://{self.folder}/docker.sock"
+        # Not this machine's own file: dockerd refuses an option that is also set there.
+        is_containerd = "containerd" in str(harness.client().info()["DriverStatus"])
+        features = {"containerd-snapshotter": is_containerd}
+        (self.folder / "daemon.json").write_text(json.dumps({"features": features}))
         self.data_root = data_root
         self.address = address
         self._client = client
         self._layers: dict[Path, Path] = {}
+        self._to_copy: list[str] = []
         self._first: subprocess.Popen[bytes] | None = None
         self._dockerd: subprocess.Popen[bytes] | None = None
 
     def share_images(self) -> None:
-        """Gives the engine, before its first start, the images in use, without a copy of their files."""
+        """Gives the engine, before its first start, the images in use."""
+        images = site_images.provide_all()  # a machine reaches no registry
+        if not self.address:  # `pulumi up` copies nothing here, and .site.yaml lacks this image's second name
+            images |= {name.replace("/console:", "/services:") for name in images}
+        if harness.client().info()["Driver"] == "overlay2":
+            self._share_layers(images)
+        else:
+            self._to_copy = sorted(images)
+
+    def _share_layers(self, images: set[str]) -> None:
+        """Copies what Docker's classic store notes about the images; their files are mounted later."""
         engine = harness.client()
         theirs = Path(engine.info()["DockerRootDir"])
         store = Path("image", "overlay2")
@@ -86,9 +104,6 @@ class Machine:
             subprocess.run(["cp", "-aT", theirs / path, self.data_root / path], check=True)
             return theirs / path
 
-        images = site_images.provide_all()  # a machine reaches no registry
-        if not self.address:  # `pulumi up` copies nothing here, and .site.yaml lacks this image's second name
-            images |= {name.replace("/console:", "/services:") for name in images}
         for name in images:
             image = str(engine.images.get(name).id)
             repositories.setdefault(name.rpartition(":")[0], {})[name] = image
@@ -113,6 +128,7 @@ class Machine:
         if self._first is None:
             self._boot()
         places = (
+            f"--config-file={self.folder}/daemon.json",
             f"--host={self.engine}",
             f"--data-root={self.data_root}",
             f"--exec-root={self.folder}/run",
@@ -127,6 +143,10 @@ class Machine:
                 self._inside("dockerd", *places, *options), stdout=log, stderr=log
             )
         harness.wait_for(Daemon(socket=self.folder / "docker.sock").answers, "the engine answers", 90)
+        if self._to_copy:
+            with connected() as theirs, connected(self.engine) as ours:
+                copy_images(theirs, ours, self._to_copy)
+            self._to_copy = []
 
     def stop(self) -> None:
         """Stops the Docker engine gracefully, as stopping its service does."""
@@ -169,6 +189,8 @@ class Machine:
         )
         assert self._first.stdout is not None
         assert self._first.stdout.readline(), "the machine has started"
+        if SYSTEM_CONTAINERD.is_dir():
+            self.run("mount", "--types=tmpfs", "tmpfs", SYSTEM_CONTAINERD)
         self._mount_layers()
         if self._client is None:
             return
