@@ -157,8 +157,8 @@ def login_fault(error: BaseException) -> str:
         return ""
     file = Path(os.environ.get("DOCKER_CONFIG") or "~/.docker", "config.json")
     return (
-        f"Docker's logins to registries cannot be read: {error.__cause__}. Install or unlock that program, or "
-        f"remove its entry `credsStore` or `credHelpers` from {file}"
+        f"Docker's logins to registries cannot be read: {error.__cause__}. Install or unlock that program, "
+        f"or remove its entry `credsStore` or `credHelpers` from {file}"
     )
 
 
