@@ -187,6 +187,16 @@ class Workspace:
         """`pulumi up`, as `make up` runs it."""
         return self.pulumi("up", "--yes", *arguments, **options)
 
+    def finish_killed_up(self, *arguments: str, **options: Any) -> Run:
+        """Follows docs/operations.md: unlocks the stack, updates it, and repairs a leftover in the way."""
+        self.pulumi("cancel", "--yes")
+        again = self.up(*arguments, **options, check=False)
+        if not again.code:
+            return again
+        assert re.search("already in use|already exists|`messaging repair", again.text), again.text
+        self.command("messaging", "repair", "--stack", self.stack, **options)
+        return self.up(*arguments, **options)
+
     def claim(self, *, names_images: bool = True) -> None:
         """Gives the stack its own names and ports, as a person edits its file.
 

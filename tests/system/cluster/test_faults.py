@@ -74,8 +74,7 @@ def test_a_rolling_restart_that_is_killed_at_a_random_moment_is_finished_by_the_
             run = production.start(*UP)
             at = time.monotonic() + chance.uniform(1, ROLL_SECONDS)
             with killed(run, lambda at=at: time.monotonic() >= at, "its end"):
-                production.pulumi("cancel", "--yes")
-                production.up(timeout=UP_SECONDS)
+                production.finish_killed_up(timeout=UP_SECONDS)
 
         assert_unnoticed(stretch, nodes=3)
         assert not set(ids(production)) & set(before)

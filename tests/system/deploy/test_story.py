@@ -257,7 +257,7 @@ def test_a_repair_brings_back_a_broker_that_was_removed_by_hand(platform):
     assert SENSOR in readings.consume(platform)
 
 
-def test_a_killed_up_is_finished_by_cancel_and_the_next_up(platform):
+def test_a_killed_up_is_finished_as_the_manual_says(platform):
     before = platform.container("kafka-dev").id
     platform.configure("cluster.heap", "400m")
     up = platform.start("pulumi", "up", "--yes", "--skip-preview", "--stack", "dev")
@@ -271,8 +271,7 @@ def test_a_killed_up_is_finished_by_cancel_and_the_next_up(platform):
     refused = platform.up("--skip-preview", check=False)
     assert refused.code != 0
     assert "pulumi cancel" in refused.text, "the killed run still holds the stack"
-    platform.pulumi("cancel", "--yes")
-    platform.up("--skip-preview")
+    platform.finish_killed_up("--skip-preview")
 
     assert "-Xmx400m" in platform.execute("kafka-dev", "cat", "/proc/1/cmdline").split("\0")
     assert SENSOR in readings.consume(platform)

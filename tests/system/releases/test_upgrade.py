@@ -98,7 +98,9 @@ def test_released_production_is_upgraded_without_a_restart_and_can_shrink(
 
         assert (cluster.ids(today), today.container("kafka-4").id) == (brokers, fourth)
         quiet = today.pulumi("preview", "--expect-no-changes")
-        assert "Diagnostics" not in quiet.text, quiet.text
+        diagnostics = quiet.text.partition("Diagnostics:")[2].partition("Resources:")[0]
+        remarks = [line for line in diagnostics.splitlines() if line.startswith("    ")]
+        assert all("from $PATH" in line for line in remarks), "but for Pulumi's own about plugins on PATH"
 
         cluster.change(today, "cluster", {"brokers": 3})
         today.up(timeout=cluster.UP_SECONDS)

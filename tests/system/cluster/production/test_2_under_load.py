@@ -111,8 +111,7 @@ def test_a_rolling_restart_that_is_killed_midway_is_finished_by_the_next_up(
         run = shared_production.start("pulumi", "up", "--yes", "--skip-preview", "--stack", "prod")
         with killed(run, first_is_replaced, "the first broker replaced"):
             assert ids(shared_production)[2] == before[2], "it was killed in the middle"
-            shared_production.pulumi("cancel", "--yes")
-            shared_production.up("--skip-preview", timeout=UP_SECONDS)
+            shared_production.finish_killed_up("--skip-preview", timeout=UP_SECONDS)
 
     assert_unnoticed(stretch, nodes=3)
     assert not set(ids(shared_production)) & set(before)
