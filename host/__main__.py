@@ -12,7 +12,7 @@ from pathlib import Path
 from host import context
 from host.daemon import Daemon
 from host.errors import HostError
-from host.packages import DOCKER, IMAGES, PLATFORM, TESTS, install, why_not_installing
+from host.packages import DOCKER, IMAGES, PLATFORM, PROTOC, TESTS, install, why_not_installing
 
 
 def main(arguments: list[str]) -> int:
@@ -32,6 +32,7 @@ def main(arguments: list[str]) -> int:
                 parser.error(f"no such group: {', '.join(sorted(unknown))}; there are images and tests")
             # Where Docker cannot be installed, `docker start` says how to get an engine.
             needs = [*PLATFORM, *(() if why_not_installing() or Daemon().answers() else DOCKER)]
+            needs += () if why_not_installing() else PROTOC
             needs += IMAGES if "images" in options.groups else ()
             needs += TESTS if "tests" in options.groups else ()
             install(needs)

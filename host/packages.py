@@ -51,6 +51,13 @@ PLATFORM: tuple[Need, ...] = (
 )
 """Packages for ``make up`` besides a Docker engine."""
 
+PROTOC: tuple[Need, ...] = (
+    (Need(package="protobuf-compiler", command="protoc", why="compiles Protobuf schemas on Python 3.14"),)
+    if sys.version_info >= (3, 14)
+    else ()
+)
+"""Older Pythons have the compiler as a locked package. Only Protobuf schemas and the unit tests need it."""
+
 IMAGES: tuple[Need, ...] = (
     _CLIENT,
     _AUTHORITIES,
@@ -79,6 +86,7 @@ NODE_CLIENT: tuple[Need, ...] = (
 
 TESTS: tuple[Need, ...] = (
     *NODE_CLIENT,
+    *PROTOC,
     Need(package="chromium", command="chromium", why="the console's browser tests"),
     Need(package="git", command="git", why="the tests on a fresh clone"),
     Need(package="maven", command="mvn", why="fetches Java's Avro, to compare with"),

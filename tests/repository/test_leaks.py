@@ -127,7 +127,7 @@ def failures(folder):
         ("test_failed_task_that_is_collected", "nobody asks for this"),
         ("test_pending_task", "pending"),
         ("test_timer_that_sets_itself_again", "thread"),
-        ("test_failed_callback", "no number"),
+        ("test_failed_callback", "callback int("),
         ("test_finalizer", "too late"),
         ("test_last_with_an_untidy_fixture", "fixture untidy"),
         ("test_last", "test_handed_over_and_forgotten"),

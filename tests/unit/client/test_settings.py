@@ -140,6 +140,7 @@ def test_creating_a_producer_imports_only_confluent_kafka_and_requests():
     )
 
     loaded = {name.partition(".")[0] for name in json.loads(process.stdout)} - sys.stdlib_module_names
+    loaded.discard("sitecustomize")  # Debian's Python starts with it
     indirect = {"cramjam", "cython_runtime", "urllib3", "certifi", "idna", "charset_normalizer", "socks"}
     assert {name for name in loaded - indirect if not name.startswith("_")} == {
         *("messaging", "confluent_kafka", "requests")
