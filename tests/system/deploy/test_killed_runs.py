@@ -1,6 +1,6 @@
 """A run that is killed at any kind of step can be finished, even with plugins that adopt no leftovers.
 
-Takes Docker and ten minutes.
+Takes Docker.
 """
 
 import os
@@ -80,8 +80,11 @@ def test_a_restart_that_is_killed_while_the_broker_is_removed_or_created_can_be_
 
     workspace.configure("cluster.heap", "264m")
     first = broker(workspace).id
+    # The official plugin logs through Pulumi, so it gets no further than the stop.
     kill_up(
-        workspace, lambda: b"shutting down" in broker(workspace).logs(tail=200), lambda: not broker(workspace)
+        workspace,
+        lambda: b"shutting down" in broker(workspace).logs(tail=200),
+        lambda: not broker(workspace) or broker(workspace).status == "exited",
     )
     assert_finished(workspace)
 
