@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 import pulumi
 import pulumi_kafka as kafka
 
+from components.dynamic.provider import STAND_IN_TEXT
 from messaging import tokens
 from messaging.config.security import SCRAM
 from messaging.security import team_access
@@ -124,11 +125,15 @@ def credential(
 
     If an update in place fails, the plugin saves the new password as set, and never sets it.
     """
+    # The official plugin crashes in a preview that does not know the password yet.
+    known = pulumi.Output.secret(password).apply(
+        lambda value: value if isinstance(value, str) else STAND_IN_TEXT, run_with_unknowns=True
+    )
     replacing = pulumi.ResourceOptions(replace_on_changes=["password"], delete_before_replace=True)
     return kafka.UserScramCredential(
         name,
         username=user,
-        password=password,
+        password=known,
         scram_mechanism=team_access.MECHANISM,
         scram_iterations=8192,
         opts=pulumi.ResourceOptions.merge(options, replacing),

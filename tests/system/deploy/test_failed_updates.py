@@ -80,6 +80,20 @@ def test_a_password_whose_change_failed_is_changed_by_the_next_update_and_no_oth
     assert "Authentication failed" in applications.written(old)[1]
 
 
+def test_a_new_user_of_a_running_platform_is_previewed_before_its_password_exists_and_can_write(project):
+    file = project.root / "schemas" / "streams.yaml"
+    catalogue = yaml.safe_load(file.read_text())
+    catalogue["streams"]["sensor-data"]["access"]["produce"].append("second-gateway")
+    file.write_text(yaml.safe_dump(catalogue, sort_keys=False))
+
+    assert ("create", "second-gateway-credential") in project.operations()
+    project.up()
+
+    client = applications.settings(project, "second-gateway")
+    assert applications.written(client) == (None, "")
+    assert "not-known" not in client["sasl.password"]
+
+
 def test_a_memory_limit_that_was_saved_but_not_applied_is_applied_by_the_next_update(project):
     project.configure("schemaRegistry.memory", "2g")
     save_in_state(project, REGISTRY, memory=2048, memorySwap=2048)
