@@ -14,7 +14,7 @@ class UserScramCredential(Entry):
 
     def check(self, olds: Values, news: Values) -> list[Failure]:  # noqa: ARG002 - only the new password matters
         """Refuses a password that a preview does not know. The official plugin crashes on it."""
-        is_unknown = news.get("password") is UNKNOWN
+        is_unknown = news.get("password") == UNKNOWN
         return [("password", "is not known in this preview: give it a stand-in")] if is_unknown else []
 
     def identify(self, inputs: Values) -> str:
