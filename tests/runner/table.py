@@ -13,10 +13,12 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 TABLE = tomllib.loads((ROOT / "tests" / "shards.toml").read_text(encoding="utf-8"))
-REGISTRY_IMAGE_VARIABLE = "MESSAGING_TEST_REGISTRY_IMAGE"
-"""Names the Schema Registry image of all platforms that tests start."""
-UI_IMAGE_VARIABLE = "MESSAGING_TEST_UI_IMAGE"
-"""Names the image of Kafka UI, which is not among the built ones."""
+IMAGE_VARIABLES = {
+    "schemaRegistry": "MESSAGING_TEST_REGISTRY_IMAGE",
+    "kafkaUi": "MESSAGING_TEST_UI_IMAGE",
+    "kafkaExporter": "MESSAGING_TEST_EXPORTER_IMAGE",
+}
+"""By role: the variables that name an image for all platforms that tests start."""
 
 
 @dataclass(frozen=True)
@@ -58,7 +60,7 @@ class Shard:
         """Changes with its row, Python, the choice of images and plugins, and its files, committed or not."""
         row = replace(self, about="", minutes=0)
         digest = hashlib.sha256(f"{row} {[*map(TABLE['needs'].get, self.needs)]} {sys.version}".encode())
-        images = [os.environ.get(name, "") for name in (REGISTRY_IMAGE_VARIABLE, UI_IMAGE_VARIABLE)]
+        images = [os.environ.get(name, "") for name in IMAGE_VARIABLES.values()]
         plugins = [shutil.which(f"pulumi-resource-{name}") for name in ("docker", "kafka")]
         digest.update(f"{image_source()} {images} {plugins}".encode())
         for name in sorted(self.files("ls-files", "--cached", "--others", "--exclude-standard")):

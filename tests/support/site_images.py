@@ -12,7 +12,7 @@ from messaging.config.image_settings import is_confluent_registry
 from messaging.config.keys import LOCAL, REGISTRY
 from messaging.config.sources import PINS_FILE, SITE_FILE
 from messaging.engine.docker_engine import connected, has_image, pull_if_missing
-from tests.runner.table import REGISTRY_IMAGE_VARIABLE, ROOT, UI_IMAGE_VARIABLE
+from tests.runner.table import IMAGE_VARIABLES, ROOT
 
 
 def are_built() -> bool:
@@ -22,8 +22,7 @@ def are_built() -> bool:
 
 def chosen() -> dict[str, str]:
     """The images that replace the source's in this run, by role."""
-    variables = {"schemaRegistry": REGISTRY_IMAGE_VARIABLE, "kafkaUi": UI_IMAGE_VARIABLE}
-    return {role: image for role, name in variables.items() if (image := os.environ.get(name))}
+    return {role: image for role, name in IMAGE_VARIABLES.items() if (image := os.environ.get(name))}
 
 
 def images_in_use() -> dict[str, str]:
