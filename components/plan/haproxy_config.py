@@ -196,6 +196,9 @@ frontend registry
   default_backend registries
 
 backend registries
+  # Any site can make a browser send a POST that is not marked as JSON, and Confluent's registry takes it.
+  acl is_json req.hdr(content-type) -m reg -i ^application/([a-z0-9.]+[+])?json
+  http-request deny if METH_POST {{ req.hdr(origin) -m found }} !is_json
 {_REGISTRIES}{servers}"""
 
 

@@ -12,7 +12,6 @@ from typing import Any, NamedTuple
 from components.plan.platform import PlatformPlan
 from messaging import ports as numbers
 from messaging.config.hosts import Host
-from messaging.config.image_settings import is_confluent_registry
 from messaging.config.keys import LOCAL
 from messaging.engine.stack_engine import EngineMatch, StackEngine, is_given_up, is_remote
 from messaging.naming import LOAD_BALANCER, Owner, data_volume
@@ -21,6 +20,8 @@ from messaging.phrases import phrase, stack_key
 Claim = Mapping[str, Any]
 
 _WILDCARDS = frozenset({"", "0.0.0.0", "::"})  # noqa: S104 - compared with, not bound to
+_BUILT = "iot-platform/"
+"""The beginning of the names of the images that this project builds."""
 _CLOCK_WARNING_SECONDS = 1
 _CLOCK_FAULT_SECONDS = 30
 _FIREWALL = 'docs/hosts.md, "Before the first `pulumi up`"'
@@ -357,7 +358,7 @@ def _ports(wanted: Claim, held: Claim | None, facts: HostFacts) -> Iterator[str]
 
 def _capacity(wanted: Claim, held: Claim | None, facts: HostFacts) -> Iterator[str]:
     for image in sorted(facts.missing_images.intersection(wanted["localImages"])):
-        if is_confluent_registry(image):
+        if not image.startswith(_BUILT):  # the stack names it, and this project does not build it
             yield f"the image {image} is not on the Docker host. Pull it: `docker pull {image}`"
             continue
         build = "`MESSAGING_IMAGE_SOURCE=local messaging ready`"

@@ -10,7 +10,7 @@ from urllib.parse import urlsplit
 
 from components.plan.listeners import OPERATOR, SECURE
 from messaging import ports
-from messaging.config.hosts import Host
+from messaging.config.hosts import Host, is_loopback
 from messaging.config.security import DONE
 from messaging.config.settings import Settings
 
@@ -39,7 +39,10 @@ class Page:
         secured = are_behind_balancer(settings)
         above = (OPERATOR if own else SECURE) if secured else 0
         port = self.port + above + settings.port_offset
-        return f"http{'s' if secured else ''}://{(self.host or settings.host).address}:{port}{self.path}"
+        address = (self.host or settings.host).address
+        if _are_on_loopback(settings) and not is_loopback(address):
+            address = "localhost"
+        return f"http{'s' if secured else ''}://{address}:{port}{self.path}"
 
 
 def are_behind_balancer(settings: Settings) -> bool:
@@ -55,9 +58,11 @@ def published(port: int, settings: Settings) -> dict[int, int]:
 def host(settings: Settings) -> Host:
     """Returns the host of the pages. With security but no load balancer, they bind to loopback only."""
     chosen = settings.page_host or settings.host
-    if settings.security.is_on and settings.load_balancer is None:
-        return replace(chosen, bind_address="127.0.0.1")
-    return chosen
+    return replace(chosen, bind_address="127.0.0.1") if _are_on_loopback(settings) else chosen
+
+
+def _are_on_loopback(settings: Settings) -> bool:
+    return settings.security.is_on and settings.load_balancer is None
 
 
 def refused_by_browsers(pages: Iterable[Page], settings: Settings) -> list[str]:

@@ -114,6 +114,21 @@ def test_the_load_balancer_shows_every_backend_up_and_exports_metrics(shared_pro
     assert "haproxy_server_check_status" in requests.get(f"{page}/metrics", timeout=10).text
 
 
+@pytest.mark.parametrize("content_type", [None, "text/plain", "text/plain;application/json"])
+def test_the_registry_takes_no_request_that_any_site_can_make_a_browser_send(
+    shared_production: Workspace, content_type: str | None
+) -> None:
+    subject = f"http://localhost:{shared_production.port(8081)}/subjects/of-another-site"
+    headers = {"Origin": "https://other.example", "Content-Type": content_type}
+
+    refused = requests.post(
+        f"{subject}/versions", json.dumps({"schema": '"string"'}), headers=headers, timeout=20
+    )
+
+    assert refused.status_code == 403
+    assert requests.get(f"{subject}/versions", timeout=20).status_code == 404
+
+
 def test_topics_have_the_partitions_replicas_and_durability_settings_of_production(
     shared_production: Workspace,
 ) -> None:

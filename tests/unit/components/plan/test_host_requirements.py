@@ -133,11 +133,10 @@ def test_a_port_that_a_process_holds_is_refused_with_the_way_to_find_it(wanted):
     [
         ({"memory_mib": 1024}, ("1.6 GiB", "kafka-dev 1.0 GiB", "host has 1.0 GiB")),
         ({"free_disk_mib": 100}, ("/var/lib/docker has 0.1 GiB", "2.0 GiB")),
-        ({"missing_images": frozenset({"i/kafka:1"})}, ("i/kafka:1", "messaging ready")),
     ],
-    ids=["memory", "disk", "image"],
+    ids=["memory", "disk"],
 )
-def test_lack_of_memory_disk_or_an_image_is_refused_with_the_details(wanted, lacking, words):
+def test_lack_of_memory_or_disk_is_refused_with_the_details(wanted, lacking, words):
     message = only(faults(wanted, None, replace(ROOMY, **lacking)))
 
     assert all(word in message for word in words)
@@ -149,11 +148,18 @@ def test_exact_memory_unknown_disk_and_a_full_disk_without_new_volumes_pass(want
     assert faults(wanted, wanted, replace(ROOMY, free_disk_mib=100)) == []
 
 
-def test_confluents_registry_missing_among_built_images_is_refused_with_the_pull_command(wanted):
-    image = "confluentinc/cp-schema-registry:8.1.2"
+@pytest.mark.parametrize(
+    ("image", "command"),
+    [
+        ("iot-platform/kafka:1", "messaging ready"),
+        ("confluentinc/cp-schema-registry:8.1.2", "docker pull confluentinc/cp-schema-registry:8.1.2"),
+        ("mirror.example/kafka-ui:v1", "docker pull mirror.example/kafka-ui:v1"),
+    ],
+)
+def test_a_missing_image_among_built_ones_is_refused_with_the_command_that_gets_it(wanted, image, command):
     facts = replace(ROOMY, missing_images=frozenset({image}))
 
-    assert f"`docker pull {image}`" in only(faults(wanted | {"localImages": [image]}, None, facts))
+    assert command in only(faults(wanted | {"localImages": [image]}, None, facts))
 
 
 def test_all_faults_are_reported_at_once(wanted):

@@ -184,3 +184,16 @@ def test_dedicated_controller_has_its_own_memory_limit_and_no_client_port(prod):
     assert list(controller.ports.values()) == [9111]
     assert controller.memory_mib == prod.cluster.controller.memory_mib
     assert "9093" in controller.health[-1]
+
+
+def test_secured_pages_without_a_load_balancer_are_named_by_the_loopback_address_that_they_bind_to(load):
+    listeners = {"advertisedHost": "10.0.0.7", "bindAddress": "10.0.0.7"}
+    settings = load(security={"profile": "tls+scram"}, listeners=listeners)
+
+    outputs = platform.plan(settings, NO_STREAMS).outputs
+
+    assert (outputs["schemaRegistryUrl"], outputs["uiUrl"]) == (
+        "http://localhost:8081",
+        "http://localhost:8080",
+    )
+    assert outputs["bootstrapServers"].startswith("10.0.0.7:")
