@@ -20,6 +20,7 @@ from tests.support.releases import (
     OWN_ENGINE,
     PULUMI_CLI,
     SECOND_VERSION,
+    SEVENTH_VERSION,
     SIXTH_VERSION,
     THIRD_VERSION,
     WITH_TODAYS_KAFKA,
@@ -56,6 +57,7 @@ def deploy(release: str, earlier: Workspace) -> None:
         FOURTH_VERSION,
         FIFTH_VERSION,
         SIXTH_VERSION,
+        SEVENTH_VERSION,
         pytest.param(LAST_RELEASE, id="last_release"),
     ],
 )
