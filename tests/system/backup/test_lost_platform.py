@@ -187,6 +187,7 @@ class Load:
         self.read = {}
         self._site = site
         self._stop = threading.Event()
+        self._stop_reading = threading.Event()
         # Not the reader's own settings: with those, a client that loses its brokers does not look for them.
         address = {"bootstrap.servers": site.kafka.client["bootstrap.servers"]}
         self._client = address | site.kafka.login.librdkafka() | QUIET
@@ -199,8 +200,13 @@ class Load:
 
     def __exit__(self, *_):
         self._stop.set()
-        for thread in self._threads:
-            thread.join(30)
+        self.stop_reading()
+        self._threads[0].join(30)
+
+    def stop_reading(self):
+        """Ends the consumer. Once its brokers are lost, it would wait for them for ever when it closes."""
+        self._stop_reading.set()
+        self._threads[1].join(30)
 
     def _write(self):
         settings = {"enable.idempotence": True, "compression.type": "lz4", "linger.ms": 50}
@@ -242,7 +248,7 @@ class Load:
         settings = {"group.id": GROUP, "auto.offset.reset": "earliest", "auto.commit.interval.ms": 1000}
         with closing(Consumer(self._client | settings)) as consumer:
             consumer.subscribe([RAW])
-            while not self._stop.is_set():
+            while not self._stop_reading.is_set():
                 for message in consumer.consume(1000, 0.2):
                     if not message.error():
                         self.read[RAW, message.partition()] = message.offset()
@@ -362,6 +368,7 @@ def test_a_new_platform_gets_back_all_that_was_acknowledged_before_the_last_poin
         load.wait_until_flowing()
         old.wait_for_point()
         assert load.failed == []
+        load.stop_reading()
         lost_at = time.time()
         for container in harness.client().containers.list(filters={"name": f"^/{old.workspace.instance}-"}):
             container.kill()
