@@ -30,7 +30,7 @@ from messaging.text import read_text
 
 _LOADED = "PULUMI_OPTION_POLICY_PACK"
 """The CLI's option as a variable, which the program inherits. The flag itself cannot be seen from here."""
-_COPY_THE_PACK = 'For exceptions and advisory policies, see docs/policies.md, "In a program of your own"'
+_COPY_THE_PACK = "For exceptions and advisory policies, see docs/policies.md#in-a-program-of-your-own"
 _LEVELS = {
     "advisory": analyzer_pb2.ADVISORY,
     "mandatory": analyzer_pb2.MANDATORY,

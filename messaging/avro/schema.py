@@ -338,7 +338,9 @@ class _Reader:
         name = _full(
             str(node.get("name")), namespace if node.get("namespace") is None else str(node["namespace"])
         )
-        if "name" not in node or not _NAME.fullmatch(name):
+        if not isinstance(node.get("name"), str):
+            self._fault(location, "has no name. Give it one as text, in `name`")
+        elif not _NAME.fullmatch(name):
             self._fault(location, f"is named {name!r}. Names have letters, digits and _, no digit first")
         elif name in self._types:
             self._fault(location, f"defines {name} a second time")

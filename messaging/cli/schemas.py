@@ -39,7 +39,9 @@ def check() -> None:
     if options.output is Form.JSON:
         output.show_json({"subjects": list(files.subjects), "unrecorded": missing})
     if missing:
-        raise CommandError(f"no version in git yet: {', '.join(missing)}. Run: messaging schema record")
+        raise CommandError(
+            f"not recorded yet: the schema of {', '.join(missing)}. Run: messaging schema record"
+        )
     if options.output is not Form.JSON:
         output.say(f"{len(files.subjects)} subjects are compatible with their versions, and recorded")
 

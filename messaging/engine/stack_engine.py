@@ -103,7 +103,7 @@ class StackEngine:
             f"{host}the stack {self.owner.stack} is on another Docker engine than the one at "
             f"{address_of(self.address)}{namesake}. ",
             way,
-            '. If its engine is gone for good, see docs/production.md, "Another engine"',
+            ". If its engine is gone for good, see docs/production.md#another-engine",
         )
 
 

@@ -42,7 +42,21 @@ def violations(level: str, new: Schema, versions: Sequence[Version]) -> list[str
     ]
     if faults and (advice := language.advice(level)):
         faults[-1] += f". {advice}"
-    return faults
+    return faults or [*_judged_by_nobody(level, new, versions)]
+
+
+def _judged_by_nobody(level: str, new: Schema, versions: Sequence[Version]) -> Iterator[str]:
+    """Yields the changes that only a registry could judge, where it would not see all of them."""
+    language = languages.of_kind(new.kind)
+    for _, reader, writer in _pairs(level, new, versions):
+        overlooked = language.overlooked_types(reader, writer)
+        if overlooked and (changes := language.unjudged(reader, writer)):
+            yield (
+                f"this change cannot be judged: {'; '.join(changes)}. A registry cannot judge it either, "
+                f"because it overlooks the change of {overlooked[0]}. If you have checked it yourself, "
+                "record and deploy it with `compatibility: NONE`, and then put the level back"
+            )
+            return
 
 
 def unjudged(level: str, new: Schema, versions: Sequence[Version]) -> list[str]:

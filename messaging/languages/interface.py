@@ -243,6 +243,10 @@ class Language(ABC, Generic[S]):
         """The differences about which `incompatibilities` cannot decide."""
         return []
 
+    def overlooked_types(self, reader: S, writer: S) -> list[str]:
+        """The changed shared types that a registry leaves out when it compares two schemas."""
+        return []
+
     def advice(self, level: str) -> str:
         """What to add to a refusal at a compatibility level."""
         return ""

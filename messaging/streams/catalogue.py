@@ -391,7 +391,7 @@ class CatalogueReader:
         for breach in reasons:
             problem = (
                 f"{subject.name} must stay {subject.compatibility} compatible: {breach}. Or use a new "
-                "stream beside this one: docs/streams.md, «A breaking change»"
+                "stream beside this one: docs/streams.md#breaking-changes"
             )
             self.faults.add((subject.file, 1, problem))
 

@@ -71,6 +71,14 @@ def test_pages_and_anchors_that_sources_and_messages_name_exist():
     assert broken == []
 
 
+def test_messages_name_a_heading_by_its_anchor_so_that_it_is_checked():
+    in_quotes = r"""docs/[a-z-]+\.md, ("|«)[A-Z]|("|«)[A-Z][^"«]+("|») in docs/"""
+    sources = ("*.py", "*.ts", "*.yaml", ".ci", ":!tests")
+    search = ["git", "grep", "--untracked", "-InE", in_quotes, "--", *sources]
+
+    assert subprocess.run(search, cwd=ROOT, check=False, capture_output=True, text=True).stdout == ""
+
+
 def test_navigation_of_the_site_lists_every_page():
     listed = re.findall(r"(?m): (docs/\S+\.md)$", (ROOT / "docs/site/mkdocs.yml").read_text())
 

@@ -68,14 +68,10 @@ class JsonSchema(Language[JsonFile]):
         return [str(finding) for finding in _compared(forms.opened(reader), writer) if finding.is_break]
 
     def incompatibilities(self, reader: JsonFile, writer: JsonFile) -> list[str]:
-        findings = _compared(reader, writer)
-        breaks = [str(finding) for finding in findings if finding.is_break]
-        unjudged = [str(finding) for finding in findings if not finding.is_break]
-        changed = [name for name, file in reader.types.items() if writer.types.get(name, file) != file]
-        if changed and unjudged:
-            reason = f"That cannot be judged here, and a registry overlooks the change of {changed[0]}"
-            return [*breaks, f"{'; '.join(unjudged)}. {reason}"]
-        return breaks
+        return [str(finding) for finding in _compared(reader, writer) if finding.is_break]
+
+    def overlooked_types(self, reader: JsonFile, writer: JsonFile) -> list[str]:
+        return [name for name, file in reader.types.items() if writer.types.get(name, file) != file]
 
     def unjudged(self, reader: JsonFile, writer: JsonFile) -> list[str]:
         return [str(finding) for finding in _compared(reader, writer) if not finding.is_break]
@@ -92,7 +88,7 @@ class JsonSchema(Language[JsonFile]):
             if keywords := forms.unloadable(node):
                 remarks.append(
                     f"{pointer} has a `{keywords[0]}` that a registry cannot load, so only the "
-                    "platform's clients check it: docs/streams.md, «What is registered»"
+                    "platform's clients check it: docs/streams.md#what-is-registered"
                 )
         return remarks
 

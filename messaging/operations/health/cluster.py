@@ -139,7 +139,7 @@ def _absent(
     """Reports topics or subjects that are missing, or that were never created."""
     up = f"pulumi up --stack {answers.stack}"
     if lost := sorted(absent & created):
-        runbook = 'see "A topic was deleted" in docs/restore.md'
+        runbook = "see docs/restore.md#a-topic-was-deleted"
         cure = answers.command("repair --accept-loss") if answers.is_own else f"{up} --refresh"
         advice = (
             f"If you have a backup or a copy of a lost volume, restore first: {runbook}. "

@@ -122,7 +122,7 @@ def test_leaderless_partition_fails_the_wait_even_beside_temporary_problems():
         wait(forever(problems), timeout=30)
 
     assert "\n  - partitions without a leader: a-0\n" in str(refused.value)
-    assert '"A partition has no leader"' in str(refused.value)
+    assert "#a-partition-has-no-leader" in str(refused.value)
 
 
 BELOW = Problems(temporary=("partitions below: b-0",))
