@@ -1,11 +1,12 @@
 """``messaging restore``: restores a backup's file, or a point of the continuous backup."""
 
 import os
+import signal
 import time
 from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, NoReturn
 
 import typer
 
@@ -131,7 +132,7 @@ def restore(
             if consent.acts:
                 if store:
                     opened.enter_context(store.hold(point))
-                with _services_held(ctx, work.scope, content, cluster):
+                with _advice_if_interrupted(), _services_held(ctx, work.scope, content, cluster):
                     lacks = work.execute()
         except occupied.OccupiedError as error:
             advice = occupied.advice(
@@ -156,6 +157,27 @@ def _note_point(store: Store, point: Point, moment: int | None) -> None:
     output.note(f"point {point.number} of {formats.iso(point.time)} ({age}) in {store.location}")
     if moment is not None and (distance := points.distance(store, point, moment)):
         output.note(distance)
+
+
+@contextmanager
+def _advice_if_interrupted() -> Iterator[None]:
+    """Say after Ctrl-C or SIGTERM that the restore is unfinished, and how to go on."""
+
+    def terminate(number: int, _frame: object) -> NoReturn:
+        raise SystemExit(128 + number)
+
+    before = signal.signal(signal.SIGTERM, terminate)
+    try:
+        yield
+    except (KeyboardInterrupt, SystemExit):
+        output.say(
+            "the restore is not finished. Keep applications away from its topics, and run the same command "
+            "again: it continues where it stopped",
+            err=True,
+        )
+        raise
+    finally:
+        signal.signal(signal.SIGTERM, before)
 
 
 @contextmanager

@@ -1,12 +1,15 @@
 """Runs the ``pulumi`` command in the current folder, so that it uses the same project and backend."""
 
 import json
+import logging
 import os
+import signal
 import subprocess
 import sys
 import tempfile
-from collections.abc import Mapping
-from contextlib import suppress
+import threading
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from subprocess import CompletedProcess
 from typing import Any
@@ -14,6 +17,8 @@ from typing import Any
 from messaging.errors import CommandError
 from messaging.report import preview as events
 from messaging.report.redact import Redactor
+
+log = logging.getLogger(__name__)
 
 NO_SUCH_STACK = 6
 """The Pulumi CLI's exit code for a stack that does not exist."""
@@ -30,15 +35,46 @@ class PulumiError(CommandError):
 
 def run(*arguments: str, shown: bool = False, **variables: str) -> CompletedProcess[str]:
     """Run Pulumi without prompts. If `shown`, its output goes to standard error."""
-    return subprocess.run(
+    process = subprocess.Popen(
         [Path(sys.executable).with_name("pulumi"), *arguments],
-        check=False,
         stdin=subprocess.DEVNULL,
         stdout=sys.stderr if shown else subprocess.PIPE,
         stderr=None if shown else subprocess.PIPE,
         text=True,
         env=os.environ | variables,
     )
+    with _signals_postponed(process), process:
+        out, err = process.communicate()
+    return CompletedProcess(process.args, process.returncode, out, err)
+
+
+@contextmanager
+def _signals_postponed(pulumi: subprocess.Popen[str]) -> Iterator[None]:
+    """Let Ctrl-C or SIGTERM end this command only after Pulumi has saved the state and removed its lock."""
+    if threading.current_thread() is not threading.main_thread():
+        yield  # other threads get no signals, and only read
+        return
+    received: list[int] = []
+
+    def postpone(number: int, _frame: object) -> None:
+        received.append(number)
+        # A terminal sends Ctrl-C to Pulumi, too, and a second signal would make it abandon its steps.
+        if number == signal.SIGTERM:
+            pulumi.terminate()
+
+    heeded = [
+        number for number in (signal.SIGINT, signal.SIGTERM) if signal.getsignal(number) != signal.SIG_IGN
+    ]
+    before = {number: signal.signal(number, postpone) for number in heeded}
+    try:
+        yield
+    finally:
+        for number, handler in before.items():
+            signal.signal(number, handler)
+    if received:
+        with suppress(OSError):  # the reader of the output may have been interrupted, too
+            log.info("interrupted. Run the same command again to finish")
+        signal.raise_signal(received[0])
 
 
 def ask(*arguments: str, shown: bool = False, **variables: str) -> str:
@@ -82,11 +118,10 @@ def deployment(stack: str) -> Mapping[str, Any] | None:
         raise
 
 
-def preview(stack: str, *options: str) -> events.Preview:
+def preview(stack: str, *options: str, **variables: str) -> events.Preview:
     """Run a preview; raise an error with all reasons if it fails."""
-    process = run(
-        "preview", "--json", *options, "--stack", stack, PULUMI_ENABLE_STREAMING_JSON_PREVIEW="true"
-    )
+    variables["PULUMI_ENABLE_STREAMING_JSON_PREVIEW"] = "true"
+    process = run("preview", "--json", *options, "--stack", stack, shown=False, **variables)
     if not process.returncode:
         return events.read(process.stdout.splitlines(), "what `pulumi preview` printed")
     text = process.stderr

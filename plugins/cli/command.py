@@ -16,12 +16,13 @@ from messaging.documents import read_yaml_strings
 from messaging.text import LimitError
 from messaging.workspace import backends
 from messaging.workspace.stack_files import PROJECT_FILE, configuration, file_name, short_name
-from plugins.cli import docker_check, find, passphrase, provide
+from plugins.cli import closed_pipes, docker_check, find, passphrase, provide
 from plugins.cli.request import read
 from plugins.cli.routing import Router
 
 _PACK = "PULUMI_OPTION_POLICY_PACK"
 _LEVELS = "PULUMI_OPTION_POLICY_PACK_CONFIG"
+_INTERRUPTED = 130
 
 
 def main() -> NoReturn:
@@ -31,11 +32,15 @@ def main() -> NoReturn:
         cli = find.chosen(os.environ) or provide.provide(os.environ)
         set_defaults(cli, sys.argv[1:], os.environ)
         docker_check.refuse_another(cli, sys.argv[1:], os.environ)
+        if read(sys.argv[1:], os.environ).command in closed_pipes.LOCKING:
+            closed_pipes.relay_output()
         os.execv(cli, ["pulumi", *sys.argv[1:]])  # noqa: S606 - replaces this process on purpose
     except (find.NoCliError, LimitError) as error:
         sys.exit(f"error: {error}")
     except OSError as error:
         sys.exit(f"error: the Pulumi CLI cannot be run: {error}")
+    except KeyboardInterrupt:
+        sys.exit(_INTERRUPTED)
 
 
 def set_defaults(cli: Path, arguments: Sequence[str], environment: MutableMapping[str, str]) -> None:
