@@ -19,7 +19,7 @@ from components.plan.platform import PlatformPlan
 from messaging import ports, tokens
 from messaging.config.security import MTLS
 from messaging.errors import MessagingError
-from messaging.naming import LOAD_BALANCER, MONITORING, SECRETS
+from messaging.naming import GIVEN_CERTIFICATE, GIVEN_EXPIRES, LOAD_BALANCER, MONITORING, SECRETS
 from messaging.phrases import phrase, stack_key
 from messaging.security import certificates, own_users
 from messaging.security.credentials import OWN_FILE, OWN_TRUST_FILE
@@ -168,14 +168,16 @@ class Certificates(pulumi.ComponentResource):
             "listener": listener,
             "broker": {"id": node.id, "port": node.external_port + OPERATOR} if node else None,
         }
+        if listener and (given := self._security.given) and not has_stand_in(given):
+            inputs[GIVEN_EXPIRES] = certificates.expires(given).timestamp()
         options = pulumi.ResourceOptions(parent=self, depends_on=[secrets, *self.files[-1:]])
         self.files.append(SecretFiles(f"{self._prefix}{name}-files{suffix}", inputs, options))
 
     def _server_certificate(self, name: str) -> pulumi.Output[str]:
         """Returns the certificate that applications see: the configured one, or a new one."""
         if given := self._security.given:
-            self._expiring["given"] = pulumi.Output.secret(given)
-            return self._expiring["given"]
+            self._expiring[GIVEN_CERTIFICATE] = pulumi.Output.secret(given)
+            return self._expiring[GIVEN_CERTIFICATE]
         # A client can bootstrap from any broker, through any of these names.
         balancers = (balancer.name for balancer in self._plan.containers_of(LOAD_BALANCER))
         names = tuple(dict.fromkeys((name, "localhost", "127.0.0.1", *_hosts(self._plan), *balancers)))

@@ -67,6 +67,12 @@ RESTORE_GROUP = "messaging-restore"
 SETTING_GROUP_PREFIX = "messaging-setting."
 """These groups store the previous value of a topic setting that a command changes temporarily."""
 
+REPAIRING = "MESSAGING_REPAIRING"
+"""Set for the runs that `messaging repair` starts, whose checks would otherwise advise a repair."""
+GIVEN_CERTIFICATE = "given"
+"""Stands for the holder of ``security.certificate``, in `health` and in alerts."""
+GIVEN_EXPIRES = "givenExpires"
+"""An input of the resources that deploy that certificate: when it expires, in seconds since 1970."""
 THROTTLES = ("follower.replication.throttled.replicas", "leader.replication.throttled.replicas")
 """Topic settings that a partition reassignment sets; a stack leaves them alone."""
 

@@ -9,6 +9,7 @@ from typing import Any
 from components.dynamic.advice import docker
 from components.dynamic.provider import DynamicResource, EmptyProvider, Refusal, notify_waiting
 from messaging.engine.docker_engine import DockerEngineError, connected, health
+from messaging.phrases import phrase, stack_key
 from messaging.waiting import until
 
 READY_SECONDS = 180.0
@@ -18,21 +19,27 @@ PROGRESS_SECONDS = 30.0
 class ContainerHealthyProvider(EmptyProvider):
     """Waits whenever the container changes."""
 
+    ignored_inputs = ("timeoutSeconds",)
+
     def apply(self, _olds: dict[str, Any], news: dict[str, Any]) -> None:
         """Waits until the container is healthy."""
         name = str(news["container"])
+        seconds = float(news.get("timeoutSeconds", READY_SECONDS))
         state = until(
             lambda: _health(name, news["dockerHost"]),
             done=lambda state: state == "healthy",
-            seconds=READY_SECONDS,
+            seconds=seconds,
             progress=lambda state, waited: notify_waiting(f"for {name}", waited, f"it is {state}"),
             every=PROGRESS_SECONDS,
         )
         if state != "healthy":
             raise Refusal(
-                f"{name} is {state} {READY_SECONDS:.0f} s after its start, so the update stops here. "
-                f"Its log says why: {docker(news['dockerHost'])} logs {name} --tail 50. "
-                "Then run `pulumi up` again"
+                phrase(
+                    f"{name} is {state} {seconds:.0f} s after its start, so the update stops here. "
+                    f"Its log says why: {docker(news['dockerHost'])} logs {name} --tail 50. "
+                    "Then run the same command again. A host that is only slow needs a longer ",
+                    stack_key("cluster.readyTimeout"),
+                )
             )
 
 

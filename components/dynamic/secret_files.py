@@ -17,6 +17,7 @@ from components.plan.listeners import CLIENTS_FILE
 from messaging.engine.docker_engine import connected, pull_if_missing
 from messaging.kafka import cluster
 from messaging.kafka.protocol import Address
+from messaging.naming import GIVEN_EXPIRES
 from messaging.security.credentials import Login
 from messaging.waiting import until
 
@@ -33,7 +34,7 @@ _FOLDER = "/secrets"
 class SecretFilesProvider(EmptyProvider):
     """Writes and reloads, idempotently."""
 
-    ignored_inputs = ("container", "image", "listener", "broker", "dockerHost")
+    ignored_inputs = ("container", "image", "listener", "broker", "dockerHost", GIVEN_EXPIRES)
 
     def apply(self, olds: dict[str, Any], news: dict[str, Any]) -> None:
         """Write the files, and make a running container that serves the certificate reload them."""

@@ -34,7 +34,8 @@ RULE = re.compile(r"[a-z][a-z0-9]*(\.[a-z0-9]{2,})+")
 
 _OWNED = {
     "the program decides it from the topology": (
-        r"(node|broker)\.id|broker\.rack|process\.roles|controller\.(quorum|listener)\..*|listener\..*"
+        r"(node|broker)\.id|broker\.rack|process\.roles|controller\.(quorum(?!\..*\.ms$)|listener)\..*"
+        r"|listener\..*"
         r"|(advertised\.)?(listeners|host|port)(\.name)?|inter\.broker\..*|(metadata\.|cordoned\.)?log\.dirs?"
         r"|data\.dirs"
     ),

@@ -1,8 +1,10 @@
 """Asks the parts around Kafka: Schema Registry, consumer lag, load balancer, certificates and monitoring."""
 
 import csv
+import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager, closing
+from datetime import timedelta
 from typing import Any
 
 from messaging import tokens
@@ -10,7 +12,13 @@ from messaging.admin import groups
 from messaging.admin.lookup import deadline
 from messaging.admin.prometheus import Prometheus
 from messaging.admin.timed_reads import Deadline
-from messaging.naming import REPLAY_PREFIX, RESTORE_GROUP, SETTING_GROUP_PREFIX
+from messaging.naming import (
+    GIVEN_CERTIFICATE,
+    GIVEN_EXPIRES,
+    REPLAY_PREFIX,
+    RESTORE_GROUP,
+    SETTING_GROUP_PREFIX,
+)
 from messaging.operations.backup.restore import notes
 from messaging.registry.client import RegistryClient
 from messaging.security.credentials import Login
@@ -77,7 +85,9 @@ def next_expiry(resources: Sequence[Mapping[str, Any]]) -> tuple[int, str] | Non
         return None
     from messaging.security.certificates import days_left  # cryptography is slow to load
 
-    return min((days_left(entry["outputs"]["certificate"]), str(entry["id"])) for entry in issued)
+    left = [(days_left(entry["outputs"]["certificate"]), str(entry["id"])) for entry in issued]
+    given = (ends for resource in resources if (ends := (resource.get("inputs") or {}).get(GIVEN_EXPIRES)))
+    return min(left + [(timedelta(seconds=ends - time.time()).days, GIVEN_CERTIFICATE) for ends in given])
 
 
 def unscraped(address: str, login: Login | None) -> list[str]:

@@ -9,6 +9,7 @@ from messaging.kafka.availability import Quorum
 from messaging.kafka.cluster import METADATA_VERSION, View
 from messaging.kafka.findings import Finding, Severity, worst
 from messaging.kafka.node_findings import judge_nodes, newest
+from messaging.naming import GIVEN_CERTIFICATE
 from messaging.operations.health import by_hand, cluster, services
 from messaging.operations.health.answers import Answers
 from messaging.operations.health.questions import NoAnswer
@@ -49,6 +50,7 @@ class Diagnosis:
             yield f"consumer lag: {', '.join(lags)}"
         if answers.expiry:
             days, holder = answers.expiry
+            holder = "security.certificate" if holder == GIVEN_CERTIFICATE else holder
             if days < 0:
                 yield f"certificates: that of {holder} has expired"
             else:

@@ -9,7 +9,7 @@ from messaging.kafka.cluster import View
 from messaging.kafka.findings import Finding, Severity
 from messaging.kafka.node_findings import judge_container, not_ready
 from messaging.kafka.roll import Probe
-from messaging.naming import SCHEMA_REGISTRY, SCHEMAS_TOPIC
+from messaging.naming import GIVEN_CERTIFICATE, SCHEMA_REGISTRY, SCHEMAS_TOPIC
 from messaging.operations.health.answers import Answers
 from messaging.operations.health.hosts import InspectedContainer
 from messaging.operations.health.questions import NoAnswer
@@ -120,17 +120,20 @@ def judge_surroundings(answers: Answers, at_fault: Collection[str]) -> Iterator[
         yield balancer(cause=f"the load balancer has marked {', '.join(names)} as down")
     if answers.expiry and answers.expiry[0] <= _EXPIRY_DAYS:
         days, holder = answers.expiry
-        cause = f"the certificate of {holder} expires in {days} days"
+        is_given = holder == GIVEN_CERTIFICATE
+        name = "the certificate in security.certificate" if is_given else f"the certificate of {holder}"
+        cause = f"{name} expires in {days} days"
         status = Severity.DEGRADED
         if days < 0:
-            cause = f"the certificate of {holder} has expired: new connections that use it fail"
-            if holder in {*answers.containers, *(node.name for node in answers.nodes)}:
+            cause = f"{name} has expired: new connections that use it fail"
+            if is_given or holder in {*answers.containers, *(node.name for node in answers.nodes)}:
                 status = Severity.CRITICAL
         yield Finding(
             kind="certificate",
             subject=holder,
             status=status,
             cause=cause,
+            advice="Get a new one from your authority, and replace its file first" if is_given else "",
             cure=f"pulumi up --stack {answers.stack}",
         )
     if isinstance(answers.unscraped, NoAnswer) and answers.unscraped.is_late:

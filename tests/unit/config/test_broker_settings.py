@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from messaging.config import broker_settings
 from messaging.config.broker_settings import DYNAMIC, LEAST, RULE, WHERE_DURABLE, fault, refusal, same
 
 
@@ -102,3 +103,8 @@ def test_a_topics_setting_is_refused_with_the_brokers_name(name, own):
 def test_an_amount_with_a_unit_is_refused_with_its_number(name, given, number):
     assert fault(name, given, durable=False).endswith(number)
     assert fault(name, number, durable=False) is None
+
+
+def test_the_controllers_timeouts_may_be_set_but_not_the_members_of_the_quorum():
+    assert broker_settings.refusal("controller.quorum.fetch.timeout.ms") is None
+    assert broker_settings.refusal("controller.quorum.bootstrap.servers")

@@ -1,19 +1,23 @@
 """The findings of a cluster's diagnosis, and their severity."""
 
+import time
 from dataclasses import asdict, replace
 
 import pytest
 
+from messaging import tokens
 from messaging.kafka.availability import NO_LEADER, Partition, Quorum
 from messaging.kafka.cluster import Broker, Features, View
 from messaging.kafka.findings import ManualChange, Severity
 from messaging.kafka.roll import NodeContainer, NodeFacts, Probe
-from messaging.operations.health import diagnosis
+from messaging.naming import GIVEN_EXPIRES
+from messaging.operations.health import checks, diagnosis
 from messaging.operations.health.answers import Answers, ServiceAnswer, SurveyedNode
 from messaging.operations.health.hosts import InspectedContainer
 from messaging.operations.health.questions import NoAnswer
 from messaging.operations.repair import plan
 from messaging.report.drift import HealthFinding
+from messaging.security import certificates
 from messaging.stack.declared import NOTHING
 
 BEHIND = Quorum(leader_id=1, voters={1: 9000, 3: 1})
@@ -362,3 +366,16 @@ def test_out_of_memory_kill_is_not_blamed_on_the_present_limit():
     finding = judge(facts(WITHOUT_3, WITHOUT_3, killed), NAMES).findings[0]
 
     assert "which is now 1100 MiB. If you have raised the limit since" in finding.text
+
+
+def test_a_certificate_of_ones_own_counts_if_it_expires_before_the_generated_ones():
+    generated = {"certificate": certificates.authority("kafka", 3650).certificate}
+    resources = [
+        {"type": tokens.CERTIFICATE, "id": "kafka-1", "outputs": generated},
+        {"type": "files", "inputs": {GIVEN_EXPIRES: time.time() + 5.5 * 86_400}},
+    ]
+
+    result = judge(facts(up(), up(), up()), NAMES, expiry=checks.next_expiry(resources))
+
+    (finding,) = (finding for finding in result.findings if finding.kind == "certificate")
+    assert "security.certificate expires in 5 days" in finding.cause
