@@ -61,11 +61,15 @@ class ServiceArgs:
             run_as=run_as,
         )
 
-    def all_containers(self, name: str, *, parent: pulumi.Resource) -> None:
+    def all_containers(self, name: str, *, parent: pulumi.Resource) -> dict[str, docker.Container]:
         """Declares all of the service's containers, with ``name`` as the prefix of their logical names."""
         prefix = self.settings.owner.name("")
-        for blueprint in self.service.containers:
-            self.container(f"{name}-{blueprint.name.removeprefix(prefix)}", blueprint, parent=parent)
+        return {
+            blueprint.name: self.container(
+                f"{name}-{blueprint.name.removeprefix(prefix)}", blueprint, parent=parent
+            )
+            for blueprint in self.service.containers
+        }
 
     @property
     def url(self) -> str:

@@ -1,8 +1,12 @@
 """Monitoring: Prometheus, Alertmanager, the exporters and Grafana."""
 
+from collections.abc import Sequence
+
 import pulumi
 
 from components.container import ServiceArgs
+from components.dynamic.container_files import MAY_WAIT, ContainerFiles
+from components.plan import monitoring, monitoring_files, pages
 from components.runtime.options import component_options
 from messaging import tokens
 
@@ -10,8 +14,25 @@ from messaging import tokens
 class Monitoring(pulumi.ComponentResource):
     """The monitoring containers. They keep their data on volumes, and no other resource depends on them."""
 
-    def __init__(self, name: str, args: ServiceArgs, opts: pulumi.ResourceOptions) -> None:
+    def __init__(
+        self,
+        name: str,
+        args: ServiceArgs,
+        opts: pulumi.ResourceOptions,
+        topics: pulumi.Input[Sequence[str]] = (),
+    ) -> None:
+        """Declares the containers. An alert fires if the stack's own cluster lacks one of ``topics``."""
         opts = component_options("Monitoring", name, opts, engine=args.settings.host.engine)
         super().__init__(tokens.MONITORING, name, None, opts)
-        args.all_containers(name, parent=self)
+        containers = args.all_containers(name, parent=self)
+        host = pages.host(args.settings)
+        if (exporter := monitoring.node_exporter_name(args.settings, host)) in containers:
+            inputs = {
+                "dockerHost": host.engine,
+                "container": exporter,
+                "containerId": containers[exporter].id,
+                "files": pulumi.Output.from_input(topics).apply(monitoring_files.declared_topics),
+                MAY_WAIT: True,
+            }
+            ContainerFiles(f"{name}-topics", inputs, pulumi.ResourceOptions(parent=self))
         self.register_outputs({})

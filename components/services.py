@@ -90,7 +90,10 @@ def _ui(_name: str, args: ServiceArgs, base: Foundation) -> None:
 
 
 def _monitoring(name: str, args: ServiceArgs, base: Foundation) -> None:
-    Monitoring(name, args, base.hosts.options)
+    topics: pulumi.Input[Sequence[str]] = [topic.name for topic in base.plan.topics]
+    if streams := base.final_streams:
+        topics = program_end.value_at_end(lambda: [name for item in streams() for name in item.topic_names])
+    Monitoring(name, args, base.hosts.options, topics)
 
 
 def _canary(name: str, args: ServiceArgs, base: Foundation) -> None:

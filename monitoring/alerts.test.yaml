@@ -17,6 +17,32 @@ tests:
               summary: kafka-1 does not answer
               action: "`messaging health` says why; `messaging repair` starts a node that was stopped"
               runbook: docs/runbooks.md#a-broker-failed
+  - name: a broker crashes again and again, another one goes through two rolling restarts
+    interval: 1m
+    input_series:
+      - {series: 'process_start_time_seconds{job="kafka", instance="kafka-1"}', values: "0 0 120 _ 240 300 300"}
+      - {series: 'process_start_time_seconds{job="kafka", instance="kafka-2"}', values: "0 60 60 60 240 240 240"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="KafkaBrokerRestarts"}', eval_time: 4m}
+      - expr: ALERTS{alertname="KafkaBrokerRestarts"}
+        eval_time: 6m
+        exp_samples:
+          - labels: 'ALERTS{alertname="KafkaBrokerRestarts", alertstate="firing", severity="critical", job="kafka", instance="kafka-1"}'
+            value: 1
+  - name: a topic is deleted, a new one comes a minute late, and then the exporter fails
+    interval: 1m
+    input_series:
+      - {series: 'messaging_topic_declared{topic="deleted"}', values: "1x20"}
+      - {series: 'messaging_topic_declared{topic="new"}', values: "_x3 1x17"}
+      - {series: 'kafka_topic_partition_current_offset{topic="deleted"}', values: "7 stale"}
+      - {series: 'kafka_topic_partition_current_offset{topic="other"}', values: "7x9 stale"}
+      - {series: 'kafka_topic_partition_current_offset{topic="new"}', values: "_x4 0x5 stale"}
+    promql_expr_test:
+      - expr: ALERTS{alertname="TopicMissing"}
+        eval_time: 8m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TopicMissing", alertstate="firing", severity="critical", topic="deleted"}', value: 1}
+      - {expr: 'ALERTS{alertname="TopicMissing"}', eval_time: 18m}
   - name: one of the canary's partitions stays silent, another one only during a restart
     interval: 15s
     input_series:

@@ -11,6 +11,14 @@ groups:
           summary: "{{ $labels.instance }} does not answer"
           action: "`messaging health` says why; `messaging repair` starts a node that was stopped"
           runbook: docs/runbooks.md#a-broker-failed
+      - alert: KafkaBrokerRestarts
+        # Each start may answer for a moment, so that KafkaBrokerDown never fires.
+        expr: changes(process_start_time_seconds{job="kafka"}[10m]) >= 3
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has restarted {{ $value }} times in 10 minutes"
+          action: "`messaging health` says why, and `messaging logs {{ $labels.instance }}` has the error"
+          runbook: docs/runbooks.md#a-broker-is-in-a-crash-loop
       - alert: KafkaNoActiveController
         # Without one, nobody counts partitions without a leader: this alone speaks then.
         expr: >-
@@ -122,6 +130,19 @@ groups:
 
   - name: streams
     rules:
+      - alert: TopicMissing
+        # Silent while no offsets are known or partitions are offline: other alerts say that.
+        expr: >-
+          max by (topic) (messaging_topic_declared)
+          unless on (topic) kafka_topic_partition_current_offset
+          and on () count(kafka_topic_partition_current_offset)
+          unless on () kafka_controller_kafkacontroller_value{name="OfflinePartitionsCount"} > 0
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "The stack's topic {{ $labels.topic }} is missing in Kafka: every write to it fails"
+          action: "Do not create it yet. `messaging health` says how to restore it"
+          runbook: docs/restore.md#a-topic-was-deleted
       - alert: ConsumerStalled
         # Groups of these names say how far replays and restores are: nobody reads with them. The end of a
         # transaction takes an offset behind which many clients never go: one a partition counts as none.

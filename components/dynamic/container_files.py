@@ -3,9 +3,13 @@
 from typing import Any
 
 from components.dynamic.haproxy import packed
-from components.dynamic.provider import DynamicResource, EmptyProvider
+from components.dynamic.provider import DynamicResource, EmptyProvider, notify
 from components.plan import manual
-from messaging.engine.docker_engine import connected
+from messaging.engine.docker_engine import NoAnswerError, connected
+
+MAY_WAIT = "mayWait"
+"""An input: if the host is down, the update goes on, and the next one writes the files."""
+_IS_WAITING = "isWaiting"
 
 
 class ContainerFilesProvider(EmptyProvider):
@@ -13,8 +17,22 @@ class ContainerFilesProvider(EmptyProvider):
 
     ignored_inputs = ("dockerHost",)
 
-    def apply(self, _olds: dict[str, Any], news: dict[str, Any]) -> None:
+    def changed(self, olds: dict[str, Any], news: dict[str, Any]) -> bool:
+        """Whether the files have changed, or have had to wait."""
+        return bool(olds.get(_IS_WAITING)) or super().changed(olds, news)
+
+    def apply(self, _olds: dict[str, Any], news: dict[str, Any]) -> dict[str, Any] | None:
         """Write the files into the container."""
+        try:
+            self._write(news)
+        except NoAnswerError as error:
+            if not news.get(MAY_WAIT):
+                raise
+            notify(f"{news['container']} gets its new files with the next update: {error}")
+            return {_IS_WAITING: True}
+        return None
+
+    def _write(self, news: dict[str, Any]) -> None:
         with connected(news["dockerHost"]) as client:
             for path, text in news["files"].items():
                 folder, _, name = path.rpartition("/")

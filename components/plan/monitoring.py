@@ -122,6 +122,11 @@ def address(settings: Settings) -> str:
     return f"http://{_name('prometheus', settings)}:{_PROMETHEUS}"
 
 
+def node_exporter_name(settings: Settings, host: Host) -> str:
+    """Returns the name of a host's node exporter."""
+    return f"{_name('node-exporter', settings)}{host.suffix}"
+
+
 def _prometheus(
     monitoring: MonitoringSettings, config: str, page: Page, cluster: Topology, settings: Settings
 ) -> Blueprint:
@@ -192,14 +197,17 @@ def _node_exporter(host: Host, cluster: Topology, settings: Settings) -> Bluepri
     return replace(
         _base("node-exporter", "nodeExporter", http_by_wget(_NODE_EXPORTER, "/"), cluster, settings),
         entrypoint="/bin/node_exporter",
-        name=f"{_name('node-exporter', settings)}{host.suffix}",
+        name=node_exporter_name(settings, host),
         host=host,
         read_only_folders={
             f"{monitoring_files.DISKS}{folder}/{MEASURED_FOLDER}": f"{folder}/{MEASURED_FOLDER}"
             for folder in _data_folders(host, cluster, settings)
         },
         # The certificates' expiry times are in a file on its secrets volume.
-        command=(f"--collector.textfile.directory={FOLDER}",) if secured else (),
+        command=tuple(
+            f"--collector.textfile.directory={folder}"
+            for folder in (monitoring_files.TEXTFILES, *([FOLDER] if secured else ()))
+        ),
         user=own_users.NOBODY if secured else "",
     )
 

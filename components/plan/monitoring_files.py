@@ -6,7 +6,7 @@ in a query or template. The one exception is the manual's address, which cannot 
 
 import json
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from functools import cache
 from types import MappingProxyType
 from typing import Any
@@ -26,6 +26,8 @@ KAFKA_TARGETS = "/etc/prometheus/kafka-targets.json"
 """Prometheus rereads this file, so it keeps running when the number of brokers changes."""
 DISKS = "/disks"
 """Where a node exporter has the data folders of its host."""
+TEXTFILES = "/etc"
+"""A folder of each node exporter's image. The exporter reads only the files that end in ``.prom``."""
 _OF_FOLDER = f"{DISKS}(/.+)/[^/]+"
 _AS_DATA_DISK = (
     {"source_labels": ["mountpoint"], "regex": _OF_FOLDER, "target_label": "folder"},
@@ -151,6 +153,12 @@ def _target(address: str, elsewhere: Mapping[str, str], *, is_secure: bool) -> d
         return {"targets": [address], "labels": {"instance": name}}
     route = {"__scheme__": "https" if is_secure else "http", "__metrics_path__": f"/metrics/{name}"}
     return {"targets": [elsewhere[name]], "labels": {"instance": name, **route}}
+
+
+def declared_topics(topics: Iterable[str]) -> dict[str, str]:
+    """Returns the file by which a node exporter tells Prometheus the stack's topics, by its path."""
+    lines = [f'messaging_topic_declared{{topic="{topic}"}} 1' for topic in sorted(topics)]
+    return {f"{TEXTFILES}/topics.prom": "\n".join(["# TYPE messaging_topic_declared gauge", *lines, ""])}
 
 
 def limits(monitoring: MonitoringSettings) -> str:

@@ -231,22 +231,22 @@ kafka-ui:
   image: i/ui:1
   ports: ''
 node-exporter:
-  built-from: 393ce247f208332c
-  command: --collector.textfile.directory=/etc/kafka/secrets
+  built-from: 5e72d0f1deb76653
+  command: --collector.textfile.directory=/etc --collector.textfile.directory=/etc/kafka/secrets
   image: i/monitoring:1
   ports: ''
 node-exporter-b:
-  built-from: 44db1eaffe383acd
-  command: --collector.textfile.directory=/etc/kafka/secrets
+  built-from: f69611573637474d
+  command: --collector.textfile.directory=/etc --collector.textfile.directory=/etc/kafka/secrets
   image: i/monitoring:1
   ports: ''
 node-exporter-c:
-  built-from: 96e36eba037c10bd
-  command: --collector.textfile.directory=/etc/kafka/secrets
+  built-from: 90a7752436bbbc62
+  command: --collector.textfile.directory=/etc --collector.textfile.directory=/etc/kafka/secrets
   image: i/monitoring:1
   ports: ''
 prometheus:
-  built-from: 81839ec6787d4bf7
+  built-from: 51748bee32da3c89
   command: --config.file=/etc/prometheus/prometheus.yml --storage.tsdb.path=/prometheus --storage.tsdb.retention.time=1296000s --storage.tsdb.retention.size=2048MB --web.external-url=https://10.0.0.1:9190 --web.user-assets=/etc/prometheus/manual
   image: i/monitoring:1
   ports: ''

@@ -150,12 +150,12 @@ kafka-ui:
   image: i/ui:1
   ports: 8080:8080
 node-exporter:
-  built-from: 52d17f36ea375e28
-  command: ''
+  built-from: e5f3289e13a13892
+  command: --collector.textfile.directory=/etc
   image: i/monitoring:1
   ports: ''
 prometheus:
-  built-from: 6e3195d13580348d
+  built-from: 8fe8a4f08fa84730
   command: --config.file=/etc/prometheus/prometheus.yml --storage.tsdb.path=/prometheus --storage.tsdb.retention.time=1296000s --storage.tsdb.retention.size=2048MB --web.external-url=http://localhost:9090 --web.user-assets=/etc/prometheus/manual
   image: i/monitoring:1
   ports: 9090:9090
