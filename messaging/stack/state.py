@@ -36,6 +36,8 @@ class DockerObject:
     """Docker's id; empty while its creation is pending."""
     urn: str = ""
     is_protected: bool = False
+    is_being_replaced: bool = False
+    """Whether a run has removed it, and the next one creates its replacement."""
     host: str = ""
     """The Docker host that it is on, where the stack has several."""
 
@@ -57,6 +59,8 @@ class KnownHost:
     """The engine's id; empty if it was never checked."""
     prepared_by: tuple[str, ...] = ()
     """URNs of the resources that checked and prepared the machine; a new machine needs them again."""
+    claimed: tuple[tuple[str, str], ...] = ()
+    """Kind and name of each Docker object that the last update declared there, created or not."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -152,6 +156,7 @@ def _object(resource: Mapping[str, Any], providers: Mapping[str, str]) -> Docker
         urn=resource["urn"],
         id=str(resource.get("id", "")),
         is_protected=bool(resource.get("protect")),
+        is_being_replaced=bool(resource.get("pendingReplacement")),
         host=host_of(resource, providers),
     )
 
@@ -196,6 +201,7 @@ def _by_component(resources: Iterable[Mapping[str, Any]]) -> dict[str, KnownHost
                 address=str(claim.get("dockerHost", "")),
                 engine=str(claim.get("engine") or ""),
                 prepared_by=tuple(str(child["urn"]) for child in dynamic if child.get("parent") == component),
+                claimed=tuple((kind, name) for kind in _KINDS.values() for name in claim.get(f"{kind}s", ())),
             )
     return hosts
 

@@ -1,8 +1,7 @@
 """Objects that a killed update created, but did not record in the state.
 
-Our plugins adopt such objects in the next `pulumi up`. Pulumi's official ones fail, because the names are
-taken. So topics are added to the state with their messages, and containers and networks are removed: a
-container's data is on its volumes.
+The next update would fail, because the names are taken. So topics are added to the state with their
+messages, and containers and networks are removed: a container's data is on its volumes.
 """
 
 from collections.abc import Collection, Mapping
@@ -11,7 +10,8 @@ from typing import Any
 from messaging import tokens
 from messaging.operations.repair.plan import CleanUp
 from messaging.stack import pulumi_cli
-from messaging.stack.state import DockerObject, by_provider, created, host_of
+from messaging.stack.containers import KAFKA_ROLES
+from messaging.stack.state import DockerObject, StackState, by_provider, created, host_of
 
 _REMOVED = {tokens.CONTAINER: "container", tokens.NETWORK: "network"}
 
@@ -41,6 +41,20 @@ def leftovers(
         topics=sorted({name for token, name, _ in names if token == tokens.TOPIC}.intersection(topics)),
         items=[item for item in items if item.key in removed],
     )
+
+
+def unrecorded(state: StackState, items: Collection[DockerObject]) -> list[DockerObject]:
+    """Finds the containers and networks that have a declared name, but that the state does not know.
+
+    A killed run leaves at most one Kafka node. With more, the state is an old copy, and nothing may go.
+    """
+    if not state.made({item.id for item in items if item.id}):
+        return []  # they may be another checkout's
+    claimed = {(*key, host.name) for host in state.hosts.values() for key in host.claimed}
+    known = {item.id for item in state.objects}
+    unknown = [item for item in items if item.key in claimed and item.id not in known]
+    strays = [item for item in unknown if item.kind in _REMOVED.values()]
+    return [] if sum(item.role in KAFKA_ROLES for item in strays) > 1 else strays
 
 
 def with_topics(deployment: Mapping[str, Any], topics: Collection[str]) -> dict[str, Any]:

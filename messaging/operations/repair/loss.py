@@ -30,6 +30,8 @@ class Loss:
     leaderless: frozenset[Key] = frozenset()
     """Partitions without an eligible leader, although all their brokers run."""
     missing_topics: tuple[str, ...] = ()
+    not_created: tuple[str, ...] = ()
+    """Those of the missing topics that the state lacks, too: no update has created them, or a refresh ran."""
 
     @property
     def is_new(self) -> bool:
@@ -129,8 +131,13 @@ def explain(loss: Loss, stack: str, platform: str = "") -> str:
         topics = summary(sorted({topic for topic, _ in loss.leaderless}))
         problems.append(f"there is no leader for {counted(len(loss.leaderless), 'partition')} of {topics}")
         advice.append("Kafka may still elect the last leader, which takes up to five minutes")
-    if loss.missing_topics:
-        problems.append(f"Kafka lacks {summary(loss.missing_topics)}")
+    if deleted := [topic for topic in loss.missing_topics if topic not in loss.not_created]:
+        problems.append(f"Kafka lacks {summary(deleted)}")
+    if not problems:
+        return (
+            f"neither Kafka nor the state has {summary(loss.not_created)}. `pulumi up --stack {stack}` "
+            "creates them. If they existed before, restore their messages before applications write"
+        )
     accept = f"`{command('repair --accept-loss', stack, platform)}`"
     how = f"{accept} creates the topics again, empty, and registers the subjects"
     advice.append(f"{'Or accept' if advice else 'To accept'} the loss: {how}")

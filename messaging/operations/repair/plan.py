@@ -28,6 +28,13 @@ class CleanUp(RepairStep):
 
 
 @dataclass(frozen=True)
+class RemoveStranded(RepairStep):
+    """Removes stopped containers whose network is gone. Docker would not start them on a new one."""
+
+    items: Sequence[DockerObject]
+
+
+@dataclass(frozen=True)
 class Start(RepairStep):
     """Starts containers, given with their status. With `wait`, it waits until they are healthy."""
 
@@ -132,6 +139,8 @@ class StackDamage:
     redo: Sequence[str]
     """URNs of the resources that wrote files to missing volumes or prepared replaced hosts."""
     loss: Loss
+    stranded: Sequence[DockerObject] = ()
+    """Stopped containers whose network is gone. They count as missing."""
     cures: Sequence[RepairStep] = ()
     """The steps that cure the diagnosis' other findings."""
     platform: str = ""
@@ -174,7 +183,8 @@ def plan_repair(state: StackState, damage: StackDamage, *, accept_loss: bool = F
     has_network = all(item.kind != "network" for item in damage.missing)
     first = [step for step in damage.cures if isinstance(step, Reconnect) and has_network]
     last = [step for step in damage.cures if step not in first]
-    return [*first, *_bring_back(state, damage, accept_loss=accept_loss), *last]
+    stranded = [RemoveStranded(damage.stranded)] if damage.stranded else []
+    return [*first, *stranded, *_bring_back(state, damage, accept_loss=accept_loss), *last]
 
 
 def _bring_back(state: StackState, damage: StackDamage, *, accept_loss: bool) -> list[RepairStep]:
@@ -217,6 +227,10 @@ def describe(*steps: RepairStep) -> Iterator[str]:
             case CleanUp(items, topics):
                 yield from (f"remove the {item.kind} {item.name}, which a killed run left" for item in items)
                 yield from (f"add the topic {name}, which a killed run left, to the state" for name in topics)
+            case RemoveStranded(items):
+                yield from (
+                    f"remove the stopped container {item.name}, whose network is gone" for item in items
+                )
             case Start(statuses):
                 yield from (f"start {name} ({status})" for name, status in statuses.items())
             case Reconnect(name, networks):

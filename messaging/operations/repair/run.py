@@ -4,7 +4,7 @@ import logging
 import shlex
 import threading
 from collections import Counter
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 
@@ -15,7 +15,7 @@ from messaging import tokens
 from messaging.errors import CommandError
 from messaging.kafka import cluster
 from messaging.kafka.protocol import NodeError
-from messaging.naming import BROKER, SCHEMA_REGISTRY, data_volume
+from messaging.naming import BROKER, REPAIRING, SCHEMA_REGISTRY, data_volume
 from messaging.operations import maintenance
 from messaging.operations.repair import curing, killed_run, lost_acls, lost_folders, lost_hosts, plan
 from messaging.operations.repair.loss import Key, Loss, assess, electable, leaderless
@@ -39,6 +39,7 @@ _SUPPORTING = {
 }
 """Types that only prepare, await or guard a container: their changes alone deploy nothing."""
 _WITHOUT_SCHEMAS = ("--exclude", "**:Subject::**", "--exclude-dependents")
+_AS_REPAIR = {REPAIRING: "yes"}
 _FINISH = "now finish the run that was killed: `pulumi up --stack %s`"
 _START = "To start only the stopped containers, run `messaging start --stack {}`"
 
@@ -72,19 +73,34 @@ def prepare(
         clean_up = killed_run.leftovers(pulumi_cli.deployment(stack.name) or {}, items, topics)
         if clean_up.items or clean_up.topics:
             return [clean_up]
+    if strays := killed_run.unrecorded(state, items):
+        return [plan.CleanUp(strays, ())]
     missing = _missing(containers, state, items)
+    stopped = {name: status for name, status in containers.states().items() if status in _STOPPED}
+    stranded = _stranded(state, missing, stopped)
+    missing += stranded
     damage = plan.StackDamage(
         stack=stack.name,
-        stopped={name: status for name, status in containers.states().items() if status in _STOPPED},
+        stopped={name: stopped[name] for name in stopped if name not in {item.name for item in stranded}},
         missing=missing,
+        stranded=stranded,
         redo=lost_hosts.work_to_redo(containers, state, missing, replaced),
         loss=_loss(containers, state, lost_folders.lost_volumes(containers, state, missing)),
         cures=cures,
         platform=stack.component if stack.component and len(platforms.names(stack.all_resources)) > 1 else "",
     )
     steps = plan.plan_repair(state, damage, accept_loss=accept_loss)
-    if missing or accept_loss:
-        _refuse_undeployed(damage, accept_loss=accept_loss)
+    try:
+        if missing or accept_loss:
+            _refuse_undeployed(damage, accept_loss=accept_loss)
+    except CommandError:
+        if accept_loss or any(item.urn or item.role for item in missing):
+            raise
+        # An update has failed before it created these services. That must not keep a broker from its cure.
+        log.info(
+            "left to `pulumi up --stack %s`: %s", stack.name, short_list([item.name for item in missing])
+        )
+        steps = plan.plan_repair(state, replace(damage, missing=()))
     containers.confirm(state)
     return steps
 
@@ -122,6 +138,8 @@ def _bring_back(step: plan.RepairStep, containers: StackContainers) -> None:
             if topics:
                 killed_run.add_topics(stack, topics)
             log.info(_FINISH, stack)
+        case plan.RemoveStranded(items):
+            containers.remove(items)
         case plan.Start(statuses, wait):
             containers.start(statuses, wait=wait)
         case plan.WaitForQuorum(survivors, majority):
@@ -148,18 +166,37 @@ def _missing(
     keys = {item.key for item in items}
     silent = containers.silent
     missing = [item for item in state.objects if item.key not in keys and item.host not in silent]
-    # After an interrupted repair, the state may lack a node, too.
+    # After an interrupted repair, the state may lack a node or a service, too.
     nodes = sorted(state.declared.nodes)
     needed = [("container", node) for node in nodes] + [("volume", data_volume(node)) for node in nodes]
     known = {(item.kind, item.name) for item in (*items, *state.objects)}
     missing += [
         DockerObject(kind=key[0], name=key[1], role=BROKER, id="") for key in needed if key not in known
     ]
+    known |= set(needed)
+    missing += [
+        DockerObject(kind=kind, name=name, role="", id="", host=host.name)
+        for host in state.hosts.values()
+        for kind, name in host.claimed
+        if (kind, name) not in known and host.name not in silent
+    ]
     if missing and silent:
         names = ", ".join(item.name for item in missing)
         reasons = "; ".join(unanswered(silent))
         raise CommandError(f"nothing was repaired: {names} can be created once all hosts answer. {reasons}")
     return missing
+
+
+def _stranded(
+    state: StackState, missing: Sequence[DockerObject], stopped: Mapping[str, str]
+) -> list[DockerObject]:
+    """Returns the containers that have ended on a host whose network is gone."""
+    hosts = {item.host for item in missing if item.kind == "network"}
+    return [
+        item
+        for item in state.objects
+        if item.kind == "container" and item.host in hosts and stopped.get(item.name) == "exited"
+    ]
 
 
 def _loss(containers: StackContainers, state: StackState, volumes: Collection[str]) -> Loss:
@@ -179,14 +216,14 @@ def _loss(containers: StackContainers, state: StackState, volumes: Collection[st
         # A topic that a killed run has not created yet is no loss.
         log.info(_FINISH, containers.stack)
         return replace(loss, missing_topics=created)
-    return loss
+    return replace(loss, not_created=tuple(sorted({*loss.missing_topics}.difference(created))))
 
 
 def _refuse_undeployed(damage: plan.StackDamage, *, accept_loss: bool) -> None:
     """Raises an error if `pulumi up` would also deploy changes that somebody has made in the checkout."""
     stack = damage.stack
     log.info("comparing what is deployed with this checkout: pulumi preview")
-    preview = pulumi_cli.preview(stack, *_repeated("--replace", damage.redo))
+    preview = pulumi_cli.preview(stack, *_repeated("--replace", damage.redo), **_AS_REPAIR)
     steps = [step for step in preview.steps if step.type not in _SUPPORTING and step.urn not in damage.redo]
     # An interrupted repair may have removed nodes and lost data from the state.
     names = {item.name for item in damage.missing if not item.urn}
@@ -200,10 +237,15 @@ def _refuse_undeployed(damage: plan.StackDamage, *, accept_loss: bool) -> None:
         or step.operation in {REPLACE, DELETE}
     ]
     if changes:
-        refresh = shlex.join(_refresh(stack, [item.urn for item in damage.missing if item.urn]))
+        urns = [item.urn for item in damage.missing if item.urn]
+        refresh = f"`pulumi {shlex.join(_refresh(stack, urns))}`, then " if urns else ""
+        if damage.stranded:
+            refresh = (
+                f"`docker rm {' '.join(item.name for item in damage.stranded)}` on their host, {refresh}"
+            )
         raise CommandError(
             f"nothing was repaired: this checkout is not what is deployed: {short_list(changes)}. "
-            f"Check out the deployed version, or deploy these changes, too: `pulumi {refresh}`, then "
+            f"Check out the deployed version, or deploy these changes, too: {refresh}"
             f"`pulumi up --stack {stack}`. {_START.format(stack)}"
         )
 
@@ -215,7 +257,7 @@ def _deploy(stack: str, missing: Sequence[str], redo: Iterable[str] = (), more: 
         pulumi_cli.ask(*_refresh(stack, missing))
     log.info("creating it again: pulumi up")
     options = ("--yes", "--skip-preview", "--suppress-outputs", *_repeated("--replace", redo), *more)
-    pulumi_cli.ask("up", *options, "--stack", stack, shown=True)
+    pulumi_cli.ask("up", *options, "--stack", stack, shown=True, **_AS_REPAIR)
 
 
 def _refresh(stack: str, urns: Iterable[str]) -> list[str]:

@@ -6,7 +6,7 @@ import pytest
 
 from messaging.kafka.availability import NO_BROKER, Partition
 from messaging.kafka.cluster import Broker, View
-from messaging.operations.repair.loss import Loss, assess
+from messaging.operations.repair.loss import Loss, assess, explain
 from messaging.stack.declared import NOTHING
 
 PLATFORM = replace(
@@ -134,3 +134,10 @@ def test_lost_quorum_without_declared_topics_is_a_loss_only_if_the_cluster_was_c
     bare = replace(PLATFORM, topics={}, subjects=frozenset(), complete=complete)
 
     assert bool(assess(bare, ["kafka-1-data", "kafka-2-data"], *SILENCE, keeps_schemas=True)) == complete
+
+
+def test_topics_that_the_state_lacks_too_are_no_loss_to_accept():
+    text = explain(Loss(missing_topics=("new",), not_created=("new",)), "prod")
+
+    assert "`pulumi up --stack prod`" in text
+    assert "--accept-loss" not in text

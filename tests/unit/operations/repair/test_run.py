@@ -6,7 +6,7 @@ from messaging.errors import CommandError
 from messaging.operations.repair.plan import Start
 from messaging.stack import containers
 from tests.fakes.docker_containers import STOPPED
-from tests.fakes.pulumi_cli import CONTAINER, DYNAMIC, docker, step
+from tests.fakes.pulumi_cli import CONTAINER, DYNAMIC, docker, resource, step
 from tests.support.repairs import names, repair
 
 
@@ -110,3 +110,40 @@ def test_repair_is_refused_if_the_stack_has_no_state(host, pulumi):
         repair(host)
 
     assert host.calls == []
+
+
+def claims(*names):
+    return resource(f"{DYNAMIC}:Preflight", "preflight", containers=names)
+
+
+def test_repair_creates_a_declared_service_that_an_interrupted_repair_took_out_of_the_state(host, pulumi):
+    host.lose("schema-registry-dev")
+    pulumi.knows(claims("schema-registry-dev"), *(docker(CONTAINER, name, "broker") for name in host.quorum))
+
+    assert [names(step) for step in repair(host)] == [["schema-registry-dev"]]
+    assert pulumi.verbs == ["preview", "up"]
+
+
+def test_repair_removes_a_declared_container_that_the_state_lacks_but_none_of_another_checkout(host, pulumi):
+    pulumi.knows(claims("schema-registry-dev"), *(docker(CONTAINER, name, "broker") for name in host.quorum))
+    assert [names(step) for step in repair(host, dry_run=True)] == [["schema-registry-dev"]]
+
+    pulumi.knows(claims("schema-registry-dev"))
+    with pytest.raises(CommandError, match="another checkout"):
+        repair(host)
+
+
+def test_repair_removes_no_node_if_the_state_is_older_than_several_of_them(host, pulumi):
+    older = [docker(CONTAINER, name, "broker") | {"id": f"old-{name}"} for name in host.quorum]
+    pulumi.knows(claims(*host.quorum), docker(CONTAINER, "schema-registry-dev", "schema-registry"), *older)
+
+    assert repair(host) == []
+    assert host.calls == []
+
+
+def test_a_service_that_a_failed_update_never_created_keeps_no_broker_from_being_started(host, pulumi):
+    pulumi.knows(claims("backup"), *(docker(CONTAINER, name, "broker") for name in host.quorum))
+    pulumi.will_say(step("replace", CONTAINER, "kafka-3"))
+    host.states["kafka-2"] = STOPPED
+
+    assert repair(host) == [Start({"kafka-2": "exited"}, wait=True)]
