@@ -7,6 +7,7 @@ from typing import Any, Protocol
 
 import pulumi
 
+from components import deployed_changes
 from components.deployed_comparison import recorded_sizes
 from components.dynamic.catalogue import PLATFORM, REGISTRY_MUST_ANSWER, CatalogueCheck
 from components.dynamic.provider import PREVIEWING
@@ -133,6 +134,8 @@ class Declarations:
             },
             PREVIEWING: pulumi.runtime.is_dry_run(),
             **recorded_sizes(planned, self.target.prefix),
+            **deployed_changes.in_kafka(planned, self.target.prefix, adopted=[*self.target.adopted]),
+            **deployed_changes.pending_subjects(declared.registered, self.target.prefix),
         }
         if not self.promises.has_other_topics:
             return inputs

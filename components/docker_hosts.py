@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 import pulumi
 import pulumi_docker as docker
 
+from components import deployed_changes
 from components.container import ServiceArgs, volume
 from components.dynamic.engine_guard import EngineGuard
 from components.dynamic.host_images import HostImages
@@ -162,7 +163,7 @@ def _preflight_inputs(plan: PlatformPlan, host: Host) -> dict[str, Any]:
         first["overrides"] = settings.overrides
     if python := settings.images.python:
         first[TO_BUILD] = {own_image.on_public(python).sources: python}
-    return first | ({"others": others} if others else {}) | this_run
+    return first | ({"others": others} if others else {}) | this_run | deployed_changes.docker_objects(plan)
 
 
 class DockerHosts:

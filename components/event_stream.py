@@ -8,7 +8,7 @@ from typing import Any
 import pulumi
 import pulumi_kafka as kafka
 
-from components import deployed_comparison
+from components import deployed_changes, deployed_comparison
 from components.dynamic.catalogue import REGISTRY_MUST_ANSWER, UNJUDGED, CatalogueCheck
 from components.dynamic.provider import PREVIEWING
 from components.dynamic.subject import Subject
@@ -205,6 +205,8 @@ class StreamCatalogue(pulumi.ComponentResource):
         registry: RegistryAccess,
         *,
         is_external: bool = False,
+        kept: Mapping[str, Any] | None = None,
+        prefix: str = "",
         parent: pulumi.Resource | None = None,
     ) -> None:
         super().__init__(tokens.STREAM_CATALOGUE, name, None, pulumi.ResourceOptions(parent=parent))
@@ -214,6 +216,7 @@ class StreamCatalogue(pulumi.ComponentResource):
             "deleted": list(catalogue.deleted),
             "subjects": {subject.name: subject_to_inputs(subject) for subject in catalogue.registered},
         }
+        inputs |= {**(kept or {}), **deployed_changes.pending_subjects(catalogue.registered, prefix)}
         if unjudged := {
             subject.name: [*subject.unjudged] for subject in catalogue.subjects if subject.unjudged
         }:

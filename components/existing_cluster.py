@@ -6,6 +6,7 @@ from typing import Any
 import pulumi
 import pulumi_kafka as kafka
 
+from components import deployed_changes
 from components.deployed_comparison import recorded_sizes
 from components.dynamic.existing import ExistingIdentity, login_inputs
 from components.plan.platform import PlatformPlan
@@ -53,6 +54,9 @@ class ExistingCluster(pulumi.ComponentResource):
             "quotas": sorted(quota.client for entry in entries for quota in entry.quotas),
             "login": pulumi.Output.secret(login_inputs(cluster.credentials)),
             **recorded_sizes(plan.topics, prefix),
+            **deployed_changes.in_kafka(
+                plan.topics, prefix, adopted=cluster.adopted, deleted=catalogue.deleted
+            ),
         }
         options = pulumi.ResourceOptions(parent=self, depends_on=[after])
         self.identity = ExistingIdentity(f"{name}-identity", inputs, options)

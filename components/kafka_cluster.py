@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, cast
 
@@ -10,7 +10,7 @@ import pulumi
 import pulumi_docker as docker
 import pulumi_kafka as kafka
 
-from components import scaling
+from components import deployed_changes, scaling
 from components.container import container
 from components.deployed_comparison import recorded_sizes
 from components.dynamic.broker_gate import CHOSEN, BrokerGate
@@ -72,6 +72,8 @@ class KafkaClusterArgs:
     """The canary's container, which reports on its probes after a rolling restart."""
     prefix: str = ""
     """The prefix of the topics' logical names."""
+    deleted: Collection[str] = ()
+    """The streams and dead letter queues that may be deleted with their messages."""
 
 
 class KafkaCluster(pulumi.ComponentResource):
@@ -337,6 +339,10 @@ def _settings_inputs(args: KafkaClusterArgs) -> dict[str, Any]:
         "topicSettings": {topic.name: dict(topic.config) for topic in args.topics},
         "overrides": args.settings.overrides,
         PREVIEWING: pulumi.runtime.is_dry_run(),
+        **deployed_changes.kept_brokers(args.nodes, args.settings.owner),
+        **deployed_changes.in_kafka(
+            args.topics, args.prefix, adopted=args.settings.adopted, deleted=args.deleted, with_logins=True
+        ),
     }
 
 

@@ -8,13 +8,15 @@ from typing import TYPE_CHECKING, Any, Self, Unpack, overload
 
 import pulumi
 
-from components import deployed_comparison, platform_arguments, scaling
+from components import deployed_changes, deployed_comparison, platform_arguments, scaling
 from components.access import Rights, Users
 from components.declarations import Applications, Declarations
 from components.docker_hosts import DockerHosts
 from components.dynamic.existing import login_inputs
 from components.dynamic.haproxy import LoadBalancerConfig
 from components.dynamic.provider import platforms
+from components.dynamic.stopped import KEPT
+from components.dynamic.stream_check import KEPT_BROKERS
 from components.event_stream import StreamCatalogue, StreamTarget, make_streams
 from components.existing_cluster import ExistingCluster
 from components.kafka_cluster import KafkaCluster, KafkaClusterArgs
@@ -150,7 +152,7 @@ class KafkaPlatform(pulumi.ComponentResource):
         parent: pulumi.Resource | None,
     ) -> None:
         settings = deployed_comparison.with_bridge_routes(deployed_comparison.with_brokers(settings))
-        self.settings = settings
+        self.settings = settings = deployed_changes.for_this_run(settings)
         self.catalogue = catalogue
         self.services = tuple(services)
         self.prefix = prefix
@@ -192,6 +194,8 @@ class KafkaPlatform(pulumi.ComponentResource):
             ready = [cluster.ready, *balancers]
             check = {"nodes": cluster.connection_inputs["nodes"], "clusterId": self.plan.topology.cluster_id}
             check["overrides"] = settings.overrides
+            check[KEPT_BROKERS] = deployed_changes.kept_brokers(self.plan.nodes, settings.owner).get(KEPT, [])
+            check |= deployed_changes.kept_registry(self.plan)
             applications = Applications(
                 inside=client.inside(self.plan),
                 outside=client.outside(self.plan),
@@ -248,7 +252,10 @@ class KafkaPlatform(pulumi.ComponentResource):
 
             check_given_certificate(plan)
 
-        streams = StreamCatalogue(f"{prefix}streams", catalogue, plan.registry_access, parent=parent)
+        kept = deployed_changes.kept_registry(plan)
+        streams = StreamCatalogue(
+            f"{prefix}streams", catalogue, plan.registry_access, kept=kept, prefix=prefix, parent=parent
+        )
         # Networks, certificates and load balancers change before the nodes do. Without a preview, they
         # could lock applications out while a check is still about to refuse the change.
         with declared_later() as (after_checks, checks):
@@ -279,6 +286,7 @@ class KafkaPlatform(pulumi.ComponentResource):
                 drain=drain,
                 canary=next(iter(plan.containers_of(CANARY)), None),
                 prefix=prefix,
+                deleted=catalogue.deleted,
             )
             self.cluster = cluster = KafkaCluster(f"{prefix}kafka", cluster_args, hosts.options)
             checks += [streams.checked, cluster.identity]
@@ -317,8 +325,9 @@ class KafkaPlatform(pulumi.ComponentResource):
             provider=cluster.provider,
             registry=plan.registry_access,
             identity=cluster.identity,
-            depends_on=[*registries, *balancers],
+            depends_on=[*registries, *registry.healthy[:1], *balancers],
             protect_data=settings.deployment.protect_data,
+            adopted=settings.adopted,
             prefix=prefix,
             brokers=deployed_comparison.brokers_settings(settings, prefix),
         )
@@ -362,7 +371,9 @@ class KafkaPlatform(pulumi.ComponentResource):
         )
         registry = settings.registry_access or RegistryAccess(url="")
 
-        streams = StreamCatalogue(f"{prefix}streams", catalogue, registry, is_external=True, parent=parent)
+        streams = StreamCatalogue(
+            f"{prefix}streams", catalogue, registry, is_external=True, prefix=prefix, parent=parent
+        )
         self.cluster = cluster = ExistingCluster(
             f"{prefix}kafka", existing, plan, catalogue, after=streams.checked, parent=parent, prefix=prefix
         )

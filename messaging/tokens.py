@@ -11,6 +11,7 @@ VOLUME = "docker:index/volume:Volume"
 
 KAFKA_PREFIX = "kafka:index/"
 ACL = "kafka:index/acl:Acl"
+CREDENTIAL = "kafka:index/userScramCredential:UserScramCredential"
 TOPIC = "kafka:index/topic:Topic"
 
 COMPONENT_PREFIX = "messaging:index:"

@@ -11,6 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from typing import Any
 
+from components.dynamic import stopped
 from components.dynamic.provider import DynamicResource, EmptyProvider, notify
 from components.dynamic.subject import READ_SECONDS, open_registry
 from messaging.languages.compatibility import LEVELS
@@ -18,6 +19,7 @@ from messaging.registry.check import find_version, is_version, refusal, subject_
 from messaging.registry.client import RateLimitError, RegistryClient, RegistryError, UnreachableError
 from messaging.registry.reverts import how_to_delete
 from messaging.streams.dead_letters import DeadLetterClass, queue_names
+from messaging.text import short_list
 
 REGISTRY_MUST_ANSWER = "registryMustAnswer"
 """A check-only input: the registry is external, so no update will start it."""
@@ -25,13 +27,15 @@ PLATFORM = "platform"
 """A check-only input: the platform's label, if the streams are a program's. Absent for a catalogue."""
 UNJUDGED = "unjudged"
 """A check-only input: by subject, the changes in git that only the registry can judge."""
+PENDING = "pending"
+"""A check-only input: the subjects that this update changes, each with whether it ``isEdited``."""
 
 
 class CatalogueCheckProvider(EmptyProvider):
     """Does all its work in its check."""
 
     id_format = "catalogue"
-    check_only = (REGISTRY_MUST_ANSWER, PLATFORM, UNJUDGED)
+    check_only = (REGISTRY_MUST_ANSWER, PLATFORM, UNJUDGED, PENDING, stopped.KEPT)
 
     def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
         """Refuse what would lose data or break consumers."""
@@ -111,14 +115,20 @@ def _refused(olds: Mapping[str, Any], news: Mapping[str, Any]) -> list[str]:
     if not news["subjects"]:
         return []
     deployed = olds.get("subjects") or {}
-    must_answer = news.get(REGISTRY_MUST_ANSWER)
+    pending = news.get(PENDING) or {}
+    edited = {
+        name
+        for name, values in news["subjects"].items()
+        if pending.get(name, {}).get("isEdited") or _is_edited(values, deployed.get(name))
+    }
     refusals: list[str] = []
     unreachable: list[UnreachableError] = []
 
     def check(registry: RegistryClient, values: Mapping[str, Any]) -> str | None:
         try:
             if not unreachable:  # otherwise each subject would wait for the timeout again
-                return _refusal(registry, values, deployed.get(values["subject"]))
+                name = values["subject"]
+                return _refusal(registry, values, is_deployed=name in deployed, is_edited=name in edited)
         except UnreachableError as error:
             unreachable.append(error)
         except RegistryError as error:
@@ -133,19 +143,30 @@ def _refused(olds: Mapping[str, Any], news: Mapping[str, Any]) -> list[str]:
         unreachable.append(error)
     except RegistryError as error:
         return [str(error)]
-    if unreachable and (must_answer or any(isinstance(error, RateLimitError) for error in unreachable)):
-        refusals.append(f"the schemas could not be checked: {unreachable[0]}")
-    elif unreachable and olds:
-        notify(f"{unreachable[0]}: schemas are compared with the versions in git only")
-    refusals += _unportable(news["subjects"], deployed) if unreachable else ()
+    if unreachable:
+        refusals += [*_without_registry(olds, news, unreachable), *_unportable(news["subjects"], deployed)]
     for name, changes in (news.get(UNJUDGED) or {}).items():
-        if _is_edited(news["subjects"][name], deployed.get(name)):
+        if name in edited:
             reason = f"{name}: {'; '.join(changes)}. Only the registry can judge that"
             if unreachable:
                 refusals.append(f"{reason}, and {unreachable[0]}. Deploy this change once it answers")
             elif not any(text.startswith(f"{name}: ") for text in refusals):
                 notify(f"{reason}, and it accepts the change")
     return refusals
+
+
+def _without_registry(
+    olds: Mapping[str, Any], news: Mapping[str, Any], errors: list[UnreachableError]
+) -> list[str]:
+    """Returns a refusal if the update needs a registry that does not answer, and will not start it."""
+    if news.get(REGISTRY_MUST_ANSWER) or any(isinstance(error, RateLimitError) for error in errors):
+        return [f"the schemas could not be checked: {errors[0]}"]
+    pending = short_list(sorted(news.get(PENDING, ())))
+    if pending and (down := stopped.refusals(f"the schema of {pending}", news.get(stopped.KEPT, ()))):
+        return down
+    if olds:
+        notify(f"{errors[0]}: schemas are compared with the versions in git only")
+    return []
 
 
 def _unportable(subjects: Mapping[str, Any], deployed: Mapping[str, str]) -> list[str]:
@@ -163,17 +184,19 @@ def _is_edited(values: Mapping[str, Any], deployed: str | None) -> bool:
     return deployed is not None and deployed not in with_any_level
 
 
-def _refusal(registry: RegistryClient, values: Mapping[str, Any], deployed: str | None) -> str | None:
-    """Returns why the registry would refuse a subject; ``deployed`` is its digest in the state, if any."""
+def _refusal(
+    registry: RegistryClient, values: Mapping[str, Any], *, is_deployed: bool, is_edited: bool
+) -> str | None:
+    """Returns why the registry would refuse a subject."""
     name = values["subject"]
     subject = subject_from_inputs(values)
-    is_edited = _is_edited(values, deployed)
     if reason := refusal(registry, subject, as_newest=is_edited):
         return reason
     newest = None if is_edited else registry.latest(name)
     if newest is None or is_version(registry, subject, newest, newest.references):
         return None
-    if deployed or find_version(registry, subject):
+    is_registered = bool(find_version(registry, subject))
+    if is_deployed or is_registered:
         problem = (
             f"{name}: version {newest.version} (id {newest.id}) is the newest in the registry, "
             "and not that in git"
@@ -181,8 +204,10 @@ def _refusal(registry: RegistryClient, values: Mapping[str, Any], deployed: str 
         if subject.is_shared_type:
             notify(f"{problem}. Streams use the one in git; the type's next change must fit the newest")
         else:
+            # Going back needs a version to go back to.
+            way_back = f" {how_to_delete(registry, subject, [newest])}" if is_registered else ""
             notify(
                 f"{problem}. Clients use it, and it is left alone. To take it over, put it into the "
-                f"schema's file. {how_to_delete(registry, subject, [newest])}"
+                f"schema's file.{way_back}"
             )
     return None

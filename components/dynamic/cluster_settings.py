@@ -14,7 +14,7 @@ from functools import partial
 from operator import not_
 from typing import Any
 
-from components.dynamic import topics
+from components.dynamic import kafka_drift, stopped, topics
 from components.dynamic.provider import (
     PREVIEWING,
     DynamicResource,
@@ -43,15 +43,24 @@ class ClusterSettingsProvider(EmptyProvider):
 
     id_format = "settings"
     ignored_inputs = ("nodes", "clusterId")
-    check_only = (PREVIEWING, "partitions", "topicSettings", "overrides", topics.RECORDED)
+    check_only = (
+        PREVIEWING,
+        "partitions",
+        "topicSettings",
+        "overrides",
+        topics.RECORDED,
+        kafka_drift.CHANGES,
+        stopped.KEPT,
+    )
 
     def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
         """Refuse values that the brokers reject or that are unsafe, and report the dynamic changes."""
-        refused = topics.refusals(news)
         before = olds.get("settings", {})
         wanted = news["settings"]
+        refused = topics.refusals(news, (before, wanted))
         if olds and before != wanted:
             _report_changes(before, wanted)
+            refused = refused or stopped.refusals("the brokers' settings", news.get(stopped.KEPT, ()))
             with suppress(NodeError):
                 address, _ = _live_settings(news, LOOK_SECONDS / len(news["nodes"]))
                 refused += _objections(address, dict(wanted.items() - before.items()))

@@ -11,6 +11,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from components.dynamic import kafka_drift
 from components.dynamic.provider import DynamicResource, EmptyProvider, notify
 from components.dynamic.topics import RECORDED, stale_state_refusals
 from messaging.config.broker_settings import same
@@ -56,15 +57,16 @@ class ExistingIdentityProvider(EmptyProvider):
     id_format = "{clusterId}"
     # Only the next check reads this input, and Pulumi stores new inputs even without an update.
     ignored_inputs = ("overruled",)
-    check_only = (*_ASKED, RECORDED)
+    check_only = (*_ASKED, RECORDED, kafka_drift.CHANGES)
 
     def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
         """Refuse the wrong cluster and unacceptable topics; fill in the cluster's id and settings."""
         login, must_be_named, adopted, without = (news[key] for key in _ASKED)
         wanted = {name: WantedTopic.of(topic) for name, topic in news["topics"].items()}
         news["topics"] = sorted(wanted)
+        changes = news.get(kafka_drift.CHANGES, {})
         try:
-            live = find(news["brokers"], login, {*wanted, *adopted})
+            live = find(news["brokers"], login, {*wanted, *adopted, *changes.get("deleted", ())})
             # The state's id comes first: its topics are in that cluster, whatever the stack's file says.
             expected = list(filter(None, (olds.get("clusterId"), news["clusterId"])))
             if wrong := _wrong_cluster(live, expected, news["brokers"], must_be_named=must_be_named):
@@ -77,6 +79,14 @@ class ExistingIdentityProvider(EmptyProvider):
                 *plugin_faults(login, os.environ),
                 *_conflicts(live, wanted, known),
                 *stale_state_refusals(live.topics, news.get(RECORDED, {})),
+                *kafka_drift.of_topics(
+                    live.controller,
+                    changes,
+                    live.topics,
+                    {name: topic.settings for name, topic in wanted.items()},
+                    ignored=without,
+                    timeout=ANSWER_SECONDS,
+                ),
                 *_absent(live, adopted, olds.get("topics", ())),
                 *_without_effect(live, olds, news.get("overruled", {})),
                 *_refused(live.controller, new, kept),

@@ -13,6 +13,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
+from components.dynamic import stopped
 from components.dynamic.advice import docker as docker_command
 from components.dynamic.provider import DynamicResource, EmptyProvider, Refusal
 from messaging.engine.docker_engine import DockerEngineError, connected, read_file
@@ -33,6 +34,13 @@ _NEXT = "next.cfg"
 
 class LoadBalancerConfigProvider(EmptyProvider):
     """Writes and reloads, idempotently. Deleting the resource changes nothing."""
+
+    def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
+        """Refuse a new configuration for a container that does not run, and that the update keeps."""
+        stays = olds and olds.get("containerId") == news.get("containerId")
+        if not stays or olds["config"] == news["config"]:
+            return []
+        return stopped.refusals("the load balancer's configuration", [{"containers": [news]}])
 
     def changed(self, olds: dict[str, Any], news: dict[str, Any]) -> bool:
         """Whether the inputs have changed, or the file on the volume differs from them."""

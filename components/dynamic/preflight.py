@@ -11,12 +11,13 @@ Each host has a Preflight. The first one checks all hosts, because Pulumi stops 
 import threading
 from collections.abc import Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Any, Self
 
 from pulumi.dynamic import ReadResult
 
-from components.dynamic import preflight_facts, preflight_folders, preflight_probe
+from components.dynamic import docker_drift, preflight_facts, preflight_folders, preflight_probe
 from components.dynamic.identity import RENAME_REFUSAL, has_data
 from components.dynamic.provider import (
     FROM_SITE,
@@ -37,6 +38,7 @@ from messaging.engine.stack_engine import EngineMatch, StackEngine
 from messaging.kafka import protocol
 from messaging.naming import BROKER, ROLE_LABEL, data_volume
 from messaging.phrases import join_phrases, phrase
+from messaging.text import short_list
 
 CHECKED_WITH = "checkedWith"
 """An input of the other hosts: the host whose preflight checks them."""
@@ -90,7 +92,7 @@ class PreflightProvider(EmptyProvider):
     """Inspects the hosts in its check and in a refresh."""
 
     id_format = "{project}-{stack}"
-    check_only = (PREVIEWING, FROM_SITE, TO_BUILD, "overrides")
+    check_only = (PREVIEWING, FROM_SITE, TO_BUILD, "overrides", docker_drift.DECLARED)
 
     def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
         """Return what the hosts lack, and fill in their engines' ids."""
@@ -141,6 +143,9 @@ class PreflightProvider(EmptyProvider):
                 faults.append(host.prefixed(str(facts)))
         if len(hosts) > 1:
             faults += _faults_between(seen)
+        if not faults and len(seen) == len(hosts) and all(_is_as_before(*pair) for pair in seen):
+            owner = StackEngine.of(news).owner
+            faults += docker_drift.refusals(news.get(docker_drift.DECLARED, {}), owner, [f for _, f in seen])
         return faults if faults or previewing else _pull(seen, to_build)
 
     @without_traceback
@@ -150,11 +155,31 @@ class PreflightProvider(EmptyProvider):
             engines = [StackEngine.of(claim) for claim in (props, *props.get("others", ()))]
             if refusals := stack_engine.check(engines, must_answer=True):
                 raise Refusal(join_phrases("; ", refusals))
+            _report_stopped(props)
         return ReadResult(id_, props)
 
 
 class Preflight(DynamicResource, provider=PreflightProvider):
     """The claim of one stack on one Docker host, with all ``images`` that containers are made from."""
+
+
+def _report_stopped(props: Mapping[str, Any]) -> None:
+    """Say how to go on if a refresh fails for want of a broker or a registry. The plugins cannot know."""
+    stopped: list[str] = []
+    for claim in (props, *props.get("others", ())):
+        with suppress(DockerEngineError):
+            stopped += sorted({*claim["containers"]} - preflight_facts.observe(claim).running)
+    if stopped:
+        notify(
+            f"stopped, gone or off the network: {short_list(stopped)}. If the refresh fails because of "
+            f"that, run `messaging repair --stack {props['stack']}` first"
+        )
+
+
+def _is_as_before(host: _Host, facts: HostFacts) -> bool:
+    """Whether the stack has been on this very engine. Other checks judge new and replaced ones."""
+    is_given_up = stack_engine.is_given_up(host.claim["stack"])
+    return bool(host.held and host_requirements.is_at_home(host.held, facts) and not is_given_up)
 
 
 def _pull(seen: list[tuple[_Host, HostFacts]], to_build: Mapping[str, str]) -> list[str]:

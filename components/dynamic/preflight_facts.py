@@ -99,6 +99,10 @@ def observe(
             for kind, items in named.items()
             for name, item in items.items()
         },
+        ids={
+            (kind, name): item.get("Id", "") for kind, items in named.items() for name, item in items.items()
+        },
+        running=frozenset(name for name, item in containers.items() if _is_reachable(item)),
         published=published,
         held=frozenset(held),
         free=frozenset(free - held),
@@ -110,6 +114,11 @@ def observe(
         can_probe=can_probe,
         unseen=seen.problem,
     )
+
+
+def _is_reachable(container: Mapping[str, Any]) -> bool:
+    networks = (container.get("NetworkSettings") or {}).get("Networks")
+    return container.get("State") == "running" and bool(networks)
 
 
 def engine(docker_host: str) -> str:

@@ -19,6 +19,7 @@ import pulumi
 from pulumi import dynamic
 from pulumi.runtime.proto import engine_pb2, engine_pb2_grpc
 
+from components.dynamic import refreshing
 from components.dynamic.advice import with_stack
 from messaging.errors import MessagingError
 from messaging.kafka.protocol import Address
@@ -135,6 +136,11 @@ class EmptyProvider(dynamic.ResourceProvider):
             changes=_MAY_HAVE_STAND_IN in _news or self.changed(_olds, _news), replaces=[]
         )
 
+    def read(self, id_: str, props: dict[str, Any]) -> dynamic.ReadResult:
+        """Note that this run refreshes the state, and find no change."""
+        refreshing.note()
+        return dynamic.ReadResult(id_, props)
+
     @without_traceback
     def create(self, props: dict[str, Any]) -> dynamic.CreateResult:
         """Apply the inputs."""
@@ -214,12 +220,10 @@ def notify_waiting(what: str, seconds: float, reason: str) -> None:
 
 def show_status(message: str) -> None:
     """Show a line while the run lasts. Pulumi does not repeat it under "Diagnostics"."""
-    # Pulumi's engine passes its address to every plugin as the last argument. The SDK's server ignores it.
-    server = getattr(sys.modules["__main__"].__spec__, "name", "")
-    if server == "pulumi.dynamic.__main__" and sys.argv[1:]:
+    if engine := refreshing.engine_address():
         request = engine_pb2.LogRequest(severity=engine_pb2.INFO, message=message, ephemeral=True)
         direct = [("grpc.enable_http_proxy", 0)]
-        with suppress(grpc.RpcError), grpc.insecure_channel(sys.argv[-1], direct) as channel:
+        with suppress(grpc.RpcError), grpc.insecure_channel(engine, direct) as channel:
             engine_pb2_grpc.EngineStub(channel).Log(request, timeout=5)
             return
     notify(message)

@@ -4,11 +4,15 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from components.dynamic import topics
-from components.dynamic.catalogue import REGISTRY_MUST_ANSWER, schema_refusals
+from components.dynamic.catalogue import PENDING, REGISTRY_MUST_ANSWER, schema_refusals
 from components.dynamic.existing import ExistingIdentityProvider
 from components.dynamic.identity import overridable_refusals, shrinking_topics
 from components.dynamic.provider import PREVIEWING, DynamicResource, EmptyProvider
+from components.dynamic.stopped import KEPT
 from messaging.phrases import for_stream
+
+KEPT_BROKERS = "keptBrokers"
+"""A check-only input like ``kept``, which has the registry's containers here."""
 
 
 class StreamCheckProvider(EmptyProvider):
@@ -18,7 +22,7 @@ class StreamCheckProvider(EmptyProvider):
     ignored_inputs = ("overruled",)
     check_only = (
         *ExistingIdentityProvider.check_only,
-        *("label", "nodes", "overrides", PREVIEWING, REGISTRY_MUST_ANSWER),
+        *("label", "nodes", "overrides", PREVIEWING, REGISTRY_MUST_ANSWER, PENDING, KEPT, KEPT_BROKERS),
     )
 
     def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
@@ -47,6 +51,7 @@ def _in_own_cluster(olds: Mapping[str, Any], news: dict[str, Any]) -> Iterator[s
         news
         | {
             "partitions": {name: topic["partitions"] for name, topic in wanted.items()},
+            KEPT: news.get(KEPT_BROKERS, ()),
             "topicSettings": {name: topic["config"] for name, topic in wanted.items()},
             # Under another parent, Pulumi would create a stream's topics and then delete them.
             "newTopics": sorted(wanted.keys() - olds.get("topics", {}).keys()),

@@ -82,11 +82,9 @@ class SubjectProvider(EmptyProvider):
 
     def apply(self, olds: dict[str, Any], news: dict[str, Any]) -> dict[str, Any]:
         """Wait for the registry, then register the schema and set the level."""
-        is_edited = bool(olds) and (
-            not _has_same_schema(olds, news) or olds.get("references") != news.get("references")
-        )
+        as_newest = bool(olds) and is_edited(olds, news)
         try:
-            version = wait_until_ready(lambda: _register(news, as_newest=is_edited))
+            version = wait_until_ready(lambda: _register(news, as_newest=as_newest))
         except RegistryError as error:
             raise Refusal(f"{news['subject']} cannot be registered: {error}") from None
         return {
@@ -143,6 +141,11 @@ def wait_until_ready(ask: Callable[[], Answer]) -> Answer:
     if isinstance(answer, UnreachableError):
         raise answer
     return answer
+
+
+def is_edited(olds: Mapping[str, Any], news: Mapping[str, Any]) -> bool:
+    """Whether a subject's inputs have another schema than its state, or other references."""
+    return not _has_same_schema(olds, news) or olds.get("references") != news.get("references")
 
 
 def _has_same_schema(olds: Mapping[str, Any], news: Mapping[str, Any]) -> bool:

@@ -8,6 +8,7 @@ from collections.abc import Collection, Iterator, Mapping
 from contextlib import suppress
 from typing import Any, Final
 
+from components.dynamic import kafka_drift, stopped
 from components.dynamic.provider import PREVIEWING, DynamicResource, EmptyProvider, addresses, notify
 from messaging.kafka import cluster, wanted_topics
 from messaging.kafka.protocol import ANSWER_SECONDS, Address, NodeError, first_answer
@@ -38,38 +39,55 @@ class TopicCheck(DynamicResource, provider=TopicCheckProvider):
     """Checks the topics of a stream that is declared apart from its cluster, in a user's own program."""
 
 
-def refusals(props: Mapping[str, Any]) -> list[str]:
+def refusals(
+    props: Mapping[str, Any], brokers: tuple[Mapping[str, str], Mapping[str, str]] | None = None
+) -> list[str]:
     """Refuse topics that would lose ``partitions`` or have invalid ``topicSettings``, if a broker answers.
 
-    None of ``newTopics`` may exist yet.
+    None of ``newTopics`` may exist yet. ``brokers`` are their settings before and after this update.
     """
     timeout = LOOK_SECONDS / len(props["nodes"]) if props.get(PREVIEWING) else ANSWER_SECONDS
 
     def present(address: Address) -> tuple[Address, Mapping[str, Size]]:
         cluster.check_cluster_id(address, str(props["clusterId"]), timeout=timeout)
-        return address, wanted_topics.find(address, wanted, timeout=timeout).topics
+        return address, wanted_topics.find(address, {*wanted, *changed}, timeout=timeout).topics
 
     wanted = {topic: int(count) for topic, count in props.get("partitions", {}).items()}
-    if not wanted:
+    changes = props.get(kafka_drift.CHANGES, {})
+    changed = kafka_drift.changed_topics(changes)
+    if not (wanted or changed or changes.get("logins")):
         return []
+    try:
+        address, sizes = first_answer(addresses(props).values(), present)
+    except NodeError:
+        return (
+            stopped.refusals(f"the topic {short_list(changed)}", props.get(stopped.KEPT, ()))
+            if changed
+            else []
+        )
     refused = []
     with suppress(NodeError):
-        address, sizes = first_answer(addresses(props).values(), present)
-        counts = {name: size.partitions for name, size in sizes.items()}
+        counts = {name: size.partitions for name, size in sizes.items() if name in wanted}
         refused += shrinking(counts, wanted, props.get("overrides", ()))
         refused += _more_replicas(sizes, props.get(RECORDED, {}))
         refused += stale_state_refusals(sizes, props.get(RECORDED, {}))
-        if foreign := [name for name in props.get("newTopics", ()) if name in counts]:
+        refused += kafka_drift.of_existing_names(changes, sizes)
+        known = {*changes.get("adopted", ()), *changes.get("created", ())}
+        if foreign := [name for name in props.get("newTopics", ()) if name in counts and name not in known]:
             refused.append(
                 f"the cluster already has topics that it would create: {', '.join(foreign)}. If the Stream "
                 "has another parent now, name the old one in the option `aliases`. Otherwise choose another "
                 "name; or if the messages may go, run "
                 + ", ".join(f"`messaging topic delete {name}`" for name in foreign)
             )
+        settings = props.get("topicSettings", {})
+        refused += kafka_drift.of_topics(address, changes, sizes, settings, brokers=brokers, timeout=timeout)
+        if props.get(PREVIEWING):  # an update may have restarted brokers by now, and should finish
+            refused += kafka_drift.of_logins(address, changes, timeout=timeout)
         topics = {
             # One replica, because this update may change the number of brokers.
             name: WantedTopic(size=Size(partitions=wanted[name], replicas=1), settings=values)
-            for name, values in props.get("topicSettings", {}).items()
+            for name, values in settings.items()
         }
         new = {name: topic for name, topic in topics.items() if name not in counts}
         kept = {name: topic for name, topic in topics.items() if name in counts}

@@ -24,7 +24,7 @@ _BUILT = "iot-platform/"
 """The beginning of the names of the images that this project builds."""
 _CLOCK_WARNING_SECONDS = 1
 _CLOCK_FAULT_SECONDS = 30
-_FIREWALL = 'docs/hosts.md, "Before the first `pulumi up`"'
+_FIREWALL = "docs/hosts.md#before-the-first-pulumi-up"
 
 
 class Port(NamedTuple):
@@ -47,6 +47,10 @@ class HostFacts:
     address: str = ""
     labels: Mapping[tuple[str, str], Mapping[str, str]] = field(default_factory=dict)
     """The labels of containers, networks and volumes, by kind and name."""
+    ids: Mapping[tuple[str, str], str] = field(default_factory=dict)
+    """Docker's ids of these; empty for a volume."""
+    running: frozenset[str] = frozenset()
+    """The names of the containers that run, and are on a network."""
     published: Mapping[str, tuple[Port, ...]] = field(default_factory=dict)
     held: frozenset[Port] = frozenset()
     """Claimed ports that a process outside Docker uses."""

@@ -43,6 +43,18 @@ def uploaded_file(container: str, path: str) -> str:
     return next((reveal(item["content"]) for item in uploads if reveal(item["file"]) == path), "")
 
 
+def stack_name() -> str:
+    """Returns the name by which Pulumi's backend finds the stack."""
+    organization = pulumi.get_organization()
+    stack = pulumi.get_stack()
+    return stack if organization == _NO_ORGANIZATION else f"{organization}/{pulumi.get_project()}/{stack}"
+
+
+def is_known() -> bool:
+    """Returns whether the state could be read, and has resources."""
+    return bool(_resources(pulumi.runtime.get_root_resource()))
+
+
 @lru_cache(maxsize=1)
 def _resources(_run: object) -> dict[tuple[str, str], Any]:
     """Reads the state once for each run.
@@ -52,11 +64,8 @@ def _resources(_run: object) -> dict[tuple[str, str], Any]:
     monitor: Any = settings.get_monitor()
     if monitor is None or is_mocked():
         return {}
-    stack = pulumi.get_stack()
-    organization = pulumi.get_organization()
     request = resource_pb2.ResourceInvokeRequest(tok=_READ)
-    is_plain = organization == _NO_ORGANIZATION
-    request.args["stackName"] = stack if is_plain else f"{organization}/{pulumi.get_project()}/{stack}"
+    request.args["stackName"] = stack_name()
     # The SDK's `invoke` would convert every value, and run the event loop in the middle of the program.
     with suppress(grpc.RpcError, ValueError, KeyError):
         listed = getattr(monitor.Invoke(request), "return")["outputs"]

@@ -29,7 +29,9 @@ def release(
     consent = Consent(dry_run=dry_run, yes=yes)
     topics = releasing.release(stack, name, dry_run=True)
     if not stack.uses_existing_cluster:
-        consent.ask(name, f"The stack {stack.name} runs its own brokers, so it cannot adopt {name} again")
+        consent.ask(
+            name, f"The stack {stack.name} runs its own brokers, which keep {name} until you destroy it"
+        )
     if consent.acts:  # reads the state again: it may have changed during the question
         topics = releasing.release(stack, name, dry_run=False)
     output.show([{"topic": topic, "released": not dry_run} for topic in topics])

@@ -72,7 +72,7 @@ def read(
     """Read the section and its secrets; None for a stack with brokers of its own."""
     # An invalid address has its own fault, and still means an existing cluster.
     if not section["brokers"] and not config.section("kafka").has_value("brokers"):
-        keys = [f"kafka.{name}" for name in config.section("kafka").names()]
+        keys = [f"kafka.{name}" for name in config.section("kafka").names() if name != "adopt"]
         for name in (*keys, *filter(config.has, (PASSWORD, KEY))):
             config.fault(name, "is for an existing cluster. Name it in kafka.brokers")
         return None

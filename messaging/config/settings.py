@@ -128,6 +128,8 @@ class Settings:
     security: Security = OPEN
     existing: ExistingClusterSettings | None = None
     """The cluster that somebody else runs; None for a stack with brokers of its own."""
+    adopted: tuple[str, ...] = ()
+    """Existing topics that the stack takes over, in its own cluster or in somebody else's."""
     backup: BackupSettings | None = None
     """None for a stack without a continuous backup."""
     has_canary: bool = False
@@ -301,6 +303,7 @@ def read(sources: Sources) -> Settings:
         overrides=overrides,
         free_disk_mib=values["docker"]["freeDisk"],
         existing=existing,
+        adopted=values["kafka"]["adopt"],
         has_canary=has_canary,
         backup=backup,
         mqtt=mqtt,

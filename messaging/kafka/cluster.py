@@ -198,6 +198,13 @@ def clients_with_quota(address: Address, *, timeout: float = ANSWER_SECONDS) -> 
     return {part.entity_name for entry in answer.entries or () for part in entry.entity}
 
 
+def users_with_password(address: Address, *, timeout: float = ANSWER_SECONDS) -> set[str]:
+    """Users with a SCRAM credential."""
+    answer = call(address, "DescribeUserScramCredentials", users=None, version=0, timeout=timeout)
+    _raise(address, "cannot list the users", answer)
+    return {result.user for result in answer.results if result.credential_infos}
+
+
 def log_sizes(address: Address) -> dict[tuple[str, int], int]:
     """Size of each partition's log on the node, in bytes."""
     return {

@@ -82,7 +82,8 @@ def changes(steps: Iterable[Step], messages: Sequence[Diagnostic] = ()) -> list[
         if line.startswith(retention.LESS)
     ]
     of_backup = [line for line in lines if line.startswith(retention.LESS_OF_BACKUP)]
-    of_brokers = [line for line in lines if line not in of_backup]
+    of_topics = {match[1]: line for line in lines if (match := retention.BY_HAND_PATTERN.search(line))}
+    of_brokers = [line for line in lines if line not in (*of_backup, *of_topics.values())]
     changes = []
     steps = [*steps]
     clusters = [step for step in steps if step.type == tokens.CLUSTER_SETTINGS]
@@ -96,6 +97,8 @@ def changes(steps: Iterable[Step], messages: Sequence[Diagnostic] = ()) -> list[
             warnings = [text] if (text := retention.of_container(step.old, step.new)) else []
         if (step.type, step.operation) == (tokens.TOPIC, UPDATE):
             warnings = [text] if (text := _of_topic(step, clusters)) else []
+        if step.type == tokens.TOPIC and step.operation != REFRESH and step.new.get("name") in of_topics:
+            warnings = [of_topics[step.new["name"]]]
         if warnings:
             changes.append(Change(kind=Impact.SHORTEN, step=step, warning="; ".join(dict.fromkeys(warnings))))
         elif step.operation not in {SAME, REFRESH}:

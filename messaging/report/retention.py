@@ -14,6 +14,9 @@ from messaging.text import counted
 LESS = "shorter retention: "
 """The beginning of a provider's message about such a change, which the values of a step may not show."""
 LESS_OF_BACKUP = f"{LESS}backup.keep "
+BY_HAND = ". Kafka has that value from outside this stack; to keep it, declare it"
+"""Ends a provider's message about a topic whose retention the state does not have."""
+BY_HAND_PATTERN = re.compile(rf"messages of (\S+){re.escape(BY_HAND)}")
 
 _POLICY = "cleanup.policy"
 _REMOTE = "remote.storage.enable"
@@ -27,6 +30,8 @@ OF_BROKERS = {
     **{name: f"log.cleaner.{name}" for name in _COMPACTION_LIMITS},
 }
 """The brokers' settings for topics that do not have their own."""
+OF_TOPICS = (*OF_BROKERS, _REMOTE)
+"""All settings of a topic whose change can delete messages."""
 _OF_CONTAINERS = (
     ("monitoring.retention", r"--storage\.tsdb\.retention\.time=(\d+)s", 0, "older metrics"),
     ("monitoring.disk", r"--storage\.tsdb\.retention\.size=(\d+)MB", 0, "the oldest metrics beyond it"),

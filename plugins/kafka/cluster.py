@@ -57,6 +57,13 @@ class Cluster:
     @property
     def servers(self) -> str:
         """Its bootstrap servers."""
+        if (
+            "bootstrapServers" not in self.config
+        ):  # as in `pulumi import`, which knows no provider of a program
+            raise ProviderError(
+                "the provider has no bootstrapServers. To take over a topic, declare it, add its name to "
+                "kafka.adopt, and run `pulumi up`"
+            )
         return ",".join(self.config["bootstrapServers"])
 
     @cached_property
@@ -107,7 +114,7 @@ class Cluster:
     @property
     def addresses(self) -> list[Address]:
         """The address of each bootstrap server."""
-        parts = [server.rpartition(":") for server in self.config["bootstrapServers"]]
+        parts = [server.rpartition(":") for server in self.servers.split(",")]
         return [Address(host=host.strip("[]"), port=int(port), login=self.login) for host, _, port in parts]
 
     @property

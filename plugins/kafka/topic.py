@@ -81,9 +81,8 @@ class Topic(Entry):
         # Kafka does not show a topic's owner. It is safe to adopt one that never had a message.
         if not is_new and not (takes_over_leftovers() and self._is_unused(news)):
             raise ProviderError(
-                f"topic {name} exists already, and this stack does not know it: adopt it with `pulumi "
-                f"import --generate-code=false kafka:index/topic:Topic RESOURCE {name}`, or if nobody "
-                f"needs its messages, `messaging topic delete {name}`"
+                f"topic {name} exists already, and this stack does not know it. If a killed run has left "
+                "it, run `messaging repair`. Otherwise add it to kafka.adopt, which keeps its messages"
             )
 
     def is_applied(self, identifier: str, inputs: Values) -> bool:

@@ -3,7 +3,7 @@
 import pytest
 
 from messaging import tokens
-from messaging.report import changes
+from messaging.report import changes, retention
 from messaging.report.changes import Impact
 from messaging.report.preview import Diagnostic, Preview, Step
 
@@ -172,3 +172,13 @@ def test_two_plans_are_compared_resource_by_resource(type_, before, after, expec
         Preview(steps=() if side is None else (step("create", type_, new=side),)) for side in (before, after)
     ]
     assert [planned.operation for planned in changes.between(*plans)] == expected
+
+
+@pytest.mark.parametrize("operation", ["update", "import"])
+def test_providers_message_marks_the_topic_whose_retention_was_raised_by_hand(operation):
+    message = f"shorter retention: retention.ms 90 days -> 7 days deletes messages of a.b{retention.BY_HAND}"
+    steps = [step("update", SETTINGS), step(operation, tokens.TOPIC, new={"name": "a.b"})]
+
+    listed = changes.changes(steps, [Diagnostic(severity="info", text=message)])
+
+    assert [change.step.type for change in listed if change.kind is Impact.SHORTEN] == [tokens.TOPIC]
