@@ -49,9 +49,10 @@ class Users(pulumi.ComponentResource):
         opts = pulumi.ResourceOptions(parent=parent, providers=[cluster.provider])
         super().__init__(tokens.USERS, name, None, opts)
         options = pulumi.ResourceOptions(parent=self, deleted_with=cluster.identity)
-        self._options = options
+        # Brokers without users have no authorizer, and refuse to delete an ACL.
+        self._options = pulumi.ResourceOptions(parent=self, deleted_with=self)
         self._prefix = prefix
-        acls = {rule: acl(rule, f"User:{rule.user}", options, prefix) for rule in (*own, *rules)}
+        acls = {rule: acl(rule, f"User:{rule.user}", self._options, prefix) for rule in (*own, *rules)}
         self.service_acls = [acls[rule] for rule in own]
         self.credentials = {}
         for user, login in certificates.logins.items() if certificates.profile == SCRAM else ():

@@ -154,8 +154,7 @@ class Client(pulumi.ComponentResource):
         ]
         # No older stack has these ACLs under a former name.
         named = {replace(rule, has_twin=True) for rule in rights.rules(entries, users)}
-        # A shared cluster outlives the stack, so Pulumi must delete each ACL there.
-        deleted_with = None if declarations.promises.has_other_topics else target.identity
+        deleted_with = applications.users
         acls: dict[rights.AclRule, pulumi.Resource] = {}
 
         def grant() -> None:

@@ -43,6 +43,8 @@ class Applications:
     """Maps each additional user to the service whose rights it has."""
     principal: Callable[[str], str] | None = None
     """Returns a user's principal. None if the platform makes no ACLs."""
+    users: pulumi.Resource | None = None
+    """ACLs in the stack's own cluster are ``deleted_with`` it. In a shared one, Pulumi must delete each."""
     own_acls: Callable[[Sequence[AclRule]], list[pulumi.Resource]] | None = None
     """Returns the ACLs that this program needs itself before it grants rules. None for a super user."""
 

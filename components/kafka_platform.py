@@ -204,6 +204,7 @@ class KafkaPlatform(pulumi.ComponentResource):
                 credentials=self.users.credentials if self.users else {},
                 acting=settings.security.acting,
                 principal="User:{}".format if self.users else None,
+                users=self.users,
             )
         elif existing := settings.existing:
             promises = existing_cluster.promises(settings)

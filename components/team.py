@@ -38,6 +38,7 @@ class Team(pulumi.ComponentResource):
         plan: PlatformPlan,
         cluster: KafkaCluster,
         certificates: Certificates,
+        users: pulumi.Resource | None,
         parent: pulumi.Resource | None,
     ) -> None:
         opts = pulumi.ResourceOptions(parent=parent, providers=[cluster.provider])
@@ -45,8 +46,9 @@ class Team(pulumi.ComponentResource):
         self._name = name
         self._certificates = certificates
         self._in_kafka = pulumi.ResourceOptions(parent=self, deleted_with=cluster.identity)
+        with_users = pulumi.ResourceOptions(parent=self, deleted_with=users)
         for rule in team_plan.rules(team):
-            acl(rule, f"User:{rule.user}", self._in_kafka, f"{name}.")
+            acl(rule, f"User:{rule.user}", with_users, f"{name}.")
         stack = self._login("stack", teams.stack_user(team))
         applications = self._login("applications", teams.application_user(team))
         passwords = pulumi.Output.all(stack["password"], applications["password"])
@@ -102,5 +104,11 @@ def declare_team(
     declarations.teams.append(team)
     name = f"{declarations.target.prefix}team.{team}"
     return Team(
-        name, team, plan=plan, cluster=cluster, certificates=certificates, parent=declarations.platform
+        name,
+        team,
+        plan=plan,
+        cluster=cluster,
+        certificates=certificates,
+        users=declarations.applications.users,
+        parent=declarations.platform,
     )

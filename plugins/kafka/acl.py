@@ -41,9 +41,9 @@ class Acl(Entry):
         return rule if rules else None
 
     def request_deletion(self, identifier: str, outputs: Values) -> None:
-        """Deletes the ACL."""
+        """Deletes the ACL. Like the official plugin, this fails on brokers without an authorizer."""
         problem = f"cannot remove the ACL {identifier}"
-        self.system.ask(problem, "delete_acls", [_filter(outputs)], unless=_OPEN)
+        self.system.ask(problem, "delete_acls", [_filter(outputs)])
 
 
 def _filter(rule: Values) -> Any:
