@@ -1,6 +1,7 @@
 """The policy pack: builds it and serves it."""
 
 import sys
+import threading
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -16,3 +17,5 @@ except exceptions.ExceptionsError as error:
     sys.exit(str(error))  # Pulumi shows what a pack prints, and that it ended
 # Serves until it is ended. Without a configuration every rule is mandatory.
 PolicyPack("guardrails", pack.policies(granted), enforcement_level=EnforcementLevel.MANDATORY)
+# A request that arrives while the process ends would print a traceback of the server.
+threading.excepthook = lambda _: None

@@ -50,7 +50,7 @@ def test_an_interrupted_update_leaves_no_lock_and_the_same_command_finishes_it(p
             harness.kill(run)
             raise
 
-    assert "Traceback" not in printed
     assert [*(project.root / ".pulumi" / "locks").rglob("*.json")] == []
     project.command(*command)
+    assert "Traceback" not in printed, printed
     assert project.container(PAGE).status == "running"
