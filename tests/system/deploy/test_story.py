@@ -13,7 +13,7 @@ import requests
 import yaml
 
 from messaging.streams import dead_letters
-from tests.support import harness, readings
+from tests.support import cluster, harness, readings
 from tests.support.harness import CONTAINERS
 
 SENSOR = f"sensor-{uuid.uuid4().hex[:8]}"
@@ -266,7 +266,8 @@ def test_a_killed_up_is_finished_as_the_manual_says(platform):
             lambda: platform.container("kafka-dev").id != before, "the new container", 120, pause=0.01
         )
     finally:
-        harness.kill(up)
+        with cluster.killed(up, lambda: True, "the kill"):  # ends the plugins, too
+            pass
 
     refused = platform.up("--skip-preview", check=False)
     assert refused.code != 0
