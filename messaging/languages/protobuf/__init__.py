@@ -33,7 +33,7 @@ class Protobuf(Language[ProtoFile]):
     def parse(self, text: str, known: Mapping[str, ProtoFile], file: str = "") -> ProtoFile:
         schema = self.read(text, known, file)
         if schema.descriptor.syntax == "editions":
-            raise SchemaError([(1, 'has an edition, which not all registries take. Use syntax = "proto3"')])
+            raise SchemaError([(1, files.HAS_EDITION)])
         if not schema.written:  # importing a descriptor saves its printed source
             try:
                 is_same = self.read(schema.source, known, file) == schema

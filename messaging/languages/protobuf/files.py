@@ -39,6 +39,7 @@ _TOKEN = re.compile(
     re.DOTALL,
 )
 """Comments, imports with their file, strings, opening and closing brackets."""
+HAS_EDITION = 'has an edition, which not all registries take. Use syntax = "proto3"'
 _MAIN = "the-schema.proto"
 _COMPLAINT = re.compile(rf"{_MAIN}(?::(\d+):\d+)?: (?!warning)(.*?)\.?$", re.MULTILINE)
 _NEITHER = "not Protobuf: neither its source nor a descriptor"
@@ -222,6 +223,8 @@ def _compiled(source: str, name: str, imported: tuple[tuple[str, str], ...]) -> 
         options = [f"--proto_path={folder / 'source'}", f"--descriptor_set_in={folder / 'in'}"]
         _protoc([*options, "--include_source_info", f"-o{folder / 'out'}", _MAIN], folder / "errors")
         if not (folder / "out").exists():
+            if re.search(r"(?m)^\s*edition\s*=", source):  # an older `protoc` does not know editions
+                raise SchemaError([(1, HAS_EDITION)])
             output = (folder / "errors").read_text(errors="replace")
             faults = _COMPLAINT.findall(output)[:100] or [("", output.strip())]
             raise SchemaError(

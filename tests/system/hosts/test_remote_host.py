@@ -55,8 +55,9 @@ def test_a_test_machine_keeps_its_volumes_after_a_crash_and_cannot_damage_local_
         with contextlib.suppress(docker.errors.APIError):
             harness.client().images.remove(image, force=True)
 
-    layers = harness.client().images.get(image).attrs["GraphDriver"]["Data"]["LowerDir"].split(":")
-    assert all(Path(layer).is_dir() for layer in layers)
+    # Only Docker's classic store shares its layers with the machine.
+    if shared := harness.client().images.get(image).attrs.get("GraphDriver", {}).get("Data"):
+        assert all(Path(layer).is_dir() for layer in shared["LowerDir"].split(":"))
     assert harness.run_once(image, ["-c", "echo whole"], entrypoint="sh") == "whole\n"
 
 
