@@ -85,6 +85,8 @@ def _confirmed(
         return
     known = {item.id for item in recorded}
     unrecorded = {key for facts in hosts for key, found in facts.ids.items() if found not in known}
+    if any(item.kind == "network" and item.id and item.key[:2] in unrecorded for item in recorded):
+        return  # another stack of this name, which the engine's guard refuses
     if unknown := [item for item in strays if (item["kind"], item["name"]) in unrecorded]:
         names = short_list([f"the {item['kind']} {item['name']}" for item in unknown])
         if sum(item["role"] in _NODES for item in unknown) > 1:  # a repair would stop the cluster
