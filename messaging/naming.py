@@ -68,7 +68,7 @@ SETTING_GROUP_PREFIX = "messaging-setting."
 """These groups store the previous value of a topic setting that a command changes temporarily."""
 
 REPAIRING = "MESSAGING_REPAIRING"
-"""Set for the runs that `messaging repair` starts, whose checks would otherwise advise a repair."""
+"""A variable that `messaging repair` sets for Pulumi, so that no check advises a repair."""
 GIVEN_CERTIFICATE = "given"
 """Stands for the holder of ``security.certificate``, in `health` and in alerts."""
 GIVEN_EXPIRES = "givenExpires"

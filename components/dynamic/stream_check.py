@@ -12,7 +12,7 @@ from components.dynamic.stopped import KEPT
 from messaging.phrases import for_stream
 
 KEPT_BROKERS = "keptBrokers"
-"""A check-only input like ``kept``, which has the registry's containers here."""
+"""A check-only input of the form of ``kept``, for the brokers. In this check, ``kept`` has the registry."""
 
 
 class StreamCheckProvider(EmptyProvider):
