@@ -57,6 +57,8 @@ class SecretFilesProvider(EmptyProvider):
         from messaging.security import certificates  # imports cryptography, which `write` does not need
 
         _wait_until_served(name, listener, certificates.first_as_der(news["files"][CLIENTS_FILE]))
+        if olds.get("files", {}).get(CLIENTS_FILE) != news["files"][CLIENTS_FILE]:
+            notify(f"{name} uses its new certificate")
 
 
 class SecretFiles(DynamicResource, provider=SecretFilesProvider):
@@ -94,4 +96,3 @@ def _wait_until_served(name: str, listener: Mapping[str, Any], wanted: bytes) ->
             f"docker logs {name} --tail 50, on its host. Run `pulumi up` again; if that does not help: "
             f"`messaging restart {name}`"
         )
-    notify(f"{name} uses its new certificate")

@@ -1,12 +1,15 @@
-"""Tests SecretFiles when the image that it needs cannot be pulled."""
+"""What SecretFiles says about a failed pull and about a reload."""
 
 from contextlib import nullcontext
+from types import SimpleNamespace
 
 import pytest
 
 from components.dynamic import secret_files
 from components.dynamic.provider import Refusal
 from components.dynamic.secret_files import SecretFilesProvider
+from components.plan.listeners import CLIENTS_FILE
+from messaging.security import certificates
 from tests.fakes.docker_images import DISK_FULL, WithoutImages
 
 
@@ -19,3 +22,20 @@ def test_failed_pull_names_the_image_the_reason_and_the_fix(monkeypatch):
 
     assert "example/kafka:1" in str(refused.value)
     assert "docker load" in str(refused.value)
+
+
+@pytest.mark.parametrize(("changed", "is_announced"), [(CLIENTS_FILE, True), ("passwords", False)])
+def test_a_reload_announces_a_new_certificate_only_if_there_is_one(
+    monkeypatch, capsys, changed, is_announced
+):
+    engine = SimpleNamespace(containers=lambda **_: ["kafka-lb"])
+    monkeypatch.setattr(secret_files, "connected", lambda _: nullcontext(engine))
+    for step in ("write", "reload", "_wait_until_served"):
+        monkeypatch.setattr(secret_files, step, lambda *_: None)
+    monkeypatch.setattr(certificates, "first_as_der", str.encode)
+    files = {CLIENTS_FILE: "old", "passwords": "old"}
+    olds = {"container": "kafka-lb", "volume": "v", "dockerHost": "", "listener": {"port": 1}, "files": files}
+
+    SecretFilesProvider().update("", olds, olds | {"files": files | {changed: "new"}})
+
+    assert ("certificate" in capsys.readouterr().out) is is_announced
