@@ -319,3 +319,15 @@ tests:
       - expr: count by (alertname) (ALERTS{alertname=~"Bridge.+", alertstate="firing"})
         eval_time: 80m
         exp_samples: [{labels: '{alertname="BridgeShortSession"}', value: 1}]
+
+  - name: a broker that is down in several backends and load balancers is one alert
+    interval: 1m
+    input_series:
+      - {series: 'haproxy_server_status{instance="a", proxy="brokers-inside", server="kafka-2", state="DOWN"}', values: "1x5"}
+      - {series: 'haproxy_server_status{instance="a", proxy="brokers-outside", server="kafka-2", state="DOWN"}', values: "1x5"}
+      - {series: 'haproxy_server_status{instance="b", proxy="brokers-outside", server="kafka-2", state="DOWN"}', values: "0x5"}
+      - {series: 'haproxy_server_status{instance="a", proxy="brokers-outside", server="kafka-3", state="DOWN"}', values: "0x5"}
+    promql_expr_test:
+      - expr: count by (server) (ALERTS{alertname="LoadBalancerServerDown", alertstate="firing"})
+        eval_time: 4m
+        exp_samples: [{labels: '{server="kafka-2"}', value: 1}]

@@ -272,7 +272,8 @@ groups:
           action: "`messaging health` says why; `messaging repair` starts a registry that is stopped or hangs"
           runbook: docs/monitoring.md#the-schema-registry-is-down
       - alert: LoadBalancerServerDown
-        expr: haproxy_server_status{state="DOWN"} == 1
+        # A broker is a server of several backends, and each host has a load balancer.
+        expr: max by (server) (haproxy_server_status{state="DOWN"}) == 1
         for: 2m
         labels: {severity: warning}
         annotations:
