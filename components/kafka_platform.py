@@ -244,6 +244,8 @@ class KafkaPlatform(pulumi.ComponentResource):
             for setting, value in entry.overruled(settings.environment).items():
                 pulumi.log.warn(overruled.message(entry.name, setting, value))
         self.plan = plan = platform.plan(settings, catalogue)
+        if not self._is_in_user_program:  # there, Streams may follow, and the program's end checks the names
+            platform.refuse_undeclared(settings.adopted, plan.topics)
         security = settings.security
         services = (*self.services, *rights.services_in(catalogue))
         users = rights.users(catalogue.entries, security.acting, services) if security.has_users else {}

@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from components.plan import services, topology
-from components.plan.platform import PlatformPlan
+from components.plan.platform import PlatformPlan, refuse_undeclared
 from messaging.config.existing_cluster import ExistingClusterSettings
 from messaging.config.settings import Settings
 from messaging.errors import MessagingError
@@ -36,17 +36,8 @@ def plan(
         stream: tuple(_without_fixed_settings(topic, existing) for topic in group)
         for stream, group in topics.plan(catalogue.entries, settings.environment, promises(settings)).items()
     }
-    names = [topic.name for group in streams.values() for topic in group]
-    unknown = [name for name in existing.adopted if name not in names]
-    if unknown and not has_more_streams:
-        raise MessagingError(
-            phrase(
-                stack_key("kafka.adopt"),
-                " has topics that are not in ",
-                CATALOGUE_FILE,
-                f": {', '.join(unknown)}. Write their entries first, or take the names out of the list",
-            )
-        )
+    if not has_more_streams:
+        refuse_undeclared(existing.adopted, [topic for group in streams.values() for topic in group])
     no_nodes = replace(topology.plan(settings), nodes=())
     planned = services.plan(settings, no_nodes, catalogue.entries)
     return PlatformPlan(settings=settings, topology=no_nodes, nodes=(), services=planned, streams=streams)

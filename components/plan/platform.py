@@ -13,7 +13,9 @@ from components.plan.service import ServicePlan
 from components.plan.topology import Topology
 from messaging import ports
 from messaging.config.settings import RegistryAccess, Settings
+from messaging.errors import MessagingError
 from messaging.naming import LOAD_BALANCER, SCHEMA_REGISTRY
+from messaging.phrases import CATALOGUE_FILE, phrase, stack_key
 from messaging.security.credentials import Login
 from messaging.streams import model, topics
 from messaging.streams.model import Catalogue, TopicSpec
@@ -152,6 +154,20 @@ def plan(settings: Settings, catalogue: Catalogue) -> PlatformPlan:
         services=services.plan(settings, cluster, catalogue.entries),
         streams=streams,
     )
+
+
+def refuse_undeclared(adopted: Sequence[str], declared: Sequence[TopicSpec]) -> None:
+    """Raises an error if ``kafka.adopt`` names a topic that the catalogue lacks."""
+    names = {topic.name for topic in declared}
+    if unknown := [name for name in adopted if name not in names]:
+        raise MessagingError(
+            phrase(
+                stack_key("kafka.adopt"),
+                " has topics that are not in ",
+                CATALOGUE_FILE,
+                f": {', '.join(unknown)}. Write their entries first, or take the names out of the list",
+            )
+        )
 
 
 def promises(settings: Settings) -> topics.TopicConstraints:

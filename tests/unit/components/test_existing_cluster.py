@@ -228,3 +228,12 @@ def test_kafka_ui_and_lag_exporter_get_their_logins_in_files(run: Callable[..., 
     arguments = uploads(engine, "monitoring-kafka-exporter-dev")[file].splitlines()
     wanted = {"--sasl.mechanism=scram-sha512", "--sasl.password=secret-word", "--tls.enabled"}
     assert wanted <= set(arguments)
+
+
+def test_a_misspelt_name_to_adopt_is_refused_on_the_stacks_own_brokers_too(
+    dev: Settings, engine: PulumiEngine
+) -> None:
+    settings = replace(dev, adopted=("metrics", "metrcis"))
+
+    with pytest.raises(MessagingError, match=r"kafka\.adopt.*: metrcis\."):
+        engine.run(lambda: KafkaPlatform.as_stack(settings, catalogue.load(ROOT / "schemas")))
