@@ -13,6 +13,7 @@ from messaging.errors import MessagingError
 from messaging.streams import dead_letters
 
 CATALOGUE = "schemas/streams.yaml"
+_IF_DELETED = "If it was deleted, `messaging health` says how to get it back"
 OF_BATCH = (
     KafkaError.MSG_SIZE_TOO_LARGE,
     KafkaError.INVALID_RECORD,
@@ -121,11 +122,13 @@ def topics_missing(names: Iterable[str]) -> str:
     if len(queues) == len(missing):
         return (
             f"there is no dead letter queue {', '.join(queues)}: set deadLetters.queues of the stream in "
-            f"{CATALOGUE} and run `pulumi up`, or consume with dead_letters=False"
+            f"{CATALOGUE} and run `pulumi up`, or consume with dead_letters=False. {_IF_DELETED}"
         )
     return (
         f"there is no topic {', '.join(missing)}: "
-        f"correct the name, or add its stream to {CATALOGUE} and run `pulumi up`"
+        f"correct the name, or add its stream to {CATALOGUE} and run `pulumi up`. "
+        "If the topic was deleted, restore it before anything creates it again: "
+        "see docs/restore.md#a-topic-was-deleted"
     )
 
 
@@ -133,7 +136,7 @@ def schema_missing(subject: str) -> str:
     """The message for a stream without a schema."""
     return (
         f"there is no schema {subject}: "
-        f"correct the name, or add its stream to {CATALOGUE} and run `pulumi up`"
+        f"correct the name, or add its stream to {CATALOGUE} and run `pulumi up`. {_IF_DELETED}"
     )
 
 

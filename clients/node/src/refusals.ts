@@ -20,6 +20,7 @@ const TOPIC_REFUSED = 29;
 const GROUP_REFUSED = 30;
 
 const CATALOGUE = "schemas/streams.yaml";
+export const IF_DELETED = "If it was deleted, `messaging health` says how to get it back";
 
 /** Who logs in; empty where Kafka asks nobody. */
 const userOf = (settings: Settings): string => String(settings["sasl.username"] ?? "");
@@ -81,9 +82,10 @@ export function hiddenTopics(codes: Map<string, number | undefined>, settings: S
 
 function missingTopic(name: string): string {
   if (name.split(", ").every((one) => streamOf(one) !== one)) {
-    return `there is no dead letter queue ${name}: set deadLetters.queues of the stream in ${CATALOGUE} and run \`pulumi up\`, or consume with enableDLQ: false`;
+    return `there is no dead letter queue ${name}: set deadLetters.queues of the stream in ${CATALOGUE} and run \`pulumi up\`, or consume with enableDLQ: false. ${IF_DELETED}`;
   }
-  return `there is no topic ${name}: correct the name, or add its stream to ${CATALOGUE} and run \`pulumi up\``;
+  const deleted = "If the topic was deleted, restore it before anything creates it again: see docs/restore.md#a-topic-was-deleted";
+  return `there is no topic ${name}: correct the name, or add its stream to ${CATALOGUE} and run \`pulumi up\`. ${deleted}`;
 }
 
 function refusedTopic(name: string, action: "read" | "write to" | "use", settings: Settings): string {

@@ -30,7 +30,7 @@ test("sendBytes that a broker would refuse rejects", async () => {
 
   await assert.rejects(producer.sendBytes("states", Buffer.alloc(1000), "k"), /InvalidMessage.*max.message.bytes/);
   await assert.rejects(producer.sendBytes("states", "x"), /InvalidMessage.*compacted/);
-  await assert.rejects(producer.sendBytes("absent", "x"), /SettingsError.*no topic absent/);
+  await assert.rejects(producer.sendBytes("absent", "x"), /SettingsError.*no topic absent.*restore.md#a-topic-was-deleted/);
   assert.deepEqual(producer.sent, []);
 });
 

@@ -34,7 +34,7 @@ def test_send_with_shared_types_and_a_key_schema_records_only_valid_messages(top
     [
         (("states", b"x" * 1000, b"k"), InvalidMessage, "max.message.bytes"),
         (("states", b"x"), InvalidMessage, "compacted"),
-        (("absent", b"x"), SettingsError, "no topic absent"),
+        (("absent", b"x"), SettingsError, "no topic absent.*restore.md#a-topic-was-deleted"),
     ],
 )
 def test_send_bytes_that_a_broker_would_refuse_fails_its_delivery(call, error, reason):
