@@ -187,6 +187,7 @@ def _kind(node: DeclaredNode, fact: NodeFacts, view: View | None, quorum: Quorum
         (container is None, "unknown"),
         (container is not None and container.health == "starting" and probe is not Probe.ANSWERS, "starting"),
         (is_silent and probe is Probe.HANGS, "hangs"),
+        (is_silent and not is_out and probe is Probe.ANSWERS and fact.is_slow, "unknown"),
         (is_silent and not is_out and probe is Probe.ANSWERS and not is_late, "unreachable"),
         (is_silent and not is_out and (view is not None or is_late), "unknown"),
         (is_closed and probe is not Probe.ANSWERS, "starting"),

@@ -12,7 +12,7 @@ from messaging.engine.data_folders import missing_folder
 from messaging.engine.docker_engine import DockerEngineError, address_of, connected
 from messaging.kafka import cluster
 from messaging.kafka.cluster import View
-from messaging.kafka.protocol import Address, NodeError, NotListeningError
+from messaging.kafka.protocol import Address, NodeError, NotListeningError, SlowError
 from messaging.kafka.roll import MISSING, NodeContainer, NodeFacts
 from messaging.naming import BUILT_FROM_LABEL
 from messaging.security.credentials import Login
@@ -57,7 +57,8 @@ def _ask(candidates: Sequence[Address], cluster_id: str) -> NodeFacts:
             return NodeFacts(container=None, view=view, quorum=str(error), address=address)
     reason = "; ".join(map(str, errors)) or "another node uses its declared address"
     is_closed = any(isinstance(error, NotListeningError) for error in errors)
-    return NodeFacts(container=None, view=reason, quorum=reason, is_closed=is_closed)
+    is_slow = any(isinstance(error, SlowError) for error in errors)
+    return NodeFacts(container=None, view=reason, quorum=reason, is_closed=is_closed, is_slow=is_slow)
 
 
 def candidate_addresses(

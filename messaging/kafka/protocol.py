@@ -44,6 +44,10 @@ class ClosedError(NotListeningError):
     """A node closed the connection instead of answering."""
 
 
+class SlowError(NodeError):
+    """A node accepted the connection and did not answer in time, as under load."""
+
+
 class AccessError(NodeError):
     """The node rejects the client's login or certificate, or the client rejects the node's certificate."""
 
@@ -144,12 +148,14 @@ class NodeConnection:
         """Connects, or raises a :class:`NodeError`."""
         self._address = address
         self._throttled_until = 0.0
+        self._is_connected = False
         self._offered: versions.Offered | None = None
         with ExitStack() as opened:
             with self._errors_explained():
                 login = address.login.credentials() if address.login else None
                 connection = socket.create_connection((address.host, address.port), timeout=timeout)
                 self._socket = opened.enter_context(connection)
+                self._is_connected = True
                 self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 if login and login.is_encrypted:
                     encrypted = login.context().wrap_socket(self._socket, server_hostname=address.host)
@@ -260,6 +266,7 @@ class NodeConnection:
             raise _refused_handshake(self._address, error) from None
         except OSError as error:
             kind = NotListeningError if isinstance(error, ConnectionRefusedError) else NodeError
+            kind = SlowError if self._is_connected and isinstance(error, TimeoutError) else kind
             raise kind(f"{self._address} does not answer: {error.strerror or error}") from None
 
 

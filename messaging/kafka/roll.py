@@ -97,6 +97,8 @@ class NodeFacts:
     address: Address | None = None
     is_closed: bool = False
     """Whether it has no view because nothing listens at its address."""
+    is_slow: bool = False
+    """Whether it has no view although it accepted the connection, so that its address is right."""
     is_late: bool = False
     """Whether it has no view because the diagnosis timed out, which proves no fault."""
 

@@ -10,7 +10,7 @@ from messaging.admin import lookup
 from messaging.errors import CommandError
 from messaging.kafka import cluster, observe, protocol
 from messaging.kafka.node_findings import newest
-from messaging.kafka.protocol import Address, NotListeningError
+from messaging.kafka.protocol import Address, NotListeningError, SlowError
 from messaging.kafka.roll import MISSING, NodeContainer, NodeFacts
 from messaging.naming import BROKER
 from messaging.operations.health import checks, hosts
@@ -244,6 +244,7 @@ class Survey:
         silent = {name: why for name in views if isinstance(why := views[name].answer(), NoAnswer)}
         late = {name for name, why in silent.items() if why.is_late}
         closed = {name for name, why in silent.items() if isinstance(why.error, NotListeningError)}
+        slow = {name for name, why in silent.items() if isinstance(why.error, SlowError)}
         self._is_late = bool(views) and late == views.keys()
         return {
             node.name: NodeFacts(
@@ -252,6 +253,7 @@ class Survey:
                 quorum=_or_reason(quorums.get(node.name)),
                 address=addresses.get(node.name),
                 is_closed=node.name in closed,
+                is_slow=node.name in slow,
                 is_late=node.name in late,
             )
             for node in nodes

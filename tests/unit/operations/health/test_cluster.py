@@ -1,24 +1,30 @@
 """The findings of a cluster's diagnosis, and their severity."""
 
+import socket
 import time
 from dataclasses import asdict, replace
+from functools import partial
 
 import pytest
 
 from messaging import tokens
+from messaging.kafka import cluster, observe
 from messaging.kafka.availability import NO_LEADER, Partition, Quorum
 from messaging.kafka.cluster import Broker, Features, View
 from messaging.kafka.findings import ManualChange, Severity
+from messaging.kafka.protocol import Address
 from messaging.kafka.roll import NodeContainer, NodeFacts, Probe
 from messaging.naming import GIVEN_EXPIRES
 from messaging.operations.health import checks, diagnosis
 from messaging.operations.health.answers import Answers, ServiceAnswer, SurveyedNode
 from messaging.operations.health.hosts import InspectedContainer
 from messaging.operations.health.questions import NoAnswer
+from messaging.operations.health.survey import Survey
 from messaging.operations.repair import plan
 from messaging.report.drift import HealthFinding
 from messaging.security import certificates
 from messaging.stack.declared import NOTHING
+from tests.support.closed_port import CLOSED_PORT
 
 BEHIND = Quorum(leader_id=1, voters={1: 9000, 3: 1})
 NAMES = {"kafka-1": 1, "kafka-2": 2, "kafka-3": 3}
@@ -379,3 +385,20 @@ def test_a_certificate_of_ones_own_counts_if_it_expires_before_the_generated_one
 
     (finding,) = (finding for finding in result.findings if finding.kind == "certificate")
     assert "security.certificate expires in 5 days" in finding.cause
+
+
+@pytest.mark.parametrize(("listens", "kind"), [(True, "unknown"), (False, "unreachable")])
+def test_a_working_broker_is_unreachable_only_if_it_accepts_no_connection(monkeypatch, listens, kind):
+    monkeypatch.setattr(cluster, "ANSWER_SECONDS", 0.05)
+    monkeypatch.setattr(cluster, "call", partial(cluster.call, timeout=0.05))
+    with socket.create_server(("127.0.0.1", 0)) as busy:
+        port = busy.getsockname()[1] if listens else CLOSED_PORT
+        address = Address(host="127.0.0.1", port=port)
+        node = SurveyedNode(3, "kafka-3", broker=True)
+        of_health = Survey(None, None, 30)._facts([node], {node.name: address})
+        of_gate = observe.facts({node.name: [address]}, None, [node.name])
+    working = replace(up().container, probe=Probe.ANSWERS)
+
+    for seen in (of_health, of_gate):
+        (finding,) = judge(facts(up(), up(), replace(seen[node.name], container=working)), NAMES).findings
+        assert finding.kind == kind
