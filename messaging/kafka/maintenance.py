@@ -28,8 +28,9 @@ def may_stop(
     ``behind`` is the number of bytes that replicas out of sync still have to fetch, as far as known.
     """
     verdicts = []
+    declared = nodes
     for target in [node for node in nodes if node.name in names and facts[node.name].runs]:
-        verdicts.append(_may_stop(target, nodes, facts, behind))
+        verdicts.append(_may_stop(target, nodes, facts, behind, declared))
         # Judge the next node as if this one had already stopped.
         nodes = [node for node in nodes if node != target]
         facts = {node.name: _without(target.id, facts[node.name]) for node in nodes}
@@ -69,7 +70,11 @@ def restart_order(nodes: Sequence[RollNode], facts: Mapping[str, NodeFacts]) -> 
 
 
 def _may_stop(
-    target: RollNode, nodes: Sequence[RollNode], facts: Mapping[str, NodeFacts], behind: int
+    target: RollNode,
+    nodes: Sequence[RollNode],
+    facts: Mapping[str, NodeFacts],
+    behind: int,
+    declared: Sequence[RollNode],
 ) -> Verdict:
     # `decide` passes an up-to-date container unchecked, because no update stops it.
     verdict = roll.decide(replace(target, wanted=_ANOTHER), nodes, facts, behind=behind)
@@ -77,10 +82,11 @@ def _may_stop(
     single = {name for view in views for name in availability.interrupted(view.partitions, target.id)}
     reasons = []
     if single:
+        least = 1 + max(part.min_in_sync for view in views for part in view.partitions if part.name in single)
         reasons.append(
             f"{counted(len(single), 'partition')} with no spare replica would be unavailable "
             f"without {target.name}: {short_list(sorted(single))}. "
-            "`messaging rebalance --copies 3 --execute` adds replicas"
+            f"{roll.how_to_add_replicas(least, declared)}"
         )
     quorums = [fact.quorum for fact in facts.values() if isinstance(fact.quorum, Quorum)]
     if any(target.id in quorum.voters and len(quorum.voters) < _LEAST_QUORUM for quorum in quorums):

@@ -13,6 +13,7 @@ from messaging.kafka.protocol import Address
 from messaging.phrases import phrase, stack_key
 from messaging.text import counted, short_list
 
+_USUAL_REPLICAS = 3
 SHOWN = 8
 
 
@@ -181,6 +182,15 @@ def decide_move(
     return _safe(target, nodes, facts, behind, moves=True)
 
 
+def how_to_add_replicas(least: int, nodes: Sequence[RollNode]) -> str:
+    """Say how every topic gets at least this many replicas, and the usual three if the brokers allow it."""
+    brokers = sum(node.broker for node in nodes)
+    if brokers < least:
+        return f"Add brokers first: {least} replicas need {least} brokers"
+    copies = max(least, min(_USUAL_REPLICAS, brokers))
+    return f"Add replicas first: `messaging rebalance --copies {copies} --execute`"
+
+
 def move_refusal(target: RollNode, nodes: Sequence[RollNode], facts: Mapping[str, NodeFacts]) -> str:
     """Why the target cannot move to another host, however long one waits; empty if no reason is known."""
     single = {
@@ -194,8 +204,8 @@ def move_refusal(target: RollNode, nodes: Sequence[RollNode], facts: Mapping[str
         reason = "it is the only controller. Leave it where it is, or restore a backup into a new stack"
     elif single:
         reason = (
-            f"it has the only replica of {short_list(sorted(single), shown=SHOWN)}. Copy these topics first: "
-            "`messaging rebalance --copies 3 --execute`. Or delete them, if their messages may go"
+            f"it has the only replica of {short_list(sorted(single), shown=SHOWN)}. "
+            f"{how_to_add_replicas(2, nodes)}. Or delete these topics, if their messages may go"
         )
     elif all(fact.container and not fact.runs for fact in facts.values()):
         reason = "no node runs from which it could copy its data. Run `messaging start` first"

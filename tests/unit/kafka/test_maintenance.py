@@ -1,5 +1,6 @@
 """When a host's nodes may stop for maintenance, and when they have recovered."""
 
+import re
 from dataclasses import replace
 
 import pytest
@@ -102,3 +103,18 @@ def test_a_restart_begins_with_a_silent_broker_and_ends_with_the_active_controll
     facts = cluster(*SPREAD, **{"kafka-4": NodeFacts(container=RUNS, view="silence", quorum="silence")})
 
     assert restart_order(NODES, facts) == [f"kafka-{number}" for number in (4, 2, 3, 5, 1)]
+
+
+@pytest.mark.parametrize(
+    ("brokers", "min_in_sync", "copies"), [(2, 1, ["2"]), (2, 2, []), (5, 1, ["3"]), (5, 3, ["4"])]
+)
+def test_the_advised_replicas_fit_the_brokers_and_leave_one_to_spare(brokers, min_in_sync, copies):
+    replicas = BROKERS[:min_in_sync]
+    fact = cluster((replicas, replicas))["kafka-1"]
+    partition = replace(fact.view.partitions[0], min_in_sync=min_in_sync)
+    nodes = [replace(node, broker=node.id <= brokers) for node in NODES]
+    facts = {node.name: replace(fact, view=replace(fact.view, partitions=(partition,))) for node in nodes}
+
+    (reason,) = may_stop({"kafka-1"}, nodes, facts).reasons
+
+    assert re.findall(r"--copies (\d)", reason) == copies

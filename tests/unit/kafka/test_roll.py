@@ -296,3 +296,10 @@ def test_no_node_moves_without_a_quorum_to_copy_from():
     assert move_refusal(NODES[2], NODES, named(down(), down(), down()))
     assert move_refusal(NODES[0], NODES[:1], {"kafka-1": up()})
     assert not decide_move(NODES[2], NODES, named(replace(up(), quorum="timed out"), down(), down())).passes
+
+
+def test_a_refused_move_advises_no_more_replicas_than_there_are_brokers():
+    alone = with_replicas((3,), (3,))
+    nodes = [replace(NODES[0], broker=False), *NODES[1:]]
+
+    assert "--copies 2 " in move_refusal(nodes[2], nodes, named(alone, alone, alone))
