@@ -20,8 +20,8 @@ from pulumi import dynamic
 from pulumi.runtime.proto import engine_pb2, engine_pb2_grpc
 
 from components.dynamic import refreshing
-from components.dynamic.advice import with_stack
 from messaging.errors import MessagingError
+from messaging.kafka.findings import with_stack
 from messaging.kafka.protocol import Address
 from messaging.phrases import for_any_program
 from messaging.security.credentials import Login

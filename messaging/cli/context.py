@@ -1,6 +1,7 @@
 """Gives a command its stack, or the cluster of ``--brokers``, from typer's context."""
 
 import os
+import shlex
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -47,6 +48,18 @@ class ClusterOptions:
             "-X": self.properties,
         }
         return [option for option, value in values.items() if value and option not in self.from_variables]
+
+    def arguments(self) -> str:
+        """Return the options with which an advised command reaches the same cluster."""
+        options = [("--stack", self.stack), ("--platform", self.platform)]
+        if not self._uses_stack():
+            options = [
+                ("--brokers", self.brokers),
+                ("--registry", self.registry),
+                ("--client-config", self.client_config),
+                *(("-X", setting) for setting in self.properties),
+            ]
+        return "".join(f" {option} {shlex.quote(value)}" for option, value in options if value)
 
     def settings(self) -> Mapping[str, str]:
         """Return the client settings of a cluster without a stack; empty if the command uses a stack."""

@@ -146,7 +146,8 @@ def delete(ctx: typer.Context, names: TopicNames, dry_run: DryRun = False, yes: 
         if silent := [str(key[1]) for key in topic.partition_ids if key not in marks]:
             loss += f", and all in the partitions that do not answer ({', '.join(silent)})"
         if topic.name in platform.topics:
-            loss += ". It is in the catalogue: `messaging topic create-iot-topics` creates it again, empty"
+            create = f"messaging topic create-iot-topics{context.target(ctx).arguments()}"
+            loss += f". It is in the catalogue: `{create}` creates it again, empty"
         consent.require(topic.name, loss)
 
     def delete_topic(name: str) -> None:
@@ -235,7 +236,7 @@ def trim(
         consent.show_result(f"{name} has no messages before {before}", topic=name, deleted=0)
         return
     if dry_run:  # Kafka cannot validate a trim without doing it
-        topics.refuse_untrimmable(cluster, name)
+        topics.refuse_untrimmable(cluster, name, context.target(ctx).arguments())
     consent.require(name, f"This deletes up to {lost:,} of the oldest messages of {name} in {platform.name}")
     if consent.acts:
         alter_topics.delete_before(admin, ends)

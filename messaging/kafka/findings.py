@@ -1,11 +1,15 @@
 """What a diagnosis finds. `health`, `doctor`, `repair`, the drift report and the gates all present these."""
 
 import enum
+import re
+import shlex
 from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any
 
 from messaging.phrases import join_phrases
+
+_COMMAND = re.compile(r"`((?:messaging|pulumi) [^`]+)`")
 
 
 class Severity(enum.IntEnum):
@@ -80,3 +84,21 @@ def worst(findings: Iterable[Finding]) -> Severity:
 def command(words: str, stack: str, platform: str = "") -> str:
     """Returns a command of `messaging` for a stack, and for one of its platforms."""
     return f"messaging {words} --stack {stack}{platform and f' --platform {platform}'}"
+
+
+def with_stack(message: str, stack: str, platform: str = "") -> str:
+    """Add ``--stack`` to `pulumi` and `messaging` commands in backticks, and ``--platform`` to ours.
+
+    This works on finished messages, because many come from code that does not know the stack. Names of
+    topics, hosts and containers cannot contain backticks; a user's own sentence can.
+    """
+
+    def complete(match: re.Match[str]) -> str:
+        command = match[1]
+        if "--stack" not in command:
+            command += f" --stack {shlex.quote(stack)}"
+        if platform and command.startswith("messaging ") and "--platform" not in command:
+            command += f" --platform {shlex.quote(platform)}"
+        return f"`{command}`"
+
+    return _COMMAND.sub(complete, message) if stack else message

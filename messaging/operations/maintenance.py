@@ -8,6 +8,7 @@ from operator import attrgetter
 from messaging.errors import CommandError
 from messaging.kafka import maintenance, observe
 from messaging.kafka.cluster import View
+from messaging.kafka.findings import with_stack
 from messaging.kafka.leadership import LeaderRebalance
 from messaging.kafka.roll import NodeFacts, ProgressTimeout, RollNode, Verdict
 from messaging.stack import state as states
@@ -139,7 +140,8 @@ class NodeWatcher:
 
         def refuse(verdict: Verdict, waited: float) -> None:
             if patience.is_over(verdict, waited):
-                raise CommandError("\n  - ".join((f"{refusal}. After {waited:.0f} s:", *verdict.reasons)))
+                text = "\n  - ".join((f"{refusal}. After {waited:.0f} s:", *verdict.reasons))
+                raise CommandError(with_stack(text, self.containers.stack))
 
         def report(verdict: Verdict, waited: float) -> None:
             log.info("%s (%.0f s): %s", waiting, waited, "; ".join(verdict.reasons[:3]))

@@ -40,7 +40,9 @@ def without_entry(deployment: Mapping[str, Any], name: str, stack: str) -> tuple
     if not streams and not any(name in names for names in checked):
         raise CommandError(f"the stack {stack} has no stream or plain topic {name}")
     if deployment.get("pending_operations"):
-        raise CommandError("the stack has unfinished operations. Run `messaging repair` first")
+        raise CommandError(
+            f"the stack has unfinished operations. Run `messaging repair --stack {stack}` first"
+        )
     gone = [item for item in resources if streams & {item["urn"], item.get("parent")}]
     urns = {item["urn"] for item in gone}
     topics = sorted({name, *(item["id"] for item in gone if item["type"] == tokens.TOPIC)})

@@ -97,13 +97,16 @@ def plan_trim(cluster: KafkaReader, name: str, before: str, numbers: str = "") -
     return ends, sum(ends[partition] - mark.low for partition, mark in marks.items())
 
 
-def refuse_untrimmable(cluster: KafkaReader, name: str) -> None:
-    """Raise an error if Kafka would refuse to trim the topic because it is only compacted."""
+def refuse_untrimmable(cluster: KafkaReader, name: str, arguments: str) -> None:
+    """Raise an error if Kafka would refuse to trim the topic because it is only compacted.
+
+    `arguments` choose the cluster in the advised command.
+    """
     settings = {entry.name: entry.value for entry in cluster.topic_config(name, deadline())}
     if settings.get("cleanup.policy") == "compact":
         raise CommandError(
             f"{name} cannot be trimmed: its cleanup.policy is compact, and Kafka needs delete in it. "
-            f"To delete a key, run `messaging topic produce {name} --key KEY --tombstone`"
+            f"To delete a key, run `messaging topic produce {name} --key KEY --tombstone{arguments}`"
         )
 
 

@@ -65,7 +65,8 @@ def prepare(
             raise CommandError(
                 f"nothing was repaired: a run of the stack {stack.name} was killed, and repair cannot clean "
                 f"up after it in a stack with several platforms. Run `pulumi refresh --stack {stack.name}`, "
-                "then `messaging reclaim` for each platform, then `pulumi up`"
+                f"then `messaging reclaim --stack {stack.name} --platform NAME` for each platform, then "
+                f"`pulumi up --stack {stack.name}`"
             )
         topics: set[str] = set()
         with suppress(NodeError):

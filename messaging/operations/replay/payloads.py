@@ -36,7 +36,8 @@ def deployed_route(stack: Stack, cluster_id: str, stream: str) -> Route:
         if text and resource["urn"] in streams and (plain := json.loads(text))["stream"] == stream:
             return Route.of_plain(plain)
     raise CommandError(
-        f"the stack {stack.name} has no route for it. Give the stream `mqtt`, and run `pulumi up`"
+        f"the stack {stack.name} has no route for it. Give the stream `mqtt`, and run "
+        f"`pulumi up --stack {stack.name}`"
     )
 
 

@@ -8,8 +8,10 @@ import pytest
 from typer.testing import CliRunner
 
 from messaging.cli import backup, context, importing
+from messaging.cli.context import ClusterOptions
 from messaging.cli.main import app
 from messaging.errors import CommandError
+from messaging.operations.topics import refuse_untrimmable
 
 pytestmark = pytest.mark.usefixtures("project")
 
@@ -79,3 +81,19 @@ def test_import_advises_adoption_only_for_a_stack_on_an_existing_cluster(monkeyp
 
     assert ('kafka.adopt: ["a"]' in result.stderr) is is_existing
     assert ("docs/migrating.md" in result.stderr) is not is_existing
+
+
+@pytest.mark.parametrize(
+    ("chosen", "arguments"),
+    [
+        ({}, "--stack prod"),
+        ({"platform": "eu"}, "--stack prod --platform eu"),
+        ({"brokers": "b:9092", "client_config": "my file"}, "--brokers b:9092 --client-config 'my file'"),
+    ],
+)
+def test_an_advised_command_goes_to_the_cluster_of_the_command_that_printed_it(chosen, arguments):
+    compacted = [SimpleNamespace(name="cleanup.policy", value="compact")]
+    cluster = SimpleNamespace(topic_config=lambda *_: compacted)
+
+    with pytest.raises(CommandError, match=f"--tombstone {arguments}`"):
+        refuse_untrimmable(cluster, "latest", ClusterOptions("prod", **chosen).arguments())

@@ -178,7 +178,7 @@ def test_clean_up_in_a_stack_with_two_platforms_is_refused(containers, pulumi):
         read_unlocked=Stack(Path.cwd(), "dev").read_unlocked,
     )
 
-    with pytest.raises(MessagingError, match="several platforms"):
+    with pytest.raises(MessagingError, match=r"several platforms.*reclaim --stack dev"):
         run.prepare(stack, containers)
 
 

@@ -59,7 +59,7 @@ def test_released_stream_leaves_the_state_and_may_be_removed_from_the_catalogue(
     [
         (state(), "a.dlq", "no stream or plain topic a.dlq"),
         ({}, "a", "no stream or plain topic a"),
-        (state() | {"pending_operations": [{}]}, "a", "unfinished"),
+        (state() | {"pending_operations": [{}]}, "a", "unfinished.*repair --stack dev"),
     ],
 )
 def test_a_release_that_would_break_the_state_is_refused(before, name, words):
