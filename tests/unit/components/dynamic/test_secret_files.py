@@ -30,11 +30,12 @@ def test_a_reload_announces_a_new_certificate_only_if_there_is_one(
 ):
     engine = SimpleNamespace(containers=lambda **_: ["kafka-lb"])
     monkeypatch.setattr(secret_files, "connected", lambda _: nullcontext(engine))
-    for step in ("write", "reload", "_wait_until_served"):
-        monkeypatch.setattr(secret_files, step, lambda *_: None)
+    for step in ("write", "reload", "until"):
+        monkeypatch.setattr(secret_files, step, lambda *_, **__: True)
     monkeypatch.setattr(certificates, "first_as_der", str.encode)
     files = {CLIENTS_FILE: "old", "passwords": "old"}
-    olds = {"container": "kafka-lb", "volume": "v", "dockerHost": "", "listener": {"port": 1}, "files": files}
+    listener = {"host": "localhost", "port": 9190}
+    olds = {"container": "kafka-lb", "volume": "v", "dockerHost": "", "listener": listener, "files": files}
 
     SecretFilesProvider().update("", olds, olds | {"files": files | {changed: "new"}})
 
