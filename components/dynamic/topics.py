@@ -74,11 +74,11 @@ def refusals(
         refused += kafka_drift.of_existing_names(changes, sizes)
         known = {*changes.get("adopted", ()), *changes.get("created", ())}
         if foreign := [name for name in props.get("newTopics", ()) if name in counts and name not in known]:
+            # Deleting them is no way out: Pulumi would create them, and then delete the old parent's.
             refused.append(
                 f"the cluster already has topics that it would create: {', '.join(foreign)}. If the Stream "
                 "has another parent now, name the old one in the option `aliases`. Otherwise choose another "
-                "name; or if the messages may go, run "
-                + ", ".join(f"`messaging topic delete {name}`" for name in foreign)
+                "name"
             )
         settings = props.get("topicSettings", {})
         refused += kafka_drift.of_topics(address, changes, sizes, settings, brokers=brokers, timeout=timeout)
