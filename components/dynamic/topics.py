@@ -155,8 +155,8 @@ def _more_replicas(present: Mapping[str, Size], recorded: RecordedSizes) -> Iter
             yield (
                 f"topic {name} has {size.replicas} replicas and would have {wanted.replicas}, but an update "
                 f"moves no data. Put {size.replicas} back. Once {wanted.replicas} brokers run, `messaging "
-                f"rebalance --copies {wanted.replicas} --execute` raises all topics, and all streams must "
-                "then declare that: see docs/runbooks.md#more-copies"
+                f"rebalance --copies {wanted.replicas} --execute` raises all topics. Then run `pulumi "
+                "refresh`, and declare that number for all streams: see docs/runbooks.md#more-copies"
             )
 
 

@@ -56,7 +56,10 @@ def rebalance(
         )
     moves = carry_out(nodes, goal, rate=throttle) if consent.acts else plan(nodes, goal)
     if copies and moves:
-        note(f"set `cluster.replicationFactor`, or a stream's `replicas`, to {copies}, too")
+        note(
+            f"after the move, run `pulumi refresh --stack {stack.name}`, and set "
+            f"`cluster.replicationFactor`, or a stream's `replicas`, to {copies}, too"
+        )
     lines = [f"{move.name}: {[*move.before]} -> {[*move.after]}" for move in moves]
     how = f"{consent.how_to_act()} to do it" if dry_run else "--execute does it"
     outcome = "moved" if consent.acts else f"to move ({how})"

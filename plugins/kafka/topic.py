@@ -30,8 +30,9 @@ class Topic(Entry):
         if olds.get("name") != name or UNKNOWN in (old, new) or old in (None, new) or _shrinks(olds, news):
             return []
         reason = (
-            f"the replication factor of topic {name} is {old}, and {new} would move data: do that with "
-            f"kafka-reassign-partitions, then `pulumi refresh`; or set it back to {old}"
+            f"the replication factor of topic {name} is {old}, and {new} would move data. If Kafka has "
+            f"{new} replicas already, run `pulumi refresh`. Otherwise first move the data with "
+            f"kafka-reassign-partitions, or set it back to {old}"
         )
         return [("replicationFactor", reason)]
 

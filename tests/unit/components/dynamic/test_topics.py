@@ -106,6 +106,7 @@ def test_more_replicas_are_refused_with_the_command_that_adds_them(failures):
     (reason,) = failures({"readings": 3}, recorded=sizes((3, 2), (3, 3)))
 
     assert "messaging rebalance --copies 3 --execute" in reason
+    assert "pulumi refresh" in reason
 
 
 def test_taking_back_a_change_that_was_saved_but_failed_is_refused_until_a_refresh(failures):
