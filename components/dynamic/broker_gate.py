@@ -16,7 +16,7 @@ import socket
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final, cast
 
-from components.dynamic import advice, canary_report, start_check
+from components.dynamic import advice, canary_report, restart_check, start_check
 from components.dynamic.gate_nodes import (
     MOVES_FROM,
     addresses_by_name,
@@ -85,7 +85,8 @@ class BrokerGateProvider(EmptyProvider):
             yield refusal
             return
         before = olds.get("settings", {})
-        if olds and (changed := reasons(before, news["settings"])):
+        changed = reasons(before, news["settings"]) if olds else []
+        if changed:
             (notify if previewing else show_status)(f"restarting {news['node']}: {short_list(changed)}")
         if olds and not news["previous"]:
             _report_new_release(before.get("image", ""), news["settings"]["image"])
@@ -93,6 +94,8 @@ class BrokerGateProvider(EmptyProvider):
         if (former := former_engine(olds, news)) is not None:
             news[MOVES_FROM] = former
             yield from _move_refusals(olds, news)
+        if previewing:
+            yield from restart_check.refusals(olds, news, restarts=bool(changed))
         # An update need not check a new node: its start shows any fault.
         # Checking one broker and one controller covers all other nodes.
         own = own_node(news)

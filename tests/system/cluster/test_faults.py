@@ -113,15 +113,17 @@ def test_a_rolling_restart_with_a_stopped_broker_is_refused_until_roll_first_nam
     production.container("kafka-3").stop(timeout=60)
     set_kafka(production, "queued.max.requests", 800)
 
-    refused = production.up("--skip-preview", check=False, timeout=UP_SECONDS)
-
-    assert refused.code != 0
-    assert f"pulumi config set messaging:rollFirst {last}" in refused.text
+    for refused in (
+        production.pulumi("preview", check=False),
+        production.up("--skip-preview", check=False, timeout=UP_SECONDS),
+    ):
+        assert refused.code != 0
+        assert f"pulumi config set messaging:rollFirst {last}" in refused.text
     assert ids(production) == before
 
     production.configure("rollFirst", last)
     with traffic.stretch() as stretch:
-        production.up("--skip-preview", timeout=UP_SECONDS)
+        production.up(timeout=UP_SECONDS)
     production.pulumi("config", "rm", "messaging:rollFirst")
 
     assert_nothing_lost(stretch)

@@ -1,8 +1,10 @@
 """Tests BrokerGate: its wait, its messages and its comparison of containers. No real time passes."""
 
+from collections import defaultdict
+
 import pytest
 
-from components.dynamic import broker_gate, canary_report, start_check
+from components.dynamic import broker_gate, canary_report, restart_check, start_check
 from components.dynamic.provider import Refusal
 from messaging.engine.docker_engine import NoAnswerError
 from messaging.kafka import cluster, observe
@@ -296,6 +298,7 @@ class FakeStartCheck:
 def kafka(monkeypatch):
     fake = FakeStartCheck()
     monkeypatch.setattr(start_check, "faults", fake.faults)
+    monkeypatch.setattr(restart_check, "refusals", lambda *_, **__: [])
     return fake
 
 
@@ -438,3 +441,35 @@ def test_a_move_is_checked_until_the_container_has_left(monkeypatch, before, fou
     failures = broker_gate.BrokerGateProvider().check(news | before, news).failures
 
     assert ["cannot move" in failure.reason for failure in failures] == [True] * moves
+
+
+@pytest.mark.parametrize(
+    ("stopped", "restarted", "refused"),
+    [(3, {1, 2, 3}, [1]), (1, {1, 2, 3}, []), (1, {2}, [2]), (1, set(), [])],
+    ids=["it comes last", "it comes first", "it stays", "nothing restarts"],
+)
+def test_preview_refuses_a_restart_beside_a_stopped_node_unless_that_gets_a_new_container_first(
+    monkeypatch, stopped, restarted, refused
+):
+    view = cluster.View(cluster_id="c", brokers=(), partitions=())
+    facts = {
+        f"kafka-{number}": NodeFacts(
+            container=NodeContainer(
+                state="exited" if number == stopped else "running",
+                built_from="old" if number in restarted else "h",
+            ),
+            view="no answer" if number == stopped else view,
+            quorum="not asked",
+        )
+        for number in (1, 2, 3)
+    }
+    monkeypatch.setattr(restart_check, "facts_of", lambda *_: facts)
+    monkeypatch.setattr(restart_check, "_earlier", defaultdict(dict))
+
+    refusals = {
+        number: checked(gate(number), gate(number, ports="new") if number in restarted else gate(number))
+        for number in (1, 2, 3)
+    }
+
+    assert [number for number in refusals if refusals[number]] == refused
+    assert all(f"kafka-{stopped}" in refusals[number][0] for number in refused)
