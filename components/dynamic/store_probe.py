@@ -107,7 +107,12 @@ def _run(
     )
     try:
         container = client.create_container(
-            image, command, user=user or None, environment=service_settings.ENVIRONMENT, host_config=config
+            image,
+            command,
+            user=user or None,
+            environment=service_settings.ENVIRONMENT,
+            host_config=config,
+            use_config_proxy=False,  # the service gets no proxy from the operator's Docker settings either
         )
         try:
             if files:

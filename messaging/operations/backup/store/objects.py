@@ -1,4 +1,4 @@
-"""Reads and writes the objects of a bucket or folder through obstore, and explains its failures."""
+"""Reads and writes the objects of a bucket or folder through obstore."""
 
 import os
 import re
@@ -14,57 +14,20 @@ from typing import Any
 from obstore import exceptions
 from obstore.store import LocalStore, S3Store
 
-from messaging.operations.backup.store.errors import AwayError, ConflictError, MissingError, StoreError
+from messaging.operations.backup.store import failures
+from messaging.operations.backup.store.errors import ConflictError, MissingError, StoreError
 from messaging.operations.backup.store.layout import RECORDS
 from messaging.operations.backup.store.location import Location
+from messaging.waiting import until
 
 UNFINISHED = "unfinished"
 """The folder of probes, and of files that are not yet on disk."""
 _DRAFT = re.compile(r"[0-9a-f]{32}(#\d+)?")
 _UNFINISHED_SECONDS = 3600
 _REQUEST_SECONDS = 300
+_MOST_RETRIES = 1_000_000
+"""So many that only the time limits them."""
 _ENVIRONMENT = threading.Lock()
-_CAUSES = (
-    (r"NoSuchBucket", "has no bucket {bucket}: create it, or correct the name"),
-    (
-        r"RequestTimeTooSkewed",
-        "refuses requests because its clock and this machine's differ: set the clocks",
-    ),
-    (
-        r"InvalidAccessKeyId|SignatureDoesNotMatch|InvalidToken|ExpiredToken|401 Unauthorized",
-        "refuses the login: check the access key {key} and its secret",
-    ),
-    (
-        r"AuthorizationHeaderMalformed|PermanentRedirect|redirect without LOCATION",
-        "is not in the region {region}: give the bucket's region",
-    ),
-    (
-        r"os error (28|122|69)\b|StorageFull|Quota ?Exceeded|507 Insufficient|[Nn]o writable volumes",
-        "is full: make room, or shorten `keep`",
-    ),
-    (
-        r"AccessDenied",
-        "denies the access key {key} the right to {verb}: allow it to list, read, write and delete",
-    ),
-    (r"403 Forbidden", "refuses the login: check the access key {key}, its secret and its rights"),
-    (r"501 Not Implemented", "lacks a part of S3, such as create-only writes: upgrade the server"),
-    (r"500 Internal", "fails to {verb} with an internal error: check its log, and whether it is full"),
-    (r"os error (1|13)\b", "denies user {user} the right to {verb}: change the folder's owner or mode"),
-    (r"os error 30\b", "is on a read-only file system: mount it for writing"),
-    (
-        r"(?i)certificate|UnknownIssuer",
-        "has a certificate that is not trusted: check the endpoint's name, and give its `authority`",
-    ),
-    (r"InvalidContentType|corrupt message", "does not speak TLS: check the endpoint's scheme and port"),
-)
-_AWAY = (
-    (r"(?i)dns error|failed to lookup", "cannot be reached, as its name is unknown: check the endpoint"),
-    (r"(?i)timed out|TimedOut", "does not answer in time: check that it runs, and the network"),
-    (
-        r"(?i)error sending request|connection (refused|reset|closed)|50[234] ",
-        "is down or cannot be reached: check that it runs, and the endpoint",
-    ),
-)
 
 
 class Objects:
@@ -75,6 +38,7 @@ class Objects:
         if faults := location.faults():
             raise StoreError(f"the backup store {location.to} cannot be used: {'; '.join(faults)}")
         self.location = location
+        self._seconds = seconds
         self._root = None if location.is_s3 else Path(location.to).expanduser().absolute()
         with self._explained("open"), _without_amazon_variables():
             self._bucket = _bucket(location, seconds) if location.is_s3 else None
@@ -114,7 +78,7 @@ class Objects:
         """Write an object, whole and durably. With `create`, raise a ConflictError if it exists."""
         with self._explained("write", name):
             if self._root is None:
-                self._store.put(name, data, mode="create" if create else "overwrite", use_multipart=False)
+                self._put_in_bucket(name, data, create=create)
                 return
             # obstore does not sync files, so after a power cut a name could be there without its content.
             draft = f"{UNFINISHED}/{secrets.token_hex(16)}"
@@ -127,6 +91,29 @@ class Objects:
                     (self._root / draft).unlink()
             for folder in Path(name).parents:
                 _sync(self._root / folder)
+
+    def _put_in_bucket(self, name: str, data: bytes, *, create: bool) -> None:
+        def is_written() -> bool:
+            try:
+                self._store.put(name, data, mode="create" if create else "overwrite", use_multipart=False)
+            except (exceptions.AlreadyExistsError, exceptions.PreconditionError):
+                # obstore also says so if S3 has met another request, stored nothing, and asks for a retry.
+                if self.has(name):
+                    raise
+                return False
+            return True
+
+        try:
+            is_done = until(is_written, seconds=self._seconds, pause=0.2)
+        except exceptions.BaseError as error:
+            if not failures.asks_for_checksum(str(error)):
+                raise
+            # Only on demand, because some servers refuse the header.
+            with _without_amazon_variables():
+                self._bucket = _bucket(self.location, self._seconds, checksum_algorithm="SHA256")
+            is_done = until(is_written, seconds=self._seconds, pause=0.2)
+        if not is_done:
+            raise self.error(f"keeps reporting a conflict for {name}, which it does not have: check its log")
 
     def delete(self, names: Sequence[str]) -> None:
         """Delete objects, in any order; those that are already gone do not matter."""
@@ -169,27 +156,10 @@ class Objects:
             is_missing = isinstance(error, FileNotFoundError | exceptions.NotFoundError)
             if is_missing and verb == "read" and "NoSuchBucket" not in text:
                 raise self.error(f"lacks {name}", MissingError) from None
-            raise self.error(*_cause(self.location, verb, text)) from None
+            raise self.error(*failures.cause(self.location, verb, text)) from None
 
 
-def _cause(location: Location, verb: str, text: str) -> tuple[str, type[StoreError]]:
-    """Return what is wrong with the store and what to do, from obstore's long message."""
-    # Names of topics, buckets and folders may contain any of the words that are looked for.
-    words = re.sub(
-        r"https?://\S+|<(Key|Resource|BucketName)>.*?</\1>|[^\s<>]*/[^\s<>]*(?<![<])",
-        "",
-        text.replace("</", "<"),
-    )
-    names = {"bucket": location.bucket, "key": location.access_key, "region": location.region or "us-east-1"}
-    for kind, causes in ((StoreError, _CAUSES), (AwayError, _AWAY)):
-        for pattern, cause in causes:
-            if re.search(pattern, words):
-                return cause.format(**names, verb=verb, user=os.geteuid()), kind
-    status = re.search(r"status code: (\d{3}[\w ]*)", text)
-    return f"failed to {verb}: {status[1] if status else text.partition(chr(10))[0][:200]}", StoreError
-
-
-def _bucket(location: Location, seconds: float) -> S3Store:
+def _bucket(location: Location, seconds: float, **options: Any) -> S3Store:
     region = location.region or "us-east-1"
     client: Any = {
         "allow_http": location.endpoint.startswith("http://"),
@@ -209,9 +179,10 @@ def _bucket(location: Location, seconds: float) -> S3Store:
         access_key_id=location.access_key,
         secret_access_key=location.secret,
         **temporary,
+        **options,
         client_options=client,
         retry_config={
-            "max_retries": 5,
+            "max_retries": _MOST_RETRIES,
             "retry_timeout": timedelta(seconds=seconds),
             "backoff": {
                 "init_backoff": timedelta(seconds=0.1),

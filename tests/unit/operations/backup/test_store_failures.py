@@ -85,3 +85,69 @@ def test_store_ignores_aws_environment_variables(monkeypatch):
         failure(endpoint, token="ours")
     assert [headers["x-amz-security-token"] for headers in requests] == [None, "ours"]
     assert not strays
+
+
+@contextmanager
+def refusing(refusal):
+    """A server that stores each write for which `refusal` returns no status and message. Yields its store."""
+    stored = {}
+
+    class Handler(BaseHTTPRequestHandler):
+        def do_PUT(self):
+            content = self.rfile.read(int(self.headers["Content-Length"]))
+            status, message = refusal(self.headers) or (200, "")
+            if not message:
+                stored[self.path] = content
+            self.answer(status, message and f"<Error><Code>No</Code><Message>{message}</Message></Error>")
+
+        def do_HEAD(self):
+            self.answer(404, "")
+
+        def answer(self, status, body):
+            self.send_response(status)
+            self.send_header("ETag", '"1"')
+            self.send_header("Content-Length", str(len(body)))
+            self.end_headers()
+            self.wfile.write(body.encode())
+
+        def log_message(self, *_):
+            pass
+
+    with HTTPServer(("127.0.0.1", 0), Handler) as server:
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        endpoint = f"http://127.0.0.1:{server.server_port}"
+        yield Store.open(Location("s3://acme/prod", endpoint, access_key="key", secret=SECRET)), stored
+        server.shutdown()
+
+
+@pytest.mark.parametrize(
+    "refusals",
+    [[(503, "SlowDown")] * 7, [(409, "Another request is under way")]],
+    ids=["throttling", "conflict"],
+)
+def test_a_write_is_repeated_until_the_store_takes_it(refusals):
+    left = [*refusals]
+    with refusing(lambda _: left and left.pop()) as (store, stored):
+        store.objects.put("points/1", b"x", create=True)
+
+    assert stored == {"/acme/prod/points/1": b"x"}
+
+
+def test_only_a_bucket_that_asks_for_checksums_gets_them():
+    def with_object_lock(headers):
+        return (
+            None if headers["x-amz-checksum-sha256"] else (400, "Content-MD5 OR x-amz-checksum- is required")
+        )
+
+    def without_checksums(headers):
+        return (400, "Unsupported header") if headers["x-amz-checksum-sha256"] else None
+
+    for server in (with_object_lock, without_checksums):
+        with refusing(server) as (store, stored):
+            store.objects.put("points/1", b"x")
+        assert stored
+
+
+def test_an_unknown_error_has_the_servers_own_reason():
+    with refusing(lambda _: (400, "the key &apos;k&apos; is disabled")) as (store, _):
+        assert "No: the key 'k' is disabled" in failure(store.location.endpoint)
