@@ -6,6 +6,7 @@ second from the message.
 
 import time
 from collections.abc import Callable, Mapping
+from functools import lru_cache
 from typing import Any
 
 from messaging.client.errors import InvalidMessage, SettingsError, Unreadable
@@ -24,6 +25,7 @@ RENEWAL = 10.0
 """After how many seconds a missing schema for keys is requested again."""
 DENIED = (401, 403)
 """The statuses with which a registry rejects a login."""
+_REMEMBERED_KEY_IDS = 1024
 
 
 class UnusableError(RegistryError):
@@ -54,6 +56,7 @@ class Codec:
         """Topics whose schema for keys is not Avro."""
         self._absent: dict[int, str] = {}
         self._absent_since = -ABSENCE_SECONDS
+        self._key_schema = lru_cache(_REMEMBERED_KEY_IDS)(self._fetch_key_schema)
 
     def newest(self, subject: str) -> wire.Coder | None:
         """The subject's newest schema, which is fetched once and then kept; None if it has none yet."""
@@ -125,6 +128,28 @@ class Codec:
         if reader and reader.id == wire.id_of(data):
             self._current[topic, data[: wire.HEADER]] = reader
         return value
+
+    def value_by_id(self, data: bytes) -> Any:
+        """The value of a message as it was written, for a topic without a subject."""
+        return self._read(data, None)
+
+    def key_by_id(self, data: bytes | None) -> Any:
+        """The same for its key: text or bytes, unless it fits the schema that it names."""
+        schema_id = wire.id_of(data) if data else None
+        if not (data and schema_id):
+            return plain_key(data)
+        try:
+            schema = self._key_schema(schema_id)
+            return schema.read(data) if schema else data
+        except wire.WireError:
+            return data
+
+    def _fetch_key_schema(self, schema_id: int) -> wire.Coder | None:
+        try:
+            schema = wire.WireCodec(self._registry).schema(schema_id)
+        except wire.WireError:
+            return None
+        return schema if schema.is_canonical else None
 
     def value_as(self, data: bytes, generated: Any) -> Any:
         """Decodes a value as an instance of a generated class. `value` must have read these bytes first."""

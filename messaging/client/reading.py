@@ -3,7 +3,7 @@
 from typing import Any
 
 from messaging.client.codec import Codec, plain_key
-from messaging.client.errors import Abandoned, SettingsError
+from messaging.client.errors import Abandoned, SettingsError, Unreadable
 from messaging.client.message import Message, RecordDecoder
 from messaging.registry import wire
 
@@ -26,17 +26,33 @@ class Bytes:
         return generated.FromString(data)
 
 
-class _PresumedBytes(Bytes):
-    """Decodes a topic that looks plain, but may be a stream without queues whose schema the registry lost."""
+class _ById:
+    """Decodes a message that names a schema, in a topic that has no subject: a restore makes such copies."""
 
-    def value(self, topic: str, data: bytes) -> bytes:
-        if number := wire.id_of(data):
+    def __init__(self, codec: Codec) -> None:
+        self._codec = codec
+
+    def value(self, topic: str, data: bytes) -> Any:
+        try:
+            return self._codec.value_by_id(data)
+        except Unreadable as error:
             raise Abandoned from SettingsError(
-                f"a message of {topic} begins with the schema id {number}, but there was no schema "
-                f"{topic}-value. If it is a stream, check the registry's url, run `pulumi up`, and restart "
-                "the consumer. If it is a plain topic, pass plain=True"
+                f"a message of {topic} begins with the schema id {wire.id_of(data)}, but there was no schema "
+                f"{topic}-value, and that id does not decode it: {error}. If it is a stream, check the "
+                "registry's url, run `pulumi up`, and restart the consumer. If it is a plain topic, pass "
+                "plain=True"
             )
-        return data
+
+    def key(self, data: bytes | None, topic: str) -> Any:
+        del topic
+        return self._codec.key_by_id(data)
+
+    def value_as(self, data: bytes, generated: Any) -> Any:
+        return self._codec.value_as(data, generated)
+
+
+class _PresumedBytes(Bytes):
+    """Decodes the other messages of a topic that has neither a subject nor a dead letter queue."""
 
 
 class Reading:
@@ -44,6 +60,7 @@ class Reading:
 
     def __init__(self, codec: Codec, *, plain: bool) -> None:
         self._codec = codec
+        self._by_id = _ById(codec)
         self._plain = plain
         self._decoders: dict[str, RecordDecoder] = {}
         self.without_queues: set[str] = set()
@@ -54,6 +71,8 @@ class Reading:
         topic = record.topic()
         decoder = self._decoders.get(topic) or self._decoders.setdefault(topic, self._choose(topic))
         data = record.value()
+        if type(decoder) is _PresumedBytes and wire.id_of((record.key() if data is None else data) or b""):
+            decoder = self._by_id
         return Message(None if data is None else decoder.value(topic, data), record, decoder, attempt)
 
     def lacks_schema(self, stream: str) -> bool:

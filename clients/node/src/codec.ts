@@ -82,6 +82,26 @@ export class Codec {
     return isKnown ? undefined : this.#fetchAll(topic, idOf(value), idOf(key));
   }
 
+  /** The same for a topic without subjects: only the schemas that the record names. */
+  fetchById(value: Buffer | null, key: Buffer | null): Promise<void> | undefined {
+    const ids = [idOf(value), idOf(key)].filter((id) => !this.#knows(id));
+    if (ids.length === 0) return undefined;
+    const unlessUnreadable = (error: unknown): void => {
+      if (!(error instanceof Unreadable)) throw error;
+    };
+    return Promise.all(ids.map((id) => this.#fetch(id).catch(unlessUnreadable))).then(() => undefined);
+  }
+
+  /** A key by the schema that it names; undefined unless that is known, and fits. */
+  keyById(bytes: Buffer | null): unknown {
+    const schema = this.#schemas.get(idOf(bytes));
+    try {
+      return bytes && schema?.writeKey ? this.#read(bytes, schema) : undefined;
+    } catch {
+      return undefined;
+    }
+  }
+
   #knowsKey(topic: string, id: number): boolean {
     if (!id) return true;
     const newest = this.#newest.get(this.#keySubject(topic));

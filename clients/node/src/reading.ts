@@ -3,7 +3,7 @@
 import { isUtf8 } from "node:buffer";
 
 import { type Codec, idOf } from "./codec";
-import { Fatal, SettingsError } from "./errors";
+import { Fatal, SettingsError, Unreadable } from "./errors";
 
 /** Reads the parts of a record, once `fetch` has its schemas. */
 export interface Decoder extends Pick<Codec, "fetch" | "value" | "key"> {
@@ -19,19 +19,32 @@ export const BYTES: Decoder = {
   },
 };
 
-/** For a topic that looks plain. So does a stream without queues whose registry has lost its schema. */
-const PRESUMED_BYTES: Decoder = {
-  ...BYTES,
-  value: (topic, bytes) => {
-    if (!idOf(bytes)) return BYTES.value(topic, bytes);
-    throw new Fatal(
-      new SettingsError(
-        `a message of ${topic} begins with the schema id ${idOf(bytes)}, but there was no schema ${topic}-value. If it is a ` +
-          "stream, check the registry's url, run `pulumi up`, and restart the consumer. If it is a plain topic, pass plain: true",
-      ),
-    );
-  },
-};
+/**
+ * For a topic with neither a subject nor a dead letter queue. A message that names a schema is decoded by that one, as
+ * in a copy that a restore has made. All others are bytes.
+ */
+function byId(codec: Codec): Decoder {
+  return {
+    fetch: (_, value, key) => (idOf(value ?? key) ? codec.fetchById(value, key) : undefined),
+    value: (topic, bytes) => {
+      if (!idOf(bytes)) return BYTES.value(topic, bytes);
+      try {
+        return codec.value(topic, bytes);
+      } catch (error) {
+        if (!(error instanceof Unreadable)) throw error;
+        throw new Fatal(
+          new SettingsError(
+            `a message of ${topic} begins with the schema id ${idOf(bytes)}, but there was no schema ${topic}-value, and that id does not ` +
+              `decode it: ${error.message}. If it is a stream, check the registry's url, run \`pulumi up\`, and restart the consumer. ` +
+              "If it is a plain topic, pass plain: true",
+          ),
+        );
+      }
+    },
+    key: (topic, bytes) => codec.keyById(bytes) ?? BYTES.key(topic, bytes),
+    valueAs: (bytes, generated, topic) => (idOf(bytes) ? codec.valueAs(bytes, generated) : BYTES.valueAs(bytes, generated, topic)),
+  };
+}
 
 /** Chooses the decoder of each topic once, when the registry has answered. */
 export class Reading implements Decoder {
@@ -78,6 +91,6 @@ export class Reading implements Decoder {
     if (this.isPlain) return BYTES;
     if (!this.withoutQueues.has(topic)) return this.codec;
     const schema = (await this.codec.newest(`${topic}-value`)) ?? (await this.codec.newest(`${topic}-key`));
-    return schema ? this.codec : PRESUMED_BYTES;
+    return schema ? this.codec : byId(this.codec);
   }
 }

@@ -5,6 +5,7 @@ const { afterEach, beforeEach, test } = require("node:test");
 const { Codec, MEMORY, PATIENCE } = require("../dist/codec");
 const { InvalidMessage, RegistryError, Unreadable } = require("../dist/errors");
 const { classOf } = require("../dist/letters");
+const { Reading } = require("../dist/reading");
 const { broken, record, registry } = require("./registry");
 
 const GOOD = {
@@ -180,4 +181,17 @@ test("a consumer that stops does not wait for such a registry", async () => {
   codec = new Codec({ host: schemas.host }, undefined, false, AbortSignal.timeout(50));
 
   await assert.rejects(read(record(broken.good)), /stopped/);
+});
+
+test("a copy without subjects is decoded by the ids in its messages", async () => {
+  const reading = new Reading(codec, false);
+  const value = record(broken.good);
+  const key = (await codec.message("sensor-data", GOOD, null)).key;
+  reading.withoutQueues.add("copy");
+
+  await reading.fetch("copy", value, key);
+
+  assert.deepEqual(plain(reading.value("copy", value)), GOOD);
+  assert.deepEqual(plain(reading.key("copy", key)), { sensor_id: "s-1" });
+  assert.equal(String(reading.value("copy", Buffer.from("hello"))), "hello");
 });

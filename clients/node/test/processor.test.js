@@ -7,6 +7,7 @@ const { runInNewContext } = require("node:vm");
 const { ErrorHandlingService, InvalidMessage, RegistryError, Unavailable } = require("../dist");
 const { Breaker } = require("../dist/breaker");
 const { BATCH_BYTES } = require("../dist/collector");
+const { Unreadable } = require("../dist/errors");
 const { Partition } = require("../dist/partition");
 const { Processor } = require("../dist/processor");
 const { BYTES, Reading } = require("../dist/reading");
@@ -184,7 +185,7 @@ test("an error with an outage inside waits, unless it blames the message", async
 });
 
 test("a topic is read as bytes only if the registry says that it has no schema, and its messages name none", async () => {
-  const codec = { newest: () => Promise.reject(new RegistryError("no answer")) };
+  const codec = { newest: () => Promise.reject(new RegistryError("no answer")), value: () => assert.fail(new Unreadable("no schema")) };
   const reading = new Reading(codec, false);
   reading.withoutQueues.add("t");
 

@@ -188,11 +188,11 @@ def test_a_plain_topic_is_read_as_bytes_once_the_registry_answers(stream, plain_
 
         opened.set()
         member.wait_for("batch")
-        producer.send_bytes(plain_topic, b"\0\0\0\0\1 of a stream").result()
+        producer.send_bytes(plain_topic, b"\0\0\1\0\0 of a stream").result()
 
         assert member.process.wait(60) == 1
     assert member.values() == ["hello"]
-    assert "begins with the schema id 1" in member.file.read_text()
+    assert "begins with the schema id 65536" in member.file.read_text()
 
 
 def test_a_stream_that_has_lost_its_schemas_is_refused(stream, join):
