@@ -1,16 +1,31 @@
 """Backup: the service that backs up a platform continuously, and the check of its store."""
 
+import hashlib
+import posixpath
 from collections.abc import Sequence
+from contextlib import suppress
 
 import pulumi
 
 from components.container import ServiceArgs
 from components.dynamic.backup_store import BackupStore
+from components.dynamic.container_files import MAY_WAIT
 from components.dynamic.provider import PREVIEWING
+from components.dynamic.saved_secrets import SavedSecrets
+from components.plan import service_settings
 from components.plan.backup import store_settings
+from components.runtime import deployed
 from components.runtime.options import component_options
 from messaging import tokens
 from messaging.config.backup_settings import StoreAccess
+from messaging.errors import CommandError
+from messaging.services.backup_settings import SECRETS_FILE
+from messaging.stack.project import read_mapping
+from messaging.stack.state_file import find_project
+from messaging.workspace.stack_files import file_name
+
+Secret = tuple[pulumi.Resource, pulumi.Output[str]]
+"""A resource that generates a secret, and that secret."""
 
 
 class Backup(pulumi.ComponentResource):
@@ -23,6 +38,7 @@ class Backup(pulumi.ComponentResource):
         args: ServiceArgs,
         hosts_ready: Sequence[pulumi.Resource],
         opts: pulumi.ResourceOptions,
+        secrets: Sequence[Secret] = (),
     ) -> None:
         """Declares both. The check waits only for the hosts, so it can refuse before Kafka has started."""
         opts = component_options("Backup", name, opts, engine=args.settings.host.engine)
@@ -45,7 +61,7 @@ class Backup(pulumi.ComponentResource):
         checked = BackupStore(
             f"{name}-store", inputs, pulumi.ResourceOptions(parent=self, depends_on=hosts_ready)
         )
-        args.container(
+        container = args.container(
             f"{name}-container",
             blueprint,
             parent=self,
@@ -53,4 +69,27 @@ class Backup(pulumi.ComponentResource):
             # The folder's owner can then read and remove the service's files.
             run_as=checked.owner.apply(lambda owner: owner or None) if store.is_folder else None,
         )
+        if secrets:
+            copy = {
+                **blueprint.reference,
+                "containerId": container.id,
+                "file": posixpath.join(posixpath.dirname(service_settings.FILE), SECRETS_FILE),
+                "stack": deployed.stack_name(),
+                "urns": [resource.urn for resource, _ in secrets],
+                "digest": pulumi.Output.all(_encryption(), *(value for _, value in secrets)).apply(_digest),
+                MAY_WAIT: True,
+            }
+            SavedSecrets(f"{name}-secrets-copy", copy, pulumi.ResourceOptions(parent=self))
         self.register_outputs({})
+
+
+def _encryption() -> str:
+    """Returns what the stack's file says of its secrets provider: a new passphrase needs a new copy."""
+    with suppress(CommandError):
+        content = read_mapping(find_project() / file_name(pulumi.get_stack()))
+        return repr([content.get(key) for key in ("secretsprovider", "encryptedkey", "encryptionsalt")])
+    return ""
+
+
+def _digest(values: Sequence[str]) -> str:
+    return hashlib.sha256(repr(values).encode()).hexdigest()

@@ -46,6 +46,8 @@ class Certificates(pulumi.ComponentResource):
     logins: dict[str, pulumi.Output[dict[str, Any]]]
     password: pulumi.Output[str] | None = None
     """The operator's password for the web pages; None if they require no login."""
+    generated: list[tuple[pulumi.Resource, pulumi.Output[str]]]
+    """Each resource whose secret only the state has, with that secret."""
     files: list[pulumi.Resource]
     """Every container depends on these."""
 
@@ -60,6 +62,7 @@ class Certificates(pulumi.ComponentResource):
         self._plan = plan
         self._child = pulumi.ResourceOptions(parent=self)
         self.files = []
+        self.generated = []
         self._security = plan.settings.security
         self.profile = plan.settings.security.profile
         self._expiring: dict[str, pulumi.Output[str]] = {}
@@ -70,7 +73,7 @@ class Certificates(pulumi.ComponentResource):
         self.operator = self._certificate("operator", own_users.NODE, (), self.own, OWN_DAYS)
         self.logins = {user: self._login(user) for user in users}
         if self._security.has_users:
-            self.password = Password(f"{prefix}operator-password", {}, self._child).value
+            self.password = self._password("operator")
         # Monitoring comes last, so its metrics include the expiry of all other certificates.
         for blueprint in plan.containers:
             if blueprint.user:
@@ -94,7 +97,14 @@ class Certificates(pulumi.ComponentResource):
 
     def _authority(self, name: str) -> Authority:
         common_name = f"{self._plan.topology.network} {name}"
-        return Authority(f"{self._prefix}{name}-authority", {"commonName": common_name}, self._child)
+        authority = Authority(f"{self._prefix}{name}-authority", {"commonName": common_name}, self._child)
+        self.generated.append((authority, authority.key))
+        return authority
+
+    def _password(self, user: str) -> pulumi.Output[str]:
+        password = Password(f"{self._prefix}{user}-password", {}, self._child)
+        self.generated.append((password, password.value))
+        return password.value
 
     def _certificate(
         self, name: str, common_name: str, names: Sequence[str], signer: Authority, days: int
@@ -107,6 +117,7 @@ class Certificates(pulumi.ComponentResource):
             "signerKey": signer.key,
         }
         issued = Certificate(f"{self._prefix}{name}-certificate", inputs, self._child)
+        self.generated.append((issued, issued.key))
         if signer is self._signer:
             self._expiring[name] = issued.certificate
         return issued
@@ -117,9 +128,7 @@ class Certificates(pulumi.ComponentResource):
             return pulumi.Output.secret({"certificate": issued.certificate, "key": issued.key})
         configured = self._security.users.get(user)
         password: pulumi.Input[str] = (
-            configured.password
-            if configured and configured.password
-            else Password(f"{self._prefix}{user}-password", {}, self._child).value
+            configured.password if configured and configured.password else self._password(user)
         )
         return pulumi.Output.secret({"username": user, "password": password})
 

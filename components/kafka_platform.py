@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Self, Unpack, overload
 
 import pulumi
 
-from components import deployed_changes, deployed_comparison, platform_arguments, scaling
+from components import deployed_changes, deployed_comparison, platform_arguments, recovery, scaling
 from components.access import Rights, Users
 from components.declarations import Applications, Declarations
 from components.docker_hosts import DockerHosts
@@ -153,6 +153,7 @@ class KafkaPlatform(pulumi.ComponentResource):
     ) -> None:
         settings = deployed_comparison.with_bridge_routes(deployed_comparison.with_brokers(settings))
         self.settings = settings = deployed_changes.for_this_run(settings)
+        recovery.warn_of_state(settings, is_recoverable=parent is None)
         self.catalogue = catalogue
         self.services = tuple(services)
         self.prefix = prefix
@@ -302,7 +303,7 @@ class KafkaPlatform(pulumi.ComponentResource):
                 cluster,
                 certificates,
                 own=plan.rules,
-                rules=rules,
+                rules=() if recovery.keeps_applications_out() else rules,
                 prefix=prefix,
                 parent=parent,
             )
@@ -321,6 +322,7 @@ class KafkaPlatform(pulumi.ComponentResource):
                 registries=registries,
                 logins=logins,
                 users=self.users,
+                secrets=certificates.generated if certificates and not parent else (),
                 final_streams=self._final_streams if parent else None,
             )
         )

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import pulumi
 
-from components import docker_hosts
+from components import docker_hosts, recovery
 from components.kafka_platform import KafkaPlatform
 from components.runtime import policy_check, sdk
 from messaging.config.settings import load as load_settings
@@ -26,6 +26,7 @@ def deploy(project: Path) -> None:
     sdk.tune()
     docker_hosts.guard_whole_stack()
     try:
+        recovery.guard()
         settings = load_settings(project)
         catalogue = load_catalogue(project / "schemas")
         policy_check.enforce(project, settings)

@@ -7,7 +7,7 @@ from functools import cache
 import pulumi
 
 from components.access import Users
-from components.backup import Backup
+from components.backup import Backup, Secret
 from components.bridge import Bridge
 from components.canary import Canary
 from components.container import OtherService, ServiceArgs
@@ -39,6 +39,8 @@ class Foundation:
     logins: Sequence[pulumi.Resource] = ()
     """The services' certificates and ACLs."""
     users: Users | None = None
+    secrets: Sequence[Secret] = ()
+    """The generated secrets of which the backup keeps a copy."""
     final_streams: Callable[[], Sequence[StreamEntry]] | None
     """Returns all streams when a user's program has ended. None if the catalogue has them all."""
 
@@ -104,7 +106,7 @@ def _canary(name: str, args: ServiceArgs, base: Foundation) -> None:
 
 def _backup(name: str, args: ServiceArgs, base: Foundation) -> None:
     if backup := args.settings.backup:
-        Backup(name, backup.store, args, base.hosts.ready, base.hosts.options)
+        Backup(name, backup.store, args, base.hosts.ready, base.hosts.options, base.secrets)
 
 
 def _bridge(name: str, args: ServiceArgs, base: Foundation) -> None:

@@ -64,11 +64,15 @@ REPLAY_PREFIX = "messaging-replay."
 """With a queue's name: the consumer group and the transactional id of its replay."""
 RESTORE_GROUP = "messaging-restore"
 """This group has the offset where the restore of each partition began, and the id of its producer."""
+RESTORED_GROUP = "messaging-restore.ended"
+"""This group has the last checkpoints of restored topics, for the backup service. Kafka lets them expire."""
 SETTING_GROUP_PREFIX = "messaging-setting."
 """These groups store the previous value of a topic setting that a command changes temporarily."""
 
 REPAIRING = "MESSAGING_REPAIRING"
 """A variable that `messaging repair` sets for Pulumi, so that no check advises a repair."""
+RECOVERING = "MESSAGING_RECOVERING"
+"""A variable that `messaging recover` sets for Pulumi: the program refuses all other runs meanwhile."""
 GIVEN_CERTIFICATE = "given"
 """Stands for the holder of ``security.certificate``, in `health` and in alerts."""
 GIVEN_EXPIRES = "givenExpires"
@@ -125,6 +129,11 @@ class Owner:
 def data_volume(node: str) -> str:
     """The name of a node's data volume."""
     return f"{node}-data"
+
+
+def is_node_volume(owner: Owner, name: str) -> bool:
+    """Whether a volume holds the data of a broker or controller, in a cluster of any shape."""
+    return bool(re.fullmatch(r"kafka(-controller)?(-dev)?(-\d+)?-data", name.removeprefix(owner.name(""))))
 
 
 def numbered(base: str, count: int, suffix: str = "") -> tuple[str, ...]:

@@ -147,7 +147,7 @@ groups:
         # Groups of these names say how far replays and restores are: nobody reads with them. The end of a
         # transaction takes an offset behind which many clients never go: one a partition counts as none.
         expr: >-
-          sum by (consumergroup, topic) (kafka_consumergroup_lag{topic!~"_.+", consumergroup!~"messaging-(replay[.].+|restore)"} > 1)
+          sum by (consumergroup, topic) (kafka_consumergroup_lag{topic!~"_.+", consumergroup!~"messaging-(replay[.].+|restore|restore[.]ended)"} > 1)
           and sum by (consumergroup, topic) (delta(kafka_consumergroup_current_offset[10m])) == 0
         for: 5m
         labels: {severity: warning}
@@ -158,7 +158,7 @@ groups:
       - alert: ConsumerBehind
         # How long writers took for what is still to be read: a limit that fits busy and quiet streams.
         expr: >-
-          sum by (consumergroup, topic) (kafka_consumergroup_lag{topic!~"_.+", consumergroup!~"messaging-(replay[.].+|restore)"})
+          sum by (consumergroup, topic) (kafka_consumergroup_lag{topic!~"_.+", consumergroup!~"messaging-(replay[.].+|restore|restore[.]ended)"})
           / on (topic) group_left ()
           (sum by (topic) (rate(kafka_topic_partition_current_offset[10m])) > 0)
           > scalar(limit:lag_seconds)

@@ -1,6 +1,7 @@
 """ContainerFiles: files that a running container rereads, so that their change replaces nothing."""
 
-from typing import Any
+from collections.abc import Collection
+from typing import Any, ClassVar
 
 from components.dynamic.haproxy import packed
 from components.dynamic.provider import DynamicResource, EmptyProvider, notify
@@ -9,17 +10,17 @@ from messaging.engine.docker_engine import NoAnswerError, connected
 
 MAY_WAIT = "mayWait"
 """An input: if the host is down, the update goes on, and the next one writes the files."""
-_IS_WAITING = "isWaiting"
+IS_WAITING = "isWaiting"
 
 
 class ContainerFilesProvider(EmptyProvider):
     """Writes the files whenever they change, or the container is replaced."""
 
-    ignored_inputs = ("dockerHost",)
+    ignored_inputs: ClassVar[Collection[str]] = ("dockerHost",)
 
     def changed(self, olds: dict[str, Any], news: dict[str, Any]) -> bool:
         """Whether the files have changed, or have had to wait."""
-        return bool(olds.get(_IS_WAITING)) or super().changed(olds, news)
+        return bool(olds.get(IS_WAITING)) or super().changed(olds, news)
 
     def apply(self, _olds: dict[str, Any], news: dict[str, Any]) -> dict[str, Any] | None:
         """Write the files into the container."""
@@ -29,7 +30,7 @@ class ContainerFilesProvider(EmptyProvider):
             if not news.get(MAY_WAIT):
                 raise
             notify(f"{news['container']} gets its new files with the next update: {error}")
-            return {_IS_WAITING: True}
+            return {IS_WAITING: True}
         return None
 
     def _write(self, news: dict[str, Any]) -> None:

@@ -8,6 +8,7 @@ that it checked nothing. An update pulls missing images here, because Pulumi's o
 Each host has a Preflight. The first one checks all hosts, because Pulumi stops at the first refusal.
 """
 
+import os
 import threading
 from collections.abc import Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
@@ -36,7 +37,7 @@ from messaging.engine import stack_engine
 from messaging.engine.docker_engine import WITHOUT_REGISTRY, DockerEngineError, NoAnswerError
 from messaging.engine.stack_engine import EngineMatch, StackEngine
 from messaging.kafka import protocol
-from messaging.naming import BROKER, ROLE_LABEL, data_volume
+from messaging.naming import BROKER, RECOVERING, ROLE_LABEL, data_volume
 from messaging.phrases import join_phrases, phrase
 from messaging.text import short_list
 
@@ -251,7 +252,9 @@ def _faults(
 ) -> list[str]:
     """Return what one host lacks, and record its engine's id in the claim."""
     claim = host.claim
-    faults = host_requirements.faults(claim, host.held, facts, joining=host.joining, others=others)
+    # A recovery has made sure that no Kafka node has data. It takes over the volumes that services have left.
+    held = {} if host.held is None and os.environ.get(RECOVERING) else host.held
+    faults = host_requirements.faults(claim, held, facts, joining=host.joining, others=others)
     is_new = stack_engine.is_given_up(claim["stack"]) or not claim["engine"]
     claim["engine"] = facts.engine if is_new else claim["engine"]
     if facts.unseen:

@@ -1,12 +1,13 @@
 """Reads a cluster's ACLs and its users with passwords."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.timed_reads import Deadline
 from messaging.errors import CommandError
-from messaging.kafka.protocol import UnknownRequestError, call, error_name, first_answer
+from messaging.kafka.protocol import Address, UnknownRequestError, call, error_name, first_answer
 
 _SECONDS = 20.0
 _ANY = 1
@@ -51,10 +52,10 @@ class Acl:
         return self.type == type_ and fits
 
 
-def read_acls(cluster: KafkaReader) -> set[Acl] | None:
-    """Return all ACLs; None if the cluster has no authorizer."""
+def read_acls(cluster: KafkaReader, broker: Address | None = None) -> set[Acl] | None:
+    """Return all ACLs, as any broker or this one has them; None if the cluster has no authorizer."""
     answer = _ask(
-        cluster,
+        [broker] if broker else cluster.addresses(Deadline(_SECONDS)),
         "DescribeAcls",
         version=1,
         resource_type_filter=_ANY,
@@ -94,12 +95,13 @@ def read_acls(cluster: KafkaReader) -> set[Acl] | None:
 def read_scram_users(cluster: KafkaReader) -> set[str] | None:
     """Return the users that have a SCRAM password; None if the cluster does not tell."""
     try:
-        answer = _ask(cluster, "DescribeUserScramCredentials", version=0, users=None)
+        answer = _ask(
+            cluster.addresses(Deadline(_SECONDS)), "DescribeUserScramCredentials", version=0, users=None
+        )
     except UnknownRequestError:
         return None
     return None if answer.error_code else {result.user for result in answer.results}
 
 
-def _ask(cluster: KafkaReader, request: str, **fields: Any) -> Any:
-    addresses = cluster.addresses(Deadline(_SECONDS))
+def _ask(addresses: Sequence[Address], request: str, **fields: Any) -> Any:
     return first_answer(addresses, lambda address: call(address, request, timeout=_SECONDS, **fields))

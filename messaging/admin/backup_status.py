@@ -24,6 +24,11 @@ class BackupStatus:
     is_behind: bool = False
     unsaved: tuple[str, ...] = ()
     """Partitions that no point has in full."""
+    restoring: tuple[str, ...] = ()
+    """Topics whose restore had not ended at the newest point."""
+    schemas_at: int | None = None
+    has_secrets: bool = False
+    """Whether the newest point has a copy of the state's secrets."""
     gaps: tuple[str, ...] = ()
     """The gaps that were noticed in the last 24 hours."""
     damage: tuple[str, ...] = ()
@@ -42,6 +47,9 @@ class BackupStatus:
                 complete_at=members["completeAt"],
                 is_behind=members["behind"],
                 unsaved=tuple(members.get("unsaved", ())),
+                restoring=tuple(members.get("restoring", ())),
+                schemas_at=members.get("schemasAt"),
+                has_secrets=members.get("hasSecrets", False),
                 gaps=tuple(members["gaps"]),
                 damage=tuple(members["damage"]),
                 error=members["error"] or "",

@@ -17,6 +17,7 @@ app = output.verbs(
     "Backups of topics, quotas, schemas, consumer group offsets and messages: in one file, or continuous.",
     status="backup_store",
     verify="backup_store",
+    drill="backup_drill",
 )
 
 INCOMPLETE = 3

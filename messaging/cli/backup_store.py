@@ -12,8 +12,9 @@ from messaging.cli.store_options import Authority, Endpoint, Region, Where, open
 from messaging.errors import MessagingError
 from messaging.operations.backup import missing_types
 from messaging.operations.backup import store as stores
-from messaging.operations.backup.store import DamagedError, Notes, Point
+from messaging.operations.backup.store import DamagedError, Notes, Point, Store, restores
 from messaging.stack import backup_limit
+from messaging.text import short_list
 
 app = typer.Typer()
 
@@ -31,8 +32,8 @@ def status(
 ) -> None:
     """Show the newest and oldest point of a continuous backup, its size and its gaps.
 
-    Exit code 3: the stack's own backup is older than backup.behind, or the backup lacks the messages or
-    schemas that it names. 4: its service has found damage.
+    Exit code 3: the stack's own backup is older than backup.behind, the backup lacks the messages or
+    schemas that it names, or a restore had not ended at its newest point. 4: its service has found damage.
     """
     store = open_store(ctx, location, endpoint, region, authority)
     asked_at = time.time()  # listing a large store takes long
@@ -45,6 +46,7 @@ def status(
     unsaved = [f"{span.topic}-{span.partition}" for span in newest.spans if not span.complete_at]
     damage = [fault.text for fault in newest.damage if not 0 < fault.until <= time.time() * 1000]
     lost_schemas = _lost_schemas(store, newest)
+    complete_point, incomplete = _completeness(store, newest, oldest)
     limit = _age_limit(ctx, location, newest)
     is_behind = asked_at - (newest.saved_at or newest.time) / 1000 > limit if limit else None
     if options.output is Form.JSON:
@@ -58,6 +60,8 @@ def status(
                 "store": store.location.to,
                 "newest": _facts(newest),
                 "oldest": _facts(oldest),
+                "newestComplete": complete_point and _facts(complete_point),
+                "incomplete": incomplete,
                 "completeAt": formats.iso(complete or None),
                 "behind": is_behind,
                 "unsaved": unsaved,
@@ -77,6 +81,7 @@ def status(
             ("store", str(store.location)),
             ("newest point", f"{_when(newest.time)} (number {newest.number})"),
             *([("complete up to", _when(complete))] if 0 < complete < newest.time else []),
+            *(("restore", text) for text in incomplete),
             *([("behind", behind)] if is_behind else []),
             *(("not saved", f"{name}: a transaction is open, or it has no leader") for name in unsaved),
             ("oldest point", f"{_when(oldest.time)} (number {oldest.number})"),
@@ -87,7 +92,7 @@ def status(
             *(("damage", text) for text in damage),
         ]
         output.say("\n".join(f"{name:<16}{text}" for name, text in lines))
-    if damage or report.gaps or unsaved or lost_schemas or is_behind:
+    if damage or report.gaps or unsaved or lost_schemas or is_behind or complete_point != newest:
         raise typer.Exit(DAMAGED if damage else HAS_GAPS)
 
 
@@ -119,11 +124,36 @@ def verify(
     else:
         result = "every byte is as it was written" if deep else "nothing is missing; --deep reads every byte"
         text = f"{store.location}: {counts}; {result}"
-    output.show_result(
-        text, store=store.location.to, deep=deep, **formats.plain(verdict) | {"damage": damage}
-    )
+    numbers = store.numbers()
+    newest, oldest = (next(store.readable(order), None) for order in (numbers[::-1], numbers))
+    incomplete = _completeness(store, newest, oldest)[1] if newest and oldest else []
+    facts = formats.plain(verdict) | {"damage": damage, "incomplete": incomplete}
+    output.show_result("\n".join((text, *incomplete)), store=store.location.to, deep=deep, **facts)
     if verdict.damage:
         raise typer.Exit(DAMAGED)
+
+
+def _completeness(store: Store, newest: Point, oldest: Point) -> tuple[Point | None, list[str]]:
+    """Return the newest complete point, and a sentence for each stretch of incomplete ones."""
+    complete = restores.newest_complete(store, newest)
+    known = restores.listed_in(newest)
+    lines = []
+    if topics := restores.lacking(newest, known):
+        lines.append(restores.explain(newest, topics))
+    if complete != newest:
+        found = f"number {complete.number} of {formats.iso(complete.time)}" if complete else "none"
+        lines.append(f"the newest complete point: {found}")
+    ended: dict[int, list[str]] = {}
+    for restore in known:
+        if restore.until > oldest.time and not restore.is_copy:
+            ended.setdefault(restore.since, []).append(restore.topic)
+    for since, names in ended.items():
+        until = max(restore.until for restore in known if restore.since == since)
+        lines.append(
+            f"points after {formats.iso(max(since, oldest.time - 1))} and before {formats.iso(until)} may be "
+            f"incomplete: the restore of {short_list(names)} had not ended"
+        )
+    return complete, lines
 
 
 def _age_limit(ctx: typer.Context, location: str | None, newest: Point) -> int | None:
@@ -139,7 +169,7 @@ def _age_limit(ctx: typer.Context, location: str | None, newest: Point) -> int |
     return int(limit) if limit else None
 
 
-def _lost_schemas(store: stores.Store, point: Point) -> list[str]:
+def _lost_schemas(store: Store, point: Point) -> list[str]:
     names = (point.documents.get(kind) for kind in ("schemas", "deleted"))
     try:
         return missing_types.warnings(*(store.document(name) if name else [] for name in names))

@@ -10,11 +10,12 @@ from pathlib import Path
 
 import typer
 
-from messaging.errors import CommandError
+from messaging.errors import CommandError, MessagingError
 from messaging.security import client_settings
 from messaging.stack import Stack
 from messaging.stack.connection import ClusterAccess, ClusterConnection
 from messaging.stack.project import text_in
+from messaging.stack.recovery import Recovery
 from messaging.stack.state_file import find_project
 
 
@@ -113,3 +114,10 @@ def platform(ctx: typer.Context) -> ClusterAccess:
 def connect(ctx: typer.Context) -> ClusterConnection:
     """Connect to the command's cluster."""
     return platform(ctx).connect()
+
+
+def unfinished_recovery(ctx: typer.Context) -> Recovery | None:
+    """Return the recovery that the state of the command's stack records; None if it cannot be read."""
+    with suppress(MessagingError):
+        return None if target(ctx).settings() else Recovery.in_state(stack(ctx).all_resources)
+    return None

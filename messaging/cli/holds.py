@@ -5,10 +5,12 @@ from typing import Annotated
 
 import typer
 
+from messaging.admin.alter import write_blocks
 from messaging.cli import context, output
 from messaging.cli.consent import Consent, DryRun, Yes
-from messaging.errors import CommandError
+from messaging.errors import CommandError, MessagingError
 from messaging.operations.holding import writers_of
+from messaging.stack import Stack
 
 app = typer.Typer(add_completion=False)
 
@@ -46,25 +48,29 @@ def hold(ctx: typer.Context, topics: Topics = None, dry_run: DryRun = False, yes
 
 @app.command()
 def resume(ctx: typer.Context, topics: Topics = None, dry_run: DryRun = False, yes: Yes = False) -> None:
-    """Let the MQTT bridge write to held topics again.
+    """Let the MQTT bridge and applications write again to topics that wait for a restore.
 
-    Once it has written to a topic, saved messages can only be restored beside that topic.
+    Once they have written to a topic, saved messages can only be restored beside that topic.
     """
     consent = Consent(dry_run=dry_run, yes=yes)
     stack = context.stack(ctx)
     stack.require_file()
     with writers_of(stack) as writers:
-        held = writers.held()
+        blocked = _blocked(stack)
+        held = writers.held() | blocked
         _check(topics or (), writers.topics | held, stack.outputs.get("topics", ()))
         chosen = sorted(held.intersection(topics or held))
         names = ", ".join(chosen)
         if chosen:
-            loss = (
-                f"Once the bridge writes to {names}, saved messages can only be restored under another name"
-            )
+            loss = f"Once anybody writes to {names}, saved messages can only be restored under another name"
             consent.ask(stack.name, loss)
         if consent.acts:
             writers.resume(chosen)
+            if blocked.intersection(chosen):
+                connection = stack.connect()
+                write_blocks.unblock(
+                    connection.cluster, connection.admin_client(), blocked.intersection(chosen)
+                )
         text = f"resumed {names}" if chosen else "nothing to resume"
         consent.show_result(
             f"{text}\n{writers.reminder()}".strip(),
@@ -72,6 +78,17 @@ def resume(ctx: typer.Context, topics: Topics = None, dry_run: DryRun = False, y
             resumed=chosen,
             held=sorted(held.difference(chosen)),
         )
+
+
+def _blocked(stack: Stack) -> set[str]:
+    """Return the topics to which a restore keeps applications from writing. The bridge needs no Kafka."""
+    if not stack.outputs.get("operators") or not stack.platform.is_super_user:
+        return set()
+    try:
+        return write_blocks.blocked(stack.connect().cluster)
+    except MessagingError as error:
+        output.note(f"cannot tell whether a restore keeps applications from writing: {error}")
+        return set()
 
 
 def _check(topics: Collection[str], written: Collection[str], declared: Collection[str]) -> None:

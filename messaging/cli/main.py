@@ -11,7 +11,7 @@ from typing import Annotated, Any, ClassVar
 import typer
 
 from host import context
-from messaging.cli.context import ClusterOptions
+from messaging.cli.context import ClusterOptions, unfinished_recovery
 from messaging.cli.output import (
     BROKERS_HELP,
     CLIENT_CONFIG_HELP,
@@ -41,6 +41,7 @@ class _All(Commands):
         "import": "importing",
         "backup": "backup",
         "restore": "restore",
+        "recover": "recover",
         "hold": "holds",
         "resume": "holds",
         "health": "health",
@@ -66,6 +67,15 @@ class _All(Commands):
         *("topic", "schema", "group", "dlq", "acl", "import", "backup", "restore"),
         *("health", "doctor", "client-config"),
     }
+
+    def invoke(self, ctx: Any) -> Any:
+        """Run the command. While a recovery is unfinished, no error advises a plain `pulumi up`."""
+        try:
+            return super().invoke(ctx)
+        except MessagingError as error:
+            if "`pulumi up" in str(error) and (unfinished := unfinished_recovery(ctx)):
+                raise CommandError(unfinished.instead_of_update(str(error))) from None
+            raise
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
         """Translate ``--json`` of earlier releases."""

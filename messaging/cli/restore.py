@@ -1,34 +1,48 @@
 """``messaging restore``: restores a backup's file, or a point of the continuous backup."""
 
 import os
-import signal
+import shlex
 import time
-from collections.abc import Iterator, Mapping
-from contextlib import ExitStack, closing, contextmanager
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, closing, contextmanager, suppress
+from functools import partial
 from pathlib import Path
-from typing import Annotated, NoReturn
+from typing import Annotated
 
 import typer
 
-from messaging.admin import formats, positions
+from messaging.admin import formats
+from messaging.admin.alter import write_blocks
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline
 from messaging.cli import context, output
 from messaging.cli.backup import INCOMPLETE
 from messaging.cli.consent import Consent, DryRun, Execute, Yes
+from messaging.cli.interrupts import advice_if_interrupted
+from messaging.cli.restore_options import AcceptLoss, At, KeepOld, SkipDamaged, moment_of, words_of
 from messaging.cli.store_options import Authority, Endpoint, Region, open_store
 from messaging.engine.docker_engine import DockerEngineError
-from messaging.errors import CommandError
+from messaging.errors import CommandError, MessagingError
+from messaging.naming import BACKUP
+from messaging.operations.backup import checkpoints
 from messaging.operations.backup.archive.archive import ArchiveReader
 from messaging.operations.backup.contents import SKIP_DAMAGED
-from messaging.operations.backup.restore import occupied, points, restoring, source, unfilled
+from messaging.operations.backup.restore import occupied, overlaps, points, restoring, source, unfilled
 from messaging.operations.backup.restore.held_topics import Scope
 from messaging.operations.backup.store import DamagedError, Point, Store
 from messaging.operations.holding import writers_of
 from messaging.registry.transport import OUTAGE_SECONDS
+from messaging.stack import state as states
+from messaging.stack.connection import ClusterConnection
 from messaging.stack.pulumi_cli import public
+from messaging.text import short_list
 
 app = typer.Typer(add_completion=False)
+
+_UNFINISHED = (
+    "the restore is not finished. Keep applications away from its topics, and run the same command "
+    "again: it continues where it stopped"
+)
 
 
 @app.command()
@@ -41,13 +55,7 @@ def restore(
             help="A backup's file, s3://BUCKET/PREFIX or a folder. Default: the stack's backup.to.",
         ),
     ] = None,
-    at: Annotated[
-        str | None,
-        typer.Option(
-            metavar="MOMENT",
-            help="Use a store's last point up to this time, such as @2026-01-31T12:00 (UTC) or @-1h.",
-        ),
-    ] = None,
+    at: At = None,
     only: Annotated[str, typer.Option(help="Parts, such as topics,quotas,schemas,records,offsets.")] = "",
     topic: Annotated[
         list[str] | None,
@@ -59,19 +67,9 @@ def restore(
         ),
     ] = None,
     exclude: Annotated[list[str] | None, typer.Option(help="Leave out this topic. Can be repeated.")] = None,
-    keep_old: Annotated[
-        bool, typer.Option("--keep-old", help="Set retention.ms=-1 where records are older than it allows.")
-    ] = False,
-    accept_loss: Annotated[
-        bool,
-        typer.Option(
-            "--accept-loss",
-            help="Also fill topics whose cleanup policy or retention deletes more than the saved one did.",
-        ),
-    ] = False,
-    skip_damaged: Annotated[
-        bool, typer.Option("--skip-damaged", help="Leave out damaged or missing records, and name them.")
-    ] = False,
+    keep_old: KeepOld = False,
+    accept_loss: AcceptLoss = False,
+    skip_damaged: SkipDamaged = False,
     endpoint: Endpoint = "",
     region: Region = "",
     authority: Authority = "",
@@ -81,7 +79,8 @@ def restore(
 ) -> None:
     """Restore a backup; existing data stays. To continue an interrupted restore, run the command again.
 
-    The stack's MQTT bridge is held until its topics are filled. With --brokers, run `messaging hold` first.
+    Until a topic is filled, the stack's MQTT bridge is held, and a platform with logins refuses applications'
+    writes to it. With --brokers, stop all writers and run `messaging hold` first.
 
     Exit code 3: all else is restored, but not the messages and schemas that it names.
     """
@@ -93,10 +92,7 @@ def restore(
     if location is not None and not location.strip():
         raise CommandError("the location is empty: name a backup's file, s3://BUCKET/PREFIX or a folder")
     names = restoring.choice(chosen)
-    moment = None
-    if at is not None:
-        moment = positions.moment(at.removeprefix("@"))
-        output.note_time(f"@{at.removeprefix('@')}")
+    moment = moment_of(at)
     file = Path(location) if location and "://" not in location and not Path(location).is_dir() else None
     if file and (at or endpoint or region or authority):
         reason = "is a file, which has only one point in time" if file.exists() else "does not exist"
@@ -132,9 +128,15 @@ def restore(
             if consent.acts:
                 if store:
                     opened.enter_context(store.hold(point))
-                with _advice_if_interrupted(), _services_held(ctx, work.scope, content, cluster):
-                    lacks = work.execute()
+                with (
+                    advice_if_interrupted(_UNFINISHED),
+                    _blocks_reported(ctx, connection),
+                    _services_held(ctx, work.scope, content, cluster),
+                ):
+                    lacks = work.execute(blocks=platform.is_super_user, is_backed_up=_is_backed_up(ctx))
         except occupied.OccupiedError as error:
+            if consent.acts:
+                _give_back(error, connection)
             advice = occupied.advice(
                 _same_command(ctx, content.moment),
                 work.scope,
@@ -143,7 +145,8 @@ def restore(
                 excluded=exclude or (),
                 only=only,
             )
-            raise CommandError(f"{error}\n{advice}") from None
+            mixed = overlaps.advice(error.overlaps, partial(_command, ctx))
+            raise CommandError("\n".join((str(error), advice, *mixed))) from None
         except DamagedError as error:
             raise CommandError(f"{error}. {SKIP_DAMAGED}") from None
     consent.show_steps(steps, none="nothing to restore: the cluster already has everything")
@@ -155,29 +158,45 @@ def restore(
 def _note_point(store: Store, point: Point, moment: int | None) -> None:
     age = formats.ago(point.time, time.time()) or "just now"
     output.note(f"point {point.number} of {formats.iso(point.time)} ({age}) in {store.location}")
-    if moment is not None and (distance := points.distance(store, point, moment)):
-        output.note(distance)
+    if (
+        remark := points.passed_over(store, point)
+        if moment is None
+        else points.distance(store, point, moment)
+    ):
+        output.note(remark)
+
+
+def _is_backed_up(ctx: typer.Context) -> bool:
+    """Whether the command's stack has a backup service."""
+    resources = () if context.target(ctx).settings() else context.stack(ctx).resources
+    return bool(states.of(resources).names("container", BACKUP))
+
+
+def _give_back(error: occupied.OccupiedError, connection: ClusterConnection) -> None:
+    """Let applications write to the topics that no restore can fill any more."""
+    cluster = connection.cluster
+    checkpoints.forget(cluster, {*error.topics} - {topic for topic, _ in checkpoints.read(cluster)})
+    if connection.platform.is_super_user:
+        write_blocks.unblock(
+            cluster, connection.admin_client(), write_blocks.blocked(cluster) & {*error.topics}
+        )
 
 
 @contextmanager
-def _advice_if_interrupted() -> Iterator[None]:
-    """Say after Ctrl-C or SIGTERM that the restore is unfinished, and how to go on."""
-
-    def terminate(number: int, _frame: object) -> NoReturn:
-        raise SystemExit(128 + number)
-
-    before = signal.signal(signal.SIGTERM, terminate)
+def _blocks_reported(ctx: typer.Context, connection: ClusterConnection) -> Iterator[None]:
+    """Say after a failure which topics stay blocked, so that the restore can continue in them."""
     try:
         yield
-    except (KeyboardInterrupt, SystemExit):
-        output.say(
-            "the restore is not finished. Keep applications away from its topics, and run the same command "
-            "again: it continues where it stopped",
-            err=True,
-        )
+    except BaseException as error:
+        with suppress(MessagingError):
+            blocked = write_blocks.blocked(connection.cluster) if connection.platform.is_super_user else set()
+            if names := sorted(blocked.difference(getattr(error, "topics", ()))):
+                output.say(
+                    f"applications cannot write to {short_list(names)} until the restore is finished. To go "
+                    f"on without the saved messages, run `{_command(ctx, 'resume')}`",
+                    err=True,
+                )
         raise
-    finally:
-        signal.signal(signal.SIGTERM, before)
 
 
 @contextmanager
@@ -213,32 +232,27 @@ def _services_held(
 
 def _same_command(ctx: typer.Context, moment: int | None) -> list[str]:
     """Return the command line that restores the same point into the same cluster, without topic options."""
-    target = context.target(ctx)
     given = ctx.params
+    repeated = ("keep_old", "accept_loss", "skip_damaged", "endpoint", "region", "authority")
+    at = ["--at", f"@{formats.iso(moment)}"] if moment else []
+    options = words_of({name: given[name] for name in repeated})
+    return _on_same_cluster(ctx, ["restore", *filter(None, [given["location"]]), *at, *options])
+
+
+def _command(ctx: typer.Context, words: str) -> str:
+    return shlex.join(_on_same_cluster(ctx, words.split()))
+
+
+def _on_same_cluster(ctx: typer.Context, words: Sequence[str]) -> list[str]:
+    target = context.target(ctx)
     # The registry's address may have a password, which must not be printed.
     registry = "" if target.registry == os.environ.get("MESSAGING_REGISTRY") else public(target.registry)
     cluster = {"brokers": target.brokers, "registry": registry, "client_config": target.client_config}
     stack = {} if target.settings() else {"stack": target.stack, "platform": target.platform}
     return [
         "messaging",
-        *_options(cluster),
+        *words_of(cluster),
         *(word for setting in target.properties for word in ("-X", setting)),
-        "restore",
-        *([given["location"]] if given["location"] else []),
-        *(["--at", f"@{formats.iso(moment)}"] if moment else []),
-        *_options(
-            {
-                name: given[name]
-                for name in ("keep_old", "accept_loss", "skip_damaged", "endpoint", "region", "authority")
-            }
-        ),
-        *_options(stack),
+        *words,
+        *words_of(stack),
     ]
-
-
-def _options(values: Mapping[str, str | bool]) -> Iterator[str]:
-    for name, value in values.items():
-        if value:
-            yield f"--{name.replace('_', '-')}"
-            if isinstance(value, str):
-                yield value

@@ -1,11 +1,13 @@
 """The backup service: runs a backup round at each interval, maintains the store, and reports its status."""
 
+import json
 import logging
 import threading
 import time
 from collections.abc import Callable, Iterable
+from contextlib import suppress
 from functools import partial
-from typing import TypeVar
+from typing import Any, TypeVar
 
 from messaging.admin.cluster import KafkaReader
 from messaging.errors import MessagingError
@@ -85,7 +87,21 @@ class BackupProgram:
     def take_rounds(self) -> None:
         """Wait for the registry, then take rounds forever. A first round without schemas would be a fault."""
         until(self._registry_has_started, seconds=REGISTRY_SECONDS)
-        _repeat(self.round)
+        while True:
+            seconds = self.round()
+            # Applications may get a new password at once, so its copy does not wait for the next round.
+            until(
+                lambda: self._secrets() != self._rounds.secrets,
+                seconds=seconds,
+                pause=min(1, max(seconds, 0)),
+            )
+
+    def _secrets(self) -> Any:
+        """Return what the last update has written for the points; None if it has written nothing."""
+        if file := self._settings.secrets_file:
+            with suppress(OSError, ValueError):  # Docker is writing it
+                return json.loads(file.read_bytes())
+        return None
 
     def _registry_has_started(self) -> bool:
         try:
@@ -99,6 +115,7 @@ class BackupProgram:
         """Take a round. Return the seconds until the next one."""
         state = self.state
         began = time.monotonic()
+        self._rounds.secrets = self._secrets()
         try:
             outcome = self._rounds.take(state.damage)
         except Exception as error:  # noqa: BLE001 - the next round may succeed, and the status must say why not

@@ -12,10 +12,13 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from pathlib import Path
 
 from messaging.security.client_settings import Access
 from messaging.services.settings_file import SettingsFile
 
+SECRETS_FILE = "state-secrets.json"
+"""Lies beside the settings file: the state's generated secrets, as Pulumi has encrypted them."""
 _STORE = {
     "to": "to",
     "endpoint": "endpoint",
@@ -37,6 +40,7 @@ class BackupProgramSettings:
     keep: float
     behind: float
     declared: tuple[str, ...]
+    secrets_file: Path | None = None
 
 
 def read(environment: Mapping[str, str]) -> BackupProgramSettings:
@@ -59,6 +63,7 @@ def of_file(file: SettingsFile) -> BackupProgramSettings:
         keep=file.seconds("keepSeconds", 14 * 86400),
         behind=file.seconds("behindSeconds", 600),
         declared=file.names("declared"),
+        secrets_file=file.path.with_name(SECRETS_FILE),
     )
     file.check()
     return settings

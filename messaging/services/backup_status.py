@@ -9,7 +9,8 @@ from prometheus_client import CollectorRegistry, ProcessCollector
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-from messaging.operations.backup.store import Damage, Point
+from messaging.operations.backup.store import Damage, Point, restores
+from messaging.operations.backup.store.layout import SECRETS
 from messaging.services.http_server import Pages, health_response, json_response, metrics_response
 
 GAP_SECONDS = 24 * 3600
@@ -68,6 +69,8 @@ class BackupState(Collector):
             "unsaved": [f"{span.topic}-{span.partition}" for span in point.spans if not span.complete_at][
                 :_LISTED
             ],
+            "restoring": restores.lacking(point, restores.listed_in(point))[:_LISTED],
+            "hasSecrets": SECRETS in point.documents,
             "startedAt": self.started_at,
             "behindSeconds": self.limit,
             "behind": is_behind,

@@ -28,13 +28,13 @@ class SettingsFile:
         """Read the file that the environment names."""
         if not environment.get(VARIABLE):
             raise MessagingError(f"{VARIABLE} is not set: it names the file with the service's settings")
-        self._path = Path(environment[VARIABLE])
+        self.path = Path(environment[VARIABLE])
         try:
-            members = read_yaml_file(self._path)
+            members = read_yaml_file(self.path)
         except DocumentError as error:
-            raise MessagingError(f"{VARIABLE} is {self._path}, which cannot be read: {error}") from None
+            raise MessagingError(f"{VARIABLE} is {self.path}, which cannot be read: {error}") from None
         if not isinstance(members, dict):
-            raise MessagingError(f"{self._path} must be a mapping of settings, such as `kafka`")
+            raise MessagingError(f"{self.path} must be a mapping of settings, such as `kafka`")
         self.members: dict[str, Any] = members
         self.faults: list[str] = []
 
@@ -91,4 +91,4 @@ class SettingsFile:
     def check(self) -> None:
         """Raise an error with all faults, one a line."""
         if self.faults:
-            raise MessagingError("\n".join(f"{self._path}: {fault}" for fault in self.faults))
+            raise MessagingError("\n".join(f"{self.path}: {fault}" for fault in self.faults))

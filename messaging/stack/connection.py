@@ -107,6 +107,11 @@ class ClusterAccess:
         )
 
     @property
+    def is_super_user(self) -> bool:
+        """Whether the login is the operator's on a stack's own secured brokers, to which no ACL applies."""
+        return bool(self.stack and self.login and not self.is_existing)
+
+    @property
     def bearer(self) -> Bearer | None:
         """The token for the registry; None if it asks for none."""
         return self.registry_login.bearer if isinstance(self.registry_login, Credentials) else None

@@ -45,7 +45,14 @@ class StackFiles:
     @cached_property
     def secrets(self) -> Mapping[str, str]:
         """The configuration with its secrets decrypted. This starts Pulumi, which is slow."""
-        return pulumi_cli.configuration(self.name, self.owner.project)
+        try:
+            return pulumi_cli.configuration(self.name, self.owner.project)
+        except pulumi_cli.PulumiError as error:
+            if error.code != pulumi_cli.NO_SUCH_STACK:
+                raise
+        # The state is lost or elsewhere, but the keys for the backup are in the stack's file.
+        with pulumi_cli.scratch(self.folder, short_name(self.name)):
+            return pulumi_cli.configuration(short_name(self.name), self.owner.project)
 
     def require_file(self) -> None:
         """Raise an error that lists the project's stacks, unless this stack has a file."""

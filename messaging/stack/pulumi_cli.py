@@ -3,13 +3,15 @@
 import json
 import logging
 import os
+import shutil
 import signal
 import subprocess
 import sys
 import tempfile
 import threading
-from collections.abc import Iterator, Mapping
-from contextlib import contextmanager, suppress
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import chdir, contextmanager, suppress
+from functools import partial
 from pathlib import Path
 from subprocess import CompletedProcess
 from typing import Any
@@ -17,11 +19,13 @@ from typing import Any
 from messaging.errors import CommandError
 from messaging.report import preview as events
 from messaging.report.redact import Redactor
+from messaging.workspace.stack_files import PROJECT_FILE, file_name
 
 log = logging.getLogger(__name__)
 
 NO_SUCH_STACK = 6
 """The Pulumi CLI's exit code for a stack that does not exist."""
+_BACKEND = "PULUMI_BACKEND_URL"
 
 
 class PulumiError(CommandError):
@@ -35,7 +39,8 @@ class PulumiError(CommandError):
 
 def run(*arguments: str, shown: bool = False, **variables: str) -> CompletedProcess[str]:
     """Run Pulumi without prompts. If `shown`, its output goes to standard error."""
-    process = subprocess.Popen(
+    start = partial(
+        subprocess.Popen,
         [Path(sys.executable).with_name("pulumi"), *arguments],
         stdin=subprocess.DEVNULL,
         stdout=sys.stderr if shown else subprocess.PIPE,
@@ -43,23 +48,24 @@ def run(*arguments: str, shown: bool = False, **variables: str) -> CompletedProc
         text=True,
         env=os.environ | variables,
     )
-    with _signals_postponed(process), process:
+    with _signals_postponed(start) as process, process:
         out, err = process.communicate()
     return CompletedProcess(process.args, process.returncode, out, err)
 
 
 @contextmanager
-def _signals_postponed(pulumi: subprocess.Popen[str]) -> Iterator[None]:
-    """Let Ctrl-C or SIGTERM end this command only after Pulumi has saved the state and removed its lock."""
+def _signals_postponed(start: Callable[[], subprocess.Popen[str]]) -> Iterator[subprocess.Popen[str]]:
+    """Start Pulumi. Ctrl-C or SIGTERM ends this command only after that has removed its lock."""
     if threading.current_thread() is not threading.main_thread():
-        yield  # other threads get no signals, and only read
+        yield start()  # other threads get no signals, and only read
         return
     received: list[int] = []
+    pulumi: subprocess.Popen[str] | None = None
 
     def postpone(number: int, _frame: object) -> None:
         received.append(number)
         # A terminal sends Ctrl-C to Pulumi, too, and a second signal would make it abandon its steps.
-        if number == signal.SIGTERM:
+        if number == signal.SIGTERM and pulumi:
             pulumi.terminate()
 
     heeded = [
@@ -67,7 +73,10 @@ def _signals_postponed(pulumi: subprocess.Popen[str]) -> Iterator[None]:
     ]
     before = {number: signal.signal(number, postpone) for number in heeded}
     try:
-        yield
+        pulumi = start()
+        if signal.SIGTERM in received:  # it came during the start
+            pulumi.terminate()
+        yield pulumi
     finally:
         for number, handler in before.items():
             signal.signal(number, handler)
@@ -87,6 +96,22 @@ def ask(*arguments: str, shown: bool = False, **variables: str) -> str:
         )
         raise PulumiError(arguments, process.returncode, f"{in_run}{process.stderr or ''}")
     return process.stdout
+
+
+@contextmanager
+def scratch(project: Path, stack: str) -> Iterator[None]:
+    """Let Pulumi work on an empty stack that has a copy of this stack's file, and is deleted afterwards."""
+    before = os.environ.get(_BACKEND)
+    with tempfile.TemporaryDirectory() as folder, chdir(folder):
+        for name in (PROJECT_FILE, file_name(stack)):
+            shutil.copy(project / name, folder)
+        os.environ[_BACKEND] = Path(folder).as_uri()
+        try:
+            ask("stack", "init", stack, "--no-select")
+            yield
+        finally:
+            del os.environ[_BACKEND]
+            os.environ.update({} if before is None else {_BACKEND: before})
 
 
 def configuration(stack: str, project: str) -> Mapping[str, str]:
@@ -110,8 +135,14 @@ def import_state(stack: str, exported: Mapping[str, Any]) -> None:
 
 def deployment(stack: str) -> Mapping[str, Any] | None:
     """Return a stack's resources and pending operations; None if there is no such stack."""
+    exported = export_if_exists(stack)
+    return None if exported is None else exported.get("deployment") or {}
+
+
+def export_if_exists(stack: str) -> dict[str, Any] | None:
+    """Export a stack's state; None if there is no such stack."""
     try:
-        return export_state(stack).get("deployment") or {}
+        return export_state(stack)
     except PulumiError as error:
         if error.code == NO_SUCH_STACK:
             return None

@@ -23,6 +23,17 @@ from messaging.workspace.stack_files import short_name
 _KINDS = {tokens.CONTAINER: "container", tokens.NETWORK: "network", tokens.VOLUME: "volume"}
 
 
+class LockedError(CommandError):
+    """A run holds the stack's lock. Each of the `holders` is a lock's file, or says whose it is."""
+
+    def __init__(self, stack: str, holders: Sequence[str]) -> None:
+        super().__init__(
+            f"a run of the stack {stack} is under way, or was killed. Wait for it to end; if it was killed, "
+            f"`pulumi cancel --stack {stack}` frees the stack, which {' and '.join(holders)} holds"
+        )
+        self.holders = holders
+
+
 @dataclass(frozen=True, kw_only=True, slots=True, order=True)
 class DockerObject:
     """A Docker object of a stack, as its state or its host knows it."""
@@ -136,8 +147,7 @@ def created(resources: Iterable[Mapping[str, Any]]) -> set[str]:
 
 def read_unlocked(stack: str, project: str, platform: str = "") -> StackState:
     """Read the state in order to act on it; raise an error if a run holds the stack's lock."""
-    backend = str(json.loads(pulumi_cli.ask("whoami", "--json", PULUMI_STACK=stack))["url"])
-    _refuse_locked(stack, project, backend)
+    backend = refuse_locked(stack, project)
     if not backend.startswith(FOLDER):
         return replace(read(stack, platform), place=pulumi_cli.public(backend))
     file = folder_of(backend) / "stacks" / project / f"{short_name(stack)}.json"
@@ -206,18 +216,20 @@ def _by_component(resources: Iterable[Mapping[str, Any]]) -> dict[str, KnownHost
     return hosts
 
 
-def _refuse_locked(stack: str, project: str, backend: str) -> None:
-    """Raise an error if the stack is locked, or its backend cannot tell; Pulumi has no command for that."""
+def refuse_locked(stack: str, project: str) -> str:
+    """Raise an error if the stack is locked, or its backend cannot tell; Pulumi has no command for that.
+
+    Return the backend's address.
+    """
+    backend = str(json.loads(pulumi_cli.ask("whoami", "--json", PULUMI_STACK=stack))["url"])
     if backend.startswith(FOLDER):
         folder = folder_of(backend) / "locks" / "organization" / project / short_name(stack)
         holders = [str(lock) for lock in folder.glob("*.json")]
     else:
         holders = _in_cloud(stack) if backend.startswith(CLOUD) else _in_storage(stack)
     if holders:
-        raise CommandError(
-            f"a run of the stack {stack} is under way, or was killed. Wait for it to end; if it was killed, "
-            f"`pulumi cancel --stack {stack}` frees the stack, which {' and '.join(holders)} holds"
-        )
+        raise LockedError(stack, holders)
+    return backend
 
 
 def _in_storage(stack: str) -> list[str]:

@@ -29,12 +29,18 @@ def find_project(folder: Path | None = None) -> Path:
 def read_file(folder: Path, stack: str) -> Sequence[Mapping[str, Any]] | None:
     """Read the resources in an ordinary state file; None if only Pulumi can read the state."""
     with suppress(OSError, ValueError, KeyError, RecursionError):
-        settings = read_yaml_file(folder / PROJECT_FILE)
-        choices = backends.find(folder, settings if isinstance(settings, dict) else {}, os.environ)
-        if (backend := choices.of(stack) or "").startswith(backends.FOLDER):
-            state = json.loads(read_bytes(choices.state_file(backend, stack), MAX_GENERATED_BYTES))
+        if file := find_file(folder, stack):
+            state = json.loads(read_bytes(file, MAX_GENERATED_BYTES))
             return state["checkpoint"]["latest"].get("resources") or ()
     return None
+
+
+def find_file(folder: Path, stack: str) -> Path | None:
+    """Return where a stack's state file belongs; None unless its backend is a folder."""
+    settings = read_yaml_file(folder / PROJECT_FILE)
+    choices = backends.find(folder, settings if isinstance(settings, dict) else {}, os.environ)
+    backend = choices.of(stack) or ""
+    return choices.state_file(backend, stack) if backend.startswith(backends.FOLDER) else None
 
 
 def outputs_in(resources: Sequence[Mapping[str, Any]]) -> Mapping[str, Any]:

@@ -12,7 +12,7 @@ from messaging.admin.model import TopicMetadata
 from messaging.admin.timed_reads import Deadline
 from messaging.errors import MessagingError
 from messaging.kafka.protocol import call, first_answer
-from messaging.naming import RESTORE_GROUP, SCHEMAS_TOPIC, SETTING_GROUP_PREFIX
+from messaging.naming import RESTORE_GROUP, RESTORED_GROUP, SCHEMAS_TOPIC, SETTING_GROUP_PREFIX
 from messaging.operations.backup import saved_schemas
 from messaging.registry.client import RegisteredSchema, RegistryClient, RegistryError, UnreachableError
 from messaging.registry.referrers import other_schemas
@@ -81,7 +81,7 @@ def described(
 
 def is_saved(group: str) -> bool:
     """Return whether to back up this group. Groups in which commands keep their state are left out."""
-    return group != RESTORE_GROUP and not group.startswith(SETTING_GROUP_PREFIX)
+    return group not in {RESTORE_GROUP, RESTORED_GROUP} and not group.startswith(SETTING_GROUP_PREFIX)
 
 
 def committed_offsets(cluster: KafkaReader, kept: set[str]) -> dict[str, list[list[Any]]]:

@@ -10,6 +10,7 @@ from messaging.kafka.roll import NodeFacts
 from messaging.operations.health.hosts import InspectedContainer
 from messaging.operations.health.questions import NoAnswer
 from messaging.stack.declared import NOTHING, Declared
+from messaging.stack.recovery import Recovery
 
 
 class SurveyedNode(NamedTuple):
@@ -53,6 +54,10 @@ class Answers:
     """The partitions that are being reassigned."""
     partly_restored: Sequence[str] = ()
     """The topics whose restore is running or has stopped."""
+    blocked: Sequence[str] = ()
+    """The topics to which such a restore keeps applications from writing."""
+    recovery: Recovery | None = None
+    """The unfinished recovery that the state records."""
     defaults: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
     """The dynamic settings of all brokers, by the broker that reports them."""
     settings: Mapping[str, Mapping[str, str]] = field(default_factory=dict)

@@ -33,7 +33,8 @@ def summary(status: BackupStatus | NoAnswer) -> str:
     if status.point_at is None:
         return f"backup: no point in {status.store} since the service started"
     unsaved = f"; not saved in full yet: {short_list(status.unsaved)}" if status.unsaved else ""
-    return f"backup: last point {_ago(status.point_at)}, in {status.store}{unsaved}"
+    restoring = f"; incomplete until {short_list(status.restoring)} is restored" if status.restoring else ""
+    return f"backup: last point {_ago(status.point_at)}, in {status.store}{unsaved}{restoring}"
 
 
 def plain(status: BackupStatus | NoAnswer) -> dict[str, Any]:
@@ -49,6 +50,7 @@ def plain(status: BackupStatus | NoAnswer) -> dict[str, Any]:
         "completeAt": status.complete_at,
         "behind": status.is_behind,
         "unsaved": list(status.unsaved),
+        "restoring": list(status.restoring),
     }
 
 

@@ -9,6 +9,7 @@ from typing import Any
 
 from messaging import tokens
 from messaging.admin import groups
+from messaging.admin.alter import write_blocks
 from messaging.admin.lookup import deadline
 from messaging.admin.prometheus import Prometheus
 from messaging.admin.timed_reads import Deadline
@@ -19,7 +20,7 @@ from messaging.naming import (
     RESTORE_GROUP,
     SETTING_GROUP_PREFIX,
 )
-from messaging.operations.backup.restore import notes
+from messaging.operations.backup import checkpoints
 from messaging.registry.client import RegistryClient
 from messaging.security.credentials import Login
 from messaging.security.http import session
@@ -68,7 +69,13 @@ def lag(connect: Callable[[], ClusterConnection]) -> dict[str, int]:
 
 def partly_restored(connect: Callable[[], ClusterConnection]) -> list[str]:
     """Returns the topics whose restore is running or has stopped."""
-    return notes.partly_filled(connect().cluster)
+    return checkpoints.partly_filled(connect().cluster)
+
+
+def blocked(connect: Callable[[], ClusterConnection]) -> list[str]:
+    """Returns the topics to which a restore keeps applications from writing."""
+    platform, cluster = connect()
+    return sorted(write_blocks.blocked(cluster)) if platform.is_super_user else []
 
 
 def backends_down(address: str, login: Login | None) -> list[str]:

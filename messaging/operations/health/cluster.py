@@ -131,6 +131,17 @@ def _unfinished_restore(answers: Answers) -> Iterator[Finding]:
                 f"restores, run `{answers.command(f'group delete {RESTORE_GROUP}')}`"
             ),
         )
+    if answers.blocked:
+        yield Finding(
+            kind="writes-blocked",
+            subject="topics",
+            status=Severity.CRITICAL,
+            cause=f"a restore keeps applications from writing to {short_list(answers.blocked)}",
+            advice=(
+                "If it has stopped, run the same `messaging restore` again. To go on without the saved "
+                f"messages, run `{answers.command('resume')}`"
+            ),
+        )
 
 
 def _absent(

@@ -1,7 +1,7 @@
 """The one diagnosis of a stack, which `health`, `doctor`, `repair` and the drift report present."""
 
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from messaging.admin import formats
@@ -21,6 +21,8 @@ from messaging.text import counted, visible
 
 PATIENT_SECONDS = 20.0
 """The timeout for commands that would rather wait than report a part as unknown."""
+_BEFORE_RESTORE = frozenset({"not-created", "restore-unfinished", "bridge-held"})
+"""Kinds of findings that every recovery has until its messages are back."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -146,8 +148,35 @@ def judge(answers: Answers) -> Diagnosis:
     """Turns answers into findings. Pure."""
     view, quorum = newest(answers.nodes, answers.facts)
     return Diagnosis(
-        findings=tuple(_findings(answers, view, quorum)), answers=answers, view=view, quorum=quorum
+        findings=tuple(_in_recovery(answers, _findings(answers, view, quorum))),
+        answers=answers,
+        view=view,
+        quorum=quorum,
     )
+
+
+def _in_recovery(answers: Answers, findings: list[Finding]) -> list[Finding]:
+    """Replaces what an unfinished recovery has yet to do with one finding, which names its command."""
+    if not (recovery := answers.recovery):
+        return findings
+    is_early = recovery.restored is None
+    own = Finding(
+        kind="recovery-unfinished",
+        subject="platform",
+        status=Severity.CRITICAL if is_early else Severity.DEGRADED,
+        cause=f"the recovery from {recovery.location} is not finished",
+        advice="Unless it still runs, continue it",
+        cure=recovery.command,
+    )
+    others = (
+        replace(finding, advice=recovery.instead_of_update(finding.advice))
+        for finding in findings
+        if not (is_early and finding.kind in _BEFORE_RESTORE)
+    )
+    return [
+        own,
+        *(replace(each, cure=own.cure) if each.cure.startswith("pulumi up") else each for each in others),
+    ]
 
 
 def _findings(answers: Answers, view: View | None, quorum: Quorum | None) -> list[Finding]:

@@ -24,6 +24,7 @@ from messaging.stack import Stack, engines, platforms
 from messaging.stack import state as states
 from messaging.stack.connection import ClusterConnection
 from messaging.stack.containers import KAFKA_ROLES, StackContainers
+from messaging.stack.recovery import Recovery
 from messaging.stack.state import StackState
 from messaging.stack.state_file import operator_url
 from messaging.waiting import until
@@ -73,9 +74,11 @@ class Survey:
             platform=stack.component if is_shared else "",
             is_own=not stack.uses_existing_cluster,
             declared=state.declared,
+            recovery=Recovery.in_state(stack.resources) if state.there else None,
         )
         lag = self._ask(checks.lag, self._connect)
-        restores = self._ask(self._partly_restored, lag)
+        restores = self._ask(self._after_lag, checks.partly_restored, lag)
+        blocked = self._ask(self._after_lag, checks.blocked, lag)
         services = self._ask_services(state, is_own=answers.is_own)
         answers = (self._own_cluster if answers.is_own else self._existing_cluster)(answers, state)
         answers = replace(answers, **services())
@@ -86,13 +89,16 @@ class Survey:
             answers,
             lag=lag.answer(share),
             partly_restored=restores.answer_or((), share),
+            blocked=blocked.answer_or((), share),
             unknown=self._unknown,
             is_late=self._is_late,
         )
 
-    def _partly_restored(self, lag: Question[dict[str, int]]) -> list[str]:
+    def _after_lag(
+        self, check: Callable[[Callable[[], ClusterConnection]], list[str]], lag: Question[dict[str, int]]
+    ) -> list[str]:
         """Asks after the lag, which has fetched the login and shown that the group coordinators answer."""
-        return [] if isinstance(lag.answer(), NoAnswer) else checks.partly_restored(self._connect)
+        return [] if isinstance(lag.answer(), NoAnswer) else check(self._connect)
 
     def _known(self, what: str, question: Question[Answer], default: Answer) -> Answer:
         """Returns the answer; without one, notes that it is unknown."""

@@ -5,15 +5,39 @@ messages, and containers and networks are removed: a container's data is on its 
 """
 
 from collections.abc import Collection, Mapping
+from contextlib import suppress
 from typing import Any
 
 from messaging import tokens
+from messaging.kafka.protocol import NodeError
 from messaging.operations.repair.plan import CleanUp
 from messaging.stack import pulumi_cli
-from messaging.stack.containers import KAFKA_ROLES
+from messaging.stack.containers import KAFKA_ROLES, StackContainers
 from messaging.stack.state import DockerObject, StackState, by_provider, created, host_of
 
 _REMOVED = {tokens.CONTAINER: "container", tokens.NETWORK: "network"}
+
+
+def find(
+    stack: str, containers: StackContainers, state: StackState, items: Collection[DockerObject]
+) -> CleanUp | None:
+    """Returns what a killed run has left; None if there is nothing."""
+    if state.is_pending:
+        topics: set[str] = set()
+        with suppress(NodeError):
+            topics = {partition.topic for partition in containers.nodes(broker=False).look()[1].partitions}
+        left = leftovers(pulumi_cli.deployment(stack) or {}, items, topics)
+        if left.items or left.topics:
+            return left
+    strays = unrecorded(state, items)
+    return CleanUp(strays, ()) if strays else None
+
+
+def clear(left: CleanUp, containers: StackContainers) -> None:
+    """Removes its containers and networks, and adds its topics to the state."""
+    containers.remove(left.items)
+    if left.topics:
+        add_topics(containers.stack, left.topics)
 
 
 def unfinished(deployment: Mapping[str, Any]) -> list[Mapping[str, Any]]:

@@ -31,7 +31,7 @@ POLL_SECONDS = 2.0
 LEADERLESS_POLLS = 4
 """Polls before a partition that was not known to be lost gets an unclean leader: its broker may be back."""
 
-_STOPPED = {"exited", "created", "dead", "paused"}
+STOPPED = {"exited", "created", "dead", "paused"}
 _SUPPORTING = {
     *(tokens.BROKER_GATE, tokens.BROKER_GUARD, tokens.CLUSTER_READY, tokens.CONTAINER_HEALTHY),
     *(tokens.ENGINE_GUARD, tokens.HOST_IMAGES, tokens.DOCKER_PROVIDER),
@@ -60,24 +60,17 @@ def prepare(
         )
     items = containers.items()
     replaced = lost_hosts.replaced_hosts(containers, state, items)
-    if state.is_pending:
-        if stack.component and len(platforms.names(stack.all_resources)) > 1:
-            raise CommandError(
-                f"nothing was repaired: a run of the stack {stack.name} was killed, and repair cannot clean "
-                f"up after it in a stack with several platforms. Run `pulumi refresh --stack {stack.name}`, "
-                f"then `messaging reclaim --stack {stack.name} --platform NAME` for each platform, then "
-                f"`pulumi up --stack {stack.name}`"
-            )
-        topics: set[str] = set()
-        with suppress(NodeError):
-            topics = {partition.topic for partition in containers.nodes(broker=False).look()[1].partitions}
-        clean_up = killed_run.leftovers(pulumi_cli.deployment(stack.name) or {}, items, topics)
-        if clean_up.items or clean_up.topics:
-            return [clean_up]
-    if strays := killed_run.unrecorded(state, items):
-        return [plan.CleanUp(strays, ())]
+    if state.is_pending and stack.component and len(platforms.names(stack.all_resources)) > 1:
+        raise CommandError(
+            f"nothing was repaired: a run of the stack {stack.name} was killed, and repair cannot clean "
+            f"up after it in a stack with several platforms. Run `pulumi refresh --stack {stack.name}`, "
+            f"then `messaging reclaim --stack {stack.name} --platform NAME` for each platform, then "
+            f"`pulumi up --stack {stack.name}`"
+        )
+    if left := killed_run.find(stack.name, containers, state, items):
+        return [left]
     missing = _missing(containers, state, items)
-    stopped = {name: status for name, status in containers.states().items() if status in _STOPPED}
+    stopped = {name: status for name, status in containers.states().items() if status in STOPPED}
     stranded = _stranded(state, missing, stopped)
     missing += stranded
     damage = plan.StackDamage(
@@ -133,11 +126,9 @@ def missing_topics(stack: Stack, containers: StackContainers) -> list[str]:
 def _bring_back(step: plan.RepairStep, containers: StackContainers) -> None:
     stack = containers.stack
     match step:
-        case plan.CleanUp(items, topics):
+        case plan.CleanUp(items, _):
             maintenance.wait_to_replace(containers, {item.name for item in items})
-            containers.remove(items)
-            if topics:
-                killed_run.add_topics(stack, topics)
+            killed_run.clear(step, containers)
             log.info(_FINISH, stack)
         case plan.RemoveStranded(items):
             containers.remove(items)
@@ -253,12 +244,17 @@ def _refuse_undeployed(damage: plan.StackDamage, *, accept_loss: bool) -> None:
 
 def _deploy(stack: str, missing: Sequence[str], redo: Iterable[str] = (), more: Iterable[str] = ()) -> None:
     """Refreshes the `missing` URNs, and runs `pulumi up`, which creates them and replaces those in `redo`."""
-    if missing:
-        log.info("removing what is missing from the state: pulumi refresh")
-        pulumi_cli.ask(*_refresh(stack, missing))
+    forget_missing(stack, missing)
     log.info("creating it again: pulumi up")
     options = ("--yes", "--skip-preview", "--suppress-outputs", *_repeated("--replace", redo), *more)
     pulumi_cli.ask("up", *options, "--stack", stack, shown=True, **_AS_REPAIR)
+
+
+def forget_missing(stack: str, urns: Sequence[str]) -> None:
+    """Takes Docker objects that are gone out of the state."""
+    if urns:
+        log.info("removing what is missing from the state: pulumi refresh")
+        pulumi_cli.ask(*_refresh(stack, urns))
 
 
 def _refresh(stack: str, urns: Iterable[str]) -> list[str]:

@@ -103,7 +103,7 @@ def test_backup_and_restore_work_with_tls_and_with_mtls(tmp_path, folder):
 
 @pytest.mark.parametrize("stack", ["dev", "prod"])
 def test_restore_works_after_everything_but_the_state_was_lost(tmp_path, folder, stack):
-    """The runbook "The whole platform is lost", for somebody who still has Pulumi's state."""
+    """The runbook "Recovery by hand", for somebody who still has Pulumi's state."""
     workspace = (
         production(tmp_path)
         if stack == "prod"

@@ -1,7 +1,7 @@
 """A secured platform under load loses every volume; a new one is restored from the continuous backup.
 
 Before that, its brokers restart, its backup service is killed, and its store is away for a minute. The new
-platform has only the project and the store. It runs the commands of the runbook "The whole platform is lost".
+platform has only the project and the store. It runs the commands of the runbook "Recovery by hand".
 
 Takes Docker on Linux, `weed`, 8 GB of memory and 10 to 30 minutes for each stack. `-s` shows the figures.
 """
@@ -109,7 +109,7 @@ class Site:
         shutil.rmtree(root / ".pulumi")
         shutil.copy(old.workspace.root / f"Pulumi.{stack}.yaml", root)
         self.workspace.instance, self.workspace.offset = old.workspace.instance, old.workspace.offset
-        for line in printed("restore.md", "The whole platform is lost"):
+        for line in printed("restore.md", "Recovery by hand"):
             own = line.replace("s3://acme-kafka/prod-2", self.to).replace("s3://acme-kafka/prod", old.to)
             own = own.replace(" prod", f" {stack}").replace("pulumi up", "pulumi up --yes")
             with timed(line):

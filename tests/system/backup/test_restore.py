@@ -12,10 +12,9 @@ from messaging.admin.timed_reads import Deadline
 from messaging.errors import MessagingError
 from messaging.kafka import cluster as nodes
 from messaging.naming import RESTORE_GROUP
-from messaging.operations.backup import quotas
+from messaging.operations.backup import checkpoints, quotas
 from messaging.operations.backup.archive import records, snapshot
 from messaging.operations.backup.log.writer import LogWriter
-from messaging.operations.backup.restore import notes
 from tests.support import harness
 from tests.support.backups import killed_after, rewritten
 
@@ -122,18 +121,18 @@ def test_restoring_another_topic_keeps_the_checkpoints_of_an_interrupted_restore
 ):
     topic, file = half
     other = kafka.topic()
-    for partition, note in notes.read(kafka.cluster).items() if is_of_earlier_release else ():
+    for partition, note in checkpoints.read(kafka.cluster).items() if is_of_earlier_release else ():
         groups.commit(kafka.cluster, RESTORE_GROUP, {partition: note.start_offset}, str(note.producer))
     write(kafka, other, [1])
     own = kafka.back_up(other)
     kafka.delete(other)
 
     kafka.restore(own, parts=ALL)
-    assert {name for name, _ in notes.read(kafka.cluster)} & {topic, other} == {topic}
+    assert {name for name, _ in checkpoints.read(kafka.cluster)} & {topic, other} == {topic}
     kafka.restore(file, parts=ALL)
 
     assert numbers(kafka, topic) == [*range(40)]
-    assert topic not in {name for name, _ in notes.read(kafka.cluster)}
+    assert topic not in {name for name, _ in checkpoints.read(kafka.cluster)}
 
 
 def test_a_restored_topic_has_its_offsets_and_is_usable_while_the_next_is_unfinished(kafka):

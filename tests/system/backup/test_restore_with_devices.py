@@ -123,7 +123,7 @@ def test_the_runbook_of_a_lost_platform_loses_nothing(site, has_state):
     site.choose_new_store()
 
     with ExitStack() as afterwards:
-        for line in printed("restore.md", "The whole platform is lost"):
+        for line in printed("restore.md", "Recovery by hand"):
             if has_state and line.startswith("pulumi config"):
                 site.run("messaging repair --accept-loss --without-schemas --stack prod")
             site.run(line)
@@ -142,7 +142,7 @@ def test_a_bridge_that_outlives_kafkas_volume_keeps_its_open_writes_out_of_the_n
         site.run("messaging repair --accept-loss --without-schemas")
         assert site.stored(STREAM) == []
         site.choose_new_store()
-        for line in printed("restore.md", "The whole platform is lost"):
+        for line in printed("restore.md", "Recovery by hand"):
             site.run(line)
 
     site.assert_each_message_is_stored_once()

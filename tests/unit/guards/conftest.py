@@ -51,7 +51,7 @@ def restore(project, store, kafka, bridge, monkeypatch):
     monkeypatch.setattr(ClusterConnection, "admin_client", lambda _: kafka)
 
     def run(*options, location=store.location.to, registry=None):
-        platform = SimpleNamespace(registry_client=lambda _: nullcontext(registry))
+        platform = SimpleNamespace(registry_client=lambda _: nullcontext(registry), is_super_user=False)
         monkeypatch.setattr(context, "connect", lambda _: ClusterConnection(platform, kafka))
         return CliRunner().invoke(restore_command.app, [location, *options], catch_exceptions=False)
 

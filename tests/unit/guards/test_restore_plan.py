@@ -9,8 +9,9 @@ from messaging.admin.model import Group, PartitionMetadata, TopicMetadata
 from messaging.engine.docker_engine import DockerEngineError
 from messaging.errors import MessagingError
 from messaging.naming import OFFSETS_TOPIC
+from messaging.operations.backup import checkpoints
 from messaging.operations.backup.log import writer
-from messaging.operations.backup.restore import notes, points
+from messaging.operations.backup.restore import points
 from messaging.operations.backup.restore.restoring import Restore
 from messaging.operations.backup.store import Gap
 from tests.support.stores import batch
@@ -222,10 +223,10 @@ def test_topic_counts_as_partly_filled_until_its_restore_has_written_all_message
 
     with pytest.raises(MessagingError, match="stopped"):
         restore("--execute")
-    assert notes.partly_filled(kafka) == ["orders"]
+    assert checkpoints.partly_filled(kafka) == ["orders"]
 
     restore("--only", "records", "--execute")
-    assert notes.partly_filled(kafka) == []
+    assert checkpoints.partly_filled(kafka) == []
 
 
 @pytest.mark.parametrize(

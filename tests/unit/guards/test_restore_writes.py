@@ -8,6 +8,7 @@ import pytest
 from messaging.admin.alter import topic_setting
 from messaging.errors import MessagingError
 from messaging.kafka.protocol import NodeError
+from messaging.operations.backup import checkpoints
 from messaging.operations.backup.log import writer
 from messaging.operations.backup.log.writer import RefusedError
 from messaging.operations.backup.store import expire
@@ -176,3 +177,41 @@ def test_restore_reverts_the_temporary_settings_of_a_killed_restore(restore, sto
     restore("--execute")
 
     assert kafka.settings["orders"]["cleanup.policy"] == "compact"
+
+
+@pytest.mark.parametrize("policy", ["delete", "compact"])
+def test_old_messages_behind_new_ones_are_named_in_this_run_and_the_next(restore, store, kafka, policy):
+    save(store, config={"cleanup.policy": policy})
+    kafka.before_write = lambda sequence: sequence == 1 and kafka.produce("orders", b"new", b"newer")
+
+    for options in (["--execute"], []):
+        with pytest.raises(MessagingError) as stopped:
+            restore(*options)
+
+        assert kafka.values("orders") == [MESSAGES[0], b"new", b"newer", MESSAGES[1]]
+        (overlap,) = stopped.value.__context__.overlaps
+        assert (overlap.first_new, overlap.behind, overlap.restored) == (1, (3, 4), 2)
+        assert "offset 3 of orders-0" in str(stopped.value)
+        assert ("--offset 1:3" in str(stopped.value)) is (policy == "compact")
+
+
+@pytest.mark.usefixtures("interrupted")
+def test_new_messages_that_only_follow_restored_ones_are_not_called_overwritten(restore, kafka):
+    kafka.produce("orders", b"live")
+
+    with pytest.raises(MessagingError) as stopped:
+        restore("--execute")
+
+    (overlap,) = stopped.value.__context__.overlaps
+    assert (overlap.first_new, overlap.behind, overlap.restored) == (2, None, 2)
+
+
+def test_a_stopped_restore_is_unfinished_in_the_topics_that_it_has_not_reached(restore, store, kafka):
+    kafka.add_topic("__consumer_offsets")
+    save(store, dict.fromkeys([ORDERS, ("refunds", 0)], batch(0, MESSAGES)))
+    interrupt(restore, kafka, after=1)
+    assert checkpoints.partly_filled(kafka) == ["orders", "refunds"]
+
+    restore("--execute")
+
+    assert checkpoints.partly_filled(kafka) == []

@@ -11,7 +11,7 @@ from tests.support.harness import ROOT
 
 PULUMI = """\
 #!/bin/sh
-trap 'kill $!; echo cancelling >&2; read -r _ <"$0.gate"; rm "$0.lock"; exit 1' INT TERM
+trap 'kill -9 $!; echo cancelling >&2; read -r _ <"$0.gate"; rm "$0.lock"; exit 1' INT TERM
 touch "$0.lock"
 sleep 60 &
 echo running >&2

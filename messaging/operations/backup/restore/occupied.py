@@ -1,24 +1,28 @@
 """Says how to restore topics that have other messages already, without deleting any. Pure."""
 
 import shlex
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from itertools import chain, count
 
 from messaging.errors import MessagingError
 from messaging.operations.backup.restore.held_topics import Scope
+from messaging.operations.backup.restore.overlaps import Overlap
 
 
 class OccupiedError(MessagingError):
     """A restore cannot fill some `topics`, because they have messages that it has not written."""
 
-    def __init__(self, text: str, topics: Collection[str]) -> None:
-        super().__init__(text)
+    def __init__(self, text: str, topics: Collection[str], overlaps: Sequence[Overlap] = ()) -> None:
+        super().__init__("\n".join((text, *map(str, overlaps))))
         self.topics = topics
+        self.overlaps = overlaps
+        """The partitions that have restored messages, too."""
 
 
-def refusal(text: str, occupied: Collection[str]) -> MessagingError:
-    """Return the error for a restore's faults."""
-    return OccupiedError(text, occupied) if occupied else MessagingError(text)
+def refusal(text: str, occupied: Mapping[str, Sequence[Overlap]]) -> MessagingError:
+    """Return the error for a restore's faults, given the overlaps of each `occupied` topic."""
+    overlaps = [*chain(*occupied.values())]
+    return OccupiedError(text, [*occupied], overlaps) if occupied else MessagingError(text)
 
 
 def advice(

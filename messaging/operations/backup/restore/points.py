@@ -8,7 +8,7 @@ from typing import Any
 from messaging.admin import formats
 from messaging.errors import MessagingError
 from messaging.operations.backup.restore.source import Chunk, SavedLog, Source
-from messaging.operations.backup.store import DamagedError, Gap, Notes, Point, Span, Store
+from messaging.operations.backup.store import DamagedError, Gap, Notes, Point, Span, Store, restores
 from messaging.operations.backup.store.layout import topic_id
 
 _LATE_MS = 1000
@@ -16,8 +16,10 @@ _LATE_MS = 1000
 
 
 def choose(store: Store, moment: int | None, chosen: Collection[str]) -> Point:
-    """Return the last point up to `moment`, or else the newest, which is refused if Kafka lost messages."""
+    """Return the last point up to `moment`, or else the newest complete one, unless Kafka lost messages."""
     point = store.point_at(moment)
+    if moment is None:
+        point = _newest_complete(store, point, chosen)
     saved = {span.topic for span in point.spans}
     faults = [
         hint for topic in sorted({*chosen} - saved) for hint in _deleted_topic_hints(store, point, topic)
@@ -28,6 +30,29 @@ def choose(store: Store, moment: int | None, chosen: Collection[str]) -> Point:
     if faults:
         raise MessagingError("\n".join(faults))
     return point
+
+
+def _newest_complete(store: Store, newest: Point, chosen: Collection[str]) -> Point:
+    if point := restores.newest_complete(store, newest, chosen):
+        return point
+    topics = restores.lacking(newest, restores.listed_in(newest))
+    raise MessagingError(
+        f"the backup store {store.location} has no complete point. The newest, "
+        f"{restores.explain(newest, topics)}. Use the backup that this restore was reading. To restore what "
+        f"this point has anyway, use --at @{formats.iso(newest.time)}"
+    )
+
+
+def passed_over(store: Store, point: Point) -> str:
+    """Say why the default point is not the newest, and how to get the later messages; empty if it is."""
+    newest = store.newest()
+    topics = restores.lacking(newest, restores.listed_in(newest)) if newest else []
+    if not (newest and topics) or newest.number == point.number:
+        return ""
+    return (
+        f"this is the newest complete point. The later {restores.explain(newest, topics)}. For the newer "
+        f"messages of the other topics, restore those with --at @{formats.iso(newest.time)}"
+    )
 
 
 def distance(store: Store, point: Point, moment: int) -> str:
@@ -48,6 +73,10 @@ def source(
     """Return the content of a point. For the `chosen` topics, it also warns if they were created again."""
     spans = {(span.topic, span.partition): span for span in point.spans}
     ids = {span.topic_id for span in point.spans}
+
+    newest = next(store.readable(store.numbers(point.number)[::-1]), point)
+    spoiled = restores.lacking(point, restores.listed_in(newest))
+    unfinished = [topic for topic in spoiled if not chosen or topic in chosen]
 
     def document(kind: str) -> Any:
         return store.document(point.documents[kind]) if kind in point.documents else []
@@ -70,6 +99,7 @@ def source(
             span.topic for _, span in point.former_spans if span.topic_id not in ids and span.end > span.start
         },
         warnings=[
+            *([("", restores.explain(point, unfinished))] if unfinished else []),
             *_lacks(point),
             *((topic, hint) for topic in chosen for hint in _deleted_topic_hints(store, point, topic)),
         ],
@@ -95,6 +125,11 @@ def _log(store: Store, span: Span, *, skips_damaged: bool = False) -> SavedLog:
 def _lacks(point: Point) -> Iterator[tuple[str, str]]:
     """Yield a topic and a warning for everything that existed at the point's time but is not in it."""
     spans = {(span.topic, span.partition): span for span in point.spans}
+    if spans and all(span.start == span.end for span in point.spans):
+        yield (
+            "",
+            "the point has no messages. If its platform was waiting for a restore, use the earlier backup",
+        )
     for gap in point.gaps:
         span = spans.get((gap.topic, gap.partition))
         if span and gap.point >= span.since and gap.next > span.start:
@@ -135,15 +170,17 @@ def _deleted_topic_hints(store: Store, point: Point, topic: str) -> Iterator[str
         for last, span in point.former_spans
         if span.topic == topic and span.topic_id not in ids
     }
-    restored = set()
+    seen = set()
+    options = []
     for last in store.readable(sorted(former, reverse=True)):
-        if former[last.number] in restored or (ids and _was_restored(store, topic, last, point)):
-            restored.add(former[last.number])
-            continue
+        if former[last.number] not in seen and not (ids and _was_restored(store, topic, last, point)):
+            options.append(f"--at @{formats.iso(last.time)}")
+        seen.add(former[last.number])
+    if options:
         what = "deleted and created again" if ids else "deleted"
-        option = f"--at @{formats.iso(last.time)}"
-        yield f"{topic} was {what} before this point. For its old messages, use {option}"
-        return
+        earlier = f". It was deleted before, too; for what it had then: {' or '.join(options[1:])}"
+        text = f"{topic} was {what} before this point. For its old messages, use {options[0]}"
+        yield text + (earlier if options[1:] else "")
 
 
 def _was_restored(store: Store, topic: str, earlier: Point, point: Point) -> bool:

@@ -13,17 +13,18 @@ from typing import Any, NamedTuple
 
 from confluent_kafka.admin import AdminClient
 
-from messaging.admin.alter import groups
+from messaging.admin.alter import groups, write_blocks
 from messaging.admin.alter import topics as alter
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline
 from messaging.errors import MessagingError
 from messaging.kafka.availability import has_internal_prefix
-from messaging.operations.backup import contents, missing_types, quotas
+from messaging.operations.backup import checkpoints, contents, missing_types, quotas
 from messaging.operations.backup.log.reader import watermarks
-from messaging.operations.backup.restore import moving, new_topics, notes, occupied, retention
+from messaging.operations.backup.restore import moving, new_topics, occupied, retention
 from messaging.operations.backup.restore.held_topics import Scope
 from messaging.operations.backup.restore.needed_schemas import needed
+from messaging.operations.backup.restore.overlaps import Overlap
 from messaging.operations.backup.restore.schema_ids import NewIds, SchemaIds, subjects_of
 from messaging.operations.backup.restore.schemas import SchemaRestore
 from messaging.operations.backup.restore.settings_check import SettingsCheck
@@ -65,7 +66,7 @@ def interrupted(cluster: KafkaReader, topics: Collection[str]) -> int | None:
     """Return the time of the point that an interrupted restore of these topics (default: any) used."""
     moments = {
         partition: note.moment
-        for partition, note in notes.read(cluster).items()
+        for partition, note in checkpoints.read(cluster).items()
         if note.moment
         and (not topics or partition[0] in topics)
         and partition[0] in cluster.metadata(deadline()).topics
@@ -123,7 +124,7 @@ class Restore:
         self._saved = cache(self._saved_as)
         self._used = cache(self._used_by)
         self._settings = SettingsCheck(cluster, keeps_old=keeps_old, accepts_loss=accepts_loss)
-        self._occupied: set[str] = set()
+        self._occupied: dict[str, list[Overlap]] = {}
         self.scope = Scope(names=self._names, parts=self._parts, is_whole=self._is_whole)
 
     def _saved_as(self, name: str) -> SavedTopic:
@@ -136,9 +137,9 @@ class Restore:
         return self._ids.used(self._names[name], stored)
 
     @cached_property
-    def _notes(self) -> dict[str, dict[int, notes.RestoreCheckpoint]]:
-        by_topic: dict[str, dict[int, notes.RestoreCheckpoint]] = {}
-        for (topic, number), note in notes.read(self._cluster).items():
+    def _notes(self) -> dict[str, dict[int, checkpoints.RestoreCheckpoint]]:
+        by_topic: dict[str, dict[int, checkpoints.RestoreCheckpoint]] = {}
+        for (topic, number), note in checkpoints.read(self._cluster).items():
             by_topic.setdefault(topic, {})[number] = note
         return by_topic
 
@@ -278,7 +279,7 @@ class Restore:
     def _record_faults(self, name: str, target: TargetTopic) -> list[str]:
         faults = [*target.record_faults()]
         if faults:
-            self._occupied.add(name)
+            self._occupied[name] = target.overlaps()
         return faults
 
     def _is_same(self, name: str) -> bool:
@@ -356,10 +357,22 @@ class Restore:
             return {}
         return {old: new[old] for old in self._used(name)[side] if new[old] != old}
 
-    def execute(self) -> list[str]:
-        """Carry out the plan. Return a sentence for each range of messages or schema that is left out."""
+    def execute(self, *, blocks: bool = False, is_backed_up: bool = False, forgets: bool = True) -> list[str]:
+        """Carry out the plan. Return a sentence for each range of messages or schema that is left out.
+
+        Args:
+            blocks: keeps others from writing to a topic until it is filled. The login must be a super user.
+            is_backed_up: tells the cluster's backup service of each restored topic.
+            forgets: deletes the checkpoints at the end. With them, a further run finds nothing left to do.
+        """
+        waiting = self._waiting()
+        blocked = set()
+        if blocks:
+            write_blocks.block(self._cluster, self._admin, waiting)
+            blocked = write_blocks.blocked(self._cluster) if "records" in self._parts else set()
         if "topics" in self._parts:
             new_topics.create(self._cluster, self._admin, self._topics.values())
+        self._announce([name for name in waiting if name not in self._notes])
         lacks: list[str] = []
         if "schemas" in self._parts and self._schemas:
             self._schemas.register()
@@ -371,17 +384,40 @@ class Restore:
                     f"the deleted schema {number} cannot be restored: {reason}. Its messages {effect}"
                 )
         for name in self._names if {"records", "offsets"} & {*self._parts} else ():
-            lacks += self._restore_topic(name)
+            lacks += self._restore_topic(name, is_backed_up=is_backed_up)
+            write_blocks.unblock(self._cluster, self._admin, blocked & {name})
         if "quotas" in self._parts:  # last, or they would slow down the restore itself
             quotas.write(self._cluster, self._source.quotas)
         # A later run that restores only the offsets needs the checkpoints.
         has_groups = "offsets" in self._parts
         has_records = "records" in self._parts
         ended = [name for name in self._names if has_groups or (has_records and not self._saved(name).groups)]
-        notes.forget(self._cluster, ended)
+        checkpoints.forget(self._cluster, ended if forgets else ())
         return lacks
 
-    def _restore_topic(self, name: str) -> list[str]:
+    def _waiting(self) -> list[str]:
+        """Return the topics that have saved messages, and are not filled yet."""
+        return [
+            name
+            for name in (self._names if "records" in self._parts else ())
+            if any(saved.total for saved in self._saved(name).logs.values())
+            and not (name in self._notes and all(note.is_filled for note in self._notes[name].values()))
+        ]
+
+    def _announce(self, names: Collection[str]) -> None:
+        """Note that these topics will be filled, for `health` and for the backup service."""
+        announcements = {
+            (name, number): checkpoints.RestoreCheckpoint(
+                start_offset=0, producer=checkpoints.ANNOUNCED, moment=saved.moment, origin=saved.origin
+            )
+            for name in names
+            for saved in [self._saved(name)]
+            for number in saved.logs
+            if saved.logs[number].total
+        }
+        checkpoints.write(self._cluster, announcements)
+
+    def _restore_topic(self, name: str, *, is_backed_up: bool) -> list[str]:
         has_records = "records" in self._parts
         with self._target(name, is_sorted=has_records or name in self._notes) as (target, content):
             if has_records:
@@ -410,5 +446,7 @@ class Restore:
                 target.fill()
             if "offsets" in self._parts:
                 target.set_groups()
+            if has_records and is_backed_up:
+                target.record_end()
             lacks = chain((f"left out {text}" for text, _ in self._damaged(name)), target.deleted())
             return [*lacks] if has_records else []

@@ -56,6 +56,11 @@ class SavedLog:
         """Number of its records."""
         return sum(self._counts)
 
+    @property
+    def size(self) -> int:
+        """Bytes of its chunks."""
+        return sum(chunk.size for chunk in self._chunks)
+
     @cached_property
     def _counts(self) -> list[int]:
         return [

@@ -8,10 +8,11 @@ import logging
 import threading
 import time
 import zlib
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from contextlib import closing, suppress
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 from messaging.admin import formats
@@ -19,15 +20,16 @@ from messaging.admin.alter import groups
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline
 from messaging.errors import MessagingError
-from messaging.operations.backup import replays
+from messaging.operations.backup import checkpoints, replays
+from messaging.operations.backup.checkpoints import RestoreCheckpoint
 from messaging.operations.backup.log import batches, writer
 from messaging.operations.backup.log.batches import Batch
 from messaging.operations.backup.log.reader import GoneError, LogReader, watermarks
 from messaging.operations.backup.log.writer import LogWriter, RefusedError
-from messaging.operations.backup.restore import notes, retention
+from messaging.operations.backup.restore import overlaps, retention
 from messaging.operations.backup.restore.filling import Filling
-from messaging.operations.backup.restore.notes import RestoreCheckpoint
 from messaging.operations.backup.restore.occupied import OccupiedError
+from messaging.operations.backup.restore.overlaps import Overlap
 from messaging.operations.backup.restore.source import SavedLog, SavedTopic
 
 log = logging.getLogger(__name__)
@@ -103,19 +105,41 @@ class TargetTopic:
 
     def _has_only_own(self, reader: LogReader, number: int) -> bool:
         note = self._notes[number]
-        done = self.done(number)
-        batch = self._batch_at(reader, number, note.start_offset + done - 1)
-        return bool(
-            batch
-            and batch.head.producer_id == note.producer
-            and batch.head.base_sequence == (batch.head.base_offset - note.start_offset) % writer.SEQUENCES
-        )
+        last = note.start_offset + self.done(number) - 1
+        batch = self._batch_at(reader, number, last)
+        return bool(batch and overlaps.is_in_place(note, last, batch))
 
     def _batch_at(self, reader: LogReader, number: int, offset: int) -> Batch | None:
+        stored = self._batches(reader, number, offset)
+        return next((batch for batch in stored[:1] if batch.head.base_offset <= offset), None)
+
+    def _batches(self, reader: LogReader, number: int, offset: int) -> Sequence[Batch]:
         with suppress(GoneError):
-            stored = reader.read((self._name, number), offset).stored
-            return next((batch for batch in stored[:1] if batch.head.base_offset <= offset), None)
-        return None
+            return reader.read((self._name, number), offset).stored
+        return ()
+
+    def overlaps(self) -> list[Overlap]:
+        """Return how restored messages and those of others lie in the partitions that have both."""
+        self._read_marks()
+        settings = {entry.name: entry.value for entry in self._cluster.topic_config(self._name, deadline())}
+        found = []
+        with closing(LogReader(self._cluster)) as reader:
+            for number, note in sorted(self._notes.items()):
+                marks = self._marks[number]
+                read = partial(self._batches, reader, number)
+                if not note.is_filled and (offsets := overlaps.find(read, note, marks.low, marks.high)):
+                    found.append(
+                        Overlap(
+                            topic=self._name,
+                            partition=number,
+                            start=note.start_offset,
+                            first_new=offsets[0],
+                            behind=offsets[1],
+                            unread=offsets[2],
+                            is_compacted="compact" in (settings.get("cleanup.policy") or ""),
+                        )
+                    )
+        return found
 
     def fill(self) -> None:
         """Write the records that the topic lacks, then mark the replayed ones in the replay ledger."""
@@ -134,14 +158,10 @@ class TargetTopic:
             note = self._notes.get(number, new)
             self._notes[number] = replace(note, origin=self._saved.origin, skipped=_skipped(logs[number]))
         self._write_notes()
-        stop = threading.Event()
-        with Filling(self._cluster, self._name) as filling, ThreadPoolExecutor(_WRITERS) as pool:
-            try:
-                running = [pool.submit(self._fill, filling, number, stop) for number in waiting]
-                for future in as_completed(running):
-                    future.result()
-            finally:
-                stop.set()  # after an error or Ctrl-C, the other partitions do not go on
+        try:
+            self._fill_all(waiting)
+        except OccupiedError as error:
+            raise OccupiedError(str(error), error.topics, self.overlaps()) from None
         replayed = {
             (self._name, number): (self._notes[number].start_offset, marks)
             for number, ledger in self._saved.ledgers.items()
@@ -152,9 +172,23 @@ class TargetTopic:
         self._write_notes(is_filled=True)
         self._read_marks()
 
+    def _fill_all(self, numbers: Sequence[int]) -> None:
+        stop = threading.Event()
+        with Filling(self._cluster, self._name) as filling, ThreadPoolExecutor(_WRITERS) as pool:
+            try:
+                running = [pool.submit(self._fill, filling, number, stop) for number in numbers]
+                for future in as_completed(running):
+                    future.result()
+            finally:
+                stop.set()  # after an error or Ctrl-C, the other partitions do not go on
+
+    def record_end(self) -> None:
+        """Tell the backup service that the topic is restored."""
+        checkpoints.record_end(self._cluster, {(self._name, n): note for n, note in self._notes.items()})
+
     def _write_notes(self, **changes: Any) -> None:
         self._notes = {number: replace(note, **changes) for number, note in self._notes.items()}
-        notes.write(self._cluster, {(self._name, number): note for number, note in self._notes.items()})
+        checkpoints.write(self._cluster, {(self._name, number): note for number, note in self._notes.items()})
 
     def _fill(self, filling: Filling, number: int, stop: threading.Event) -> None:
         """Writes the records that a partition lacks.

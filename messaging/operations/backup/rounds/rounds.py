@@ -18,11 +18,11 @@ from messaging.errors import MessagingError
 from messaging.naming import SETTING_GROUP_PREFIX
 from messaging.operations.backup import contents, quotas
 from messaging.operations.backup.log.brokers import Brokers, Ends, Layout, TopicSettings
-from messaging.operations.backup.rounds import history, progress
+from messaging.operations.backup.rounds import history, progress, seen_restores
 from messaging.operations.backup.rounds.records import Records
 from messaging.operations.backup.rounds.schema_reader import SchemaReader
-from messaging.operations.backup.store import Damage, Notes, Point, Store, StoreError
-from messaging.operations.backup.store.layout import point_name, topic_id
+from messaging.operations.backup.store import Damage, Notes, Point, Store, StoreError, restores
+from messaging.operations.backup.store.layout import SECRETS, point_name, topic_id
 from messaging.registry.client import RegistryClient
 from messaging.streams.dead_letters import stream_of
 
@@ -73,9 +73,12 @@ class Rounds:
         self._records = Records(self._brokers, store, every=every, keep=keep)
         self._groups = progress.HeldGroups()
         self._behind = behind
+        self._keep = keep
         self._is_current = False
         self.is_ours = False
         """Whether the store's newest point was last seen to be of this cluster."""
+        self.secrets: Mapping[str, Any] | None = None
+        """The copy of the state's secrets for the next points. With None, they keep the last one."""
         self.losses: list[Damage] = []
         """The points that have vanished from the store while this ran."""
         self.newest: Point | None = None
@@ -142,6 +145,7 @@ class Rounds:
             for span in previous.spans
             if span.topic in layout.ids and span.topic_id == topic_id(layout.ids[span.topic])
         }
+        restores_before = seen_restores.read(self._brokers.cluster, layout)
         listed = self._brokers.groups(layout)
         before = {
             group: [row for row in rows if row[0] in same_topics] for group, rows in previous.groups.items()
@@ -161,6 +165,7 @@ class Rounds:
                 f"the settings of {_first_names(hidden)} are not backed up: Kafka does not describe them"
             )
         ends = self._records.ends(layout, names)
+        restores_after = seen_restores.read(self._brokers.cluster, layout)
         copied = self._records.copy(layout, previous, ends, settings, names, now=now, damage=damage)
         problems = [*_unfinished(copied.unfinished), *problems]
         complete_at = min((span.complete_at for span in copied.spans), default=now)
@@ -169,12 +174,18 @@ class Rounds:
         notes[Notes.DAMAGE] = [asdict(fault) for fault in damage if not 0 < fault.until <= now][:_MOST_NOTED]
         notes[Notes.REGISTRY] = previous.notes.get(Notes.REGISTRY, {})
         notes[Notes.BEHIND] = self._behind
+        seen = seen_restores.follow(
+            restores.listed_in(previous), restores_before, restores_after, now=now, keep=self._keep
+        )
+        notes[Notes.RESTORES] = [*map(asdict, seen)]
 
         # What cannot be read now stays as the last point has it, unless that document is damaged.
         damaged = {fault.name for fault in damage}
         usable = {kind: name for kind, name in previous.documents.items() if name not in damaged}
         documents: dict[str, Any] = {kind: [] for kind in _OPTIONAL if kind not in usable}
         documents["topics"] = self._topics(layout, names, settings, listed, usable.get("topics"))
+        if self.secrets:
+            documents[SECRETS] = self.secrets
         try:
             documents["quotas"] = sorted(quotas.read(self._brokers.cluster), key=repr)
         except MessagingError as error:

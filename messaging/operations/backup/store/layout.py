@@ -2,7 +2,7 @@
 
     points/NUMBER                                                      the platform at one time; written last
     records/TOPIC/TOPIC-ID/PARTITION-SINCE/FIRST-NEXT-COUNT-LATEST-SUM committed batches, as Kafka gave them
-    documents/SINCE-SUM                                                topics, quotas, schemas
+    documents/SINCE-SUM                                                topics, quotas, schemas, secrets
     holds/NUMBER-UNTIL-TOKEN                                           a restore is reading this point
 
 SINCE is the number of the point that was being written when the folder or document was begun. So a name
@@ -29,6 +29,8 @@ POINTS = "points"
 RECORDS = "records"
 DOCUMENTS = "documents"
 HOLDS = "holds"
+SECRETS = "secrets"
+"""The kind of the document with the state's generated secrets, as Pulumi has encrypted them."""
 POINT = re.compile(rf"{POINTS}/(\d{{12}})")
 DOCUMENT = re.compile(rf"{DOCUMENTS}/(\d+)-[0-9a-f]{{32}}")
 HOLD = re.compile(rf"{HOLDS}/(\d+)-(\d+)-[0-9a-f]+")
@@ -48,6 +50,8 @@ class Notes(StrEnum):
     """What the service knew to be damaged."""
     BEHIND = "behindSeconds"
     """The age at which the service reports the backup as behind."""
+    RESTORES = "restores"
+    """The restores into the platform, which make this point or earlier ones incomplete."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -187,7 +191,7 @@ class Point:
     replays: Sequence[Any] = ()
     """The rows of the replay ledger, as in an archive."""
     documents: Mapping[str, str] = field(default_factory=dict)
-    """The names of documents by their kind: topics, quotas, schemas, deleted."""
+    """The names of documents by their kind: topics, quotas, schemas, deleted, secrets."""
     gaps: Sequence[Gap] = ()
     """The writer gives the new ones; the store adds those of earlier points that are still kept."""
     pending: Sequence[Span] = ()

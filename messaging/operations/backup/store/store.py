@@ -4,7 +4,7 @@ import secrets
 import struct
 import time
 import zlib
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from typing import Any
 
@@ -110,22 +110,27 @@ class Store:
         numbers = self.numbers()
         if moment is None or not numbers:
             raise self.objects.error("has no point: check the location, or wait for the first round")
+        if best := self.last_where(lambda point: point.time <= moment, numbers):
+            return best
+        oldest = next(self.readable(numbers), None) or self.point(numbers[0])
+        raise self.objects.error(
+            f"has no point at or before {_utc(moment)}: its oldest is of {_utc(oldest.time + 999)}"
+        )
+
+    def last_where(self, holds: Callable[[Point], bool], numbers: Sequence[int] = ()) -> Point | None:
+        """Return the last point for which a condition holds. It must hold for all earlier ones, too."""
+        numbers = numbers or self.numbers()
         best = None
         low = 0
         high = len(numbers)
         while low < high:
             middle = (low + high) // 2
             point = next(self.readable(numbers[middle:high]), None)
-            if point and point.time <= moment:
+            if point and holds(point):
                 best = point
                 low = numbers.index(point.number, middle) + 1
             else:
                 high = middle
-        if best is None:
-            oldest = next(self.readable(numbers), None) or self.point(numbers[0])
-            raise self.objects.error(
-                f"has no point at or before {_utc(moment)}: its oldest is of {_utc(oldest.time + 999)}"
-            )
         return best
 
     def add_point(self, point: Point, previous: Point | None) -> Point:

@@ -8,20 +8,21 @@ import pytest
 from messaging.admin.timed_reads import ReadError
 from messaging.errors import MessagingError
 from messaging.naming import RESTORE_GROUP
-from messaging.operations.backup.restore import notes, restoring
+from messaging.operations.backup import checkpoints
+from messaging.operations.backup.restore import restoring
 
 
 def test_checkpoints_of_an_earlier_release_are_read_once_the_cluster_has_coordinators():
     answers = [ReadError("NotCoordinator"), ReadError("NotCoordinator"), {("a", 0): "7 1000", ("b", 0): "8"}]
     start_offsets = {RESTORE_GROUP: {("a", 0): 0, ("b", 0): 5}}
 
-    checkpoints = notes.read(
+    found = checkpoints.read(
         SimpleNamespace(notes=Mock(side_effect=answers), committed=lambda *_: start_offsets)
     )
 
-    assert checkpoints == {
-        ("a", 0): notes.RestoreCheckpoint(start_offset=0, producer=7, moment=1000),
-        ("b", 0): notes.RestoreCheckpoint(start_offset=5, producer=8, moment=None),
+    assert found == {
+        ("a", 0): checkpoints.RestoreCheckpoint(start_offset=0, producer=7, moment=1000),
+        ("b", 0): checkpoints.RestoreCheckpoint(start_offset=5, producer=8, moment=None),
     }
 
 

@@ -6,9 +6,9 @@ import pytest
 
 from messaging import tokens
 from messaging.errors import CommandError
-from messaging.operations.repair import lost_acls, plan
+from messaging.operations.repair import plan
 from messaging.operations.repair.loss import Loss
-from messaging.stack import declared
+from messaging.stack import declared, state_edits
 from messaging.stack.state import DockerObject, StackState
 
 BROKER = DockerObject(kind="container", name="kafka-2", role="broker", id="2", urn="urn:kafka-2", host="b")
@@ -69,6 +69,6 @@ def test_acls_leave_the_state_before_lost_nodes_are_created_again():
     first, *_ = plan.plan_repair(state, replace(NONE, missing=[BROKER], loss=LOSS), accept_loss=True)
 
     assert first == plan.ForgetAcls(("urn:acl",))
-    (left,) = lost_acls.without({"resources": [acl, registry]}, first.urns)["resources"]
+    (left,) = state_edits.without({"resources": [acl, registry]}, first.urns)["resources"]
     assert (left["urn"], left["dependencies"]) == ("urn:registry", ["urn:network"])
     assert plan.plan_repair(state, replace(NONE, missing=[BROKER])) == [plan.Recreate([BROKER], [])]

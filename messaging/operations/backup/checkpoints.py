@@ -13,13 +13,16 @@ from messaging.admin.alter import groups
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline
 from messaging.admin.model import PartitionId
-from messaging.admin.timed_reads import ReadError
-from messaging.naming import OFFSETS_TOPIC, RESTORE_GROUP
+from messaging.admin.timed_reads import Deadline, ReadError
+from messaging.errors import MessagingError
+from messaging.naming import OFFSETS_TOPIC, RESTORE_GROUP, RESTORED_GROUP
 from messaging.waiting import until
 
 log = logging.getLogger(__name__)
 
 _COORDINATOR_SECONDS = 120
+ANNOUNCED = -1
+"""The producer of a checkpoint that only says that a restore will fill the topic."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -37,10 +40,28 @@ class RestoreCheckpoint:
     is_filled: bool = False
     has_groups: bool = False
 
+    @property
+    def saved_name(self) -> str:
+        """The topic's name in the backup; empty if an earlier release has written the checkpoint."""
+        return self.origin.partition(" ")[0]
+
+    @property
+    def made_at(self) -> int:
+        """The time of the backup; 0 if that is not known."""
+        return int(self.origin.split()[1]) if self.origin else self.moment or 0
+
 
 def read(cluster: KafkaReader) -> dict[PartitionId, RestoreCheckpoint]:
-    """Return the checkpoints of all unfinished restores."""
+    """Return the checkpoints of the partitions that unfinished restores have begun to fill."""
+    return {partition: each for partition, each in _all(cluster).items() if each.producer != ANNOUNCED}
 
+
+def in_group(cluster: KafkaReader, group: str, within: Deadline) -> dict[PartitionId, RestoreCheckpoint]:
+    """Return a group's checkpoints, without their offsets. Waits for no coordinator."""
+    return {partition: _parse(text, 0) for partition, text in cluster.notes(group, within).items() if text}
+
+
+def _all(cluster: KafkaReader) -> dict[PartitionId, RestoreCheckpoint]:
     def ask() -> dict[PartitionId, str] | None:
         with suppress(ReadError):
             return cluster.notes(RESTORE_GROUP, deadline())
@@ -59,12 +80,12 @@ def read(cluster: KafkaReader) -> dict[PartitionId, RestoreCheckpoint]:
 
 
 def partly_filled(cluster: KafkaReader) -> list[str]:
-    """Return the topics that a restore has begun to fill and has not finished. Waits for no coordinator."""
+    """Return the topics that a restore is to fill and has not finished. Waits for no coordinator."""
     topics = cluster.metadata(deadline()).topics
     if OFFSETS_TOPIC not in topics:  # the question would create it
         return []
-    texts = cluster.notes(RESTORE_GROUP, deadline())
-    begun = {topic for (topic, _), text in texts.items() if text and not _parse(text, 0).is_filled}
+    noted = in_group(cluster, RESTORE_GROUP, deadline())
+    begun = {topic for (topic, _), checkpoint in noted.items() if not checkpoint.is_filled}
     return sorted(begun & topics.keys())
 
 
@@ -77,19 +98,29 @@ def _parse(text: str, start_offset: int) -> RestoreCheckpoint:
     )
 
 
-def write(cluster: KafkaReader, notes: Mapping[PartitionId, RestoreCheckpoint]) -> None:
+def write(
+    cluster: KafkaReader, notes: Mapping[PartitionId, RestoreCheckpoint], group: str = RESTORE_GROUP
+) -> None:
     """Commit checkpoints. Those that differ only in their offset share one request."""
     by_text: dict[str, dict[PartitionId, int]] = {}
     for partition, note in notes.items():
         members = {name: value for name, value in asdict(note).items() if name != "start_offset"}
         by_text.setdefault(json.dumps(members), {})[partition] = note.start_offset
     for text, offsets in by_text.items():
-        groups.commit(cluster, RESTORE_GROUP, offsets, text)
+        groups.commit(cluster, group, offsets, text)
+
+
+def record_end(cluster: KafkaReader, notes: Mapping[PartitionId, RestoreCheckpoint]) -> None:
+    """Tell the backup service of a restore, which may have begun and ended between two of its rounds."""
+    try:
+        write(cluster, notes, RESTORED_GROUP)
+    except MessagingError as error:  # on an existing cluster, the login may lack this group
+        log.info("the backup may not mark its earlier points as incomplete: %s", error)
 
 
 def forget(cluster: KafkaReader, topics: Collection[str]) -> None:
     """Delete the checkpoints of these topics, and keep those of other restores."""
-    noted = read(cluster).keys() if topics else set()
+    noted = _all(cluster).keys() if topics else set()
     own = {partition for partition in noted if partition[0] in topics}
     if own and own == noted:
         groups.delete_if_exists(cluster, RESTORE_GROUP)

@@ -1,0 +1,97 @@
+"""``messaging backup drill``: rehearses a recovery on a temporary platform."""
+
+import time
+from contextlib import suppress
+from typing import Annotated
+
+import typer
+
+from messaging.admin import formats
+from messaging.cli import context, output
+from messaging.cli.backup import INCOMPLETE, Topics
+from messaging.cli.consent import Consent, DryRun, Yes
+from messaging.cli.interrupts import advice_if_interrupted
+from messaging.cli.output import Form, options
+from messaging.cli.restore_options import At, moment_of
+from messaging.cli.store_options import Authority, Endpoint, Region, Where, open_store
+from messaging.errors import CommandError
+from messaging.operations.backup.restore import points
+from messaging.operations.backup.store import Notes
+from messaging.operations.backup.store.layout import SECRETS
+from messaging.operations.recovery import drill as drills
+from messaging.operations.recovery import plan, restoring
+from messaging.operations.recovery.restoring import Allowances
+from messaging.stack import Stack
+
+app = typer.Typer(add_completion=False)
+
+
+@app.command()
+def drill(
+    ctx: typer.Context,
+    location: Where = None,
+    at: At = None,
+    topic: Topics = None,
+    beside_production: Annotated[
+        bool, typer.Option("--beside-production", help="Allow a Docker engine that runs the saved platform.")
+    ] = False,
+    endpoint: Endpoint = "",
+    region: Region = "",
+    authority: Authority = "",
+    dry_run: DryRun = False,
+    yes: Yes = False,
+) -> None:
+    """Restore a continuous backup into a temporary platform on this machine, compare, and remove it.
+
+    It only reads the store. Exit code 3: something is missing, or the stack's own backup is behind.
+    """
+    consent = Consent(dry_run=dry_run, yes=yes)
+    topics = topic or []
+    moment = moment_of(at)
+    store = open_store(ctx, location, endpoint, region, authority)
+    point = points.choose(store, moment, topics)
+    source = restoring.read(store, point, Allowances())
+    if unknown := sorted({*topics} - {entry["name"] for entry in source.topics}):
+        raise CommandError(f"point {point.number} has no topic {', '.join(unknown)}")
+    age = max(0, round(time.time() - point.time / 1000))
+    missing = restoring.lacks(source, topics)
+    limit = point.notes.get(Notes.BEHIND)
+    if not (location or at) and limit and age > limit:
+        missing.append(f"the point is {age:,} s old, and backup.behind allows {limit:,.0f} s")
+    if not beside_production:
+        drills.refuse_production_host(point.cluster_id)
+    facts = {
+        "store": store.location.to,
+        "point": {"number": point.number, "time": formats.iso(point.time), "ageSeconds": age},
+        "hasSecrets": SECRETS in point.documents,
+    }
+    chosen = f"point {point.number} of {formats.iso(point.time)}, which is {age:,} s old"
+    if not consent.acts:
+        consent.show_result(f"would restore {chosen}, into a temporary platform", **facts)
+        return
+    with advice_if_interrupted("the drill was interrupted"):
+        result = drills.run(source, store.location.to, topics, stack=_stack(ctx))
+    found = result.comparison
+    missing += [*found.wrong_messages, *found.differences]
+    rows = [{"topic": name, "messages": count} for name, count in found.messages.items()]
+    seconds = {"deploy": round(result.deploy_seconds), "restore": round(result.restore_seconds)}
+    if options.output is not Form.JSON:
+        output.show([row for row in rows if row["messages"]])
+    lines = [
+        f"restored {plan.amounts(found.counts)} from {chosen}",
+        f"the platform took {seconds['deploy']} s to start, and {seconds['restore']} s to fill",
+        *(["the point has a copy of the passwords and certificates"] if facts["hasSecrets"] else []),
+        *([f"missing: {text}" for text in missing] or ["nothing is missing"]),
+    ]
+    consent.show_result(
+        "\n".join(lines), **facts, restored=found.counts, topics=rows, seconds=seconds, missing=missing
+    )
+    if missing:
+        raise typer.Exit(INCOMPLETE)
+
+
+def _stack(ctx: typer.Context) -> Stack | None:
+    """Return the command's stack; None outside a project."""
+    with suppress(CommandError):
+        return context.stack(ctx)
+    return None

@@ -1,0 +1,1 @@
+"""Brings a lost platform back from its continuous backup, and rehearses that."""

@@ -1,0 +1,128 @@
+"""What a recovery will do, as it is shown before the question. Pure."""
+
+import re
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from itertools import count
+from typing import Any
+
+from messaging.admin import formats
+from messaging.operations.backup.restore.source import Source
+from messaging.operations.backup.store import Point
+from messaging.stack.recovery import Recovery
+from messaging.stack.state import DockerObject
+from messaging.streams import model
+from messaging.streams.model import Catalogue
+from messaging.text import counted, short_list
+
+_SECRETS = {
+    "state": "the same passwords and certificate authority as before, from the state",
+    "backup": "the same passwords and certificate authority as before, from the backup's copy",
+    "new": "NEW passwords and a NEW certificate authority: each application needs new settings",
+}
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class RecoveryPlan:
+    """A recovery that has been checked, and may begin."""
+
+    recovery: Recovery
+    point: Point
+    source: Source
+    hosts: Sequence[str]
+    leftovers: Sequence[DockerObject]
+    """The containers and networks that remain of the lost platform."""
+    state: Mapping[str, Any]
+    """The export with which the stack begins again."""
+    secrets: str
+    """Where the generated secrets come from: ``state``, ``backup`` or ``new``; empty if there are none."""
+    losses: Sequence[str]
+    """What does not come back, besides the messages after the point."""
+    precautions: Sequence[str]
+    """What the operator must see to meanwhile."""
+
+    def facts(self) -> dict[str, Any]:
+        """Return the plan for JSON."""
+        logs = [*map(self.source.log, self.source.partitions)]
+        return {
+            "store": self.recovery.location,
+            "point": {"number": self.point.number, "time": formats.iso(self.point.time)},
+            "saved": {
+                "topics": len(self.source.topics),
+                "messages": sum(log.total for log in logs),
+                "bytes": sum(log.size for log in logs),
+                "schemas": sum(len(subject["versions"]) for subject in self.source.subjects),
+                "groups": len(self.source.groups),
+            },
+            "lost": [f"all that was acknowledged after {formats.iso(self.point.time)}", *self.losses],
+            "secrets": self.secrets or None,
+            "hosts": list(self.hosts),
+            "removed": [f"{item.kind} {item.name}" for item in self.leftovers],
+            "newStore": self.recovery.to or None,
+            "precautions": list(self.precautions),
+        }
+
+    def lines(self) -> Iterator[tuple[str, str]]:
+        """Yield the plan for people, each line with its heading."""
+        facts = self.facts()
+        age = formats.ago(self.point.time, time.time()) or "just now"
+        yield "point", f"number {self.point.number} of {facts['point']['time']} ({age}) in {facts['store']}"
+        yield "comes back", f"{amounts(facts['saved'])}; {formats.size(facts['saved']['bytes'])} a replica"
+        yield from (("lost", text) for text in facts["lost"])
+        if self.secrets:
+            yield "logins", _SECRETS[self.secrets]
+        yield "hosts", ", ".join(self.hosts)
+        if self.leftovers:
+            yield "removed", f"what is left of the lost platform: {short_list(facts['removed'])}"
+        yield "new backup", self.recovery.to or "none: the stack has no backup.to"
+        yield from (("meanwhile", text) for text in self.precautions)
+
+
+def amounts(counts: Mapping[str, int]) -> str:
+    """Return the numbers of messages, topics, schemas and groups as words."""
+    messages = f"{counts['messages']:,} message{'' if counts['messages'] == 1 else 's'}"
+    others = f"{counted(counts['schemas'], 'schema')}, {counted(counts['groups'], 'consumer group')}"
+    return f"{messages} in {counted(counts['topics'], 'topic')}, {others}"
+
+
+def next_locations(location: str) -> Iterator[str]:
+    """Yield names for a store beside this one: ``prod-2`` after ``prod``, and ``prod-3`` after that."""
+    numbered = re.fullmatch(r"(.*[^/])-([1-9]\d?)", location)
+    base, last = (numbered[1], int(numbered[2])) if numbered else (location, 1)
+    return (f"{base}-{number}" for number in count(last + 1))
+
+
+def overlaps(first: str, second: str) -> bool:
+    """Whether one location is the other, or lies in it."""
+    return f"{first}/".startswith(f"{second}/") or f"{second}/".startswith(f"{first}/")
+
+
+def other_partitions(source: Source, catalogue: Catalogue, environment: str) -> Iterator[str]:
+    """Yield a fault for each topic that the catalogue would create so that the restore cannot fill it."""
+    saved = {topic["name"]: topic["partitions"] for topic in source.topics}
+    for entry in catalogue.entries:
+        for topic in model.topics(entry, environment, min_insync_replicas=1, replication_factor=1):
+            if saved.get(topic.name, topic.partitions) != topic.partitions:
+                yield (
+                    f"{topic.name} has {saved[topic.name]} partitions in the point, and {topic.partitions} "
+                    f"in schemas/streams.yaml. Declare {saved[topic.name]}; you can add more afterwards"
+                )
+
+
+def expired(source: Source, now: int) -> Iterator[str]:
+    """Yield a sentence for each topic with saved messages that its retention has passed."""
+    for topic in source.topics:
+        settings = topic.get("inherited", {}) | topic["config"]
+        kept = int(settings.get("retention.ms", -1))
+        if kept >= 0 and "delete" in settings.get("cleanup.policy", "delete"):
+            logs = source.topic(topic["name"]).logs.values()
+            if old := sum(log.count_older(now - kept) for log in logs):
+                yield f"{old:,} messages of {topic['name']} are past its retention: --keep-old keeps them"
+
+
+def damaged(source: Source) -> Iterator[str]:
+    """Yield a sentence for each range of offsets that ``--skip-damaged`` leaves out."""
+    for topic, number in source.partitions:
+        for first, following in source.log((topic, number)).damaged:
+            yield f"offsets {first} to {following - 1} of {topic}-{number}, which are damaged in the backup"

@@ -1,0 +1,81 @@
+"""The steps that a recovery and a drill share: deploy an empty platform, fill it, and compare."""
+
+import logging
+import time
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
+from functools import cache
+
+from messaging.operations.backup import missing_types
+from messaging.operations.backup.restore import points
+from messaging.operations.backup.restore.restoring import Restore
+from messaging.operations.backup.restore.source import Source
+from messaging.operations.backup.store import Point, Store
+from messaging.operations.recovery.comparison import Comparison, compare
+from messaging.registry.transport import OUTAGE_SECONDS
+from messaging.stack import Stack, pulumi_cli
+
+log = logging.getLogger(__name__)
+
+SUBJECTS = "**:Subject::**"
+TOPICS = "**:Topic::**"
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Allowances:
+    """The options of `messaging restore` with these names."""
+
+    keeps_old: bool = False
+    accepts_loss: bool = False
+    skips_damaged: bool = False
+
+
+@contextmanager
+def step(what: str) -> Iterator[None]:
+    """Report the beginning of a step, and how long it took."""
+    log.info("%s", what)
+    began = time.monotonic()
+    yield
+    log.info("  done after %.0f s", time.monotonic() - began)
+
+
+def read(store: Store, point: Point, allowances: Allowances) -> Source:
+    """Return a point's content, whose pieces are listed only once."""
+    source = points.source(store, point, skips_damaged=allowances.skips_damaged)
+    return replace(source, log=cache(source.log))
+
+
+def lacks(source: Source, topics: Sequence[str] = ()) -> list[str]:
+    """Return a sentence for all that the platform had at the point's time, and that the point lacks."""
+    warnings = (text for topic, text in source.warnings if not (topic and topics) or topic in topics)
+    return [*dict.fromkeys((*warnings, *missing_types.warnings(source.subjects, source.deleted)))]
+
+
+def deploy(stack: str, *excluded: str) -> None:
+    """Run `pulumi up` without the resources that match these patterns, and without all that needs them."""
+    options = [word for pattern in excluded for word in ("--exclude", pattern)]
+    options += ["--exclude-dependents"] if excluded else []
+    pulumi_cli.ask("up", "--yes", "--skip-preview", "--suppress-outputs", *options, "--stack", stack)
+
+
+def fill(stack: Stack, source: Source, allowances: Allowances, chosen: Sequence[str] = ()) -> Comparison:
+    """Restore all topics or the chosen ones, and compare. A second call continues, or only compares."""
+    platform, cluster = connection = stack.connect()
+    with platform.registry_client(OUTAGE_SECONDS) as registry:
+        work = Restore(
+            source,
+            cluster,
+            connection.admin_client(),
+            registry,
+            parts=(),
+            chosen=chosen,
+            keeps_old=allowances.keeps_old,
+            accepts_loss=allowances.accepts_loss,
+        )
+        with step("restoring the schemas, the messages and the groups"):
+            work.plan()
+            left_out = work.execute(forgets=False)
+        with step("comparing them with the point"):
+            result = compare(source, [*work.scope.names], cluster, registry)
+    return replace(result, differences=[*left_out, *result.differences])

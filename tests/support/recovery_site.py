@@ -1,0 +1,185 @@
+"""A secured platform that backs up to S3 and can be lost, and applications under a supervisor."""
+
+import hashlib
+import itertools
+import json
+import os
+import shutil
+import subprocess
+import sys
+import threading
+import time
+import uuid
+from contextlib import contextmanager, suppress
+from urllib.parse import urlsplit
+
+import yaml
+
+from messaging.operations.backup.store import Location, Store
+from tests.support import backends, cluster, devices, harness
+from tests.support.relay import Relay
+
+STREAM = "sensor-data"
+PASSPHRASE = "correct horse battery staple"
+_APPLICATIONS = harness.ROOT / "tests" / "applications"
+_RESTART_SECONDS = 10
+
+
+@contextmanager
+def bucket():
+    """An S3 server. Yields its keys, and in `url` the address at which containers reach it, too."""
+    with backends.s3() as variables:
+        direct = variables["PULUMI_BACKEND_URL"].partition("endpoint=")[2].partition("&")[0]
+        with Relay(urlsplit(direct).port) as relay:
+            yield variables | {"url": relay.url}
+
+
+class Site:
+    """A project with one stream, a bridge and a backup. Its platform has logins."""
+
+    def __init__(self, folder, stack, s3):
+        if stack == "prod":
+            self.workspace = cluster.make(folder)
+        else:
+            self.workspace = harness.new_workspace(folder, f"t{uuid.uuid4().hex[:6]}")
+        self._s3 = s3
+        self.first = f"s3://{backends.BUCKET}/{self.workspace.instance}/live"
+        file = self.workspace.root / "schemas/streams.yaml"
+        catalogue = yaml.safe_load(file.read_text())
+        catalogue["streams"][STREAM]["mqtt"] = {"topic": devices.PATTERN}
+        file.write_text(yaml.safe_dump(catalogue))
+        self.change("cluster", readyTimeout="300s")
+        self.change("security", profile="tls+scram")
+        self.change("mqtt", enabled=True)
+        self.change(
+            "backup", to=self.first, endpoint=s3["url"], accessKey=s3["AWS_ACCESS_KEY_ID"], every="5s"
+        )
+        self.workspace.pulumi(
+            "config", "set", "--secret", "messaging:backupSecret", text=s3["AWS_SECRET_ACCESS_KEY"]
+        )
+
+    @property
+    def file(self):
+        return self.workspace.root / f"Pulumi.{self.workspace.stack}.yaml"
+
+    def change(self, key, **values):
+        content = yaml.safe_load(self.file.read_text())
+        content["config"].setdefault(f"messaging:{key}", {}).update(values)
+        self.file.write_text(yaml.safe_dump(content, sort_keys=False))
+
+    def store(self, location):
+        keys = {"access_key": self._s3["AWS_ACCESS_KEY_ID"], "secret": self._s3["AWS_SECRET_ACCESS_KEY"]}
+        return Store.open(Location(location, endpoint=self._s3["url"], **keys))
+
+    def words(self, *words):
+        return "messaging", *words, "--stack", self.workspace.stack
+
+    def run(self, *words, **options):
+        done = self.workspace.command(*self.words(*words), **{"timeout": 1200} | options)
+        assert "Traceback" not in done.text, done.text
+        return done
+
+    def wait_for_point(self, location):
+        now = time.time() * 1000
+        store = self.store(location)
+        harness.wait_for(lambda: store.newest().saved_at > now, "a new point", 180, pause=1)
+
+    def lose(self, *, state):
+        """Removes every container and volume at once, and with `state` also what Pulumi knows."""
+        for container in harness.client().containers.list(filters={"name": f"^/{self.workspace.instance}-"}):
+            container.kill()
+        self.workspace.remove()
+        if state:
+            shutil.rmtree(self.workspace.root / ".pulumi")
+
+    def sensors(self):
+        """The sensor of each message of the stream."""
+        lines = self.run("topic", "consume", STREAM, "-o", "json").out.splitlines()
+        return [json.loads(line)["value"]["sensor_id"] for line in lines]
+
+
+class Application:
+    """Starts a program again whenever it ends, always with the settings that it was given first."""
+
+    def __init__(self, settings, program, role, name):
+        self.reported = {}
+        """The time at which each reading was acknowledged or handled, by its sensor."""
+        self.role = role
+        self.errors = ""
+        runtime = "node" if program.endswith(".js") else sys.executable
+        script = f'{settings}\nexec "$@"'
+        self._command = ["sh", "-euc", script, "sh", runtime, str(_APPLICATIONS / program), role]
+        self._name = name
+        self._stopped = threading.Event()
+        self._process = None
+        self._thread = threading.Thread(target=self._supervise)
+
+    def __enter__(self):
+        self._thread.start()
+        return self
+
+    def __exit__(self, *_):
+        self._stopped.set()
+        while self._thread.is_alive():
+            self.kill()
+            self._thread.join(0.2)
+
+    def kill(self):
+        with suppress(AttributeError, ProcessLookupError):
+            self._process.kill()
+
+    def _supervise(self):
+        for start in itertools.count():
+            name = f"{self._name}-{start}" if self.role == "write" else self._name
+            with subprocess.Popen(
+                [*self._command, name],
+                stdout=subprocess.PIPE,
+                stderr=subprocess.STDOUT,
+                text=True,
+                env=os.environ,
+            ) as self._process:
+                for line in self._process.stdout:
+                    try:
+                        sensor, moment = line.split()
+                        self.reported[sensor] = float(moment)
+                    except ValueError:
+                        self.errors = (self.errors + line)[-3000:]
+            if self._stopped.wait(_RESTART_SECONDS):
+                return
+
+    def wait_until_working(self):
+        count = len(self.reported)
+        try:
+            harness.wait_for(lambda: len(self.reported) > count + 10, f"the work of {self._name}", 180)
+        except AssertionError as error:
+            error.add_note(self.errors)
+            raise
+
+
+def locked_bucket(s3):
+    """Creates a bucket whose objects cannot be deleted for a day, and returns its name."""
+    name = f"locked-{uuid.uuid4().hex[:6]}"
+    retention = "<DefaultRetention><Mode>COMPLIANCE</Mode><Days>1</Days></DefaultRetention>"
+    rule = f"<ObjectLockEnabled>Enabled</ObjectLockEnabled><Rule>{retention}</Rule>"
+    curl = [shutil.which("curl"), "--fail-with-body", "--silent", "--noproxy", "*", "--request", "PUT"]
+    curl += [
+        "--aws-sigv4",
+        "aws:amz:us-east-1:s3",
+        "--user",
+        "{AWS_ACCESS_KEY_ID}:{AWS_SECRET_ACCESS_KEY}".format_map(s3),
+    ]
+    for path, body in (
+        ("", ""),
+        ("?object-lock=", f"<ObjectLockConfiguration>{rule}</ObjectLockConfiguration>"),
+    ):
+        headers = (
+            "x-amz-bucket-object-lock-enabled: true",
+            f"x-amz-content-sha256: {hashlib.sha256(body.encode()).hexdigest()}",
+            "content-type: application/xml",
+        )
+        options = [word for header in headers for word in ("--header", header)]
+        done = subprocess.run(
+            [*curl, *options, "--data", body, f"{s3['url']}/{name}{path}"], capture_output=True, check=False
+        )
+        assert not done.returncode, done.stdout
+    return name

@@ -1,0 +1,186 @@
+"""What a recovery keeps of a state, where its new backup goes, and what it refuses."""
+
+import json
+from types import SimpleNamespace
+
+import pytest
+
+from components import recovery as program
+from components.runtime import deployed
+from messaging import tokens
+from messaging.errors import MessagingError
+from messaging.naming import RECOVERING, Owner, is_node_volume
+from messaging.operations.backup.restore import points
+from messaging.operations.backup.store import Location, Store
+from messaging.operations.recovery import comparison, plan, planning, remains
+from messaging.stack import recovery, state_edits
+from messaging.stack.recovery import Recovery
+from messaging.stack.state import DockerObject, StackState
+from tests.support.stores import batch
+from tests.unit.guards.saved import MESSAGES, save
+
+OWNER = Owner(project="messaging", stack="prod", instance="")
+CIPHER = {"4dabf18193072939515e22adb298388d": "1b47", "ciphertext": "v1:abc"}
+UNFINISHED = Recovery(
+    command="messaging recover /store --stack prod", location="/store", at="", point=3, to=""
+)
+
+
+def resource(kind, name, parent="root", **members):
+    provider = {"provider": f"{members.pop('provider')}::id"} if "provider" in members else {}
+    return {"urn": name, "type": kind, **({"parent": parent} if parent else {}), **provider, **members}
+
+
+def state(authority="first", key=CIPHER):
+    return {
+        "resources": [
+            resource(tokens.STACK, "root", None, outputs={"bootstrapServers": "gone"}),
+            resource("pulumi:providers:pulumi-python", "dynamic", None),
+            resource(tokens.DOCKER_HOST, "host"),
+            resource(tokens.PREFLIGHT, "preflight", "host", provider="dynamic"),
+            resource(tokens.DOCKER_PROVIDER, "docker", "host"),
+            resource(tokens.VOLUME, "volume", "host", provider="docker"),
+            resource(tokens.CERTIFICATES, "certificates", dependencies=["volume"]),
+            resource(
+                tokens.AUTHORITY,
+                "authority",
+                "certificates",
+                provider="dynamic",
+                outputs={"certificate": authority, "key": key},
+            ),
+            resource("cloud:dns:Record", "the user's own", deletedWith="volume"),
+        ],
+        "pending_operations": [{"type": "creating"}],
+    }
+
+
+def urns(deployment):
+    return [item["urn"] for item in deployment["resources"]]
+
+
+def test_a_surviving_state_keeps_its_secrets_and_the_users_own_resources():
+    kept = state_edits.without_platform(state())
+
+    assert urns(kept) == ["root", "dynamic", "host", "certificates", "authority", "the user's own"]
+    assert "volume" not in json.dumps(kept)
+    assert "gone" not in json.dumps(kept)
+    assert kept["pending_operations"] == []
+
+
+def test_the_copy_has_only_the_secrets_and_what_they_refer_to():
+    assert urns(state_edits.only_secrets(state(), ["authority"])) == [
+        "root",
+        "dynamic",
+        "certificates",
+        "authority",
+    ]
+
+
+@pytest.mark.parametrize(("key", "wanted"), [("plain text", "authority"), (CIPHER, "not saved yet")])
+def test_no_copy_is_made_of_a_secret_that_is_readable_or_absent(key, wanted):
+    with pytest.raises(ValueError, match=r"not encrypted|does not have"):
+        state_edits.only_secrets(state(key=key), [wanted])
+
+
+@pytest.mark.parametrize(
+    ("deployment", "origin", "authority"),
+    [({}, "backup", "first"), (state(), "state", "first"), (state("deployed in panic"), "backup", "first")],
+)
+def test_the_secrets_that_applications_have_are_kept(deployment, origin, authority):
+    copy = state_edits.only_secrets(state(), ["authority"])
+
+    found, first = planning._first_state(deployment, copy)
+
+    assert (found, state_edits.authorities_in(first)) == (origin, {authority})
+    assert ("the user's own" in urns(first)) is bool(deployment)
+
+
+def test_only_the_recoverys_own_updates_pass_while_the_state_records_it(monkeypatch):
+    recorded = recovery.recorded({}, OWNER, UNFINISHED)["resources"]
+    monkeypatch.setattr(deployed, "outputs", lambda *_: recorded[-1]["outputs"])
+    monkeypatch.delenv(RECOVERING, raising=False)
+
+    with pytest.raises(MessagingError, match=UNFINISHED.command):
+        program.guard()
+    assert program.keeps_applications_out()
+    assert Recovery.in_state(recovery.recorded({"resources": recorded}, OWNER, None)["resources"]) is None
+
+
+def test_advice_names_the_recovery_instead_of_an_update():
+    text = UNFINISHED.instead_of_update("Run `pulumi up --stack prod --refresh`, not `pulumi upgrade`")
+
+    assert text == f"Run `{UNFINISHED.command}`, not `pulumi upgrade`"
+
+
+@pytest.mark.parametrize("name", ["kafka-dev", "kafka-dev-2", "kafka-3", "kafka-controller-1"])
+def test_any_nodes_volume_is_data_that_stops_a_recovery(name):
+    owner = Owner(project="messaging", stack="prod", instance="a")
+    volume = DockerObject(kind="volume", name=f"a-{name}-data", role="data", id="")
+    containers = SimpleNamespace(items=lambda: [volume], engines={})
+
+    with pytest.raises(MessagingError, match=f"still has data, in a-{name}-data"):
+        remains.refuse_data(SimpleNamespace(name="prod", owner=owner), containers, StackState())
+    assert not is_node_volume(owner, "a-kafka-lb-config")
+    assert not is_node_volume(owner, "a-mosquitto-data")
+
+
+def test_a_store_that_still_gets_points_stops_a_recovery(store):
+    save(store)
+    remains.refuse_running_backup(store, [1])
+    save(store)
+
+    with pytest.raises(MessagingError, match="still runs"):
+        remains.refuse_running_backup(store, [1])
+
+
+def test_the_new_backup_goes_to_the_next_location_without_points(store):
+    old = store.location.to
+
+    def chosen(configured, given=""):
+        return planning.new_location(SimpleNamespace(section=lambda _: {"to": configured}), store, given)
+
+    assert chosen(old) == f"{old}-2"
+    assert chosen("/elsewhere") == "/elsewhere"
+    (store.objects._root.parent / "store-2").mkdir()
+    save(Store.open(Location(f"{old}-2")))
+    assert chosen(old) == chosen(f"{old}-2") == f"{old}-3"
+    for wrong in (old, f"{old}/inside", f"{old}-2", "s3://bucket/prod", "store"):
+        with pytest.raises(MessagingError, match="--to is"):
+            chosen(old, wrong)
+
+
+def test_a_year_in_a_locations_name_is_not_counted_up():
+    assert next(plan.next_locations("s3://acme/prod-2026")) == "s3://acme/prod-2026-2"
+
+
+class TestComparison:
+    @pytest.fixture
+    def compare(self, store, kafka, restore, monkeypatch):
+        point = save(store, groups={"billing": [["orders", 0, 2]]})
+        monkeypatch.setattr(comparison, "LogReader", lambda _: kafka)
+        monkeypatch.setattr(comparison.checkpoints, "forget", lambda *_: None)
+        restore("--execute")
+        return lambda: comparison.compare(points.source(store, point), ["orders"], kafka, None)
+
+    def test_a_complete_restore_has_no_difference(self, compare):
+        result = compare()
+
+        assert result.counts == {"topics": 1, "messages": 3, "schemas": 0, "groups": 1}
+        assert (result.wrong_messages, result.differences) == ([], [])
+
+    def test_a_lost_message_is_found(self, compare, kafka):
+        kafka.log["orders", 0].pop()
+
+        assert compare().wrong_messages
+
+    def test_another_last_message_is_found(self, compare, kafka):
+        kafka.log["orders", 0].pop()
+        kafka._batches["orders", 0].pop()
+        kafka._append(("orders", 0), batch(0, MESSAGES[:1]))
+
+        assert compare().wrong_messages
+
+    def test_a_group_that_would_skip_a_message_is_found(self, compare, kafka):
+        kafka.commit("billing", {("orders", 0): 3})
+
+        assert compare().differences
