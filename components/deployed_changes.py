@@ -15,7 +15,15 @@ from components.plan.platform import PlatformPlan
 from components.runtime import deployed
 from messaging import tokens
 from messaging.config.settings import Settings
-from messaging.naming import BROKER, BUILT_FROM_LABEL, LOAD_BALANCER, REPAIRING, SCHEMA_REGISTRY, Owner
+from messaging.naming import (
+    BROKER,
+    BUILT_FROM_LABEL,
+    LOAD_BALANCER,
+    RECOVERING,
+    REPAIRING,
+    SCHEMA_REGISTRY,
+    Owner,
+)
 from messaging.registry.check import subject_to_inputs
 from messaging.registry.subject import Subject
 from messaging.report import retention
@@ -24,8 +32,9 @@ from messaging.streams.model import TopicSpec
 
 
 def for_this_run(settings: Settings) -> Settings:
-    """Returns the settings without adoptions in a repair, which must be able to create lost topics again."""
-    return replace(settings, adopted=()) if os.environ.get(REPAIRING) else settings
+    """Returns the settings without adoptions in a repair or recovery, which creates lost topics again."""
+    is_lost = os.environ.get(REPAIRING) or os.environ.get(RECOVERING)
+    return replace(settings, adopted=()) if is_lost else settings
 
 
 def docker_objects(plan: PlatformPlan) -> dict[str, Any]:

@@ -5,6 +5,7 @@ The copy is a part of `pulumi stack export`, so it is encrypted by the stack's o
 """
 
 import json
+import os
 from typing import Any
 
 from components.dynamic.container_files import IS_WAITING, ContainerFilesProvider
@@ -20,15 +21,13 @@ class SavedSecretsProvider(ContainerFilesProvider):
 
     def apply(self, olds: dict[str, Any], news: dict[str, Any]) -> dict[str, Any] | None:
         """Export the secrets, and write them into the container. A failure does not stop the update."""
+        if os.environ.get("PULUMI_SKIP_CHECKPOINTS") and olds.get("digest") != news["digest"]:
+            return _put_off("Pulumi saves the state only at the end of this run")
         try:
             exported = pulumi_cli.export_state(news["stack"])
             exported["deployment"] = state_edits.only_secrets(exported["deployment"], news["urns"])
         except (CommandError, OSError, ValueError) as error:
-            notify(
-                f"warning: the backup has no current copy of the passwords and certificates: {error}. "
-                "The next update tries again"
-            )
-            return {IS_WAITING: True}
+            return _put_off(str(error))
         return super().apply(olds, news | {"files": {news["file"]: json.dumps(exported)}})
 
 
@@ -37,3 +36,11 @@ class SavedSecrets(DynamicResource, provider=SavedSecretsProvider):
 
     ``digest`` changes with their values and with their encryption.
     """
+
+
+def _put_off(reason: str) -> dict[str, Any]:
+    notify(
+        f"warning: the backup has no current copy of the passwords and certificates: {reason}. "
+        "The next update tries again"
+    )
+    return {IS_WAITING: True}

@@ -16,12 +16,12 @@ from messaging.cli.restore_options import At, moment_of
 from messaging.cli.store_options import Authority, Endpoint, Region, Where, open_store
 from messaging.errors import CommandError
 from messaging.operations.backup.restore import points
-from messaging.operations.backup.store import Notes
+from messaging.operations.backup.store import DamagedError, Notes
 from messaging.operations.backup.store.layout import SECRETS
 from messaging.operations.recovery import drill as drills
 from messaging.operations.recovery import plan, restoring
-from messaging.operations.recovery.restoring import Allowances
 from messaging.stack import Stack
+from messaging.stack.recovery import RecoveryOptions
 
 app = typer.Typer(add_completion=False)
 
@@ -50,7 +50,7 @@ def drill(
     moment = moment_of(at)
     store = open_store(ctx, location, endpoint, region, authority)
     point = points.choose(store, moment, topics)
-    source = restoring.read(store, point, Allowances())
+    source = restoring.read(store, point, RecoveryOptions())
     if unknown := sorted({*topics} - {entry["name"] for entry in source.topics}):
         raise CommandError(f"point {point.number} has no topic {', '.join(unknown)}")
     age = max(0, round(time.time() - point.time / 1000))
@@ -58,6 +58,10 @@ def drill(
     limit = point.notes.get(Notes.BEHIND)
     if not (location or at) and limit and age > limit:
         missing.append(f"the point is {age:,} s old, and backup.behind allows {limit:,.0f} s")
+    stack = _stack(ctx)
+    is_secured = stack and stack.section("security").get("profile", "none") != "none" and not stack.component
+    if is_secured and not (location or at) and SECRETS not in point.documents:
+        missing.append("the point has no copy of the passwords and certificates: the next update makes one")
     if not beside_production:
         drills.refuse_production_host(point.cluster_id)
     facts = {
@@ -69,8 +73,12 @@ def drill(
     if not consent.acts:
         consent.show_result(f"would restore {chosen}, into a temporary platform", **facts)
         return
-    with advice_if_interrupted("the drill was interrupted"):
-        result = drills.run(source, store.location.to, topics, stack=_stack(ctx))
+    try:
+        with advice_if_interrupted("the drill was interrupted"):
+            result = drills.run(source, store.location.to, topics, stack=stack)
+    except DamagedError as error:
+        consent.show_result(f"missing: {error}", **facts, restored=None, missing=[*missing, str(error)])
+        raise typer.Exit(INCOMPLETE) from None
     found = result.comparison
     missing += [*found.wrong_messages, *found.differences]
     rows = [{"topic": name, "messages": count} for name, count in found.messages.items()]

@@ -9,6 +9,8 @@ from messaging.admin.alter import write_blocks
 from messaging.cli import context, output
 from messaging.cli.consent import Consent, DryRun, Yes
 from messaging.errors import CommandError, MessagingError
+from messaging.kafka.findings import command
+from messaging.naming import RESTORE_GROUP
 from messaging.operations.holding import writers_of
 from messaging.stack import Stack
 
@@ -72,6 +74,9 @@ def resume(ctx: typer.Context, topics: Topics = None, dry_run: DryRun = False, y
                     connection.cluster, connection.admin_client(), blocked.intersection(chosen)
                 )
         text = f"resumed {names}" if chosen else "nothing to resume"
+        if blocked.intersection(chosen):
+            give_up = command(f"group delete {RESTORE_GROUP}", stack.name)
+            text += f". Backups count as incomplete until you finish the restore, or run `{give_up}`"
         consent.show_result(
             f"{text}\n{writers.reminder()}".strip(),
             f"would resume {names}" if chosen else "",

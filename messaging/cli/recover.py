@@ -1,9 +1,11 @@
 """``messaging recover``: brings a lost platform back from its continuous backup."""
 
-import shlex
+import socket
 import time
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import replace
-from typing import Annotated, Any
+from typing import Annotated, Any, NamedTuple
 
 import typer
 
@@ -12,30 +14,21 @@ from messaging.cli.backup import INCOMPLETE
 from messaging.cli.consent import Consent, DryRun, Yes
 from messaging.cli.interrupts import advice_if_interrupted
 from messaging.cli.output import Form, options
-from messaging.cli.restore_options import AcceptLoss, At, KeepOld, SkipDamaged, moment_of, words_of
+from messaging.cli.restore_options import AcceptLoss, At, KeepOld, SkipDamaged, moment_of
 from messaging.cli.store_options import Authority, Endpoint, Region, Where, open_store
 from messaging.errors import CommandError
+from messaging.operations.backup.restore.source import Source
 from messaging.operations.backup.store import DamagedError, Store
-from messaging.operations.recovery import killed_runs, plan, planning, remains, restoring, run
-from messaging.operations.recovery.planning import Request
-from messaging.operations.recovery.restoring import Allowances
+from messaging.operations.recovery import killed_runs, locations, plan, planning, remains, restoring, run
+from messaging.operations.recovery.plan import RecoveryPlan
 from messaging.stack import Stack, pulumi_cli
+from messaging.stack.containers import StackContainers
 from messaging.stack.project import declares_platform
-from messaging.stack.recovery import Recovery
+from messaging.stack.recovery import Recovery, RecoveryOptions
 
 app = typer.Typer(add_completion=False)
 
-_REPEATED = (
-    "at",
-    "to",
-    "keep_old",
-    "accept_loss",
-    "skip_damaged",
-    "new_secrets",
-    "endpoint",
-    "region",
-    "authority",
-)
+_HELP = "docs/restore.md#when-a-recovery-stops"
 
 
 @app.command()
@@ -70,77 +63,119 @@ def recover(
     stack = context.stack(ctx)
     _refuse_unsupported(stack)
     moment = moment_of(at)
+    given = RecoveryOptions(
+        at=at or "",
+        to=to,
+        keep_old=keep_old,
+        accept_loss=accept_loss,
+        skip_damaged=skip_damaged,
+        new_secrets=new_secrets,
+        endpoint=endpoint,
+        region=region,
+        authority=authority,
+    )
     with killed_runs.alone(
         f"{stack.folder} {stack.name}", f"another recovery of {stack.name} is running here"
     ):
         if consent.acts:
             killed_runs.unlock(stack)
         exported = pulumi_cli.export_if_exists(stack.name)
-        unfinished = Recovery.in_state(((exported or {}).get("deployment") or {}).get("resources") or ())
+        recorded = Recovery.in_state(((exported or {}).get("deployment") or {}).get("resources") or ())
         if give_up:
-            _give_up(stack, unfinished, consent)
+            _give_up(stack, recorded, consent)
             return
-        location = location or (unfinished.location if unfinished else None)
-        store = open_store(ctx, location, endpoint, region, authority)
-        given = words_of({name: ctx.params[name] for name in _REPEATED} | {"stack": stack.name})
-        request = Request(
-            command=shlex.join(["messaging", "recover", store.location.to, *given]),
-            store=store,
-            at=at or "",
-            moment=moment,
-            to=to,
-            new_secrets=new_secrets,
-            allowances=Allowances(keeps_old=keep_old, accepts_loss=accept_loss, skips_damaged=skip_damaged),
+        same = recorded if recorded and recorded.is_meant(location, given.at) else None
+        chosen = given.over(same.options) if same else given
+        store = open_store(
+            ctx, same.location if same else location, chosen.endpoint, chosen.region, chosen.authority
         )
-        try:
-            _recover(stack, exported, unfinished, request, consent)
-        except DamagedError as error:
-            raise CommandError(f"{error}. To recover all other messages, add --skip-damaged") from None
-
-
-def _recover(
-    stack: Stack,
-    exported: dict[str, Any] | None,
-    unfinished: Recovery | None,
-    request: Request,
-    consent: Consent,
-) -> None:
-    store = request.store
-    interrupted = f"the recovery is not finished. To continue it, run `{request.command}`"
-    with remains.hosts_of(stack) as containers:
-        if unfinished and remains.kafka_volumes(stack, containers.items()):
-            unfinished = _continued(stack, unfinished, request)
-            facts: dict[str, Any] = {"store": unfinished.location, "newStore": unfinished.to or None}
-            what = f"the recovery from point {unfinished.point} in {store.location}"
-            if not consent.acts:
-                consent.show_result(f"would continue {what}", **facts)
-                return
-            output.note(f"continuing {what}")
-            began = time.monotonic()
-            run.resume(stack, containers, unfinished)
-            is_restored = unfinished.restored is not None
-            source = (
-                None
-                if is_restored
-                else restoring.read(store, store.point(unfinished.point), request.allowances)
+        with remains.hosts_of(stack) as containers, _damage_explained():
+            if recorded and remains.kafka_volumes(stack, containers.items()):
+                if not same:
+                    raise CommandError(
+                        f"nothing was changed: {recorded.refusal}. For another store or point, see {_HELP}"
+                    )
+                start = _continue(stack, containers, store, replace(same, options=chosen), consent)
+            else:
+                moment = store.point(same.point).time if same else moment
+                with output.working(f"reading {store.location}"):
+                    planned = planning.make(
+                        stack, containers, store, chosen, exported=exported or {}, moment=moment
+                    )
+                start = _begin(stack, containers, planned, exported, consent)
+        if start:
+            with advice_if_interrupted(
+                f"the recovery is not finished. To continue it, run `{start.recovery.command}`"
+            ):
+                outcome = run.finish(stack, start.recovery, start.source)
+            _show(
+                stack, store, outcome, consent, start.facts | {"seconds": round(time.monotonic() - start.at)}
             )
-        else:
-            with output.working(f"reading {store.location}"):
-                planned = planning.make(stack, containers, exported or {}, request)
-                facts = planned.facts()
-            text = "\n".join(f"{heading:<12}{line}" for heading, line in planned.lines())
-            if not consent.acts:
-                planning.check_passphrase(stack, planned)
-                consent.show_result(f"{text}\nnothing was changed: leave out --dry-run to recover", **facts)
-                return
-            output.say(text, err=options.output is Form.JSON)
-            consent.require(stack.name, f"This deploys the stack {stack.name} anew, and replaces its state")
-            began = time.monotonic()
-            run.begin(stack, containers, planned, is_new_stack=exported is None)
-            unfinished, source = planned.recovery, planned.source
-    with advice_if_interrupted(interrupted):
-        outcome = run.finish(stack, unfinished, source, request.allowances)
-    _show(stack, store, outcome, consent, facts | {"seconds": round(time.monotonic() - began)})
+
+
+class _Start(NamedTuple):
+    """A recovery that the operator has agreed to."""
+
+    recovery: Recovery
+    source: Source | None
+    """None if the messages are back already."""
+    facts: dict[str, Any]
+    at: float
+
+
+def _begin(
+    stack: Stack,
+    containers: StackContainers,
+    planned: RecoveryPlan,
+    exported: dict[str, Any] | None,
+    consent: Consent,
+) -> _Start | None:
+    """Show the plan, ask, and replace the state. Return None in a dry run."""
+    text = "\n".join(f"{heading:<12}{line}" for heading, line in planned.lines())
+    if not consent.acts:
+        planning.check_passphrase(stack, planned)
+        consent.show_result(f"{text}\nnothing was changed: leave out --dry-run to recover", **planned.facts())
+        return None
+    output.say(text, err=options.output is Form.JSON)
+    consent.require(stack.name, f"This deploys the stack {stack.name} anew, and replaces its state")
+    start = _Start(planned.recovery, planned.source, planned.facts(), time.monotonic())
+    with advice_if_interrupted("the recovery has not begun. Run the same command again"):
+        run.begin(stack, containers, planned, exported)
+    return start
+
+
+def _continue(
+    stack: Stack, containers: StackContainers, store: Store, unfinished: Recovery, consent: Consent
+) -> _Start | None:
+    """Clear what the last attempt has left. Return None in a dry run."""
+    edited = locations.configured(stack)
+    to = unfinished.options.to.rstrip("/") or ("" if edited in {"", unfinished.former_to} else edited)
+    if to not in {"", unfinished.to}:
+        unfinished = replace(unfinished, to=locations.choose(stack, store, to))
+    what = f"the recovery from point {unfinished.point} in {store.location}"
+    facts = {"store": unfinished.location, "newStore": unfinished.to or None}
+    if not consent.acts:
+        consent.show_result(f"would continue {what}", **facts)
+        return None
+    if unfinished.machine != socket.gethostname():
+        consent.require(stack.name, f"It last ran on {unfinished.machine}. Make sure that it has ended there")
+    output.note(f"continuing {what}")
+    began = time.monotonic()
+    unfinished = replace(unfinished, machine=socket.gethostname())
+    run.resume(stack, containers, unfinished)
+    if unfinished.restored is not None:
+        return _Start(unfinished, None, facts, began)
+    return _Start(
+        unfinished, restoring.read(store, store.point(unfinished.point), unfinished.options), facts, began
+    )
+
+
+@contextmanager
+def _damage_explained() -> Iterator[None]:
+    try:
+        yield
+    except DamagedError as error:
+        raise CommandError(run.with_damage_advice(error)) from None
 
 
 def _refuse_unsupported(stack: Stack) -> None:
@@ -155,21 +190,6 @@ def _refuse_unsupported(stack: Stack) -> None:
             f"somebody else runs the brokers of the stack {stack.name}. Once they are back, restore into "
             "them: docs/restore.md#recovery-by-hand"
         )
-
-
-def _continued(stack: Stack, unfinished: Recovery, request: Request) -> Recovery:
-    """Return the recovery with this run's options; refuse another store or point."""
-    same_store = request.store.location.to.rstrip("/") == unfinished.location.rstrip("/")
-    if not same_store or request.at not in {"", unfinished.at}:
-        raise CommandError(
-            f"nothing was changed: {unfinished.refusal}. For another store or point, see "
-            "docs/restore.md#when-a-recovery-stops"
-        )
-    if request.to.rstrip("/") in {"", unfinished.to}:
-        return replace(unfinished, command=request.command)
-    return replace(
-        unfinished, command=request.command, to=planning.new_location(stack, request.store, request.to)
-    )
 
 
 def _give_up(stack: Stack, unfinished: Recovery | None, consent: Consent) -> None:
@@ -198,7 +218,10 @@ def _show(stack: Stack, store: Store, outcome: run.Outcome, consent: Consent, fa
         lines.append(
             f"the new backup has a complete point in {done.to}. Commit {stack.file.name}, which names it"
         )
-    if may_go:
+    if may_go and done.to.startswith(f"{done.location.rstrip('/')}/"):
+        folders = f"only the folders points, records and documents of {done.location}"
+        lines.append(f"you may delete {folders}, once you need none of its earlier points")
+    elif may_go:
         lines.append(f"you may delete {done.location} once you need none of its earlier points")
     else:
         reason = "it has later points" if has_later else "no other backup has all that it has"

@@ -175,11 +175,12 @@ def _is_backed_up(ctx: typer.Context) -> bool:
 def _give_back(error: occupied.OccupiedError, connection: ClusterConnection) -> None:
     """Let applications write to the topics that no restore can fill any more."""
     cluster = connection.cluster
-    checkpoints.forget(cluster, {*error.topics} - {topic for topic, _ in checkpoints.read(cluster)})
+    # Without an overlap, a topic with checkpoints is only refused to this run: another one can go on there.
+    untouched = {*error.topics} - {topic for topic, _ in checkpoints.read(cluster)}
+    lost = untouched | {overlap.topic for overlap in error.overlaps}
+    checkpoints.forget(cluster, untouched)
     if connection.platform.is_super_user:
-        write_blocks.unblock(
-            cluster, connection.admin_client(), write_blocks.blocked(cluster) & {*error.topics}
-        )
+        write_blocks.unblock(cluster, connection.admin_client(), write_blocks.blocked(cluster) & lost)
 
 
 @contextmanager

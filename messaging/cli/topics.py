@@ -235,8 +235,7 @@ def trim(
     if not lost:
         consent.show_result(f"{name} has no messages before {before}", topic=name, deleted=0)
         return
-    if dry_run:  # Kafka cannot validate a trim without doing it
-        topics.refuse_untrimmable(cluster, name, context.target(ctx).arguments())
+    topics.refuse_untrimmable(cluster, name, context.target(ctx).arguments())
     consent.require(name, f"This deletes up to {lost:,} of the oldest messages of {name} in {platform.name}")
     if consent.acts:
         alter_topics.delete_before(admin, ends)

@@ -1,8 +1,11 @@
 """Reads the files of a project, and a stack's configuration from them."""
 
+import os
 import re
-from collections.abc import Mapping
-from contextlib import suppress
+import shutil
+import tempfile
+from collections.abc import Iterator, Mapping
+from contextlib import chdir, contextmanager, suppress
 from functools import cached_property
 from pathlib import Path
 from typing import Any
@@ -13,6 +16,8 @@ from messaging.naming import Owner
 from messaging.stack import pulumi_cli
 from messaging.text import read_text
 from messaging.workspace.stack_files import PROJECT_FILE, configuration, file_name, short_name
+
+_BACKEND = "PULUMI_BACKEND_URL"
 
 
 class StackFiles:
@@ -51,8 +56,29 @@ class StackFiles:
             if error.code != pulumi_cli.NO_SUCH_STACK:
                 raise
         # The state is lost or elsewhere, but the keys for the backup are in the stack's file.
-        with pulumi_cli.scratch(self.folder, short_name(self.name)):
-            return pulumi_cli.configuration(short_name(self.name), self.owner.project)
+        with self.scratch() as name:
+            return pulumi_cli.configuration(name, self.owner.project)
+
+    def create(self, name: str = "") -> None:
+        """Create the stack's empty state. Unless it is told, Pulumi takes a key service out of the file."""
+        provider = read_mapping(self.file).get("secretsprovider")
+        options = ["--secrets-provider", str(provider)] if provider else []
+        pulumi_cli.ask("stack", "init", name or self.name, "--no-select", *options)
+
+    @contextmanager
+    def scratch(self) -> Iterator[str]:
+        """Let Pulumi work on an empty stack with a copy of the stack's file. Yield that stack's name."""
+        before = os.environ.get(_BACKEND)
+        with tempfile.TemporaryDirectory() as folder, chdir(folder):
+            for file in (self.folder / PROJECT_FILE, self.file):
+                shutil.copy(file, folder)
+            os.environ[_BACKEND] = Path(folder).as_uri()
+            try:
+                self.create(short_name(self.name))
+                yield short_name(self.name)
+            finally:
+                del os.environ[_BACKEND]
+                os.environ.update({} if before is None else {_BACKEND: before})
 
     def require_file(self) -> None:
         """Raise an error that lists the project's stacks, unless this stack has a file."""

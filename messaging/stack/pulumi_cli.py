@@ -3,14 +3,13 @@
 import json
 import logging
 import os
-import shutil
 import signal
 import subprocess
 import sys
 import tempfile
 import threading
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import chdir, contextmanager, suppress
+from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
 from subprocess import CompletedProcess
@@ -19,13 +18,11 @@ from typing import Any
 from messaging.errors import CommandError
 from messaging.report import preview as events
 from messaging.report.redact import Redactor
-from messaging.workspace.stack_files import PROJECT_FILE, file_name
 
 log = logging.getLogger(__name__)
 
 NO_SUCH_STACK = 6
 """The Pulumi CLI's exit code for a stack that does not exist."""
-_BACKEND = "PULUMI_BACKEND_URL"
 
 
 class PulumiError(CommandError):
@@ -96,22 +93,6 @@ def ask(*arguments: str, shown: bool = False, **variables: str) -> str:
         )
         raise PulumiError(arguments, process.returncode, f"{in_run}{process.stderr or ''}")
     return process.stdout
-
-
-@contextmanager
-def scratch(project: Path, stack: str) -> Iterator[None]:
-    """Let Pulumi work on an empty stack that has a copy of this stack's file, and is deleted afterwards."""
-    before = os.environ.get(_BACKEND)
-    with tempfile.TemporaryDirectory() as folder, chdir(folder):
-        for name in (PROJECT_FILE, file_name(stack)):
-            shutil.copy(project / name, folder)
-        os.environ[_BACKEND] = Path(folder).as_uri()
-        try:
-            ask("stack", "init", stack, "--no-select")
-            yield
-        finally:
-            del os.environ[_BACKEND]
-            os.environ.update({} if before is None else {_BACKEND: before})
 
 
 def configuration(stack: str, project: str) -> Mapping[str, str]:

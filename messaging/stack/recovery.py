@@ -5,8 +5,9 @@ It is a resource in the state, so that every operator's `pulumi up` finds it, an
 
 import json
 import re
-from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import asdict, dataclass
+import shlex
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import asdict, dataclass, replace
 from typing import Any, Self
 
 from messaging import tokens
@@ -18,17 +19,44 @@ _UPDATE = re.compile(r"`pulumi up\b[^`]*`")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
+class RecoveryOptions:
+    """The command's options with these names, as they were typed."""
+
+    at: str = ""
+    to: str = ""
+    keep_old: bool = False
+    accept_loss: bool = False
+    skip_damaged: bool = False
+    new_secrets: bool = False
+    endpoint: str = ""
+    region: str = ""
+    authority: str = ""
+
+    def over(self, earlier: Self) -> Self:
+        """Return these options, and the earlier ones where none is given."""
+        return replace(earlier, **{name: value for name, value in asdict(self).items() if value})
+
+    def words(self) -> Iterator[str]:
+        """Yield the options as a command line has them."""
+        for name, value in asdict(self).items():
+            if value:
+                yield from (f"--{name.replace('_', '-')}", *([] if value is True else [value]))
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
 class Recovery:
     """What a recovery has decided, and how far it has got. States store the fields' names."""
 
-    command: str
-    """The command line that continues it."""
+    stack: str
     location: str
-    at: str
-    """The value of ``--at`` as it was typed; empty without one."""
+    options: RecoveryOptions
     point: int
     to: str
     """The location of the new backup; empty if the stack has none."""
+    former_to: str
+    """What the stack's file had in its place."""
+    machine: str
+    """The name of the machine on which it last ran."""
     restored: Mapping[str, int] | None = None
     """The numbers of topics, messages, schemas and groups that are back; None until all are."""
     missing: Sequence[str] = ()
@@ -37,7 +65,10 @@ class Recovery:
     @classmethod
     def of_outputs(cls, outputs: Mapping[str, Any]) -> Self | None:
         """Read the outputs of the resource; None if they are empty."""
-        return cls(**json.loads(outputs[NAME])) if NAME in outputs else None
+        if NAME not in outputs:
+            return None
+        members = json.loads(outputs[NAME])
+        return cls(**members | {"options": RecoveryOptions(**members["options"])})
 
     @classmethod
     def in_state(cls, resources: Iterable[Mapping[str, Any]]) -> Self | None:
@@ -46,11 +77,22 @@ class Recovery:
         return cls.of_outputs(record.get("outputs") or {})
 
     @property
+    def command(self) -> str:
+        """The command line that continues it."""
+        return shlex.join(
+            ["messaging", "recover", self.location, *self.options.words(), "--stack", self.stack]
+        )
+
+    @property
     def refusal(self) -> str:
         """Says that it is not finished, and how to go on."""
-        return (
-            f"the recovery from {self.location} is not finished. Unless it still runs, run `{self.command}`"
-        )
+        unfinished = f"the recovery from {self.location} is not finished"
+        return f"{unfinished}. Unless it still runs on {self.machine}, run `{self.command}`"
+
+    def is_meant(self, location: str | None, at: str) -> bool:
+        """Whether a command with this location and ``--at`` asks for the same point."""
+        is_same_store = not location or location.rstrip("/") == self.location.rstrip("/")
+        return is_same_store and at in {"", self.options.at}
 
     def instead_of_update(self, text: str) -> str:
         """Replace each `pulumi up` that a text advises: the recovery's command runs it."""

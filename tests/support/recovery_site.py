@@ -92,6 +92,9 @@ class Site:
         if state:
             shutil.rmtree(self.workspace.root / ".pulumi")
 
+    def is_bridge_connected(self):
+        return self.run("health", "-o", "json", check=False).json()["bridge"]["connected"]
+
     def sensors(self):
         """The sensor of each message of the stream."""
         lines = self.run("topic", "consume", STREAM, "-o", "json").out.splitlines()

@@ -25,9 +25,18 @@ SIXTH_VERSION = "1dd9da77"
 """The last commit of 0.6.0."""
 SEVENTH_VERSION = "f265b305"
 """The last commit of 0.6.1."""
-LAST_RELEASE = "999101a3"
+EIGHTH_VERSION = "999101a3"
+"""The last commit of 0.7.0."""
+LAST_RELEASE = "d7b296c0"
 """The last commit of the version before this one. The gate upgrades from it."""
-WITH_TODAYS_KAFKA = (FOURTH_VERSION, FIFTH_VERSION, SIXTH_VERSION, SEVENTH_VERSION, LAST_RELEASE)
+WITH_TODAYS_KAFKA = (
+    FOURTH_VERSION,
+    FIFTH_VERSION,
+    SIXTH_VERSION,
+    SEVENTH_VERSION,
+    EIGHTH_VERSION,
+    LAST_RELEASE,
+)
 """The releases whose brokers an upgrade does not restart."""
 
 

@@ -165,7 +165,7 @@ def _in_recovery(answers: Answers, findings: list[Finding]) -> list[Finding]:
         subject="platform",
         status=Severity.CRITICAL if is_early else Severity.DEGRADED,
         cause=f"the recovery from {recovery.location} is not finished",
-        advice="Unless it still runs, continue it",
+        advice=f"Unless it still runs on {recovery.machine}, continue it",
         cure=recovery.command,
     )
     others = (

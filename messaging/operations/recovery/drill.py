@@ -27,9 +27,10 @@ from messaging.operations import new_project
 from messaging.operations.backup.restore.source import Source
 from messaging.operations.recovery import killed_runs, restoring
 from messaging.operations.recovery.comparison import Comparison
-from messaging.operations.recovery.restoring import Allowances, step
+from messaging.operations.recovery.restoring import step
 from messaging.stack import Stack, engines, pulumi_cli
 from messaging.stack.containers import StackContainers
+from messaging.stack.recovery import RecoveryOptions
 from messaging.workspace.stack_files import PROJECT_FILE, file_name
 
 _STACK = "drill"
@@ -43,7 +44,7 @@ _UNUSED_TOPIC = {
 }
 _SPARE_MIB = 1024
 _KEPT_VARIABLES = ("PULUMI_HOME", "MESSAGING_IMAGE_SOURCE", "MESSAGING_KAFKA_PLUGIN")
-_ALLOWANCES = Allowances(keeps_old=True, accepts_loss=True)
+_OPTIONS = RecoveryOptions(keep_old=True, accept_loss=True)
 """A development broker has other defaults than production's. The comparison shows any loss."""
 
 
@@ -98,7 +99,7 @@ def run(source: Source, location: str, topics: Sequence[str], *, stack: Stack | 
             pulumi_cli.ask("stack", "init", _STACK, "--no-select")
             restoring.deploy(_STACK, restoring.TOPICS, "**:KafkaUI::**", "**:KafkaUI$**")
         deployed = time.monotonic()
-        comparison = restoring.fill(temporary.reloaded(), source, _ALLOWANCES, topics)
+        comparison = restoring.fill(temporary.reloaded(), source, _OPTIONS, topics)
         return DrillResult(
             comparison=comparison,
             deploy_seconds=deployed - began,

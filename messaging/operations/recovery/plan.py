@@ -1,10 +1,8 @@
 """What a recovery will do, as it is shown before the question. Pure."""
 
-import re
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from itertools import count
 from typing import Any
 
 from messaging.admin import formats
@@ -84,18 +82,6 @@ def amounts(counts: Mapping[str, int]) -> str:
     messages = f"{counts['messages']:,} message{'' if counts['messages'] == 1 else 's'}"
     others = f"{counted(counts['schemas'], 'schema')}, {counted(counts['groups'], 'consumer group')}"
     return f"{messages} in {counted(counts['topics'], 'topic')}, {others}"
-
-
-def next_locations(location: str) -> Iterator[str]:
-    """Yield names for a store beside this one: ``prod-2`` after ``prod``, and ``prod-3`` after that."""
-    numbered = re.fullmatch(r"(.*[^/])-([1-9]\d?)", location)
-    base, last = (numbered[1], int(numbered[2])) if numbered else (location, 1)
-    return (f"{base}-{number}" for number in count(last + 1))
-
-
-def overlaps(first: str, second: str) -> bool:
-    """Whether one location is the other, or lies in it."""
-    return f"{first}/".startswith(f"{second}/") or f"{second}/".startswith(f"{first}/")
 
 
 def other_partitions(source: Source, catalogue: Catalogue, environment: str) -> Iterator[str]:

@@ -1,6 +1,7 @@
 """Looks at what is left of a platform, and refuses to recover one that still has data."""
 
 import logging
+import statistics
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
@@ -15,15 +16,15 @@ from messaging.operations.backup.store import Store
 from messaging.operations.repair import lost_folders
 from messaging.stack import Stack, engines
 from messaging.stack.containers import StackContainers, unanswered
-from messaging.stack.pulumi_cli import PulumiError
 from messaging.stack.state import DockerObject, StackState
 from messaging.text import short_list
 from messaging.waiting import until
 
 log = logging.getLogger(__name__)
 
-_LONGEST_PAUSE_SECONDS = 120
+_LONGEST_WATCH_SECONDS = 900
 """How long to watch a store whose newest point is so young that its platform may still run."""
+_USUAL_PAUSE_SECONDS = 60
 
 
 @contextmanager
@@ -78,8 +79,10 @@ def _answering(stack: Stack, state: StackState) -> Iterator[str]:
 def refuse_running_backup(store: Store, numbers: Sequence[int]) -> None:
     """Raise an error if the store gets another point. Waits only if the next one is not overdue."""
     times = [point.time / 1000 for point in store.readable(numbers[-4:])]
-    pause = max((later - earlier for earlier, later in pairwise(times)), default=_LONGEST_PAUSE_SECONDS)
-    seconds = min(times[-1] + min(1.5 * pause, _LONGEST_PAUSE_SECONDS) - time.time(), _LONGEST_PAUSE_SECONDS)
+    pause = statistics.median_high(
+        [later - earlier for earlier, later in pairwise(times)] or [_USUAL_PAUSE_SECONDS]
+    )
+    seconds = min(max(times, default=0) + 1.5 * pause - time.time(), _LONGEST_WATCH_SECONDS)
     if seconds > 1:
         log.info("the newest point is young: watching for %.0f s whether its platform still runs", seconds)
     if until(lambda: store.numbers(numbers[-1]), seconds=seconds, pause=1):
@@ -88,16 +91,3 @@ def refuse_running_backup(store: Store, numbers: Sequence[int]) -> None:
             "other hosts than the ones that this command reaches. Check DOCKER_HOST and the hosts in the "
             "stack's file. To rehearse, use `messaging backup drill`"
         )
-
-
-@contextmanager
-def undecryptable_explained() -> Iterator[None]:
-    """Say what to do if Pulumi cannot import the state with which the stack is to begin."""
-    try:
-        yield
-    except PulumiError as error:
-        raise CommandError(
-            f"nothing was deployed, because the saved secrets cannot be read: {error}\nSet "
-            "PULUMI_CONFIG_PASSPHRASE to the passphrase that the stack had. If that is lost, --new-secrets "
-            "recovers with new passwords and certificates"
-        ) from None

@@ -4,7 +4,7 @@ import logging
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import cache
 
 from messaging.operations.backup import missing_types
@@ -15,20 +15,12 @@ from messaging.operations.backup.store import Point, Store
 from messaging.operations.recovery.comparison import Comparison, compare
 from messaging.registry.transport import OUTAGE_SECONDS
 from messaging.stack import Stack, pulumi_cli
+from messaging.stack.recovery import RecoveryOptions
 
 log = logging.getLogger(__name__)
 
 SUBJECTS = "**:Subject::**"
 TOPICS = "**:Topic::**"
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class Allowances:
-    """The options of `messaging restore` with these names."""
-
-    keeps_old: bool = False
-    accepts_loss: bool = False
-    skips_damaged: bool = False
 
 
 @contextmanager
@@ -40,9 +32,9 @@ def step(what: str) -> Iterator[None]:
     log.info("  done after %.0f s", time.monotonic() - began)
 
 
-def read(store: Store, point: Point, allowances: Allowances) -> Source:
+def read(store: Store, point: Point, options: RecoveryOptions) -> Source:
     """Return a point's content, whose pieces are listed only once."""
-    source = points.source(store, point, skips_damaged=allowances.skips_damaged)
+    source = points.source(store, point, skips_damaged=options.skip_damaged)
     return replace(source, log=cache(source.log))
 
 
@@ -59,7 +51,7 @@ def deploy(stack: str, *excluded: str) -> None:
     pulumi_cli.ask("up", "--yes", "--skip-preview", "--suppress-outputs", *options, "--stack", stack)
 
 
-def fill(stack: Stack, source: Source, allowances: Allowances, chosen: Sequence[str] = ()) -> Comparison:
+def fill(stack: Stack, source: Source, options: RecoveryOptions, chosen: Sequence[str] = ()) -> Comparison:
     """Restore all topics or the chosen ones, and compare. A second call continues, or only compares."""
     platform, cluster = connection = stack.connect()
     with platform.registry_client(OUTAGE_SECONDS) as registry:
@@ -70,8 +62,8 @@ def fill(stack: Stack, source: Source, allowances: Allowances, chosen: Sequence[
             registry,
             parts=(),
             chosen=chosen,
-            keeps_old=allowances.keeps_old,
-            accepts_loss=allowances.accepts_loss,
+            keeps_old=options.keep_old,
+            accepts_loss=options.accept_loss,
         )
         with step("restoring the schemas, the messages and the groups"):
             work.plan()

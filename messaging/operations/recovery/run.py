@@ -4,12 +4,14 @@ The stack begins again with nothing but its secrets. A first update creates an e
 applications out, and the restore fills it. The second update lets them in, and starts the new backup.
 """
 
+import json
 import logging
 import os
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
+from typing import Any
 
 from messaging.admin.backup_status import BackupStatus
 from messaging.errors import CommandError, MessagingError
@@ -17,16 +19,18 @@ from messaging.kafka.findings import Severity
 from messaging.naming import BACKUP, RECOVERING
 from messaging.operations.backup import checkpoints
 from messaging.operations.backup.restore.source import Source
+from messaging.operations.backup.store import DamagedError
+from messaging.operations.backup.store.layout import RECORDS
 from messaging.operations.health import backup
 from messaging.operations.health.diagnosis import diagnose
 from messaging.operations.holding import writers_of
-from messaging.operations.recovery import killed_runs, remains, restoring
+from messaging.operations.recovery import first_state, killed_runs, restoring
 from messaging.operations.recovery.plan import RecoveryPlan
-from messaging.operations.recovery.restoring import SUBJECTS, TOPICS, Allowances, step
+from messaging.operations.recovery.restoring import SUBJECTS, TOPICS, step
 from messaging.stack import Stack, pulumi_cli, recovery, state_edits
 from messaging.stack import state as states
 from messaging.stack.containers import StackContainers
-from messaging.stack.recovery import Recovery
+from messaging.stack.recovery import Recovery, RecoveryOptions
 from messaging.stack.state import DockerObject
 from messaging.text import short_list
 from messaging.waiting import until
@@ -51,17 +55,24 @@ class Outcome:
     """What `messaging health` still reports."""
 
 
-def begin(stack: Stack, containers: StackContainers, planned: RecoveryPlan, *, is_new_stack: bool) -> None:
-    """Replace the state with one that has only the secrets and the record of the recovery."""
+def begin(
+    stack: Stack, containers: StackContainers, planned: RecoveryPlan, exported: Mapping[str, Any] | None
+) -> None:
+    """Replace the `exported` state with one that has only the secrets and the recovery's record."""
     with step("preparing the stack's state"):
-        if is_new_stack:
-            pulumi_cli.ask("stack", "init", stack.name, "--no-select")
-        with remains.undecryptable_explained():
+        if exported is None:
+            stack.create()
+        elif states.of((exported.get("deployment") or {}).get("resources") or ()).objects:
+            file = stack.folder / ".pulumi" / f"{stack.owner.stack}-before-recovery-{int(time.time())}.json"
+            file.parent.mkdir(exist_ok=True)
+            file.write_text(json.dumps(exported), encoding="utf-8")
+            log.info("  the former state is in %s", file)
+        with first_state.undecryptable_explained():
             pulumi_cli.import_state(stack.name, planned.state)
         containers.remove(planned.leftovers)
 
 
-def finish(stack: Stack, unfinished: Recovery, source: Source | None, allowances: Allowances) -> Outcome:
+def finish(stack: Stack, unfinished: Recovery, source: Source | None) -> Outcome:
     """Do what is left of a recovery. Without a `source`, the messages must be back already."""
     with _as_recovery(unfinished):
         if unfinished.to and stack.section("backup").get("to") != unfinished.to:
@@ -69,7 +80,7 @@ def finish(stack: Stack, unfinished: Recovery, source: Source | None, allowances
                 "config", "set", "--path", "messaging:backup.to", unfinished.to, "--stack", stack.name
             )
         if source:
-            counts, missing = _restore(stack, source, allowances)
+            counts, missing = _restore(stack, source, unfinished.options)
             unfinished = replace(unfinished, restored=counts, missing=missing)
             record(stack, unfinished)
         with step("letting the applications in, and starting the backup: pulumi up"):
@@ -103,9 +114,7 @@ def _as_recovery(unfinished: Recovery) -> Iterator[None]:
     try:
         yield
     except MessagingError as error:
-        text = unfinished.instead_of_update(str(error)).replace(
-            "`messaging restore --skip-damaged`", "--skip-damaged"
-        )
+        text = unfinished.instead_of_update(with_damage_advice(error))
         raise CommandError(
             f"{text}\nThe recovery is not finished. Remove the cause, and run `{unfinished.command}` again. "
             "If that cannot help, see docs/restore.md#when-a-recovery-stops"
@@ -114,7 +123,13 @@ def _as_recovery(unfinished: Recovery) -> Iterator[None]:
         del os.environ[RECOVERING]
 
 
-def _restore(stack: Stack, source: Source, allowances: Allowances) -> tuple[dict[str, int], list[str]]:
+def with_damage_advice(error: MessagingError) -> str:
+    """Return an error's text. If messages of the backup are damaged, it says how to do without them."""
+    is_of_messages = isinstance(error, DamagedError) and f"{RECORDS}/" in str(error)
+    return f"{error}. To recover all other messages, add --skip-damaged" if is_of_messages else str(error)
+
+
+def _restore(stack: Stack, source: Source, options: RecoveryOptions) -> tuple[dict[str, int], list[str]]:
     """Deploy the empty platform and fill it. Return what is back, and what differs from the point."""
     with step("creating the empty platform: pulumi up"):
         if stack.section("schemaRegistry").get("url") and stack.section("mqtt"):
@@ -123,7 +138,7 @@ def _restore(stack: Stack, source: Source, allowances: Allowances) -> tuple[dict
             _hold(stack.reloaded())
         restoring.deploy(stack.name, *_LATER)
         _hold(stack.reloaded())
-    result = restoring.fill(stack.reloaded(), source, allowances)
+    result = restoring.fill(stack.reloaded(), source, options)
     if result.wrong_messages:
         raise CommandError("\n  ".join(("the platform differs from the point:", *result.wrong_messages)))
     return result.counts, [*result.differences]

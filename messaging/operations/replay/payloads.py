@@ -70,7 +70,7 @@ class Payloads:
         of_key = self._codec.newest(f"{self._stream}-key")
         if of_value is None or (of_key is None and route.has_key_schema):
             raise CommandError(
-                f"the registry lacks a schema of {self._stream}. Run `pulumi up --refresh` first"
+                f"the registry lacks a schema of {self._stream}. `messaging health` says how to get it back"
             )
         return route, of_value, of_key
 

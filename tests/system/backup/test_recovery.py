@@ -33,7 +33,7 @@ class Scene:
 
     def work(self):
         """Waits until devices and all applications have got on."""
-        devices.wait_until_connected(self.site.workspace)
+        harness.wait_for(self.site.is_bridge_connected, "the bridge's subscription", 180, pause=2)
         names = [f"device-{len(self.published) + number}" for number in range(20)]
         readings = [(f"devices/{name}/readings", devices.reading(1)) for name in names]
         devices.publish(self.site.workspace.port(1883), readings)

@@ -57,7 +57,8 @@ def test_applications_cannot_write_and_points_are_incomplete_until_a_killed_rest
     restore = killed_restore(site)
     site.wait_for_point(site.first)
 
-    assert is_refused(site)
+    assert site.run("restore", "-t", STREAM, "--at", "@-1s", "--execute", check=False).code == 1
+    assert is_refused(site), "a refused restore of another point must leave the block"
     assert "writes-blocked" in [
         each["kind"] for each in site.run("health", "-o", "json", check=False).json()["findings"]
     ]
@@ -83,7 +84,7 @@ def test_the_advice_to_give_a_restore_up_lets_applications_in_and_ends_the_marks
     advice = " ".join(finding["advice"] for finding in findings if finding["subject"] == "topics")
 
     for command in re.findall(r"run `(messaging [^`]+--stack dev)`", advice):
-        site.workspace.shell(command)
+        site.workspace.shell(f"{command} --yes")
 
     assert applications.written(site.gateway)[0] is None
     site.wait_for_point(site.first)
@@ -104,8 +105,8 @@ def test_the_advice_for_old_values_behind_new_ones_makes_the_new_ones_last(site)
     assert stopped.code == 1, stopped.text
     assert "old-" in site.run("topic", "consume", new, "--tail", "1").out
     site.run("topic", "produce", new, "-k", "window", "--raw", "-v", "later")
-    for command in re.findall(r"(?m)^  (messaging .*)|in place: `(.*)`", stopped.err):
-        site.workspace.shell("".join(command))
+    for command, giving_up in re.findall(r"(?m)^  (messaging .*)|in place: `(.*)`", stopped.err):
+        site.workspace.shell(command or f"{giving_up} --yes")
     last = site.run("topic", "consume", new, "--tail", "2").out
     assert re.search(r"(?s)door.*new.*window.*later", last), last
     assert len(site.run("topic", "consume", f"{old}-restored", "-o", "json").out.splitlines()) == 50
@@ -140,8 +141,8 @@ def test_a_drill_fails_if_a_message_is_missing(site, s3):
     finally:
         store.objects.put(piece.name, content)
 
-    assert failed.code
-    assert piece.name in failed.json()["error"]
+    assert failed.code == 3, failed.text
+    assert piece.name in str(failed.json()["missing"])
     assert not harness.client().volumes.list(filters={"label": "com.iotplatform.messaging.stack=drill"})
 
 

@@ -13,6 +13,7 @@ import pytest
 
 from tests.support import cluster, harness
 from tests.support.releases import (
+    EIGHTH_VERSION,
     FIFTH_VERSION,
     FIRST_VERSION,
     FOURTH_VERSION,
@@ -58,6 +59,7 @@ def deploy(release: str, earlier: Workspace) -> None:
         FIFTH_VERSION,
         SIXTH_VERSION,
         SEVENTH_VERSION,
+        EIGHTH_VERSION,
         pytest.param(LAST_RELEASE, id="last_release"),
     ],
 )

@@ -1,6 +1,8 @@
 """What a recovery keeps of a state, where its new backup goes, and what it refuses."""
 
 import json
+from dataclasses import asdict
+from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
@@ -11,10 +13,11 @@ from messaging import tokens
 from messaging.errors import MessagingError
 from messaging.naming import RECOVERING, Owner, is_node_volume
 from messaging.operations.backup.restore import points
-from messaging.operations.backup.store import Location, Store
-from messaging.operations.recovery import comparison, plan, planning, remains
+from messaging.operations.backup.store import Location, Notes, Point, Span, Store
+from messaging.operations.backup.store.restores import TopicRestore
+from messaging.operations.recovery import comparison, first_state, locations, planning, remains
 from messaging.stack import recovery, state_edits
-from messaging.stack.recovery import Recovery
+from messaging.stack.recovery import Recovery, RecoveryOptions
 from messaging.stack.state import DockerObject, StackState
 from tests.support.stores import batch
 from tests.unit.guards.saved import MESSAGES, save
@@ -22,7 +25,7 @@ from tests.unit.guards.saved import MESSAGES, save
 OWNER = Owner(project="messaging", stack="prod", instance="")
 CIPHER = {"4dabf18193072939515e22adb298388d": "1b47", "ciphertext": "v1:abc"}
 UNFINISHED = Recovery(
-    command="messaging recover /store --stack prod", location="/store", at="", point=3, to=""
+    stack="prod", location="/store", options=RecoveryOptions(), point=3, to="", former_to="", machine="here"
 )
 
 
@@ -89,7 +92,7 @@ def test_no_copy_is_made_of_a_secret_that_is_readable_or_absent(key, wanted):
 def test_the_secrets_that_applications_have_are_kept(deployment, origin, authority):
     copy = state_edits.only_secrets(state(), ["authority"])
 
-    found, first = planning._first_state(deployment, copy)
+    found, first = first_state.merged(deployment, copy)
 
     assert (found, state_edits.authorities_in(first)) == (origin, {authority})
     assert ("the user's own" in urns(first)) is bool(deployment)
@@ -137,20 +140,65 @@ def test_the_new_backup_goes_to_the_next_location_without_points(store):
     old = store.location.to
 
     def chosen(configured, given=""):
-        return planning.new_location(SimpleNamespace(section=lambda _: {"to": configured}), store, given)
+        return locations.choose(SimpleNamespace(section=lambda _: {"to": configured}), store, given)
 
     assert chosen(old) == f"{old}-2"
-    assert chosen("/elsewhere") == "/elsewhere"
+    assert chosen("/unseen/prod-2026") == "/unseen/prod-2026-2", "it may be the old one"
+    assert chosen("s3://bucket").startswith("s3://bucket/")
     (store.objects._root.parent / "store-2").mkdir()
     save(Store.open(Location(f"{old}-2")))
     assert chosen(old) == chosen(f"{old}-2") == f"{old}-3"
-    for wrong in (old, f"{old}/inside", f"{old}-2", "s3://bucket/prod", "store"):
+    for wrong in (old, f"{old}-2", "s3://bucket/prod", "store"):
         with pytest.raises(MessagingError, match="--to is"):
             chosen(old, wrong)
 
 
-def test_a_year_in_a_locations_name_is_not_counted_up():
-    assert next(plan.next_locations("s3://acme/prod-2026")) == "s3://acme/prod-2026-2"
+def test_a_store_that_a_later_one_has_replaced_is_refused(store):
+    newest = save(store)
+    stack = SimpleNamespace(section=lambda _: {"to": store.location.to})
+    Path(f"{store.location.to}-2").mkdir()
+    later = Store.open(Location(f"{store.location.to}-2"))
+    save(later)
+    locations.refuse_outdated(stack, store, newest)
+    save(later)
+
+    with pytest.raises(MessagingError, match="store-2 has a later backup"):
+        locations.refuse_outdated(stack, store, newest)
+
+
+def test_a_state_from_last_week_gets_the_backups_later_secrets():
+    def with_password(value, modified):
+        password = resource(tokens.PASSWORD, "password", "certificates", modified=modified, outputs=value)
+        return {"resources": [*state()["resources"], password]}
+
+    old, new = (
+        with_password({"n": 1}, "2026-01-01T00:00:00.5Z"),
+        with_password({"n": 2}, "2026-01-08T00:00:00Z"),
+    )
+
+    for deployment, copy in ((old, new), (new, old), (state(), new)):
+        assert first_state.merged(deployment, copy)[1]["resources"][-1]["outputs"] == {"n": 2}
+
+
+def test_an_unfinished_restore_does_not_set_other_topics_back_unasked():
+    restoring = TopicRestore(topic="orders", topic_id="", since=1)
+
+    def point(number, refunds):
+        spans = [Span("orders", 0, "", 1, 0, 9 * number), Span("refunds", 0, "", 1, 0, refunds)]
+        return Point(number, number, spans, notes={Notes.RESTORES: [asdict(restoring)]})
+
+    planning._refuse_setting_back(point(1, 5), point(2, 5))
+    with pytest.raises(MessagingError, match=r"--at @.*--at @"):
+        planning._refuse_setting_back(point(1, 5), point(2, 6))
+
+
+def test_a_continued_recovery_keeps_its_options():
+    options = RecoveryOptions(skip_damaged=True).over(RecoveryOptions(at="@-1h", keep_old=True))
+
+    assert [*options.words()] == ["--at", "@-1h", "--keep-old", "--skip-damaged"]
+    assert UNFINISHED.is_meant(None, "")
+    assert not UNFINISHED.is_meant("/store", "@-1h")
+    assert not UNFINISHED.is_meant("/other", "")
 
 
 class TestComparison:

@@ -49,9 +49,11 @@ def passed_over(store: Store, point: Point) -> str:
     topics = restores.lacking(newest, restores.listed_in(newest)) if newest else []
     if not (newest and topics) or newest.number == point.number:
         return ""
+    saved = {span.topic for span in newest.spans}
+    excluded = "".join(f" --exclude {topic}" for topic in topics if topic in saved)
     return (
         f"this is the newest complete point. The later {restores.explain(newest, topics)}. For the newer "
-        f"messages of the other topics, restore those with --at @{formats.iso(newest.time)}"
+        f"messages of the other topics, restore those first: --at @{formats.iso(newest.time)}{excluded}"
     )
 
 
