@@ -31,7 +31,7 @@ COMMANDS = next(
 ENTRIES = (
     *(
         f"messaging.cli.{name}"
-        for name in (*COMMANDS.values(), "backup_store", "old_names", "release", "start")
+        for name in (*COMMANDS.values(), "backup_drill", "backup_store", "old_names", "release", "start")
     ),
     *(
         "components.mocks",

@@ -4,6 +4,7 @@ import hashlib
 import itertools
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -22,6 +23,7 @@ from tests.support.relay import Relay
 STREAM = "sensor-data"
 PASSPHRASE = "correct horse battery staple"
 _APPLICATIONS = harness.ROOT / "tests" / "applications"
+_REPORT = re.compile(r"(?P<sensor>[\w-]+) (?P<moment>\d{10}(\.\d+)?)\n")
 _RESTART_SECONDS = 10
 
 
@@ -142,10 +144,9 @@ class Application:
                 env=os.environ,
             ) as self._process:
                 for line in self._process.stdout:
-                    try:
-                        sensor, moment = line.split()
-                        self.reported[sensor] = float(moment)
-                    except ValueError:
+                    if report := _REPORT.fullmatch(line):
+                        self.reported[report["sensor"]] = float(report["moment"])
+                    else:
                         self.errors = (self.errors + line)[-3000:]
             if self._stopped.wait(_RESTART_SECONDS):
                 return
