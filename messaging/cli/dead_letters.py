@@ -6,9 +6,10 @@ import typer
 
 from messaging.admin import dead_letters
 from messaging.admin.alter.topics import delete_before
+from messaging.admin.matching import Field
 from messaging.cli import context, output
 from messaging.cli.consent import Consent, DryRun, Execute, Yes
-from messaging.cli.messages import decoder, print_messages
+from messaging.cli.messages import Fields, decoder, print_messages
 from messaging.cli.output import Form, options
 from messaging.operations import consume
 from messaging.operations.replay import queues
@@ -41,11 +42,12 @@ def show(
     error_class: Class = "",
     where: Where = "",
     key: Key = "",
+    field: Fields = None,
     most: Annotated[int, typer.Option("--max", "-n", min=1, help="Only the newest N.")] = 20,
 ) -> None:
     """Show the newest dead letters in each queue of a stream, decoded, with their errors."""
+    match = Filter(error=where, key=key, fields=[Field.parse(text) for text in field or ()]).match
     platform, cluster = context.connect(ctx)
-    match = Filter(error=where, key=key).match
     with decoder(platform) as codec:
         for queue in queues.find(cluster, stream, error_class):
             output.note(f"{queue.name}:")
@@ -64,6 +66,7 @@ def replay(
     error_class: Class = "",
     where: Where = "",
     key: Key = "",
+    field: Fields = None,
     rate: Annotated[float, typer.Option(min=0, help="Max. messages per second.")] = 0,
     max_replays: Annotated[
         int, typer.Option(min=1, help="Skip messages that were already replayed this many times.")
@@ -86,8 +89,9 @@ def replay(
     MQTT payloads go through the stream's deployed route again; those that still do not fit stay.
     """
     consent = Consent(dry_run=dry_run, yes=yes, execute=execute)
+    fields = [Field.parse(text) for text in field or ()]
+    filter_ = Filter(error_class=error_class, error=where, key=key, fields=fields, max_replays=max_replays)
     connection = context.connect(ctx)
-    filter_ = Filter(error_class=error_class, error=where, key=key, max_replays=max_replays)
     with decoder(connection.platform) as codec:
         work = Replay(
             connection, codec, stream, filter_, stack=lambda: context.stack(ctx), all_groups=all_groups

@@ -11,19 +11,26 @@ import typer
 
 from messaging.admin import lookup
 from messaging.admin.codec import TopicCodec
+from messaging.admin.matching import Field, Match, text_of
 from messaging.admin.positions import GRAMMAR
 from messaging.admin.record import json_line
 from messaging.cli import context
 from messaging.cli.consent import Consent, DryRun, Yes
 from messaging.cli.output import Follow, Form, PartitionNumbers, TopicName, note, options
 from messaging.errors import CommandError
-from messaging.operations.consume import Match, read, text_of
+from messaging.operations.consume import read
+from messaging.operations.near_misses import NearMisses
 from messaging.operations.produce.records import Outgoing
 from messaging.operations.produce.sending import TopicWriter
 from messaging.stack.connection import ClusterAccess
 from messaging.text import visible
 
 app = typer.Typer(add_completion=False)
+
+Fields = Annotated[
+    list[str] | None,
+    typer.Option("--field", help="Only values with this field, PATH=VALUE; * is a wildcard."),
+]
 
 _MAX_REASONS = 20
 _ABOUT_GROUP = (
@@ -47,10 +54,14 @@ def consume(
     group: Annotated[
         str, typer.Option("--group", "-g", help="Begin at this group's offsets, without joining it.")
     ] = "",
-    key: Annotated[str, typer.Option(help="Only keys that match; * is a wildcard.")] = "",
-    value: Annotated[str, typer.Option(help="Only values that match.")] = "",
+    key: Annotated[
+        str, typer.Option(help="Only this key, or this value of a field in it; * is a wildcard.")
+    ] = "",
+    field: Fields = None,
+    value: Annotated[str, typer.Option(help="Only values whose text contains this.")] = "",
     header: Annotated[
-        list[str] | None, typer.Option("--header", "-H", help="Only with this header, NAME=VALUE.")
+        list[str] | None,
+        typer.Option("--header", "-H", help="Only with this header, NAME=VALUE; * is a wildcard."),
     ] = None,
     raw: Annotated[bool, typer.Option("--raw", help="Bytes as base64 instead of decoded messages.")] = False,
 ) -> None:
@@ -61,6 +72,8 @@ def consume(
     if sum(map(bool, (offset, tail, from_beginning, group))) > 1:
         advice = f". {_ABOUT_GROUP}" if group else ""
         raise CommandError(f"use only one of --offset, --tail, --from-beginning and --group{advice}")
+    fields = [Field.parse(text) for text in field or ()]
+    match = NearMisses(Match(key=key, value=value, headers=header or (), fields=fields))
     platform, cluster = context.connect(ctx)
     partitions = lookup.partitions(cluster, name, partition)
     if group:
@@ -68,12 +81,13 @@ def consume(
             lookup.group(cluster, group)
         except CommandError as error:
             raise CommandError(f"{error}\n{_ABOUT_GROUP}") from None
-    match = Match(key=key, value=value, headers=header or ())
     with decoder(platform) as codec, suppress(KeyboardInterrupt):
         messages = read(
             cluster, partitions, codec, match, offset=offset, group=group, tail=tail, follow=follow, raw=raw
         )
         print_messages(itertools.islice(messages, most or None), codec, raw=raw)
+    for hint in match.hints():
+        note(hint)
 
 
 def print_messages(

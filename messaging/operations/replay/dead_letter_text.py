@@ -3,9 +3,8 @@
 from collections.abc import Mapping
 from typing import Any
 
-from messaging.admin import dead_letters, formats
+from messaging.admin import dead_letters, formats, matching
 from messaging.admin.record import name_of
-from messaging.operations import consume
 
 MOST_CHARACTERS = 2_000
 """The limit for each key, value and header; `-o json` has none."""
@@ -14,7 +13,7 @@ _WIDTH = 9
 
 def text_of(dead_letter: Mapping[str, Any]) -> str:
     """Format a decoded dead letter on several lines."""
-    headers = {header["name"]: consume.text_of(header, "value") for header in dead_letter.get("headers", ())}
+    headers = {header["name"]: matching.text_of(header, "value") for header in dead_letter.get("headers", ())}
     ours = {name: headers.pop(name) for name in list(headers) if name.startswith("dlq.")}
     reasons = (ours.pop("dlq.error.class", ""), ours.pop("dlq.error.message", ""))
     key = {**dead_letter, "key": name_of(dead_letter["key"])} if "key" in dead_letter else dead_letter
@@ -22,8 +21,8 @@ def text_of(dead_letter: Mapping[str, Any]) -> str:
         ("error", ": ".join(filter(None, reasons))),
         ("from", _source(ours)),
         *((name.removeprefix("dlq."), value) for name, value in ours.items()),
-        ("key", consume.text_of(key, "key")),
-        ("value", consume.text_of(dead_letter, "value") or "(empty)"),
+        ("key", matching.text_of(key, "key")),
+        ("value", matching.text_of(dead_letter, "value") or "(empty)"),
         ("problem", dead_letter.get("valueProblem", "")),
         *headers.items(),
     ]

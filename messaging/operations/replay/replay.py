@@ -6,7 +6,7 @@ The messages and the ledger are written in one transaction.
 import logging
 import time
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass
 from itertools import chain, islice
@@ -19,13 +19,14 @@ from messaging.admin.alter import groups, topic_setting
 from messaging.admin.cluster import KafkaReader, error_text
 from messaging.admin.codec import TopicCodec
 from messaging.admin.lookup import deadline, require_all_groups
+from messaging.admin.matching import Field, text_of
 from messaging.admin.model import Record, TopicMetadata
 from messaging.admin.record import document
 from messaging.admin.scan import scan
 from messaging.admin.timed_reads import ReadError
+from messaging.admin.topics import matches_pattern
 from messaging.errors import CommandError
 from messaging.naming import REPLAY_PREFIX, REPLAYS_TOPIC
-from messaging.operations.consume import Match
 from messaging.operations.produce.sending import producer_of, settings_of
 from messaging.operations.replay import ledger, messages, queues
 from messaging.operations.replay.compacted import CompactedStream
@@ -45,17 +46,24 @@ _LIMIT = "max.message.bytes"
 
 @dataclass(frozen=True, kw_only=True)
 class Filter:
-    """Selects dead letters by their class, error message, key and number of earlier replays."""
+    """Selects dead letters by their class, error message, key, fields and number of earlier replays."""
 
     error_class: str = ""
     error: str = ""
     key: str = ""
+    fields: Sequence[Field] = ()
     max_replays: int = 3
 
-    @property
-    def match(self) -> Match:
-        """The patterns for a decoded dead letter."""
-        return Match(key=self.key, headers=[f"dlq.error.message={self.error}"] if self.error else [])
+    def match(self, dead_letter: Mapping[str, Any]) -> bool:
+        """Checks a decoded dead letter. Of its error and its key, a part is enough."""
+        errors = (
+            header for header in dead_letter.get("headers", ()) if header["name"] == "dlq.error.message"
+        )
+        return (
+            (not self.error or any(matches_pattern(text_of(error, "value"), self.error) for error in errors))
+            and matches_pattern(text_of(dead_letter, "key"), self.key)
+            and all(field.is_in(dead_letter) for field in self.fields)
+        )
 
 
 class ReplayOutcome(NamedTuple):

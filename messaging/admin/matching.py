@@ -1,0 +1,144 @@
+"""Selects decoded messages by their keys, headers and fields. Pure."""
+
+import json
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from decimal import Decimal, InvalidOperation
+from typing import Any, NamedTuple, Self
+
+from messaging.admin.record import json_line
+from messaging.admin.topics import matches_pattern
+from messaging.errors import CommandError
+
+
+class Field(NamedTuple):
+    """A field of a message's value, and the pattern that it must match."""
+
+    path: str
+    pattern: str
+
+    @classmethod
+    def parse(cls, text: str) -> Self:
+        """Reads PATH=VALUE."""
+        path, equals, pattern = (part.strip() for part in text.partition("="))
+        if not (path and equals) or path.endswith(("<", ">", "!", "~")) or pattern.startswith("="):
+            raise CommandError(
+                f"the field {text!r} is not PATH=VALUE, such as unit=celsius or location.room='hall-*'. "
+                "There is no other comparison"
+            )
+        return cls(path, pattern)
+
+    def values_in(self, message: Mapping[str, Any]) -> list[Any]:
+        """The values that a message has at this path: several, if the path leads through a list."""
+        value = message.get("value")
+        if isinstance(value, str):
+            with suppress(ValueError, RecursionError):  # JSON without a schema is shown as text
+                value = json.loads(value)
+        return list(_values_at(value, self.path))
+
+    def is_in(self, message: Mapping[str, Any]) -> bool:
+        """Whether the message has this field with a matching value."""
+        return any(_is_value(value, self.pattern) for value in self.values_in(message))
+
+
+@dataclass(frozen=True, kw_only=True)
+class Match:
+    """What a message must match. An empty pattern matches everything."""
+
+    key: str = ""
+    """The whole key, or the whole value of one of its fields."""
+    headers: Sequence[str] = ()
+    """As NAME=PATTERN, for a header's whole value."""
+    fields: Sequence[Field] = ()
+    value: str = ""
+    """A part of the value's text."""
+
+    def __call__(self, message: Mapping[str, Any]) -> bool:
+        """Checks a decoded message."""
+        return (
+            (not self.key or _is_key(message.get("key", message.get("keyBase64")), self.key))
+            and all(_has_header(message, header) for header in self.headers)
+            and all(field.is_in(message) for field in self.fields)
+            and (not self.value or matches_pattern(text_of(message, "value"), self.value))
+        )
+
+    def in_parts(self) -> Self:
+        """The match for which a part of the key, of a header or of a field is enough."""
+        headers = (header.partition("=") for header in self.headers)
+        return replace(
+            self,
+            key=_anywhere(self.key),
+            headers=[f"{name}={_anywhere(pattern)}" for name, _, pattern in headers],
+            fields=[Field(path, _anywhere(pattern)) for path, pattern in self.fields],
+        )
+
+
+def text_of(message: Mapping[str, Any], part: str) -> str:
+    """Returns the key or value of a decoded message or header as text."""
+    return _text(message.get(part, message.get(f"{part}Base64")))
+
+
+def is_whole(text: str, pattern: str) -> bool:
+    """Whether a pattern matches a whole text. `*` stands for any characters, and is the only wildcard."""
+    first, *others = pattern.split("*")
+    if not others:
+        return text == pattern
+    if not text.startswith(first):
+        return False
+    *middle, last = others
+    position = len(first)
+    for part in middle:
+        if (found := text.find(part, position)) < 0:
+            return False
+        position = found + len(part)
+    return text[position:].endswith(last)
+
+
+def _text(value: Any) -> str:
+    return value if isinstance(value, str) else json_line(value)
+
+
+def _anywhere(pattern: str) -> str:
+    return pattern and f"*{pattern.strip('*')}*"
+
+
+def _is_key(key: Any, pattern: str) -> bool:
+    if not isinstance(key, Mapping | list):
+        return _is_value(key, pattern)
+    # Only a pattern that is written as JSON is held against that: others would match the fields' names.
+    if '"' in pattern and is_whole(_text(key), pattern):
+        return True
+    return any(_is_key(part, pattern) for part in (key.values() if isinstance(key, Mapping) else key))
+
+
+def _has_header(message: Mapping[str, Any], wanted: str) -> bool:
+    name, _, pattern = wanted.partition("=")
+    return any(
+        header["name"] == name and is_whole(text_of(header, "value"), pattern or "*")
+        for header in message.get("headers", ())
+    )
+
+
+def _is_value(value: Any, pattern: str) -> bool:
+    """Numbers are compared as numbers, so 21 is 21.0."""
+    if is_whole(_text(value), pattern):
+        return True
+    try:
+        return type(value) in (int, float) and Decimal(str(value)) == Decimal(pattern)
+    except InvalidOperation:
+        return False
+
+
+def _values_at(value: Any, path: str | None) -> Iterator[Any]:
+    if isinstance(value, list):
+        for item in value:
+            yield from _values_at(item, path)
+    elif path is None:
+        yield value
+    elif isinstance(value, Mapping):
+        for name, member in value.items():  # a name may have dots of its own
+            if path == name:
+                yield from _values_at(member, None)
+            elif path.startswith(f"{name}."):
+                yield from _values_at(member, path.removeprefix(f"{name}."))

@@ -1,0 +1,49 @@
+"""Explains why a selection of messages found nothing."""
+
+import shlex
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from messaging.admin.matching import Match
+
+_MOST_NAMES = 20
+
+
+class NearMisses:
+    """A match that notices what nearly matched, until something does."""
+
+    def __init__(self, match: Match) -> None:
+        self._match = match
+        self._in_parts = match.in_parts()
+        self._has_found = False
+        self._has_found_parts = False
+        self._unseen = list(match.fields)
+        self._names: list[str] | None = None
+        """The fields of the last value that was read."""
+
+    def __call__(self, message: Mapping[str, Any]) -> bool:
+        """Checks a decoded message."""
+        if self._match(message):
+            self._has_found = True
+            return True
+        if not self._has_found:
+            self._has_found_parts = self._has_found_parts or self._in_parts(message)
+            self._unseen = [field for field in self._unseen if not field.values_in(message)]
+            value = message.get("value")
+            self._names = list(value) if isinstance(value, Mapping) else self._names or []
+        return False
+
+    def hints(self) -> Iterator[str]:
+        """What to try, if messages were read and none has matched."""
+        if self._has_found or self._names is None:
+            return
+        if self._has_found_parts:
+            parts = self._in_parts
+            words = ["--key", parts.key] if parts.key else []
+            words += [word for header in parts.headers for word in ("--header", header)]
+            words += [word for field in parts.fields for word in ("--field", "=".join(field))]
+            yield f"no message matches as a whole. To match a part, give {shlex.join(words)}"
+        names = ", ".join(self._names[:_MOST_NAMES])
+        instead = f"The last one has {names}" if names else "They have no fields: search them with --value"
+        for field in self._unseen:
+            yield f"no message has the field {field.path}. {instead}"

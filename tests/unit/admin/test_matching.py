@@ -1,0 +1,108 @@
+"""A selection gives the messages that were asked for, and no others."""
+
+import re
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from messaging.admin.matching import Field, Match, is_whole
+from messaging.errors import CommandError
+from messaging.operations.near_misses import NearMisses
+
+READING = {
+    "key": {"sensor_id": "s1", "site": 7},
+    "value": {
+        "unit": "celsius",
+        "value": 21.0,
+        "on": True,
+        "note": None,
+        "place": {"room": "hall-2"},
+        "parts": [{"id": "a"}, {"id": "b"}],
+        "tags": {"k8s.name": "x"},
+    },
+    "headers": [{"name": "tenant", "value": "acme-2"}],
+}
+
+
+@pytest.mark.parametrize(
+    ("key", "pattern", "matches"),
+    [
+        ("user-1", "user-1", True),
+        ("user-10", "user-1", False),
+        ("user-10", "user-1*", True),
+        ("a[0]?", "a[0]?*", True),
+        ("a0b", "a[0]?*", False),
+        (None, "null", True),
+        (READING["key"], "s1", True),
+        (READING["key"], "s*", True),
+        (READING["key"], "7", True),
+        (READING["key"], "s", False),
+        (READING["key"], "*sensor*", False),
+        (READING["key"], '{"sensor_id":*', True),
+    ],
+)
+def test_a_key_matches_as_a_whole_or_by_a_whole_field(key, pattern, matches):
+    assert Match(key=pattern)({"key": key}) == matches
+
+
+@pytest.mark.parametrize(
+    ("header", "matches"),
+    [
+        ("tenant=acme-2", True),
+        ("tenant=acme", False),
+        ("tenant=acme*", True),
+        ("tenant", True),
+        ("ten", False),
+    ],
+)
+def test_a_header_matches_as_a_whole(header, matches):
+    assert Match(headers=[header])(READING) == matches
+
+
+@pytest.mark.parametrize(
+    "field",
+    [
+        "unit=celsius",
+        "value=21",
+        "on=true",
+        "note=null",
+        "place.room=hall-*",
+        "parts.id=b",
+        "tags.k8s.name=x",
+    ],
+)
+def test_a_field_is_found_by_its_path(field):
+    assert Field.parse(field).is_in(READING)
+
+
+@pytest.mark.parametrize(
+    "field", ["unit=cel", "unit=", "value=2", "on=1", "room=hall-2", "other=null", "unit.x=*"]
+)
+def test_another_value_or_path_does_not_match(field):
+    assert not Field.parse(field).is_in(READING)
+
+
+@pytest.mark.parametrize("field", ["unit", "=1", "value>=1", "unit!=C", "unit == C"])
+def test_other_comparisons_are_refused(field):
+    with pytest.raises(CommandError):
+        Field.parse(field)
+
+
+@given(st.text("ab\n", max_size=6), st.text("ab*", max_size=6))
+def test_a_star_stands_for_any_characters(text, pattern):
+    assert is_whole(text, pattern) == bool(re.fullmatch(pattern.replace("*", ".*"), text, re.DOTALL))
+
+
+def hints(match, *messages):
+    watched = NearMisses(match)
+    list(filter(watched, messages))
+    return " ".join(watched.hints())
+
+
+def test_hints_come_only_if_nothing_matched():
+    assert "--key '*user*'" in hints(Match(key="user"), {"key": "user-1"})
+    assert "unit, value" in hints(Match(fields=[Field("uint", "C")]), READING)
+    assert not hints(Match(key="user"), {"key": "user-1"}, {"key": "user"})
+    assert not hints(Match(fields=[Field("unit", "kelvin")]), READING)
+    assert not hints(Match(fields=[Field("unit", "kelvin")]))
