@@ -13,7 +13,13 @@ from messaging.cli import context, output
 from messaging.cli.consent import Consent, DryRun, Execute, Yes
 from messaging.cli.output import Form, Internal, Watch, options
 from messaging.errors import CommandError
-from messaging.operations.groups import chosen_groups, list_groups, plan_reset, refuse_incomplete
+from messaging.operations.groups import (
+    chosen_groups,
+    list_groups,
+    plan_reset,
+    refuse_incomplete,
+    refuse_topics,
+)
 
 app = output.verbs("group", "Consumer groups: their members, lag and offsets.")
 
@@ -103,16 +109,23 @@ def reset_offsets(
 def delete(
     ctx: typer.Context,
     names: Annotated[list[str], typer.Argument(help="The groups.")],
+    topics: Annotated[
+        list[str] | None,
+        typer.Option(
+            "--topic", "-t", help="Only the offsets of this topic, which the group no longer reads."
+        ),
+    ] = None,
     dry_run: DryRun = False,
     yes: Yes = False,
 ) -> None:
-    """Delete groups with their committed offsets."""
+    """Delete groups with their committed offsets, or only their offsets for some topics."""
     consent = Consent(dry_run=dry_run, yes=yes)
     platform, cluster = connection = context.connect(ctx)
     existing = [lookup.group(cluster, name) for name in names]
+    refuse_topics(existing, topics or ())
     admin = connection.admin_client()
     for group in existing:
-        where = ", ".join(group.topics) or "no topic"
+        where = ", ".join(topics or group.topics) or "no topic"
         loss = f"This deletes the committed offsets of {group.group.id} for {where} in {platform.name}"
         consent.require(group.group.id, loss)
     running = {lag.group.id for lag in existing if lag.group.state not in alter_groups.IDLE}
@@ -123,7 +136,18 @@ def delete(
         elif name in running:
             raise CommandError(f"{name} would not be deleted: it has running members. Stop them first")
 
-    consent.each("deleted", "would delete", names, delete_group)
+    def delete_offsets(name: str) -> None:
+        if consent.acts:
+            committed = existing[names.index(name)].committed
+            alter_groups.delete_offsets(
+                cluster, name, [each for each in committed if each[0] in (topics or ())]
+            )
+
+    if topics:
+        verb = f"{'deleted' if consent.acts else 'would delete'} the offsets in {', '.join(topics)} of"
+        output.each("deleted", names, delete_offsets, verb, topics=topics, dryRun=not consent.acts)
+    else:
+        consent.each("deleted", "would delete", names, delete_group)
 
 
 def _brief(lag: GroupLag) -> dict[str, Any]:

@@ -2,6 +2,7 @@
 
 import logging
 from collections.abc import Sequence
+from itertools import product
 from typing import NamedTuple
 
 from messaging.admin import groups, lookup
@@ -58,6 +59,24 @@ def refuse_incomplete(cluster: KafkaReader, listed: Listed) -> None:
         {(row.topic, row.partition) for row in rows if row.offsets is None} & existing
     )
     lookup.require_all_groups(listed.problems)
+
+
+def refuse_topics(lags: Sequence[groups.GroupLag], topics: Sequence[str]) -> None:
+    """Raise an error unless each group has offsets in each topic, and none of its members reads it."""
+    faults = []
+    for lag, topic in product(lags, topics):
+        name = lag.group.id
+        readers = {member.client_id for member in lag.group.members if topic in dict(member.assigned)}
+        if lag.group.kind == "share":
+            faults.append(f"{name} is a share group, see docs/cli.md#share-groups")
+        elif readers:
+            faults.append(
+                f"{name} has members that read {topic} ({short_list(sorted(readers))}): stop them first"
+            )
+        elif topic not in lag.topics:
+            faults.append(f"{name} has no offsets in {topic}. Its topics: {short_list(lag.topics) or 'none'}")
+    if faults:
+        raise CommandError("\n".join([*faults, "nothing was deleted"]))
 
 
 def plan_reset(

@@ -206,13 +206,38 @@ def test_resetting_or_deleting_a_group_is_refused_while_it_has_members(platform,
         "group", "reset-offsets", "reader", "--to", "start", "-t", "metrics", "--execute", fails=True
     )
     not_deleted = messaging("group", "delete", "reader", "--dry-run", fails=True)
+    still_read = messaging("group", "delete", "reader", "-t", "metrics", "--yes", fails=True)
     consumer.close()
 
     assert "app-7" in refused
+    assert "app-7" in still_read
     assert "running members" in not_deleted
     messaging("group", "reset-offsets", "reader", "--to", "end", "-t", "metrics", "--execute")
     assert messaging("group", "lag", "reader", "-o", "json")[0]["lag"] == 0
     messaging("group", "delete", "reader", "--yes")
+
+
+def test_a_groups_offsets_in_one_topic_are_deleted_alone(messaging, topic):
+    messaging("group", "reset-offsets", topic, "--to", "end", "-t", topic, "-t", "metrics", "--execute")
+
+    messaging("group", "delete", topic, "-t", topic, "-t", "misspelt", "--yes", fails=True)
+    messaging("group", "delete", topic, "-t", topic, "--dry-run")
+    assert len(messaging("group", "lag", topic, "-o", "json")) == 2
+    messaging("group", "delete", topic, "-t", topic, "--yes")
+
+    assert [row["topic"] for row in messaging("group", "lag", topic, "-o", "json")] == ["metrics"]
+    messaging("group", "delete", topic, "--yes")
+
+
+def test_messages_are_selected_by_their_whole_key_and_by_a_field(messaging, topic):
+    lines = 'user-1:{"n": 1}\nuser-10:{"n": 2}\nuser-1:{"n": 21}\n'
+    messaging("topic", "produce", topic, "-p", "0", "--key-separator", ":", text=lines)
+
+    def found(*words):
+        return messaging("topic", "consume", topic, "-o", "name", *words).split()
+
+    assert found("--key", "user-1") == ["0:0", "0:2"]
+    assert found("--field", "n=2") == ["0:1"]
 
 
 def test_a_killed_replay_resumes_and_sends_each_dead_letter_once(platform, messaging):
