@@ -336,7 +336,7 @@ class Consumer:
     def _assigned(self, work: Work, _: Any, topic_partitions: Sequence[Any]) -> None:
         for topic_partition in topic_partitions:
             self._partitions[topic_partition.topic, topic_partition.partition] = AssignedPartition(
-                work, self._freed
+                work, self._freed, self._stopping
             )
         if topic_partitions:
             # a partition that was paused when it was revoked would return paused, and never receive messages

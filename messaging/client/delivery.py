@@ -21,8 +21,8 @@ class Delivery(Future[int]):
     def __init__(self, topic: str, unseen: Unseen) -> None:
         super().__init__()
         self.topic = topic
-        self.is_counted = False
-        """Whether `Unseen` counts this delivery: it failed, and nobody has read its result."""
+        self.counted_in: Counter[str] | None = None
+        """Where `Unseen` counts this delivery: it failed, and nobody has read its result."""
         self._unseen = unseen
         self._is_watched = False
 
@@ -63,7 +63,7 @@ class Delivery(Future[int]):
     def _stop_watching(self) -> None:
         if not self.done():
             self._is_watched = False
-        elif self.is_counted:
+        elif self.counted_in is not None:
             self._unseen.discard(self)
 
 
@@ -78,21 +78,23 @@ class Unseen:
     def add(self, delivery: Delivery, reason: Exception) -> None:
         """Counts a refused message."""
         with self._lock:
-            delivery.is_counted = True
+            delivery.counted_in = self._counts
             self._counts[delivery.topic] += 1
             self._reasons[delivery.topic] = reason
 
     def discard(self, delivery: Delivery) -> None:
         """Stops counting a message whose result was read."""
         with self._lock:
-            self._counts[delivery.topic] -= delivery.is_counted
-            delivery.is_counted = False
+            if delivery.counted_in is not None:
+                delivery.counted_in[delivery.topic] -= 1
+            delivery.counted_in = None
 
-    def error(self) -> Undelivered | SettingsError | None:
-        """An error with number, topics and reasons of these messages; None if there are none."""
+    def take_error(self) -> Undelivered | SettingsError | None:
+        """An error with number, topics and reasons of these messages, or None. Counting begins anew."""
         with self._lock:
             reasons = {topic: self._reasons[topic] for topic, count in self._counts.items() if count}
             text = undelivered(self._counts, reasons)
+            self._counts = Counter()
         if not reasons:
             return None
         needs_operator = all(isinstance(reason, SettingsError) for reason in reasons.values())

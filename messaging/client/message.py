@@ -62,6 +62,12 @@ class Message:
         """The key, decoded by the key schema if there is one, otherwise text or bytes; None without a key."""
         return self._codec.key(self._key, self.topic)
 
+    @property
+    def raw_key(self) -> bytes | None:
+        """The key's bytes, as Kafka has them; None without a key."""
+        key = self._key.encode() if isinstance(self._key, str) else self._key  # as a test gives it
+        return key if isinstance(key, bytes) else None
+
     def value_as(self, generated: type[Generated]) -> Generated | None:
         """The value of a Protobuf message as an instance of its generated class; None if it has no value."""
         data = self._record.value()

@@ -23,8 +23,12 @@ BATCHES_HELD = 4
 class AssignedPartition:
     """An assigned partition with its fetched records."""
 
-    def __init__(self, work: Work, freed: threading.Event) -> None:
-        """Starts the partition's thread, which sets `freed` whenever it has made room for more records."""
+    def __init__(self, work: Work, freed: threading.Event, stopping: threading.Event) -> None:
+        """Starts the partition's thread, which sets `freed` whenever it has made room for more records.
+
+        Once `stopping` is set, the thread calls the handler no more.
+        """
+        self._stopping = stopping
         self._work = work
         self._freed = freed
         self._arrived: queue.SimpleQueue[tuple[list[Any], float]] = queue.SimpleQueue()
@@ -32,7 +36,7 @@ class AssignedPartition:
         self._record_bytes = min(RECORD, MOST_HELD // (BATCHES_HELD * (work.rules.batch_size or 1)))
         self._taken = 0
         self._finished = 0
-        self.is_revoked = False
+        self._has_left = False
         self.next: int | None = None
         """The offset to continue from; None until a message is processed."""
         self.stored: int | None = None
@@ -42,6 +46,11 @@ class AssignedPartition:
         self.paused = False
         self._thread = threading.Thread(target=self._run, name="messaging-partition", daemon=True)
         self._thread.start()
+
+    @property
+    def is_revoked(self) -> bool:
+        """Whether the partition was taken away, or will be as the consumer stops."""
+        return self._has_left or self._stopping.is_set()
 
     def put(self, records: list[Any]) -> None:
         """Takes fetched records and end-of-partition events."""
@@ -54,7 +63,7 @@ class AssignedPartition:
 
     def leave(self) -> None:
         """Tells the thread to stop after the current call of the handler."""
-        self.is_revoked = True
+        self._has_left = True
         self._wake.set()
         self.put([])
 

@@ -25,6 +25,7 @@ from messaging.client.delivery import Delivery
 from messaging.client.letters import Headers
 from messaging.client.login import LoginWatcher
 from messaging.client.refusals import RefusedClient
+from messaging.client.repeats import Repeats
 from messaging.client.resending import PURGED, Report
 
 log = logging.getLogger("messaging.client")
@@ -43,6 +44,7 @@ _EXPECTED = re.compile(r"gap-less guarantee|gapless\.guarantee is experimental")
 """librdkafka logs its stop at a refused batch as a fatal error, though this producer continues."""
 
 logging.getLogger("messaging.client.kafka").addFilter(lambda line: not _EXPECTED.search(line.getMessage()))
+logging.getLogger("messaging.client.kafka").addFilter(Repeats())
 
 
 class Poller(threading.Thread):
@@ -109,6 +111,11 @@ class Poller(threading.Thread):
             if not is_queued:
                 self._in_flight.pop(delivery, None)
         return True
+
+    def in_flight(self) -> tuple[Delivery, ...]:
+        """The deliveries without a report."""
+        own = tuple(self._in_flight)  # first: they move from here to the other producer
+        return own + (self._single.in_flight() if self._single else ())
 
     def left(self) -> Counter[str]:
         """Number of unreported messages by topic."""

@@ -41,7 +41,9 @@ class Work:
 class Surroundings(Protocol):
     """What a processor needs of its partition."""
 
-    is_revoked: bool
+    @property
+    def is_revoked(self) -> bool:
+        """Whether no further message may be begun."""
 
     def pause(self, seconds: float) -> None:
         """Waits, but no longer than until the partition is revoked."""

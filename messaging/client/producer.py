@@ -9,6 +9,7 @@ import threading
 import time
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
+from concurrent import futures
 from copy import deepcopy
 from functools import partial
 from types import TracebackType
@@ -55,7 +56,7 @@ class Producer:
             registry: the Schema Registry's `url` and login. Without `url`, the producer uses the
                 `SCHEMA_REGISTRY_*` environment variables, or else the development platform.
             inject: writes tracing headers into a mapping, as OpenTelemetry's `propagate.inject` does.
-                It must not be `async`.
+                They replace headers of the same names. It must not be `async`.
 
         Raises:
             SettingsError: settings are invalid; the message lists every fault.
@@ -103,7 +104,8 @@ class Producer:
         self._check()
         carrier: dict[str, str] = {}
         results.refuse_pending_inject(self._inject(carrier))
-        all_headers = [*_pairs(headers), *((name, text.encode()) for name, text in carrier.items())]
+        all_headers = [(name, content) for name, content in _pairs(headers) if name not in carrier]
+        all_headers += ((name, text.encode()) for name, text in carrier.items())
         if self._codec.knows(topic) or not in_event_loop():
             return self._write(topic, self._encode(topic, value, key, all_headers))
         # the caller may change the value before it is encoded
@@ -122,6 +124,28 @@ class Producer:
             raise _argument_error("send_bytes(topic, value, key, headers)", topic, (), unknown)
         self._check()
         return self._write(topic, (value, key, _pairs(headers)))
+
+    def flush(self, timeout: float | None = None) -> None:
+        """Waits until each message that was sent before is delivered or refused. The producer stays open.
+
+        It blocks: in an event loop, await the deliveries instead.
+
+        Raises:
+            Undelivered: messages were refused, and nobody has looked at their results. Each is reported once.
+            SettingsError: instead of Undelivered, if an operator must remove the cause.
+            TimeoutError: `timeout` seconds have passed. The messages are still sent.
+        """
+        self._check()
+        if isinstance(threading.current_thread(), Poller):
+            raise SettingsError("flush() would wait forever in a delivery's callback: call it elsewhere")
+        # in this order, because a postponed message is passed on before it is forgotten
+        waiting = {*tuple(self._postponed), *self._poller.in_flight()}
+        if left := futures.wait(waiting, timeout).not_done:
+            raise TimeoutError(
+                f"after {timeout} s, Kafka has not yet answered for {len(left)} of the messages"
+            )
+        if error := self._unseen.take_error():
+            raise error
 
     def close(self) -> None:
         """Waits until each message is delivered or refused, at most until Ctrl-C or `delivery.timeout.ms`.
@@ -142,7 +166,7 @@ class Producer:
         except BaseException:
             self._log_undelivered()
             raise
-        if error := self._unseen.error():
+        if error := self._unseen.take_error():
             raise error
 
     def __enter__(self) -> Self:

@@ -41,6 +41,11 @@ export class Message<Value = any> {
     return this.#codec.key(this.topic, this.#key);
   }
 
+  /** The key's bytes, as Kafka has them; null if there is none. */
+  get rawKey(): Buffer | null {
+    return this.#key && Buffer.from(this.#key);
+  }
+
   /** The value of a Protobuf message as generated code has it; takes its schema, such as `MeterSchema`. */
   valueAs<Generated = any>(schema: { typeName: string }): Generated | null {
     return this.#value && (this.#codec.valueAs(this.#value, schema, this.topic) as Generated);

@@ -34,7 +34,8 @@ export function message<Value>(value: Value, options: MessageOptions = {}): Mess
     throw new TypeError(`valueAs needs a ${typeName}: pass one to message(), or use FakeProducer.messages()`);
   };
   const position = { topic, partition, offset: Number(offset), timestamp };
-  const record = { ...position, key: null, value: value === null ? null : Buffer.alloc(0), headers: stored(listed(headers)) };
+  const rawKey = typeof key === "string" || key instanceof Uint8Array ? Buffer.from(key) : null;
+  const record = { ...position, key: rawKey, value: value === null ? null : Buffer.alloc(0), headers: stored(listed(headers)) };
   return new Message(value, record, { ...BYTES, key: () => key, valueAs }, attempt);
 }
 

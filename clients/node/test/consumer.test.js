@@ -12,7 +12,7 @@ const { cluster, records } = require("./cluster");
 const { registry } = require("./registry");
 const { until } = require("./until");
 
-const STREAMS = ["twice", "letters", "slow", "breaker", "packed", "signal", "away", "thrown", "order"];
+const STREAMS = ["twice", "letters", "slow", "breaker", "packed", "signal", "away", "thrown", "order", "stopped", "stopped-batches"];
 const READING = { sensor_id: "s", timestamp: 1, value: 2, unit: "celsius", location: null, metadata: null };
 /** Keys of four partitions. */
 const KEYS = ["a", "d", "c", "f"];
@@ -53,6 +53,29 @@ function consumer(topic, handle = () => undefined, options = {}) {
 }
 
 describe("a consumer", { concurrency: true }, () => {
+  for (const topic of ["stopped", "stopped-batches"]) {
+    test(`no message is handled or committed after stop: ${topic}`, async () => {
+      const numbers = Array.from({ length: 200 }, (_, number) => number);
+      await send(topic, numbers, { key: "é" });
+      const service = new ErrorHandlingService(...where());
+      const handled = [];
+      const handle = (given) => {
+        handled.push(...[given].flat());
+        if (handled.length === 10) void service.stop();
+      };
+
+      if (topic === "stopped") await service.consume(topic, topic, handle);
+      else await service.consumeBatches(topic, topic, handle, { size: 5, waitMs: 60_000 });
+      const next = consumer(topic);
+      await until("the rest is done", () => next.done.includes(199));
+      await next.stop();
+
+      assert.equal(handled.length, 10);
+      assert.deepEqual(handled[0].rawKey, Buffer.from("é"));
+      assert.deepEqual(next.done, numbers.slice(10));
+    });
+  }
+
   test("the next consumer goes on where the last one ended", async () => {
     await send("twice", [0, 1, 2, 3]);
     const first = consumer("twice");

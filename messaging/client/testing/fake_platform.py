@@ -78,6 +78,10 @@ class FakeTopics:
     def close(self) -> None:
         """Has nothing to wait for."""
 
+    def in_flight(self) -> tuple[Delivery, ...]:
+        """No message is ever in flight."""
+        return ()
+
     def left(self) -> Counter[str]:
         """No message is ever in flight."""
         return Counter()

@@ -291,3 +291,27 @@ def test_run_without_queues_needs_dead_letters_off_and_then_raises_the_handlers_
 def test_creating_a_consumer_with_an_argument_of_the_wrong_type_names_the_argument(mistake):
     with pytest.raises(TypeError, match=next(iter(mistake))):
         Consumer(**{"topics": "orders", "group": "billing", "handle": print} | mistake)
+
+
+@pytest.mark.parametrize("batches", [{}, {"batch_size": 5, "batch_wait": 60}], ids=["singly", "in batches"])
+def test_no_message_is_handled_or_committed_after_stop(broker, batches):
+    name = f"stopped-{len(batches)}"
+    broker.create(name)
+    with Producer(broker.kafka) as producer:
+        for number in range(500):
+            producer.send_bytes(name, b"", str(number).encode())
+    keys = []
+
+    def handle(given):
+        keys.extend(message.raw_key for message in (given if batches else [given]))
+        if len(keys) == 10:
+            consumer.stop()
+
+    consumer = Consumer(name, name, handle, kafka=broker.kafka, plain=True, dead_letters=False, **batches)
+    consumer.run()
+
+    assert keys == [str(number).encode() for number in range(10)]
+    other = confluent_kafka.Consumer(broker.kafka | {"group.id": name})
+    (committed,) = other.committed([confluent_kafka.TopicPartition(name, 0)], 10)
+    other.close()
+    assert committed.offset == 10

@@ -36,7 +36,7 @@ def start(request, freed):
             watch=watch,
             write_dead_letter=None,
         )
-        partition = AssignedPartition(work, freed)
+        partition = AssignedPartition(work, freed, threading.Event())
         request.addfinalizer(partition.leave)
         return partition
 

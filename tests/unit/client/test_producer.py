@@ -12,6 +12,7 @@ import pytest
 from confluent_kafka import KafkaError, KafkaException
 
 from messaging.client import InvalidMessage, Producer, SettingsError, Undelivered
+from messaging.client.testing import FakeProducer
 from tests.fakes.client_brokers import fail
 from tests.unit.client.conftest import ROOT
 
@@ -298,3 +299,50 @@ def test_send_with_wrong_arguments_raises_a_type_error_that_shows_the_correct_ca
         offset = producer.send_bytes(topic, b"right", headers={"as": b"a mapping"}).result()
 
     assert {*broker.values(topic, offset + 1)} == {b"right"}
+
+
+def test_flush_waits_for_earlier_messages_and_leaves_the_producer_open(broker, topic):
+    broker.stop()
+    with Producer(broker.kafka) as producer:
+        first = producer.send_bytes(topic, b"1")
+        with pytest.raises(TimeoutError):
+            producer.flush(0.05)
+        broker.start()
+
+        producer.flush()
+
+        assert first.result(0) == 0
+        assert producer.send_bytes(topic, b"2").result(10) == 1
+
+
+def test_flush_reports_each_refused_message_once(broker, topic):
+    broker.stop()
+    with Producer(broker.kafka | SHORT_TIMEOUT) as producer:
+        for _ in range(2):
+            delivery = producer.send_bytes(topic, b"")
+            with pytest.raises(Undelivered, match=r"^1 "):
+                producer.flush()
+            assert delivery.exception()
+
+
+def test_flush_in_a_deliverys_callback_is_refused(broker, topic):
+    errors = []
+
+    def flush(_):
+        with pytest.raises(SettingsError, match="callback") as refused:
+            producer.flush()
+        errors.append(refused.value)
+
+    broker.stop()
+    with Producer(broker.kafka) as producer:
+        producer.send_bytes(topic, b"").add_done_callback(flush)
+        broker.start()
+        wait_until(lambda: errors)
+
+
+def test_an_injected_header_replaces_those_of_its_name():
+    producer = FakeProducer(ROOT / "schemas", inject=lambda carrier: carrier.update(traceparent="new"))
+
+    producer.send("sensor-data", READING, headers=[("traceparent", b"old"), ("a", b"1"), ("a", b"2")])
+
+    assert producer.sent[0].headers == [("a", b"1"), ("a", b"2"), ("traceparent", b"new")]

@@ -41,8 +41,8 @@ def test_a_topic_without_schema_and_queues_is_read_as_bytes(first_value):
     assert first_value("plain", b"hello") == b"hello"
 
 
-def test_a_copy_without_a_subject_is_decoded_by_the_ids_in_its_messages(first_value):
-    assert first_value("sensor-data-restored", READING) == first_value("sensor-data", READING)
+def test_a_copy_without_a_subject_is_decoded_by_the_ids_in_its_messages(first_value, topic):
+    assert first_value("sensor-data-restored", READING) == first_value(topic, READING)
 
 
 def test_a_message_with_a_schema_id_is_read_as_bytes_only_on_request(first_value):
