@@ -178,7 +178,10 @@ def _give_back(error: occupied.OccupiedError, connection: ClusterConnection) -> 
     # Without an overlap, a topic with checkpoints is only refused to this run: another one can go on there.
     untouched = {*error.topics} - {topic for topic, _ in checkpoints.read(cluster)}
     lost = untouched | {overlap.topic for overlap in error.overlaps}
+    given_up = sorted(untouched.intersection(checkpoints.partly_filled(cluster)))
     checkpoints.forget(cluster, untouched)
+    for topic in given_up:
+        output.note(f"{topic} still lacks its saved messages, but no longer counts as an unfinished restore")
     if connection.platform.is_super_user:
         write_blocks.unblock(cluster, connection.admin_client(), write_blocks.blocked(cluster) & lost)
 

@@ -15,7 +15,7 @@ from messaging.naming import Owner
 
 NAME = "recovery"
 """The logical name of the resource, and the name of its only output."""
-_UPDATE = re.compile(r"`pulumi up\b[^`]*`")
+_UPDATE = re.compile(r"`pulumi up\b[^`]*`(?! ended)")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

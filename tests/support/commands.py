@@ -62,6 +62,8 @@ CHANGING = {
     "restart": Change(names="kafka-dev"),
     "stop": Change(names="kafka-dev"),
     "start": Change(names="kafka-dev"),
+    "recover": Change(names="no continuous backup", is_idle=True),
+    "backup drill": Change(names="no continuous backup", is_idle=True),
     "ready": Change(names="Docker", is_idle=True),
     "new": Change("another", "checkout", is_idle=True),
     "schema record": Change(names="2.avsc", before=f"{_NEW_FIELD} quality"),

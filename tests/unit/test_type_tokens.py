@@ -49,6 +49,7 @@ DYNAMIC_RESOURCES = {
     "ExistingCanaryTopic": "dynamic/messaging:ExistingCanaryTopic",
     "Authority": "dynamic/messaging:Authority",
     "BackupStore": "dynamic/messaging:BackupStore",
+    "SavedSecrets": "dynamic/messaging:SavedSecrets",
     "BrokerDrain": "dynamic/messaging:BrokerDrain",
     "ContainerFiles": "dynamic/messaging:ContainerFiles",
     "DataFolder": "dynamic/messaging:DataFolder",
@@ -76,6 +77,7 @@ DYNAMIC_RESOURCES = {
 }
 PROVIDERS = {
     "components.dynamic.backup_store.BackupStoreProvider",
+    "components.dynamic.saved_secrets.SavedSecretsProvider",
     "components.dynamic.broker_guard.BrokerGuardProvider",
     "components.dynamic.broker_gate.BrokerGateProvider",
     "components.dynamic.canary.CanaryTopicProvider",

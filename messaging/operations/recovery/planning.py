@@ -4,9 +4,11 @@ import json
 import socket
 import time
 from collections.abc import Iterator, Mapping
+from pathlib import Path
 from typing import Any
 
 from messaging.admin import formats
+from messaging.engine.stack_engine import is_remote
 from messaging.errors import CommandError
 from messaging.operations.backup.restore import points
 from messaging.operations.backup.store import Point, Store, restores
@@ -58,6 +60,7 @@ def make(
         former_to=locations.configured(stack),
         machine=socket.gethostname(),
     )
+    _refuse_missing_parent(decided.to, containers)
     later = [f"what the later points have, up to {formats.iso(newest.time)}"] if point != newest else []
     old = () if options.keep_old else plan.expired(source, int(time.time() * 1000))
     profile = stack.section("security").get("profile", "none")
@@ -95,6 +98,16 @@ def _refuse_setting_back(complete: Point, newest: Point) -> None:
             f"later messages of other topics. Choose --at @{formats.iso(newest.time)}, and afterwards "
             f"restore the unfinished topics beside the live ones; or --at @{formats.iso(complete.time)}, "
             "and lose the later messages"
+        )
+
+
+def _refuse_missing_parent(to: str, containers: StackContainers) -> None:
+    """The update creates only the last folder: a missing parent may be a disk that is not mounted."""
+    is_local = not any(is_remote(engine.address) for engine in containers.engines.values())
+    if is_local and to.startswith("/") and not (parent := Path(to).parent).exists():
+        raise CommandError(
+            f"nothing was changed: the new backup would go to {to}, but there is no {parent}. Mount or "
+            "create that folder, or choose another location with --to"
         )
 
 

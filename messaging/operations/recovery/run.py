@@ -60,9 +60,10 @@ def begin(
 ) -> None:
     """Replace the `exported` state with one that has only the secrets and the recovery's record."""
     with step("preparing the stack's state"):
+        resources = ((exported or {}).get("deployment") or {}).get("resources") or ()
         if exported is None:
             stack.create()
-        elif states.of((exported.get("deployment") or {}).get("resources") or ()).objects:
+        elif states.of(resources).objects and not Recovery.in_state(resources):
             file = stack.folder / ".pulumi" / f"{stack.owner.stack}-before-recovery-{int(time.time())}.json"
             file.parent.mkdir(exist_ok=True)
             file.write_text(json.dumps(exported), encoding="utf-8")

@@ -21,7 +21,7 @@ from tests.support import devices, harness, letters
 from tests.support.commands import CHANGING, JSON_LINES, READING
 from tests.support.restore_site import BRIDGE
 
-WITHOUT_STORE = {"backup status", "backup verify"}
+WITHOUT_STORE = {"backup status", "backup verify", "backup drill", "recover"}
 """This platform has no continuous backup, so their JSON is an error."""
 
 
@@ -176,7 +176,8 @@ def test_a_changing_command_changes_nothing_in_a_dry_run_or_when_declined(site, 
     site.shell(change.before)
     before = everything(site)
 
-    dry = site.shell(f"messaging --dry-run --yes {line}", check=command != "new")  # a checkout refuses `new`
+    is_refused = command in {"new", *WITHOUT_STORE}  # a checkout refuses `new`
+    dry = site.shell(f"messaging --dry-run --yes {line}", check=not is_refused)
 
     assert change.names in json.dumps(dry.json())
     assert changed(site, before) == []

@@ -113,6 +113,7 @@ def test_advice_names_the_recovery_instead_of_an_update():
     text = UNFINISHED.instead_of_update("Run `pulumi up --stack prod --refresh`, not `pulumi upgrade`")
 
     assert text == f"Run `{UNFINISHED.command}`, not `pulumi upgrade`"
+    assert UNFINISHED.instead_of_update("`pulumi up` ended with code 1").startswith("`pulumi up`")
 
 
 @pytest.mark.parametrize("name", ["kafka-dev", "kafka-dev-2", "kafka-3", "kafka-controller-1"])
@@ -190,6 +191,16 @@ def test_an_unfinished_restore_does_not_set_other_topics_back_unasked():
     planning._refuse_setting_back(point(1, 5), point(2, 5))
     with pytest.raises(MessagingError, match=r"--at @.*--at @"):
         planning._refuse_setting_back(point(1, 5), point(2, 6))
+
+
+def test_a_new_location_without_its_parent_is_refused_only_on_this_machine(tmp_path):
+    def hosts(address):
+        return SimpleNamespace(engines={"": SimpleNamespace(address=address)})
+
+    planning._refuse_missing_parent(f"{tmp_path}/new", hosts(""))
+    planning._refuse_missing_parent(f"{tmp_path}/disk/new", hosts("ssh://other"))
+    with pytest.raises(MessagingError, match=f"there is no {tmp_path}/disk"):
+        planning._refuse_missing_parent(f"{tmp_path}/disk/new", hosts(""))
 
 
 def test_a_continued_recovery_keeps_its_options():
