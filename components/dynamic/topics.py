@@ -129,7 +129,8 @@ def stale_state_refusals(present: Mapping[str, Size], recorded: RecordedSizes) -
     replaced = []
     unfinished = []
     for name, size, state, wanted in _compared(present, recorded):
-        is_stale = state.partitions != size.partitions
+        # More partitions than wanted are refused with advice of their own: a refresh does not help there.
+        is_stale = state.partitions != size.partitions <= wanted.partitions
         if state.partitions > wanted.partitions >= size.partitions:
             replaced.append(name)
         elif (is_stale and wanted.partitions in {state.partitions, size.partitions}) or (

@@ -10,6 +10,7 @@ from typing import NamedTuple
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.model import CONSUMER, Group, PartitionId, Watermarks
 from messaging.admin.timed_reads import Deadline, NotFoundError, ReadError, attempt
+from messaging.naming import RESTORED_GROUP
 
 MAX_GROUPS = 1_000
 
@@ -72,8 +73,9 @@ class GroupLag:
 
     @property
     def internal(self) -> bool:
-        """Whether it reads only internal topics, as the registry's group does."""
-        return bool(self.topics) and all(topic.startswith("_") for topic in self.topics)
+        """Whether it reads only internal topics, as the registry's group does, or only records a restore."""
+        reads_internal = bool(self.topics) and all(topic.startswith("_") for topic in self.topics)
+        return reads_internal or self.group.id == RESTORED_GROUP
 
     @property
     def lag(self) -> int | None:

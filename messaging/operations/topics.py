@@ -16,6 +16,7 @@ from messaging.admin.topics import messages_in
 from messaging.errors import CommandError
 from messaging.kafka.cluster import log_sizes
 from messaging.kafka.protocol import NodeError
+from messaging.naming import RESTORED_GROUP
 from messaging.operations.groups import MAX_GROUPS
 
 log = logging.getLogger(__name__)
@@ -66,6 +67,7 @@ def describe(cluster: KafkaReader, names: Sequence[str]) -> Iterator[Description
     all_sizes = _sizes(cluster)
     listing, problem = attempt(lambda: groups.list_groups(cluster, deadline(), most=MAX_GROUPS))
     all_groups, unread = (listing.rows, listing.problems) if listing else ((), [str(problem)])
+    all_groups = [lag for lag in all_groups if lag.group.id != RESTORED_GROUP]  # it reads nothing
     for topic in topics:
         keys = topic.partition_ids
         marks = {key: all_marks[key] for key in keys if key in all_marks}

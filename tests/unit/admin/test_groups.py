@@ -9,6 +9,7 @@ from messaging.admin import coordinators, groups
 from messaging.admin.model import Group, Member, Watermarks
 from messaging.admin.timed_reads import Deadline, NotFoundError, ReadError
 from messaging.kafka.protocol import Address, NodeError
+from messaging.naming import RESTORED_GROUP
 
 ANY = Address(host="k", port=1)
 NOT_COORDINATOR = 16
@@ -168,3 +169,7 @@ def test_group_list_has_lag_and_names_the_problem_if_members_cannot_be_read(kafk
     monkeypatch.setattr(kafka, "describe", refuse)
     listed = groups.list_groups(kafka, Deadline())
     assert (listed.rows[0].lag, listed.problems) == (1, ["no coordinator"])
+
+
+def test_the_record_of_ended_restores_is_no_applications_group():
+    assert groups.GroupLag(group=Group(id=RESTORED_GROUP, state="empty"), partitions=()).internal

@@ -2,6 +2,7 @@
 
 import pytest
 
+from components.dynamic import topics
 from components.dynamic.cluster_settings import ClusterSettingsProvider
 from components.dynamic.provider import PREVIEWING
 from components.dynamic.topics import RECORDED
@@ -113,3 +114,17 @@ def test_taking_back_a_change_that_was_saved_but_failed_is_refused_until_a_refre
     (reason,) = failures({"readings": 3}, recorded=sizes((6, 2), (3, 2)))
 
     assert "`pulumi refresh" in reason
+
+
+@pytest.mark.parametrize(("wanted", "warnings"), [(1, 0), (2, 1)])
+def test_a_refresh_is_advised_for_added_partitions_only_once_they_are_declared(monkeypatch, wanted, warnings):
+    said = []
+    monkeypatch.setattr(topics, "notify", said.append)
+    sizes = {
+        "state": {"partitions": 1, "replicationFactor": 1},
+        "wanted": {"partitions": wanted, "replicationFactor": 1},
+    }
+
+    refusals = topics.stale_state_refusals({"t": topics.Size(partitions=2, replicas=1)}, {"t": sizes})
+
+    assert (refusals, len(said)) == ([], warnings)
