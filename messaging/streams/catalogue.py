@@ -19,7 +19,7 @@ from messaging.languages.compatibility import Version, unjudged, violations
 from messaging.languages.interface import Language, MissingLibraryError, Schema, referenced
 from messaging.phrases import phrase
 from messaging.registry.subject import Pin, Subject
-from messaging.streams import mqtt, schema_history
+from messaging.streams import mqtt, schema_history, unnamed_files
 from messaging.streams.catalogue_keys import (
     ALL_QUEUES,
     CATALOGUE,
@@ -97,6 +97,7 @@ class CatalogueReader:
             self._fault(("streams",), "must name at least one stream, or `topics` a topic")
         if not self._read_types(values["types"]):
             # everything that uses a broken type would be reported, too
+            self._name_missing_types(values)
             return Catalogue(streams=())
         streams = tuple(self._stream(name, entry) for name, entry in entries.items())
         catalogue = Catalogue(
@@ -110,9 +111,8 @@ class CatalogueReader:
         for path, problem in name_faults(catalogue):
             self._fault(path, problem)
         self._refuse_wrong_services(catalogue)
-        for file in self._folder.glob("*.avsc"):  # other files may describe plain topics
-            if file.name not in self._texts:
-                self.faults.add((file.name, 1, f"is used by no stream. Name it in {FILE}, or remove it"))
+        for file in self._name_missing_types(values):
+            self.faults.add((file, 1, f"is used by no stream. Name it in {FILE}, or remove it"))
         self._compare_with_history(catalogue)
         self._refuse_wrong_mqtt(streams)
         return replace(
@@ -303,6 +303,17 @@ class CatalogueReader:
                     )
                     self._fault(("types", files[name], "subject"), problem)
         return len(self._types) == len(entries)
+
+    def _name_missing_types(self, values: Mapping[str, Any]) -> list[str]:
+        """Reports the files that `types` lacks, and returns the other files that nothing names."""
+        unnamed = unnamed_files.in_folder(self._folder, self._texts)
+        if needed := unnamed_files.needed(self._folder, unnamed, self._texts):
+            users = (*values["streams"].values(), *values["types"].values())
+            owner = next((entry["owner"] for entry in users if entry["owner"]), "TEAM")
+            lines = "".join(f"\n    {file}: {{owner: {owner}, compatibility: BACKWARD}}" for file in needed)
+            problem = f"lacks files whose types your schemas use. Add under `types:`{lines}"
+            self._fault(("types",), f"{problem}\n  See docs/streams.md#shared-types")
+        return [file for file in unnamed if file not in needed]
 
     def _subject_of(self, name: str, file: str, schema: Schema, level: str) -> Subject:
         references = referenced(schema, self._known(schema.kind))

@@ -41,7 +41,7 @@ def versions(folder: Path, subject: str) -> tuple[Version, ...]:
     """The recorded versions of a subject, the oldest first; raises a HistoryError."""
     at = folder_of(subject)
     directory = folder / at
-    files = {file.name for file in directory.iterdir()} if directory.is_dir() else set()
+    files = {file.name for file in directory.glob("[!.]*")}  # macOS leaves hidden files
     language = languages.of_file(min(files, default=""))
     expected = [f"{number}{languages.SUFFIXES[language.kind]}" for number in range(1, len(files) + 1)]
     if files != set(expected):
