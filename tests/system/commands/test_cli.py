@@ -222,10 +222,10 @@ def test_a_groups_offsets_in_one_topic_are_deleted_alone(messaging, topic):
 
     messaging("group", "delete", topic, "-t", topic, "-t", "misspelt", "--yes", fails=True)
     messaging("group", "delete", topic, "-t", topic, "--dry-run")
-    assert len(messaging("group", "lag", topic, "-o", "json")) == 2
+    assert messaging("group", "describe", topic, "-o", "json")[0]["topics"] == ["metrics", topic]
     messaging("group", "delete", topic, "-t", topic, "--yes")
 
-    assert [row["topic"] for row in messaging("group", "lag", topic, "-o", "json")] == ["metrics"]
+    assert messaging("group", "describe", topic, "-o", "json")[0]["topics"] == ["metrics"]
     messaging("group", "delete", topic, "--yes")
 
 
