@@ -95,8 +95,8 @@ def _refuse_setting_back(complete: Point, newest: Point) -> None:
     if any(span.end > ends.get((span.topic_id, span.topic, span.partition), span.start) for span in others):
         raise CommandError(
             f"nothing was changed: {restores.explain(newest, topics)}. But the newest complete one lacks "
-            f"later messages of other topics. Choose --at @{formats.iso(newest.time)}, and afterwards "
-            f"restore the unfinished topics beside the live ones; or --at @{formats.iso(complete.time)}, "
+            f"later messages of other topics. Choose --at @{formats.iso(newest.time)} and afterwards "
+            f"restore the unfinished topics beside the live ones; or --at @{formats.iso(complete.time)} "
             "and lose the later messages"
         )
 

@@ -180,7 +180,7 @@ def _deleted_topic_hints(store: Store, point: Point, topic: str) -> Iterator[str
         seen.add(former[last.number])
     if options:
         what = "deleted and created again" if ids else "deleted"
-        earlier = f". It was deleted before, too; for what it had then: {' or '.join(options[1:])}"
+        earlier = f"\nIt was deleted before, too; for what it had then: {' or '.join(options[1:])}"
         text = f"{topic} was {what} before this point. For its old messages, use {options[0]}"
         yield text + (earlier if options[1:] else "")
 
