@@ -48,6 +48,8 @@ def test_the_restore_of_one_topic_does_not_hold_another_one_back(restore):
 @pytest.mark.usefixtures("restoring")
 @pytest.mark.parametrize(("number", "is_marked"), [(2, False), (3, True), (4, True)])
 def test_the_plan_says_that_a_chosen_point_is_incomplete(restore, number, is_marked, caplog):
+    caplog.set_level("INFO", "messaging")
+
     said = restore("--at", f"@{formats.iso(number * MINUTE)}").stderr + caplog.text
 
     assert (f"point {number} is incomplete" in said) is is_marked
