@@ -1,0 +1,73 @@
+"""Secured production of 0.6.1, with a bridge and a backup, is upgraded while applications work."""
+
+import json
+import shutil
+from collections import Counter
+
+from messaging.conventions import tokens
+from tests.support import backends, cluster, harness
+from tests.support.recovery_site import Application, Site, bucket
+from tests.support.releases import SEVENTH_VERSION, install
+
+pytestmark = backends.NEEDS_S3
+KEPT = {
+    tokens.VOLUME,
+    tokens.TOPIC,
+    tokens.SUBJECT,
+    tokens.CREDENTIAL,
+    tokens.PASSWORD,
+    tokens.AUTHORITY,
+    tokens.CERTIFICATE,
+}
+"""The types of resources that hold data, or that applications depend on."""
+
+
+def upgrade(workspace):
+    """Runs `pulumi up`, and returns the step of each resource."""
+    printed = workspace.up("--skip-preview", "--json", timeout=cluster.UP_SECONDS).out
+    events = map(json.loads, printed.splitlines())
+    return [event["resOutputsEvent"]["metadata"] for event in events if "resOutputsEvent" in event]
+
+
+def broker_starts(workspace):
+    return [workspace.container(name).attrs["State"]["StartedAt"] for name in cluster.BROKERS]
+
+
+def application(site, user, role):
+    return Application(site.run("client-config", "--for", "env", "--user", user).out, "steady.py", role, user)
+
+
+def test_an_upgrade_replaces_no_volume_topic_subject_or_credential_and_restarts_no_broker(tmp_path):
+    with bucket() as s3:
+        site = Site(tmp_path, "prod", s3)
+        today = site.workspace
+        try:
+            earlier = install(SEVENTH_VERSION, tmp_path / "released", today)
+            shutil.copy(today.root / "schemas/streams.yaml", earlier.root / "schemas")
+            earlier.up("--skip-preview", timeout=cluster.UP_SECONDS)
+            starts = broker_starts(today)
+            schemas = site.run("schema", "list", "-o", "json").json()
+            reader = application(site, "alerting", "read")
+            with application(site, "sensor-gateway", "write") as writer:
+                writer.wait_until_working()
+
+                steps = upgrade(today)
+
+                writer.wait_until_working()
+
+            kept = [step for step in steps if step["type"] in KEPT]
+            assert {step["type"] for step in kept} == KEPT
+            assert [(step["op"], step["urn"]) for step in kept if step["op"] not in {"same", "update"}] == []
+            assert broker_starts(today) == starts
+            assert site.run("schema", "list", "-o", "json").json() == schemas
+            stored = Counter(site.sensors())
+            assert {stored[sensor] for sensor in writer.reported} == {1}
+            with reader:  # its first login, with the password and the authority from before the upgrade
+                harness.wait_for(
+                    lambda: writer.reported.keys() <= reader.reported.keys(), "the last message", 180
+                )
+            site.wait_for_point(site.first)
+            harness.wait_for(lambda: cluster.is_healthy(today), "a healthy platform", 180, pause=2)
+            today.pulumi("preview", "--expect-no-changes")
+        finally:
+            today.remove()
