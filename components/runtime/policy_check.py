@@ -21,6 +21,7 @@ from google.protobuf import empty_pb2, json_format
 from pulumi.runtime import settings
 from pulumi.runtime.proto import analyzer_pb2, analyzer_pb2_grpc
 
+import messaging
 from components.runtime import sdk
 from messaging.config.settings import Settings
 from messaging.conventions import tokens
@@ -95,7 +96,7 @@ def _pack_for(project: Path) -> Path:
     with suppress(OSError, ValueError):
         if "guardrails" in read_text(project / "policies" / "__main__.py"):
             return (project / "policies").resolve()
-    package = Path(tokens.__file__).resolve().parent
+    package = Path(messaging.__file__).resolve().parent
     is_installed = (package / "guardrails").is_dir()
     return package / "project" / "policies" if is_installed else package.parent / "policies"
 

@@ -2,6 +2,8 @@
 
 import re
 
+import pytest
+
 from tests.support import harness, manual, programs
 
 PROGRAM = """
@@ -18,9 +20,15 @@ for name, offset, environment in (("a", 1000, "prod"), ("b", 2000, "prod"), ("c"
 """
 
 
-def test_only_min_isr_1_is_refused_among_three_platforms_and_applications(tmp_path):
+@pytest.fixture(params=["checkout", "package"])
+def environment(request):
+    """A virtual environment with the components. Each of the two has the pack in another place."""
+    return harness.BIN.parent if request.param == "checkout" else request.getfixturevalue("installed")
+
+
+def test_only_min_isr_1_is_refused_among_three_platforms_and_applications(tmp_path, environment):
     variables = {"DOCKER_HOST": manual.NO_ENGINE, "PULUMI_CONFIG_PASSPHRASE": "of this test"}
-    shop = programs.project(tmp_path / "shop", harness.BIN.parent, PROGRAM, stack="prod", **variables)
+    shop = programs.project(tmp_path / "shop", environment, PROGRAM, stack="prod", **variables)
 
     run = shop.pulumi("preview", check=False)
 
