@@ -29,7 +29,9 @@ EIGHTH_VERSION = "999101a3"
 """The last commit of 0.7.0."""
 NINTH_VERSION = "d7b296c0"
 """The last commit of 0.8.0."""
-LAST_RELEASE = "a5679ca0"
+TENTH_VERSION = "a5679ca0"
+"""The last commit of 0.9.0."""
+LAST_RELEASE = "5c1fb544"
 """The last commit of the version before this one. The gate upgrades from it."""
 WITH_TODAYS_KAFKA = (
     FOURTH_VERSION,
@@ -38,6 +40,7 @@ WITH_TODAYS_KAFKA = (
     SEVENTH_VERSION,
     EIGHTH_VERSION,
     NINTH_VERSION,
+    TENTH_VERSION,
     LAST_RELEASE,
 )
 """The releases whose brokers an upgrade does not restart."""

@@ -24,6 +24,7 @@ from tests.support.releases import (
     SECOND_VERSION,
     SEVENTH_VERSION,
     SIXTH_VERSION,
+    TENTH_VERSION,
     THIRD_VERSION,
     WITH_TODAYS_KAFKA,
     install,
@@ -62,6 +63,7 @@ def deploy(release: str, earlier: Workspace) -> None:
         SEVENTH_VERSION,
         EIGHTH_VERSION,
         NINTH_VERSION,
+        TENTH_VERSION,
         pytest.param(LAST_RELEASE, id="last_release"),
     ],
 )
