@@ -142,7 +142,7 @@ class Machine:
             self._dockerd = subprocess.Popen(
                 self._inside("dockerd", *places, *options), stdout=log, stderr=log
             )
-        harness.wait_for(Daemon(socket=self.folder / "docker.sock").answers, "the engine answers", 90)
+        self._wait_for_engine(self._dockerd)
         if self._to_copy:
             with connected() as theirs, connected(self.engine) as ours:
                 copy_images(theirs, ours, self._to_copy)
@@ -180,6 +180,16 @@ class Machine:
     def run(self, *command: str | Path) -> None:
         """Runs a command there, as root."""
         subprocess.run(self._inside(*command), check=True)
+
+    def _wait_for_engine(self, dockerd: subprocess.Popen[bytes]) -> None:
+        """Fails with the end of the engine's log, which is removed with the machine."""
+        answers = Daemon(socket=self.folder / "docker.sock").answers
+        try:
+            harness.wait_for(lambda: dockerd.poll() is not None or answers(), "the engine answers", 90)
+            assert dockerd.poll() is None, "the engine has ended"
+        except AssertionError as error:
+            error.add_note((self.folder / "log").read_text(errors="replace")[-6000:])
+            raise
 
     def _boot(self) -> None:
         own = ["--net", "--uts"] if self.address else []
