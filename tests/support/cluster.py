@@ -114,6 +114,16 @@ def is_healthy(workspace: Workspace) -> bool:
     return workspace.command("messaging", "health", "--stack", "prod", check=False).code == 0
 
 
+def wait_until_healthy(workspace: Workspace, seconds: float) -> None:
+    """Waits until `messaging health` exits with 0. A timeout shows its last report."""
+    harness.wait_for(
+        lambda: workspace.command("messaging", "health", "--stack", "prod"),
+        "a healthy platform",
+        seconds,
+        pause=1,
+    )
+
+
 def alarmed(workspace: Workspace) -> set[str]:
     """The alerts that fired in the last hour, except Watchdog, which always fires."""
     address = f"http://localhost:{workspace.port(9090)}/api/v1/query"

@@ -7,11 +7,10 @@ from __future__ import annotations
 
 import random
 from contextlib import ExitStack
-from functools import partial
 from typing import TYPE_CHECKING
 
 from tests.support import harness
-from tests.support.cluster import BROKERS, bootstrap, is_healthy
+from tests.support.cluster import BROKERS, bootstrap, wait_until_healthy
 from tests.support.course import Group, Stream, build_node_client, judge, queue_of
 
 if TYPE_CHECKING:
@@ -54,7 +53,7 @@ def test_kills_lose_no_reading_and_both_clients_read_each_others_dead_letters(
                 consumers_change(group, chance)
             if away:
                 away.start()
-                harness.wait_for(partial(is_healthy, production), "a broker that is back", 180, pause=1)
+                wait_until_healthy(production, 180)
             away = None if away else production.container(chance.choice(BROKERS))
             if away:
                 away.kill("SIGKILL")

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from tests.support import cluster, harness, machines
-from tests.support.cluster import BROKERS, assert_nothing_lost, is_healthy
+from tests.support.cluster import BROKERS, assert_nothing_lost, wait_until_healthy
 from tests.support.machines import Machine
 
 if TYPE_CHECKING:
@@ -30,7 +30,7 @@ BACK_SECONDS = 240
 
 
 def wait_until_back(workspace: Workspace) -> None:
-    harness.wait_for(lambda: is_healthy(workspace), "everything healthy again", BACK_SECONDS, pause=1)
+    wait_until_healthy(workspace, BACK_SECONDS)
     workspace.pulumi("preview", "--expect-no-changes")
 
 

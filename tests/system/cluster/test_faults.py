@@ -32,9 +32,9 @@ from tests.support.cluster import (
     broker,
     change,
     ids,
-    is_healthy,
     killed,
     set_kafka,
+    wait_until_healthy,
 )
 from tests.support.disks import MEGABYTE, SmallDisk
 from tests.support.traffic import QUIET
@@ -57,7 +57,7 @@ PATIENCE = 120
 @pytest.fixture(autouse=True)
 def healthy_cluster(production: Workspace) -> None:
     """Waits for a healthy cluster before each test."""
-    harness.wait_for(lambda: is_healthy(production), "a healthy cluster", 300, pause=1)
+    wait_until_healthy(production, 300)
 
 
 @pytest.mark.timeout(5400)
@@ -260,7 +260,7 @@ def small_disk(production: Workspace, tmp_path: Path) -> Iterator[SmallDisk]:
     """A small disk for kafka-3, whose replicas are in sync."""
     disk = SmallDisk(production, tmp_path / "disk", megabytes=400)
     try:
-        harness.wait_for(lambda: is_healthy(production), "a healthy cluster", 120)
+        wait_until_healthy(production, 120)
         yield disk
     finally:
         production.container("kafka-3").remove(force=True, v=True)

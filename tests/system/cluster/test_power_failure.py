@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from tests.support import cluster, disks, harness, machines
-from tests.support.cluster import BROKERS, assert_nothing_lost, bootstrap, is_healthy
+from tests.support.cluster import BROKERS, assert_nothing_lost, bootstrap, wait_until_healthy
 from tests.support.traffic import Traffic
 
 if TYPE_CHECKING:
@@ -59,7 +59,7 @@ def test_a_power_failure_loses_no_acknowledged_message(tmp_path: Path) -> None:
             disk.detach()
             disk.attach()
             engine.start()
-            harness.wait_for(lambda: is_healthy(workspace), "everything healthy again", BACK_SECONDS, pause=1)
+            wait_until_healthy(workspace, BACK_SECONDS)
 
         assert_nothing_lost(stretch, outage=True)
         assert traffic.gone() == 0

@@ -9,7 +9,7 @@ import yaml
 from images.catalogue import IMAGES
 from messaging.kafka.cluster import METADATA_VERSION, features
 from messaging.kafka.release import kafka_release
-from tests.support import cluster, harness
+from tests.support import cluster
 from tests.support.cluster import BROKERS, UP_SECONDS, assert_unnoticed, ids
 from tests.support.releases import THIRD_VERSION, install
 from tests.support.traffic import Traffic
@@ -75,6 +75,6 @@ def test_a_kafka_upgrade_is_previewed_can_be_rolled_back_and_loses_nothing(tmp_p
             assert metadata_versions(today) == (newest, newest)
 
             assert traffic.gone() == 0
-        harness.wait_for(lambda: cluster.is_healthy(today), "a healthy platform", 180, pause=3)
+        cluster.wait_until_healthy(today, 180)
     finally:
         today.remove()

@@ -67,7 +67,7 @@ def test_an_upgrade_replaces_no_volume_topic_subject_or_credential_and_restarts_
                     lambda: writer.reported.keys() <= reader.reported.keys(), "the last message", 180
                 )
             site.wait_for_point(site.first)
-            harness.wait_for(lambda: cluster.is_healthy(today), "a healthy platform", 180, pause=2)
+            cluster.wait_until_healthy(today, 180)
             today.pulumi("preview", "--expect-no-changes")
         finally:
             today.remove()

@@ -115,7 +115,7 @@ def test_a_running_cluster_is_secured_in_three_steps(opened):
     with Writer(secured):
         secure(opened)
 
-    harness.wait_for(lambda: cluster.is_healthy(opened), "a healthy cluster", 120)
+    cluster.wait_until_healthy(opened, 120)
     opened.pulumi("preview", "--expect-no-changes")
 
 
@@ -201,7 +201,7 @@ def test_rotating_the_authority_needs_no_restart_and_survives_one(production):
     with Writer(client):
         for name in cluster.BROKERS:
             production.container(name).restart(timeout=60)
-            harness.wait_for(lambda: cluster.is_healthy(production), "a broker that is back", 180, pause=1)
+            cluster.wait_until_healthy(production, 180)
 
 
 def test_a_removed_user_is_denied_on_its_open_connection(production):

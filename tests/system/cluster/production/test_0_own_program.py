@@ -35,7 +35,7 @@ def test_a_rolling_restart_of_a_kafka_platform_under_load_loses_nothing(shop, tr
 
     cluster.assert_unnoticed(stretch, nodes=3)
     assert not set(cluster.ids(shop)) & set(before)
-    harness.wait_for(lambda: cluster.is_healthy(shop), "a healthy cluster", 120, pause=1)
+    cluster.wait_until_healthy(shop, 120)
 
 
 def test_changing_the_brokers_argument_scales_the_cluster_without_a_restart(shop, traffic):
@@ -49,4 +49,4 @@ def test_changing_the_brokers_argument_scales_the_cluster_without_a_restart(shop
 
     cluster.assert_unnoticed(stretch, nodes=0)
     assert cluster.ids(shop) == before
-    harness.wait_for(lambda: cluster.is_healthy(shop), "a healthy cluster", 120, pause=1)
+    cluster.wait_until_healthy(shop, 120)

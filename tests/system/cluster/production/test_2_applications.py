@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 import fastavro
 
 from tests.support import harness
-from tests.support.cluster import UP_SECONDS, bootstrap, is_healthy, set_kafka
+from tests.support.cluster import UP_SECONDS, bootstrap, set_kafka, wait_until_healthy
 from tests.support.course import Group, Stream, build_node_client
 
 if TYPE_CHECKING:
@@ -93,7 +93,7 @@ def test_applications_lose_nothing_while_brokers_are_restarted_and_killed(
         shared_production.container("kafka-2").kill("SIGKILL")
         wait_for_progress()
         shared_production.container("kafka-2").start()
-        harness.wait_for(lambda: is_healthy(shared_production), "a healthy cluster", 180, pause=1)
+        wait_until_healthy(shared_production, 180)
         wait_for_progress()
 
         for sender in senders:
