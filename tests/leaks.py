@@ -20,6 +20,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from types import FrameType
+from typing import NamedTuple, Self
 
 import pytest
 from _pytest.threadexception import collect_thread_exception
@@ -37,10 +38,18 @@ class Process:
     """A process that descends from this one."""
 
     pid: int
+    started: int
+    """In clock ticks since the boot. A long run uses up all ids, and a stranger then gets the same one."""
+
+    @classmethod
+    def find(cls, pid: int) -> Self:
+        """The process that has this id now."""
+        return cls(pid, _status(pid).started)
 
     def is_alive(self) -> bool:
         """Whether it still runs. A zombie does not."""
-        return _status(self.pid)[0] not in "ZX"
+        status = _status(self.pid)
+        return status.state not in "ZX" and status.started == self.started
 
     def __str__(self) -> str:
         return f"the process {self.pid}: {' '.join(_words(self.pid, 'cmdline'))[:200]}"
@@ -130,7 +139,7 @@ class Leaks:
         started: list[Running] = [
             thread for thread in threads - self._threads if not thread.name.startswith("Dummy-")
         ]
-        started += [Process(pid) for pid in pids - self._pids if self._is_descendant(pid)]
+        started += [Process.find(pid) for pid in pids - self._pids if self._is_descendant(pid)]
         self._threads = threads
         self._pids = pids
         return started
@@ -139,7 +148,7 @@ class Leaks:
         while pid > 1:
             if pid == os.getpid() or f"{RUN_VARIABLE}={self._run}" in _words(pid, "environ"):
                 return True
-            pid = _status(pid)[1]
+            pid = _status(pid).parent
         return False
 
     def _still_running(self) -> list[str]:
@@ -242,13 +251,18 @@ def _pids() -> set[int]:
     return set()
 
 
-def _status(pid: int) -> tuple[str, int]:
-    """A process's state and parent."""
+class _Status(NamedTuple):
+    state: str
+    parent: int
+    started: int
+
+
+def _status(pid: int) -> _Status:
     try:
-        state, parent, *_ = Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2].split()
-    except (OSError, ValueError):
-        return "X", 0
-    return state.decode(), int(parent)
+        fields = Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2].split()
+        return _Status(state=fields[0].decode(), parent=int(fields[1]), started=int(fields[19]))
+    except (OSError, IndexError):
+        return _Status(state="X", parent=0, started=0)
 
 
 def _words(pid: int, file: str) -> list[str]:

@@ -1,5 +1,6 @@
 """What outlives a test fails that test, and not the next one. Real pytest runs a file of leaking tests."""
 
+import os
 import subprocess
 import sys
 from pathlib import Path
@@ -157,4 +158,12 @@ def test_tests_that_leave_nothing_behind_pass_among_those_that_do(failures):
 
 @on_linux
 def test_a_leaked_process_is_killed(failures, folder):
-    assert not Process(int((folder / "orphan").read_text())).is_alive()
+    assert not Process.find(int((folder / "orphan").read_text())).is_alive()
+
+
+@on_linux
+def test_a_later_process_with_the_same_id_is_not_taken_for_a_leak():
+    current = Process.find(os.getpid())
+
+    assert current.is_alive()
+    assert not Process(current.pid, current.started - 1).is_alive()
