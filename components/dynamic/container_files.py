@@ -6,7 +6,7 @@ from typing import Any, ClassVar
 from components.dynamic.haproxy import packed
 from components.dynamic.provider import DynamicResource, EmptyProvider, notify
 from components.plan import manual
-from messaging.engine.docker_engine import NoAnswerError, connected
+from messaging.engine.docker_engine import NoAnswerError, connected, write_files
 
 MAY_WAIT = "mayWait"
 """An input: if the host is down, the update goes on, and the next one writes the files."""
@@ -37,11 +37,11 @@ class ContainerFilesProvider(EmptyProvider):
         with connected(news["dockerHost"]) as client:
             for path, text in news["files"].items():
                 folder, _, name = path.rpartition("/")
-                client.put_archive(news["container"], folder, packed({name: text}))
+                write_files(client, news["container"], folder, packed({name: text}))
             if "manualFolder" in news:
                 parent, _, name = news["manualFolder"].rpartition("/")
                 pages = {f"{name}/{path}": text for path, text in manual.render().items()}
-                client.put_archive(news["container"], parent, packed(pages))
+                write_files(client, news["container"], parent, packed(pages))
 
 
 class ContainerFiles(DynamicResource, provider=ContainerFilesProvider):

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any
 from components.dynamic import stopped
 from components.dynamic.advice import docker as docker_command
 from components.dynamic.provider import DynamicResource, EmptyProvider, Refusal
-from messaging.engine.docker_engine import DockerEngineError, connected, read_file
+from messaging.engine.docker_engine import DockerEngineError, connected, read_file, write_files
 from messaging.waiting import until
 
 if TYPE_CHECKING:
@@ -56,7 +56,7 @@ class LoadBalancerConfigProvider(EmptyProvider):
         folder = news["path"].rpartition("/")[0]
         refusal = "refuses its new configuration and keeps the old one"
         with connected(news["dockerHost"]) as client:
-            client.put_archive(name, folder, packed({_NEXT: news["config"]}))
+            write_files(client, name, folder, packed({_NEXT: news["config"]}))
             _run(client, name, refusal, "haproxy", "-c", "-f", f"{folder}/{_NEXT}")
             _run(client, name, refusal, "mv", f"{folder}/{_NEXT}", news["path"])
             _activate(client, news)

@@ -185,3 +185,15 @@ def read_file(client: docker.APIClient, container: str, path: str) -> str:
     with tarfile.open(fileobj=io.BytesIO(b"".join(chunks))) as archive:
         file = archive.extractfile(archive.getmembers()[0])
         return file.read().decode(errors="replace") if file else ""
+
+
+def write_files(client: docker.APIClient, container: str, folder: str, archive: bytes) -> None:
+    """Unpack a tar archive into a container's folder, so that a power failure does not leave the files empty.
+
+    Docker syncs the disk only for a container that does not run, when it unmounts that container again.
+    """
+    import docker
+
+    client.put_archive(container, folder, archive)
+    with suppress(docker.errors.APIError):  # the container does not run, or is paused
+        client.exec_start(client.exec_create(container, ["sync", "-f", folder], user="0")["Id"])

@@ -17,7 +17,7 @@ import docker.errors
 
 from messaging.conventions import holds
 from messaging.conventions.service_table import stream_writers
-from messaging.engine.docker_engine import read_file
+from messaging.engine.docker_engine import read_file, write_files
 from messaging.errors import CommandError
 from messaging.kafka.findings import command
 from messaging.operations.health import service_pages
@@ -83,7 +83,7 @@ class WritingService:
 
     def _write(self, reasons: Mapping[str, str]) -> None:
         if reasons:
-            self._client.put_archive(self._id, self._folder, _archive(reasons))
+            write_files(self._client, self._id, self._folder, _archive(reasons))
 
     def _is_running(self) -> bool:
         return bool(self._client.inspect_container(self._id)["State"]["Running"])

@@ -53,6 +53,16 @@ class Disk:
         finally:
             os.close(folder)
 
+    def regain_power(self) -> None:
+        """Mounts the disk again once its loop device is gone: `mount` would reuse the dead file system."""
+        self.detach()
+        # This also unmounts it in the namespaces that have copied the mount.
+        self.mount.rmdir()
+        self.mount.mkdir()
+        devices = ["losetup", "--associated", self.file]
+        harness.wait_for(lambda: not subprocess.check_output(devices), "the loop device is released")
+        self.attach()
+
     def detach(self) -> None:
         """Unmounts it, once nobody uses it any more."""
         harness.wait_for(

@@ -11,7 +11,10 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests.support import cluster, disks, harness, machines
+from components.dynamic.haproxy import packed
+from components.plan.monitoring_files import KAFKA_TARGETS
+from messaging.engine.docker_engine import connected, read_file, write_files
+from tests.support import cluster, disks, harness, machines, site_images
 from tests.support.cluster import BROKERS, assert_nothing_lost, bootstrap, wait_until_healthy
 from tests.support.traffic import Traffic
 
@@ -28,6 +31,13 @@ DISK_BYTES = 12 * 1024**3
 SMALL_DISK_BYTES = 64 * 1024**2
 
 
+def lose_power_and_boot(engine: machines.Machine, disk: disks.Disk) -> None:
+    disk.lose_power()
+    engine.lose_host()
+    disk.regain_power()
+    engine.start()
+
+
 def test_a_file_system_that_loses_power_keeps_what_was_synced_and_nothing_else(tmp_path: Path) -> None:
     with disks.new(tmp_path, SMALL_DISK_BYTES) as disk:
         for name in ("synced", "left to the kernel"):
@@ -37,12 +47,31 @@ def test_a_file_system_that_loses_power_keeps_what_was_synced_and_nothing_else(t
                 if name == "synced":
                     os.fsync(file.fileno())
         disk.lose_power()
-        disk.detach()
-        disk.attach()
+        disk.regain_power()
         files = [path for path in disk.mount.iterdir() if path.is_file() and path.stat().st_size]
         kept = {path.name: path.read_bytes() for path in files}
 
     assert kept == {"synced": b"acknowledged"}
+
+
+@pytest.mark.parametrize("folder", ["/etc", "/volume"])
+@pytest.mark.parametrize("state", ["running", "created"])
+def test_a_power_failure_keeps_a_file_that_was_just_written_into_a_container(
+    tmp_path: Path, state: str, folder: str
+) -> None:
+    with disks.new(tmp_path, DISK_BYTES) as disk, machines.in_place_of_this(disk.mount / "docker") as engine:
+        container = harness.client().containers.create(
+            site_images.python_image(), ["sleep", "infinity"], volumes=["data:/volume"]
+        )
+        if state == "running":
+            container.start()
+        with connected() as client:
+            write_files(client, container.id, folder, packed({"settings": "new"}))
+
+        lose_power_and_boot(engine, disk)
+
+        with connected() as client:
+            assert read_file(client, container.id, f"{folder}/settings") == "new"
 
 
 def test_a_power_failure_loses_no_acknowledged_message(tmp_path: Path) -> None:
@@ -54,12 +83,9 @@ def test_a_power_failure_loses_no_acknowledged_message(tmp_path: Path) -> None:
     ):
         with traffic.stretch(settle=BACK_SECONDS, at_least=20_000) as stretch:
             harness.wait_for(lambda: traffic.acknowledged >= 10_000, "half a minute of traffic", 120)
-            disk.lose_power()
-            engine.lose_host()
-            disk.detach()
-            disk.attach()
-            engine.start()
+            lose_power_and_boot(engine, disk)
             wait_until_healthy(workspace, BACK_SECONDS)
 
         assert_nothing_lost(stretch, outage=True)
         assert traffic.gone() == 0
+        assert workspace.name("kafka-1") in workspace.execute("prometheus", "cat", KAFKA_TARGETS)
