@@ -33,7 +33,9 @@ def summary(status: BackupStatus | NoAnswer) -> str:
     if status.point_at is None:
         return f"backup: no point in {status.store} since the service started"
     unsaved = f"; not saved in full yet: {short_list(status.unsaved)}" if status.unsaved else ""
-    restoring = f"; incomplete until {short_list(status.restoring)} is restored" if status.restoring else ""
+    restoring = ""
+    if status.restoring:
+        restoring = f"; incomplete until the first point after the restore of {short_list(status.restoring)}"
     return f"backup: last point {_ago(status.point_at)}, in {status.store}{unsaved}{restoring}"
 
 

@@ -16,7 +16,9 @@ from messaging.stack import engines
 from messaging.stack.containers import KAFKA_ROLES
 
 DATA_FOLDER = "/var/lib/kafka/data"
-PROBE_SECONDS = 3
+_LEAST_PROBE_SECONDS = 3
+_PROBE_SHARE = 0.25
+"""A process hangs if it does not answer within this share of the diagnosis's timeout."""
 _PROBED = (*KAFKA_ROLES, naming.SCHEMA_REGISTRY, naming.LOAD_BALANCER)
 _TIMED_OUT = 124
 _FULL_BYTES = 1024 * 1024
@@ -76,14 +78,14 @@ def containers(
     return stack_containers
 
 
-def examine(seen: InspectedContainer, address: str) -> InspectedContainer:
+def examine(seen: InspectedContainer, address: str, timeout: float) -> InspectedContainer:
     """Looks into a container: whether its process answers now, and whether its disk is full."""
     if seen.role not in _PROBED:
         return seen
     with engines.client_of(address) as client:
         if seen.container.state == "running":
             with suppress(docker.errors.APIError):  # it has just ended
-                seen = _probed(client, seen)
+                seen = _probed(client, seen, max(_LEAST_PROBE_SECONDS, round(timeout * _PROBE_SHARE)))
         if seen.role in KAFKA_ROLES:
             with suppress(docker.errors.APIError):  # it has just been removed
                 container = replace(seen.container, is_out_of_disk=_is_out_of_disk(client, seen))
@@ -91,9 +93,9 @@ def examine(seen: InspectedContainer, address: str) -> InspectedContainer:
     return seen
 
 
-def _probed(client: docker.APIClient, inspected: InspectedContainer) -> InspectedContainer:
+def _probed(client: docker.APIClient, inspected: InspectedContainer, seconds: int) -> InspectedContainer:
     """Runs the health check now: Docker calls a container unhealthy only after a minute of failed checks."""
-    command = ["timeout", str(PROBE_SECONDS), *(inspected.check or ["true"])]
+    command = ["timeout", str(seconds), *(inspected.check or ["true"])]
     if inspected.role in KAFKA_ROLES:
         command = ["sh", "-c", f'df -Pk {DATA_FOLDER}; exec "$@"', "-", *command]
     code, text = run(client, inspected.name, command)

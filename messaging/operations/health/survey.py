@@ -237,7 +237,8 @@ class Survey:
     def _examine(
         self, listed: Question[list[InspectedContainer]], address: str
     ) -> list[tuple[InspectedContainer, Question[InspectedContainer]]]:
-        return [(seen, self._ask(hosts.examine, seen, address)) for seen in listed.answer_or(())]
+        timeout = self._deadline.seconds
+        return [(seen, self._ask(hosts.examine, seen, address, timeout)) for seen in listed.answer_or(())]
 
     def _facts(
         self, nodes: Sequence[SurveyedNode], addresses: Mapping[str, Address], cluster_id: str = ""

@@ -1,10 +1,13 @@
-"""Commands that wait for a container notice that it is healthy before Docker's next check."""
+"""Commands run a container's health check themselves, without waiting for Docker's next one."""
 
 import uuid
 
 import pytest
 
+from messaging.conventions.naming import SCHEMA_REGISTRY
 from messaging.engine.docker_engine import health
+from messaging.kafka.roll import NodeContainer, Probe
+from messaging.operations.health import hosts
 from tests.support import harness
 
 HOUR = 3600 * 10**9
@@ -29,3 +32,16 @@ def test_a_container_is_healthy_as_soon_as_its_check_passes(platform, check):
         assert health(engine.api, container.id) != "healthy"
     finally:
         container.remove(force=True, v=True)
+
+
+@pytest.mark.parametrize(("timeout", "probe"), [(8, Probe.HANGS), (120, Probe.ANSWERS)])
+def test_a_longer_timeout_of_health_waits_for_a_slow_process(platform, timeout, probe):
+    slow = hosts.InspectedContainer(
+        name=platform.name("schema-registry-dev"),
+        role=SCHEMA_REGISTRY,
+        host="",
+        container=NodeContainer(state="running", built_from=""),
+        check=["sleep", "5"],
+    )
+
+    assert hosts.examine(slow, "", timeout).container.probe is probe

@@ -55,4 +55,4 @@ def test_a_node_is_out_of_disk_until_it_has_room(monkeypatch, state, restarts, f
         name="k", role=BROKER, host="", container=container, check=["check"], ended_at=ENDED_AT
     )
 
-    assert hosts.examine(inspected, "").container.is_out_of_disk == is_full
+    assert hosts.examine(inspected, "", timeout=8).container.is_out_of_disk == is_full
