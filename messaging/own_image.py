@@ -4,6 +4,7 @@ That name depends on the contents of files alone, so every operator and every CI
 """
 
 import hashlib
+import re
 from collections.abc import Iterable
 from functools import cache
 from pathlib import Path
@@ -19,6 +20,7 @@ VERSION = "0.10.1"
 PACKAGES_FOLDER, SOURCES_FOLDER = (messaging.DATA / "images" / name for name in ("python", "console"))
 """The folders with the Dockerfiles of the two layers."""
 _PROGRAMS = ("console", "services")
+_TAG = re.compile(r":(?P<version>\d+\.\d+\.\d+)-[0-9a-f]{12}(@|$)")
 _CODE = Path(messaging.__file__).parent.parent
 
 
@@ -58,6 +60,12 @@ def on_public(python: str) -> Layers:
         packages=f"iot-platform/python:{PYTHON}-{packages[:12]}",
         sources=f"iot-platform/services:{VERSION}-{_digest(packages, files.items())[:12]}",
     )
+
+
+def is_of_another_release(image: str) -> bool:
+    """Whether an image's tag, in any registry, is one that another release gave it."""
+    tag = _TAG.search(image)
+    return tag is not None and tag["version"] != VERSION
 
 
 def _digest(parent: str, files: Iterable[tuple[str, Path]]) -> str:

@@ -1,8 +1,11 @@
 """Declares all parts of a platform in their order, for the stack's own program and for `KafkaPlatform`."""
 
+import pulumi
+
 from components import deployed_changes, deployed_comparison, recovery
 from components.wiring import existing, own_cluster
 from components.wiring.parts import WHOLE_STACK, Parts, Scope
+from messaging.config.image_settings import release_warnings
 from messaging.config.settings import Settings
 from messaging.streams.model import Catalogue
 
@@ -12,6 +15,8 @@ def declare(settings: Settings, catalogue: Catalogue, scope: Scope = WHOLE_STACK
     settings = deployed_comparison.with_bridge_routes(deployed_comparison.with_brokers(settings))
     settings = deployed_changes.for_this_run(settings)
     recovery.warn_of_state(settings, is_recoverable=not scope.is_user_program)
+    for warning in release_warnings(settings.images):
+        pulumi.log.warn(warning)
     if settings.existing:
         parts = existing.declare(settings, settings.existing, catalogue, scope)
     else:

@@ -11,6 +11,7 @@ from messaging.config.fields import Section
 from messaging.config.keys import CONSOLE, REGISTRY
 from messaging.config.sources import PINS_FILE, SITE_FILE, Sources
 from messaging.texts.documents import read_yaml_file
+from messaging.texts.phrases import for_any_program, phrase, stack_key
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -75,6 +76,22 @@ def read_images(
         if not image and (role in keys.BUILT_TOGETHER or role not in keys.MONITORING_ROLES):
             sources.config.fault(f"images.{role}", f"is missing, and there is none in {file}. {advice}")
     return {role: image for role, image in images.items() if image}
+
+
+def release_warnings(images: Images) -> list[str]:
+    """Return a warning for each of the project's own images that another release has built."""
+    return [
+        for_any_program(
+            phrase(
+                f"the image {image} is not of this release, {own_image.VERSION}: its programs may ignore or "
+                "refuse this release's settings. Renew it, and ",
+                stack_key(f"images.{role}"),
+                " if that is set: see docs/upgrading.md#named-images",
+            )
+        )
+        for role, image in ((CONSOLE, images.ui), (keys.SERVICES, images.services))
+        if own_image.is_of_another_release(image)
+    ]
 
 
 def _packaged(role: str) -> str:
