@@ -22,6 +22,7 @@ from messaging.client import refusals, settings
 from messaging.client.breaker import Breaker
 from messaging.client.codec import Codec
 from messaging.client.errors import SettingsError
+from messaging.client.known_brokers import BrokerWatcher
 from messaging.client.login import LoginWatcher
 from messaging.client.message import Message
 from messaging.client.partition import PARTITION_END, AssignedPartition
@@ -145,6 +146,7 @@ class Consumer:
         )
         self._kafka = settings.consumer(kafka, group)
         self._login = LoginWatcher(self._kafka)
+        self._brokers = BrokerWatcher(self._kafka)
         self._dead_letter_settings = settings.dead_letter_producer(kafka)
         self._registry = registry
         self._reading = Reading(Codec(settings.registry(registry)), plain=plain)
@@ -222,11 +224,14 @@ class Consumer:
     def _run(self) -> None:
         with contextlib.ExitStack() as cleanup:
             try:
-                self._subscribe(cleanup)
+                work = self._start(cleanup)
+                self._subscribe(work)
                 while not self._should_stop:
                     self._dispatch()
                     self._apply_backpressure()
                     self._store_offsets(self._partitions)
+                    if self._brokers.take_loss():
+                        self._reconnect(work)
             except (Exception, SystemExit) as error:
                 refusal = None
                 if isinstance(error, KafkaException) and error.args and isinstance(error.args[0], KafkaError):
@@ -243,18 +248,18 @@ class Consumer:
             "the consumer of %s in group %s ends: %s", ", ".join(self._topics), self._rules.group, reason
         )
 
-    def _subscribe(self, cleanup: contextlib.ExitStack) -> None:
+    def _start(self, cleanup: contextlib.ExitStack) -> Work:
         if self._consumer is not None:
             raise SettingsError("a consumer runs only once: create a new one, also after a fork")
         rules = self._rules
         handle = Caller("handle", rules.handle, self._loop, lambda: self._should_stop, "run_async()")
         watch = Caller("watch", rules.watch, self._loop, lambda: self._should_stop, "run_async()")
         producer = cleanup.enter_context(Producer(self._dead_letter_settings, self._registry))
-        self._consumer = settings.create_client(confluent_kafka.Consumer, self._login.settings())
+        self._consumer = self._create_consumer()
         cleanup.callback(self._close)
         start = StartCheck(self._consumer, self._login, self._kafka, lambda: self._should_stop)
         absent = start.check(self._topics, self._reading, dead_letters=rules.dead_letters)
-        work = Work(
+        return Work(
             rules=rules,
             breaker=Breaker(rules.breaker),
             read=self._reading.message,
@@ -262,9 +267,23 @@ class Consumer:
             watch=watch.call,
             write_dead_letter=Queues(producer, rules, absent).write,
         )
+
+    def _create_consumer(self) -> Any:
+        kafka = self._login.settings() | self._brokers.settings()
+        return settings.create_client(confluent_kafka.Consumer, kafka)
+
+    def _subscribe(self, work: Work) -> None:
         self._consumer.subscribe(
             self._topics, on_assign=partial(self._assigned, work), on_revoke=self._revoked, on_lost=self._lost
         )
+
+    def _reconnect(self, work: Work) -> None:
+        log.warning("librdkafka has forgotten all brokers, and another consumer takes over")
+        successor = self._create_consumer()
+        self._close()
+        self._partitions.clear()
+        self._consumer = successor
+        self._subscribe(work)
 
     def _close(self) -> None:
         try:

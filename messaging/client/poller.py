@@ -22,6 +22,7 @@ from confluent_kafka import KafkaError, KafkaException
 
 from messaging.client import refusals, resending, settings
 from messaging.client.delivery import Delivery
+from messaging.client.known_brokers import BrokerWatcher
 from messaging.client.letters import Headers
 from messaging.client.login import LoginWatcher
 from messaging.client.refusals import RefusedClient
@@ -57,9 +58,12 @@ class Poller(threading.Thread):
         super().__init__(name="messaging-deliveries", daemon=True)
         self._kafka = {_GAPLESS: settings.is_idempotent(kafka), **kafka}
         self._login = LoginWatcher(self._kafka)
+        self._brokers = BrokerWatcher(self._kafka)
         self._producer = self._create_producer()
         self._accepting_producer = self._producer
         """The producer for new messages. During a backlog it is still the stopped one, so that they wait."""
+        self._is_reconnecting = False
+        """Whether new messages wait for the backlog of a producer that would still accept them."""
         self._backlog: deque[Report | None] = deque()
         """Messages to send again. At a None, sending waits for the reports on all earlier messages."""
         self._reports: dict[Delivery, Report] | None = None
@@ -100,6 +104,8 @@ class Poller(threading.Thread):
         self._in_flight[delivery] = None
         is_queued = False
         try:
+            if self._is_reconnecting:
+                return False
             report = partial(self._report, delivery, headers)
             _produce(self._accepting_producer, delivery, value, key, headers, report)
             is_queued = True
@@ -139,13 +145,16 @@ class Poller(threading.Thread):
                     self._take_reports(producer)
                 except Exception:  # callbacks of the application may raise anything
                     log.exception("a callback for librdkafka failed")
+            if self._brokers.take_loss():
+                self._reconnect()
             self._replaced = [producer for producer in self._replaced if len(producer)]
             self._send_backlog()
             self._has_room.set()
         self._producer = self._accepting_producer = None
 
     def _create_producer(self) -> Any:
-        return settings.create_client(confluent_kafka.Producer, self._login.settings())
+        kafka = self._login.settings() | self._brokers.settings()
+        return settings.create_client(confluent_kafka.Producer, kafka)
 
     def _take_reports(self, producer: Any) -> None:
         try:
@@ -196,6 +205,18 @@ class Poller(threading.Thread):
         self._backlog = deque([*firsts, None, *rest] if firsts else ())
         self._producer = self._create_producer()
 
+    def _reconnect(self) -> None:
+        """Makes a backlog of all waiting messages, for a producer that starts from `bootstrap.servers`."""
+        log.warning("librdkafka has forgotten all brokers, and another producer takes over")
+        self._is_reconnecting = True
+        reports = self._last_reports()
+        backlog = {report.delivery: report for report in resending.to_repeat(reports)}
+        for report in reports:
+            if report.delivery not in backlog:
+                self._report(*report)
+        self._backlog = deque(backlog.values())
+        self._producer = self._create_producer()
+
     def _last_reports(self) -> list[Report]:
         """The reports on all messages that the stopped producer has, and the backlog, in sending order."""
         reports = self._reports = {report.delivery: report for report in self._backlog if report}
@@ -217,6 +238,7 @@ class Poller(threading.Thread):
                 return
             self._backlog.popleft()
         self._accepting_producer = self._producer
+        self._is_reconnecting = False
 
     def _send_again(self, report: Report) -> bool:
         """Passes a message to the producer again; False if the producer is full or has stopped."""

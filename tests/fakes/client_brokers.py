@@ -11,6 +11,8 @@ _LIBRARY = ctypes.CDLL(
     str(next((Path(confluent_kafka.__file__).parents[1] / "confluent_kafka.libs").glob("librdkafka*.so*")))
 )
 _BROKER = 1
+_PRODUCE = 0
+_FETCH = 1
 
 
 def _call(name, handle, *args):
@@ -54,6 +56,22 @@ class Broker:
     def start(self):
         """Accepts connections again."""
         _call("rd_kafka_mock_broker_set_up", self._cluster, _BROKER)
+
+    def allow_missing_leaders(self):
+        """Offers no request whose answer names the leader: the mock crashes without one. Call it first."""
+        for request, newest in ((_PRODUCE, 9), (_FETCH, 11)):
+            _call("rd_kafka_mock_set_apiversion", self._cluster, request, 0, newest)
+
+    def leave_metadata(self):
+        """Answers that the cluster has no brokers, as the last one may while it shuts down."""
+        _call("rd_kafka_mock_broker_remove_from_metadata", self._cluster, _BROKER)
+
+    def add_successor(self, topic, group):
+        """Adds a broker that takes over a topic and a group. The first one still tells clients about it."""
+        successor = _BROKER + 1
+        _call("rd_kafka_mock_broker_add", self._cluster, successor)
+        _call("rd_kafka_mock_partition_set_leader", self._cluster, topic.encode(), 0, successor)
+        _call("rd_kafka_mock_coordinator_set", self._cluster, b"group", group.encode(), successor)
 
     def refuse(self, request, *codes):
         """Fails the next requests with the API key `request`, one for each error code."""

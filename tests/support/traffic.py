@@ -19,6 +19,7 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 from docker.errors import DockerException
 
+from messaging.client.known_brokers import BrokerWatcher
 from messaging.kafka.protocol import Address, NodeError, ask
 from tests.support import harness
 
@@ -245,7 +246,9 @@ class Traffic:
         admin.create_topics([topic])[TOPIC].result(30)
 
     def _produce(self) -> None:
-        producer = Producer({"bootstrap.servers": self.bootstrap} | PRODUCER)
+        brokers = BrokerWatcher(PRODUCER)
+        settings = {"bootstrap.servers": self.bootstrap} | PRODUCER | brokers.settings()
+        producer = Producer(settings)
 
         def delivered(number: int, error: object) -> None:
             now = time.monotonic()
@@ -274,10 +277,19 @@ class Traffic:
                         producer.poll(0.05)
             number = max(number, due)
             producer.poll(0)
+            if brokers.take_loss():  # its waiting messages count as failed
+                producer.purge()
+                producer.flush(30)
+                producer = Producer(settings)
             self._stop.wait(TICK_SECONDS)
         producer.flush(30)
 
     def _consume(self) -> None:
+        brokers = BrokerWatcher(CLIENT)
+        while not self._stop.is_set():
+            self._consume_while_known(brokers)
+
+    def _consume_while_known(self, brokers: BrokerWatcher) -> None:
         consumer = Consumer(
             {
                 "bootstrap.servers": self.bootstrap,
@@ -289,10 +301,11 @@ class Traffic:
                 "fetch.wait.max.ms": 100,
             }
             | CLIENT
+            | brokers.settings()
         )
         consumer.subscribe([TOPIC])
         try:
-            while not self._stop.is_set():
+            while not (self._stop.is_set() or brokers.take_loss()):
                 for message in consumer.consume(1000, 0.1):
                     value = message.value()
                     if not message.error() and value:

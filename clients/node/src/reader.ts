@@ -5,6 +5,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 
+import { BrokerWatcher } from "./knownBrokers";
 import * as librdkafka from "./librdkafka";
 import type { Consumed, KafkaConsumer, Log, TopicPartition, RawHeaders } from "./librdkafka";
 import { Partition } from "./partition";
@@ -24,6 +25,8 @@ const REST_MS = 100;
 const ANSWER_MS = 2_000;
 /** How long a partition that goes elsewhere waits for its handler, unless `max.poll.interval.ms` is longer. */
 const PATIENCE_MS = 300_000;
+/** How often librdkafka says which brokers it knows. */
+const STATISTICS_MS = 2_000;
 
 const NONE: Header[] = [];
 
@@ -35,7 +38,11 @@ interface Change {
 }
 
 export class LibrdkafkaReader implements Reader {
-  readonly #consumer: KafkaConsumer;
+  #consumer: KafkaConsumer;
+  readonly #brokers = new BrokerWatcher();
+  #hasForgottenBrokers = false;
+  /** Whether the loop waits for its consumer to disconnect, and so carries out no change. */
+  #isReplacing = false;
   readonly #partitions = new Map<string, Partition>();
   readonly #changes: Change[] = [];
   /** Where partitions end for now, as told with the records that were asked for last. */
@@ -61,15 +68,24 @@ export class LibrdkafkaReader implements Reader {
     private readonly settings: Settings,
     private readonly log: Log,
   ) {
-    this.#consumer = librdkafka.createClient("KafkaConsumer", {
-      ...settings,
+    this.#consumer = this.#createConsumer();
+    this.#ended.catch(() => undefined);
+  }
+
+  #createConsumer(): KafkaConsumer {
+    const consumer = librdkafka.createClient("KafkaConsumer", {
+      ...this.settings,
+      "statistics.interval.ms": STATISTICS_MS,
       rebalance_cb: (change: KafkaError, places: TopicPartition[]) => this.#onRebalance(change.code === REVOKE_PARTITIONS, places),
       // Known to the binding's own consumers alone: without it, records wait for the end of a rest.
       queue_non_empty_cb: () => this.#news.give(),
     });
-    this.#consumer.on("partition.eof", (end) => this.#ends.push(end));
-    this.#consumer.setDefaultConsumeTimeout(0);
-    this.#ended.catch(() => undefined);
+    consumer.on("partition.eof", (end) => this.#ends.push(end));
+    consumer.on("event.stats", ({ message }) => {
+      if (this.#brokers.showsLoss(message)) this.#hasForgottenBrokers = true;
+    });
+    consumer.setDefaultConsumeTimeout(0);
+    return consumer;
   }
 
   async start(): Promise<void> {
@@ -128,8 +144,26 @@ export class LibrdkafkaReader implements Reader {
       // Records that wait for long cost more than they need, so the next ones come when a partition has none left.
       await (records.length ? this.#rested : this.#news).wait(REST_MS);
       this.#applyBackpressure();
+      if (this.#hasForgottenBrokers && this.#topics.length && !this.#stopping) await this.#reconnect().catch(this.#fail);
     }
     clearInterval(work);
+  }
+
+  /** Goes on with a consumer that starts from `bootstrap.servers`. */
+  async #reconnect(): Promise<void> {
+    this.log(4, "librdkafka has forgotten all brokers, and another consumer takes over");
+    this.#hasForgottenBrokers = false;
+    await Promise.all([...this.#partitions.values()].map((partition) => partition.leave()));
+    this.#isReplacing = true;
+    this.#carryOut();
+    await librdkafka.stop(this.#consumer);
+    this.#isReplacing = false;
+    this.#partitions.clear();
+    this.#changes.length = 0;
+    this.#ends.length = 0;
+    this.#consumer = this.#createConsumer();
+    await librdkafka.start(this.#consumer, this.settings, this.log, this.#fail);
+    this.#consumer.subscribe(this.#topics);
   }
 
   /** Asks until a broker answers; nothing if the reader ends before. */
@@ -207,7 +241,7 @@ export class LibrdkafkaReader implements Reader {
     void Promise.race([Promise.all(leaving), isTooLong]).then((ended) => {
       if (ended === true) this.log(4, "a partition goes before its handler has ended: its message will be processed again");
       change.isReady = true;
-      if (this.#isOver) this.#carryOut();
+      if (this.#isOver || this.#isReplacing) this.#carryOut();
       else this.#news.give();
     });
   }

@@ -5,6 +5,7 @@
 
 import { judge, keyOf, needsSingles, type Refused, upToLast, WarmUp } from "./batches";
 import { SettingsError } from "./errors";
+import { BrokerWatcher } from "./knownBrokers";
 import * as librdkafka from "./librdkafka";
 import type { Log, Producer, Report } from "./librdkafka";
 import { OF_BATCH, refusedMessage } from "./refusals";
@@ -84,6 +85,7 @@ export class LibrdkafkaWriter implements Writer {
   /** Messages that librdkafka has not taken yet, by topic. */
   readonly #waiting = new Map<string, Set<Message>>();
   #number = 0;
+  readonly #brokers = new BrokerWatcher();
   /** Topics that take only smaller batches have writers of their own. */
   readonly #apart = new Map<string, LibrdkafkaWriter>();
   #emptied: (() => void)[] = [];
@@ -122,11 +124,15 @@ export class LibrdkafkaWriter implements Writer {
 
   #createRun(singles?: Set<Message>): Run {
     // Without it, librdkafka sends later batches before it reports a refused one.
-    const gapless = isIdempotent(this.settings) && { "enable.gapless.guarantee": true, "statistics.interval.ms": STATISTICS_MS };
+    const gapless = isIdempotent(this.settings) && { "enable.gapless.guarantee": true };
     const alone = singles && { "batch.num.messages": 1, "enable.gapless.guarantee": false };
-    const run = new Run(librdkafka.createClient("Producer", { ...this.settings, ...gapless, ...alone, dr_cb: true }), singles);
+    const reports = { dr_cb: true, "statistics.interval.ms": STATISTICS_MS };
+    const run = new Run(librdkafka.createClient("Producer", { ...this.settings, ...gapless, ...alone, ...reports }), singles);
     run.producer.on("delivery-report", (error, report) => this.#onReport(run, error, report));
-    run.producer.on("event.stats", ({ message }) => this.#abandon(run, message));
+    run.producer.on("event.stats", ({ message }) => {
+      if (run === this.#run && this.#brokers.showsLoss(message)) this.#reconnect(run);
+      else this.#abandon(run, message);
+    });
     return run;
   }
 
@@ -214,6 +220,16 @@ export class LibrdkafkaWriter implements Writer {
     if (!hadEnded || !run.hasEnded) return;
     for (const message of run.underWay.values()) run.giveBack(message);
     run.underWay.clear();
+    this.#goOn();
+  }
+
+  /** Gives all waiting messages to a producer that starts from `bootstrap.servers`. */
+  #reconnect(run: Run): void {
+    this.log(4, "librdkafka has forgotten all brokers, and another producer takes over");
+    for (const message of run.underWay.values()) run.giveBack(message);
+    run.underWay.clear();
+    run.hasWorked = true;
+    run.state = "failed";
     this.#goOn();
   }
 
