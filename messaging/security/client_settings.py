@@ -42,7 +42,8 @@ _JAVA = re.compile(r"(?m)^[ \t\f]*(sasl\.jaas|ssl\.(truststore|keystore\.(type|k
 _ESCAPE = re.compile(r"\\(u[0-9A-Fa-f]{4}|.)", re.DOTALL)
 _OPTION = re.compile(r"""(?<![\w.])([\w.]++)\s*+=\s*+("(?:[^"\\]|\\.)*+"|'(?:[^'\\]|\\.)*+'|[^\s;]+)""")
 _PEM_BLOCKS = [
-    re.compile(rf"-----BEGIN ({kind})-----(?:[^-]|-(?!----))*+-----END \1-----")
+    # An atomic group: Debian 12's Python 3.11.2 finds no match if `*+` repeats a group with a lookahead.
+    re.compile(rf"-----BEGIN ({kind})-----(?>(?:[^-]++|-(?!----))*)-----END \1-----")
     for kind in ("[A-Z ]*PRIVATE KEY", "CERTIFICATE")
 ]
 _OLD_STORE = b"\xfe\xed\xfe\xed"
