@@ -10,6 +10,7 @@ import subprocess
 import sys
 import tempfile
 import threading
+import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from functools import partial
@@ -27,6 +28,10 @@ log = logging.getLogger(__name__)
 
 NO_SUCH_STACK = 6
 """The Pulumi CLI's exit code for a stack that does not exist."""
+_BEING_SAVED = "error: failed to load checkpoint: EOF"
+"""In a folder, each save of a state empties its `.attrs` file for a moment. A reader then fails like this."""
+_PAUSES = (0.1, 0.3, 0.6, 1.0)
+"""Seconds between the attempts to read such a state."""
 
 
 class PulumiError(CommandError):
@@ -35,6 +40,8 @@ class PulumiError(CommandError):
     def __init__(self, arguments: tuple[str, ...], code: int, text: str = "") -> None:
         command = " ".join(word for word in arguments[:2] if not word.startswith("-"))
         self.code = code
+        if _BEING_SAVED in text:
+            text = f"{text.rstrip()}\nSee docs/operations.md#failed-to-load-checkpoint"
         super().__init__(f"`pulumi {command}` ended with code {code}{text and ':'}\n{public(text)}".rstrip())
 
 
@@ -49,6 +56,20 @@ def run(*arguments: str, shown: bool = False, **variables: str) -> CompletedProc
         text=True,
         env=os.environ | variables,
     )
+    return retry_while_saved(partial(_run_once, start))
+
+
+def retry_while_saved(command: Callable[[], CompletedProcess[str]]) -> CompletedProcess[str]:
+    """Run a Pulumi command, and again if it could not start because an update was saving the state."""
+    for pause in _PAUSES:
+        process = command()
+        if not process.returncode or _BEING_SAVED not in (process.stderr or ""):
+            return process
+        time.sleep(pause)
+    return command()
+
+
+def _run_once(start: Callable[[], subprocess.Popen[str]]) -> CompletedProcess[str]:
     with _signals_postponed(start) as process, process:
         out, err = process.communicate()
     return CompletedProcess(process.args, process.returncode, out, err)

@@ -14,7 +14,7 @@ from typing import Any
 from messaging.conventions import tokens
 from messaging.engine import stack_engine
 from messaging.engine.stack_engine import StackEngine
-from messaging.stack import platforms
+from messaging.stack import platforms, pulumi_cli
 from plugins.cli import find, request
 
 _DROPPING = frozenset({"destroy", "down", "dn", "refresh"})
@@ -32,12 +32,16 @@ def refuse_another(cli: Path | str, arguments: Sequence[str], environment: Mappi
         return
     parsed = request.read(arguments, environment)
     stack = [f"--stack={parsed.stack}"] if parsed.stack else []
-    export = subprocess.run(
-        [cli, "stack", "export", "--non-interactive", *stack, f"--cwd={parsed.folder}"],
-        stdin=subprocess.DEVNULL,
-        capture_output=True,
-        env=environment,
-        check=False,
+    export = pulumi_cli.retry_while_saved(
+        lambda: subprocess.run(
+            [cli, "stack", "export", "--non-interactive", *stack, f"--cwd={parsed.folder}"],
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            env=environment,
+            encoding="utf-8",
+            errors="replace",
+            check=False,
+        )
     )
     if export.returncode:
         return
