@@ -108,7 +108,9 @@ def test_released_production_is_upgraded_without_a_restart_and_can_shrink(
         quiet = today.pulumi("preview", "--expect-no-changes")
         diagnostics = quiet.text.partition("Diagnostics:")[2].partition("Resources:")[0]
         remarks = [line for line in diagnostics.splitlines() if line.startswith("    ")]
-        assert all("from $PATH" in line for line in remarks), "but for Pulumi's own about plugins on PATH"
+        ours = [line for line in remarks if "from $PATH" not in line]  # Pulumi's own, about plugins
+        # The one warning that is due: this state is on the brokers' machine.
+        assert ["docs/teams.md#move-the-state" in line for line in ours] == [True], ours
 
         cluster.change(today, "cluster", {"brokers": 3})
         today.up(timeout=cluster.UP_SECONDS)
