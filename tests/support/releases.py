@@ -31,7 +31,9 @@ NINTH_VERSION = "d7b296c0"
 """The last commit of 0.8.0."""
 TENTH_VERSION = "a5679ca0"
 """The last commit of 0.9.0."""
-LAST_RELEASE = "5c1fb544"
+ELEVENTH_VERSION = "5c1fb544"
+"""The last commit of 0.10.0."""
+LAST_RELEASE = "1514a72a"
 """The last commit of the version before this one. The gate upgrades from it."""
 WITH_TODAYS_KAFKA = (
     FOURTH_VERSION,
@@ -41,6 +43,7 @@ WITH_TODAYS_KAFKA = (
     EIGHTH_VERSION,
     NINTH_VERSION,
     TENTH_VERSION,
+    ELEVENTH_VERSION,
     LAST_RELEASE,
 )
 """The releases whose brokers an upgrade does not restart."""

@@ -14,6 +14,7 @@ import pytest
 from tests.support import cluster, harness
 from tests.support.releases import (
     EIGHTH_VERSION,
+    ELEVENTH_VERSION,
     FIFTH_VERSION,
     FIRST_VERSION,
     FOURTH_VERSION,
@@ -64,6 +65,7 @@ def deploy(release: str, earlier: Workspace) -> None:
         EIGHTH_VERSION,
         NINTH_VERSION,
         TENTH_VERSION,
+        ELEVENTH_VERSION,
         pytest.param(LAST_RELEASE, id="last_release"),
     ],
 )
