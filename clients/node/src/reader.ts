@@ -3,7 +3,7 @@
  * decides; the partitions are processed side by side.
  */
 
-import { setTimeout as sleep } from "node:timers/promises";
+import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 
 import { BrokerWatcher } from "./knownBrokers";
 import * as librdkafka from "./librdkafka";
@@ -27,6 +27,8 @@ const ANSWER_MS = 2_000;
 const PATIENCE_MS = 300_000;
 /** How often librdkafka says which brokers it knows. */
 const STATISTICS_MS = 2_000;
+/** How long a closing consumer is given to tell of another change. */
+const LAST_CHANGE_MS = 50;
 
 const NONE: Header[] = [];
 
@@ -41,8 +43,8 @@ export class LibrdkafkaReader implements Reader {
   #consumer: KafkaConsumer;
   readonly #brokers = new BrokerWatcher();
   #hasForgottenBrokers = false;
-  /** Whether the loop waits for its consumer to disconnect, and so carries out no change. */
-  #isReplacing = false;
+  #isDisconnecting = false;
+  #release: NodeJS.Timeout | undefined;
   readonly #partitions = new Map<string, Partition>();
   readonly #changes: Change[] = [];
   /** Where partitions end for now, as told with the records that were asked for last. */
@@ -127,9 +129,36 @@ export class LibrdkafkaReader implements Reader {
     this.#news.give();
     this.#rested.give();
     await Promise.all([this.#looping, this.#asked]);
-    this.#store();
-    await librdkafka.stop(this.#consumer);
+    await this.#disconnect();
     this.#end();
+  }
+
+  /** Closes the consumer after all handlers have ended. That would wait for ever for a change that is not carried out. */
+  async #disconnect(): Promise<void> {
+    // The binding tells of a change only after the records that came with it.
+    await nextTurn();
+    this.#carryOut();
+    this.#store();
+    this.#isDisconnecting = true;
+    await librdkafka.stop(this.#consumer);
+    this.#isDisconnecting = false;
+    clearTimeout(this.#release);
+  }
+
+  /**
+   * The only answer that a closing consumer takes, also for new partitions. Amid a rebalance it tells of two changes
+   * and waits for one answer, or of one and waits for none. A needless answer could reach it while it is destroyed.
+   */
+  #releaseAllSoon(): void {
+    clearTimeout(this.#release);
+    this.#release = setTimeout(() => {
+      try {
+        this.#consumer.unassign();
+      } catch (error) {
+        // It has closed meanwhile.
+        this.log(7, String(error));
+      }
+    }, LAST_CHANGE_MS);
   }
 
   async #loop(): Promise<void> {
@@ -154,10 +183,7 @@ export class LibrdkafkaReader implements Reader {
     this.log(4, "librdkafka has forgotten all brokers, and another consumer takes over");
     this.#hasForgottenBrokers = false;
     await Promise.all([...this.#partitions.values()].map((partition) => partition.leave()));
-    this.#isReplacing = true;
-    this.#carryOut();
-    await librdkafka.stop(this.#consumer);
-    this.#isReplacing = false;
+    await this.#disconnect();
     this.#partitions.clear();
     this.#changes.length = 0;
     this.#ends.length = 0;
@@ -233,6 +259,10 @@ export class LibrdkafkaReader implements Reader {
   }
 
   #onRebalance(isRevoked: boolean, places: TopicPartition[]): void {
+    if (this.#isDisconnecting) {
+      this.#releaseAllSoon();
+      return;
+    }
     const change = { isRevoked, places, isReady: !isRevoked };
     this.#changes.push(change);
     const leaving = isRevoked ? places.map((place) => this.#partitions.get(nameOf(place))?.leave()) : [];
@@ -241,8 +271,7 @@ export class LibrdkafkaReader implements Reader {
     void Promise.race([Promise.all(leaving), isTooLong]).then((ended) => {
       if (ended === true) this.log(4, "a partition goes before its handler has ended: its message will be processed again");
       change.isReady = true;
-      if (this.#isOver || this.#isReplacing) this.#carryOut();
-      else this.#news.give();
+      this.#news.give();
     });
   }
 
