@@ -91,8 +91,10 @@ export class LibrdkafkaReader implements Reader {
   }
 
   async start(): Promise<void> {
-    await librdkafka.start(this.#consumer, this.settings, this.log, this.#fail);
-    this.#looping = this.#loop().catch(this.#fail);
+    const connecting = librdkafka.start(this.#consumer, this.settings, this.log, this.#fail);
+    // `stop` waits for this: a consumer that is still connecting cannot be closed, and would keep the process alive.
+    this.#looping = connecting.then(() => this.#loop()).catch(this.#fail);
+    await connecting;
   }
 
   /** Those of these topics that cannot be seen. Waits until a broker answers. */
