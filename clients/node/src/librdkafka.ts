@@ -68,14 +68,13 @@ export interface KafkaConsumer extends Client {
   incrementalAssign(places: TopicPartition[]): void;
   incrementalUnassign(places: TopicPartition[]): void;
 }
+interface Admin {
+  describeTopics(topics: string[], options: object, done: Done<{ name: string; error?: KafkaError }[]>): void;
+}
 interface Binding {
   Producer: new (settings: Settings) => Producer;
   KafkaConsumer: new (settings: Settings) => KafkaConsumer;
-  AdminClient: {
-    createFrom(client: Client): {
-      describeTopics(topics: string[], options: object, done: Done<{ name: string; error?: KafkaError }[]>): void;
-    };
-  };
+  AdminClient: { createFrom(client: Client): Admin };
 }
 
 /**
@@ -86,6 +85,8 @@ const HARMLESS = /will be ignored by this|Broker handle destroyed without termin
 const QUIET_MS = 30_000;
 const MOST_LINES = 100;
 const tokenLogins = new WeakMap<Client, TokenLogin>();
+/** The admin client of each connected consumer. */
+const admins = new WeakMap<Client, Admin>();
 
 export const binding = (): Binding => library() as unknown as Binding;
 
@@ -149,6 +150,8 @@ export async function start(client: Client, settings: Settings, log: Log, fail: 
     client.connect({}, (error) => (error ? reject(new SettingsError(error.message)) : resolve()));
   });
   Reflect.deleteProperty(client, "getMetadata");
+  // Before any call can hold the consumer's lock: the binding copies that, and nobody would release the copy.
+  if ("consume" in client) admins.set(client, binding().AdminClient.createFrom(client));
 }
 
 export async function stop(client: Producer | KafkaConsumer): Promise<void> {
@@ -156,6 +159,7 @@ export async function stop(client: Producer | KafkaConsumer): Promise<void> {
   client.removeAllListeners("event.log");
   const login = tokenLogins.get(client);
   if (login) login.listener = undefined;
+  admins.delete(client);
   if (!client.isConnected()) return;
   await new Promise<void>((resolve) => {
     if ("produce" in client) client.disconnect(0, () => resolve());
@@ -175,11 +179,11 @@ export async function topicsOf(client: Client, timeout: number): Promise<Set<str
   return new Set(topics.map(({ name }) => name));
 }
 
-/** Why a client may not see topics, by Kafka's codes; undefined if nobody says so. */
-export async function errorsOf(client: Client, topics: string[], timeout: number): Promise<Map<string, number | undefined>> {
-  const admin = binding().AdminClient.createFrom(client);
+/** Why a consumer may not see topics, by Kafka's codes; undefined if nobody says so. */
+export async function errorsOf(consumer: KafkaConsumer, topics: string[], timeout: number): Promise<Map<string, number | undefined>> {
+  const admin = admins.get(consumer);
   const described = await answer<{ name: string; error?: KafkaError }[]>((done) =>
-    admin.describeTopics(topics, { timeout }, done),
+    admin ? admin.describeTopics(topics, { timeout }, done) : done(null, []),
   ).catch(() => []);
   const codes = new Map(described.map(({ name, error }) => [name, error?.code]));
   return new Map(topics.map((topic) => [topic, codes.get(topic)]));
