@@ -150,7 +150,7 @@ export async function start(client: Client, settings: Settings, log: Log, fail: 
     client.connect({}, (error) => (error ? reject(new SettingsError(error.message)) : resolve()));
   });
   Reflect.deleteProperty(client, "getMetadata");
-  // Before any call can hold the consumer's lock: the binding copies that, and nobody would release the copy.
+  // `createFrom` copies the consumer's lock. Call it while that is free: the copy of a held lock is never released.
   if ("consume" in client) admins.set(client, binding().AdminClient.createFrom(client));
 }
 

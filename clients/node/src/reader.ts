@@ -135,7 +135,7 @@ export class LibrdkafkaReader implements Reader {
     this.#end();
   }
 
-  /** Closes the consumer after all handlers have ended. That would wait for ever for a change that is not carried out. */
+  /** Closes the consumer once all handlers have ended. Pending rebalances come first, or closing would never end. */
   async #disconnect(): Promise<void> {
     // The binding tells of a change only after the records that came with it.
     await nextTurn();
@@ -148,8 +148,9 @@ export class LibrdkafkaReader implements Reader {
   }
 
   /**
-   * The only answer that a closing consumer takes, also for new partitions. Amid a rebalance it tells of two changes
-   * and waits for one answer, or of one and waits for none. A needless answer could reach it while it is destroyed.
+   * Answers the rebalance events of a closing consumer, which accepts only `unassign`. librdkafka does not wait for an
+   * answer to each event, and a needless one could arrive while the consumer is destroyed. So this answers once,
+   * after the last event, and only if the consumer is still closing.
    */
   #releaseAllSoon(): void {
     clearTimeout(this.#release);
