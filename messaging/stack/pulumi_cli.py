@@ -10,7 +10,6 @@ import subprocess
 import sys
 import tempfile
 import threading
-import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from functools import partial
@@ -18,6 +17,7 @@ from pathlib import Path
 from subprocess import CompletedProcess
 from typing import TYPE_CHECKING, Any
 
+from messaging import waiting
 from messaging.errors import CommandError
 from messaging.report.redact import Redactor
 
@@ -30,8 +30,8 @@ NO_SUCH_STACK = 6
 """The Pulumi CLI's exit code for a stack that does not exist."""
 _BEING_SAVED = "error: failed to load checkpoint: EOF"
 """In a folder, each save of a state empties its `.attrs` file for a moment. A reader then fails like this."""
-_PAUSES = (0.1, 0.3, 0.6, 1.0)
-"""Seconds between the attempts to read such a state."""
+_RETRY_SECONDS = 15
+"""Enough for several attempts on a busy machine."""
 
 
 class PulumiError(CommandError):
@@ -61,12 +61,11 @@ def run(*arguments: str, shown: bool = False, **variables: str) -> CompletedProc
 
 def retry_while_saved(command: Callable[[], CompletedProcess[str]]) -> CompletedProcess[str]:
     """Run a Pulumi command, and again if it could not start because an update was saving the state."""
-    for pause in _PAUSES:
-        process = command()
-        if not process.returncode or _BEING_SAVED not in (process.stderr or ""):
-            return process
-        time.sleep(pause)
-    return command()
+    return waiting.until(
+        command,
+        seconds=_RETRY_SECONDS,
+        done=lambda process: not process.returncode or _BEING_SAVED not in (process.stderr or ""),
+    )
 
 
 def _run_once(start: Callable[[], subprocess.Popen[str]]) -> CompletedProcess[str]:

@@ -1,11 +1,13 @@
 """A state in a folder, at the moment when Pulumi's save has emptied its `.attrs` file. No containers."""
 
 import re
+import time
 import uuid
 from types import SimpleNamespace
 
 import pytest
 
+from messaging import waiting
 from messaging.stack import pulumi_cli
 from tests.support import harness
 
@@ -32,7 +34,7 @@ def begin_save(project):
 
 def test_a_reader_gets_the_state_once_it_is_saved(project, monkeypatch):
     state = pulumi_cli.export_state("dev")
-    monkeypatch.setattr(pulumi_cli, "time", SimpleNamespace(sleep=begin_save(project)))
+    monkeypatch.setattr(waiting, "time", SimpleNamespace(monotonic=time.monotonic, sleep=begin_save(project)))
 
     assert pulumi_cli.export_state("dev") == state
 
