@@ -5,7 +5,9 @@ import re
 import shutil
 import subprocess
 import sys
+from contextlib import chdir
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
 from confluent_kafka import Producer
 
@@ -115,7 +117,8 @@ def settings(platform, user):
     """What `messaging client-config` prints for a user, as people paste it."""
     names = {}
     printed = platform.command("messaging", "client-config", "--user", user).out
-    exec(printed, names)  # noqa: S102 - it is what people do with them
+    with TemporaryDirectory() as folder, chdir(folder):  # the code writes the registry's certificates
+        exec(printed, names)  # noqa: S102 - it is what people do with them
     return names["producer"] | {"log_level": 0}
 
 
