@@ -30,6 +30,7 @@ from messaging.client.processor import Work, reason_of
 from messaging.client.producer import Producer
 from messaging.client.queues import Queues
 from messaging.client.reading import Reading
+from messaging.client.recreated_topics import TopicWatcher
 from messaging.client.results import Caller
 from messaging.client.rules import Event, Rules
 from messaging.client.start import StartCheck
@@ -147,6 +148,7 @@ class Consumer:
         self._kafka = settings.consumer(kafka, group)
         self._login = LoginWatcher(self._kafka)
         self._brokers = BrokerWatcher(self._kafka)
+        self._topic_watcher = TopicWatcher(self._kafka)
         self._dead_letter_settings = settings.dead_letter_producer(kafka)
         self._registry = registry
         self._reading = Reading(Codec(settings.registry(registry)), plain=plain)
@@ -230,7 +232,11 @@ class Consumer:
                     self._dispatch()
                     self._apply_backpressure()
                     self._store_offsets(self._partitions)
+                    if self._topic_watcher.recreated:
+                        self._topic_watcher.rewind(self._consumer, self._partitions)
+                        self._reconnect(work)
                     if self._brokers.take_loss():
+                        log.warning("librdkafka has forgotten all brokers, and another consumer takes over")
                         self._reconnect(work)
             except (Exception, SystemExit) as error:
                 refusal = None
@@ -269,7 +275,7 @@ class Consumer:
         )
 
     def _create_consumer(self) -> Any:
-        kafka = self._login.settings() | self._brokers.settings()
+        kafka = self._login.settings() | self._brokers.settings() | self._topic_watcher.settings()
         return settings.create_client(confluent_kafka.Consumer, kafka)
 
     def _subscribe(self, work: Work) -> None:
@@ -278,7 +284,7 @@ class Consumer:
         )
 
     def _reconnect(self, work: Work) -> None:
-        log.warning("librdkafka has forgotten all brokers, and another consumer takes over")
+        """Continues with a new consumer, from `bootstrap.servers` and the committed offsets."""
         successor = self._create_consumer()
         self._close()
         self._partitions.clear()
@@ -314,9 +320,10 @@ class Consumer:
             raise self._login.refusal
         if first is None:
             return
-        for topic_partition, records in groupby(
-            (first, *self._consumer.consume(BATCH - 1, 0)), _topic_partition
-        ):
+        received = (first, *self._consumer.consume(BATCH - 1, 0))
+        if self._topic_watcher.recreated:
+            return  # they may be from the middle of the new topic; the next consumer reads them
+        for topic_partition, records in groupby(received, _topic_partition):
             if topic_partition is None:
                 for record in records:
                     _raise_or_log(record.error())
@@ -342,7 +349,7 @@ class Consumer:
 
     def _store_offsets(self, partitions: Mapping[tuple[str, int], AssignedPartition]) -> None:
         for topic_partition, partition in partitions.items():
-            if (next_offset := partition.next) == partition.stored:
+            if (next_offset := partition.next) == partition.stored or partition.is_deleted:
                 continue
             partition.stored = next_offset
             try:

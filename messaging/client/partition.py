@@ -44,6 +44,8 @@ class AssignedPartition:
         self.crash: BaseException | None = None
         """The error that ends the consumer."""
         self.paused = False
+        self.is_deleted = False
+        """Whether its topic was replaced by a new one, in which its offsets must not be stored."""
         self._thread = threading.Thread(target=self._run, name="messaging-partition", daemon=True)
         self._thread.start()
 

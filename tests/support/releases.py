@@ -33,7 +33,9 @@ TENTH_VERSION = "a5679ca0"
 """The last commit of 0.9.0."""
 ELEVENTH_VERSION = "5c1fb544"
 """The last commit of 0.10.0."""
-LAST_RELEASE = "1514a72a"
+TWELFTH_VERSION = "1514a72a"
+"""The last commit of 0.10.1."""
+LAST_RELEASE = "435c70e7"
 """The last commit of the version before this one. The gate upgrades from it."""
 WITH_TODAYS_KAFKA = (
     FOURTH_VERSION,
@@ -44,6 +46,7 @@ WITH_TODAYS_KAFKA = (
     NINTH_VERSION,
     TENTH_VERSION,
     ELEVENTH_VERSION,
+    TWELFTH_VERSION,
     LAST_RELEASE,
 )
 """The releases whose brokers an upgrade does not restart."""

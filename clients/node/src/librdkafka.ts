@@ -62,6 +62,7 @@ export interface KafkaConsumer extends Client {
   pause(places: TopicPartition[]): void;
   resume(places: TopicPartition[]): void;
   offsetsStore(places: TopicPartition[]): void;
+  commit(places: TopicPartition[]): void;
   rebalanceProtocol(): string;
   assign(places: TopicPartition[]): void;
   unassign(): void;
@@ -82,6 +83,8 @@ interface Binding {
  * a producer that stops at a refused batch is replaced.
  */
 const HARMLESS = /will be ignored by this|Broker handle destroyed without termination|gap-?less.guarantee/;
+const INFO = 6;
+const DEBUG = 7;
 const QUIET_MS = 30_000;
 const MOST_LINES = 100;
 const tokenLogins = new WeakMap<Client, TokenLogin>();
@@ -127,7 +130,10 @@ export async function start(client: Client, settings: Settings, log: Log, fail: 
   const login = tokenLogins.get(client);
   if (login) login.listener = { warn: (text) => log(4, text), fail };
   let lastFailure = "";
+  // A consumer always has a debug log, with which librdkafka ignores `log_level`.
+  const level = settings["debug"] ? DEBUG : Math.min(Number(settings["log_level"] ?? INFO), INFO);
   client.on("event.log", ({ severity, fac, message }) => {
+    if (severity > level) return;
     const line = message.replace(/^\[thrd:[^\]]*\]: /, "").replace(/ \(after [^)]*\)$/, "");
     const refusal = fac === "FATAL" ? new Error(`Kafka's client cannot go on: ${line}`) : refusedConnection(line, settings);
     if (refusal) fail(refusal);

@@ -21,6 +21,8 @@ export class Partition {
   /** What librdkafka knows of it. */
   stored: number | undefined;
   isPaused = false;
+  /** Whether its topic was replaced by a new one, in which its offsets must not be stored. */
+  isDeleted = false;
   /** What `take` has thrown. */
   error: unknown;
   /** Where the partition ended when it had no more. */

@@ -9,6 +9,7 @@ import { BrokerWatcher } from "./knownBrokers";
 import * as librdkafka from "./librdkafka";
 import type { Consumed, KafkaConsumer, Log, TopicPartition, RawHeaders } from "./librdkafka";
 import { Partition } from "./partition";
+import { recreatedTopic, withTopicLog } from "./recreatedTopics";
 import { hiddenTopics, refusedConsumer } from "./refusals";
 import { Signal } from "./signal";
 import type { Header, KafkaError, Reader, Rec, Settings, Take, TakeBatches } from "./transport";
@@ -42,7 +43,8 @@ interface Change {
 export class LibrdkafkaReader implements Reader {
   #consumer: KafkaConsumer;
   readonly #brokers = new BrokerWatcher();
-  #hasForgottenBrokers = false;
+  /** Why the consumer must be replaced. While there is a reason, its records are not handed out. */
+  readonly #replacementReasons = new Set<string>();
   #isDisconnecting = false;
   #release: NodeJS.Timeout | undefined;
   readonly #partitions = new Map<string, Partition>();
@@ -76,7 +78,7 @@ export class LibrdkafkaReader implements Reader {
 
   #createConsumer(): KafkaConsumer {
     const consumer = librdkafka.createClient("KafkaConsumer", {
-      ...this.settings,
+      ...withTopicLog(this.settings),
       "statistics.interval.ms": STATISTICS_MS,
       rebalance_cb: (change: KafkaError, places: TopicPartition[]) => this.#onRebalance(change.code === REVOKE_PARTITIONS, places),
       // Known to the binding's own consumers alone: without it, records wait for the end of a rest.
@@ -84,7 +86,11 @@ export class LibrdkafkaReader implements Reader {
     });
     consumer.on("partition.eof", (end) => this.#ends.push(end));
     consumer.on("event.stats", ({ message }) => {
-      if (this.#brokers.showsLoss(message)) this.#hasForgottenBrokers = true;
+      if (this.#brokers.showsLoss(message)) this.#replacementReasons.add("librdkafka has forgotten all brokers");
+    });
+    consumer.on("event.log", ({ message }) => {
+      const topic = recreatedTopic(message);
+      if (topic) this.#rewind(topic);
     });
     consumer.setDefaultConsumeTimeout(0);
     return consumer;
@@ -170,23 +176,44 @@ export class LibrdkafkaReader implements Reader {
     while (!this.#isOver) {
       const records = await this.#consume();
       this.#rested.clear();
-      if (!this.#stopping) this.#handOut(records);
+      if (!this.#stopping && !this.#replacementReasons.size) this.#handOut(records);
       this.#carryOut();
       this.#store();
       // Records that wait for long cost more than they need, so the next ones come when a partition has none left.
       await (records.length ? this.#rested : this.#news).wait(REST_MS);
       this.#applyBackpressure();
-      if (this.#hasForgottenBrokers && this.#topics.length && !this.#stopping) await this.#reconnect().catch(this.#fail);
+      if (this.#replacementReasons.size && this.#topics.length && !this.#stopping) await this.#reconnect().catch(this.#fail);
     }
     clearInterval(work);
   }
 
-  /** Goes on with a consumer that starts from `bootstrap.servers`. */
+  /**
+   * Commits offset 0 for the assigned partitions of a recreated topic. Kafka deletes a topic's offsets with it, but
+   * librdkafka may have committed an old one since.
+   */
+  #rewind(topic: string): void {
+    this.#replacementReasons.add(`${topic} was deleted and created again`);
+    for (const partition of this.#partitions.values()) {
+      if (partition.place.topic !== topic) continue;
+      partition.isDeleted = true;
+      const start = [{ ...partition.place, offset: 0 }];
+      try {
+        this.#consumer.offsetsStore(start);
+        // Automatic commits never go backwards.
+        this.#consumer.commit(start);
+      } catch (error) {
+        // It was just revoked, or the new topic is smaller.
+        this.log(7, String(error));
+      }
+    }
+  }
+
+  /** Goes on with a consumer that starts from `bootstrap.servers` and the committed offsets. */
   async #reconnect(): Promise<void> {
-    this.log(4, "librdkafka has forgotten all brokers, and another consumer takes over");
-    this.#hasForgottenBrokers = false;
+    for (const reason of this.#replacementReasons) this.log(4, `${reason}, and another consumer takes over`);
     await Promise.all([...this.#partitions.values()].map((partition) => partition.leave()));
     await this.#disconnect();
+    this.#replacementReasons.clear();
     this.#partitions.clear();
     this.#changes.length = 0;
     this.#ends.length = 0;
@@ -250,7 +277,7 @@ export class LibrdkafkaReader implements Reader {
   }
 
   #store(): void {
-    const done = [...this.#partitions.values()].filter((partition) => partition.next !== partition.stored);
+    const done = [...this.#partitions.values()].filter((partition) => partition.next !== partition.stored && !partition.isDeleted);
     if (!done.length) return;
     for (const partition of done) partition.stored = partition.next;
     try {

@@ -80,7 +80,8 @@ def test_stopping_takes_a_waiting_assignment_before_it_closes(make_consumer, sen
 
     class Watched(confluent_kafka.Consumer):
         def __init__(self, settings, **_):
-            super().__init__(settings)  # without a logger, librdkafka logs at once, not at the next poll
+            del settings["logger"]  # without one, librdkafka logs at once, not at the next poll
+            super().__init__(settings)
 
         def subscribe(self, *arguments, **callbacks):
             super().subscribe(*arguments, **callbacks)
