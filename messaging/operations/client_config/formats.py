@@ -188,6 +188,8 @@ def _python(config: ClientConfig) -> str:
     if registry.is_like_brokers:
         # Clients of the registry take certificates from files alone.
         names = [name for name in settings if name.endswith(".pem")]
+        if "ssl.key.pem" in names:
+            lines.append('pathlib.Path("key.pem").touch(mode=0o600)')
         lines += [f'pathlib.Path("{name[4:]}").write_text(kafka["{name}"])' for name in names]
         address |= {name.replace(".pem", ".location"): name[4:] for name in names}
     if registry.trust:

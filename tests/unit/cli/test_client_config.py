@@ -3,6 +3,7 @@
 import json
 import re
 import subprocess
+import sys
 
 import pytest
 from typer.testing import CliRunner
@@ -118,6 +119,17 @@ def test_python_output_is_accepted_by_the_platforms_own_clients(printed):
     assert not kafka.keys() & settings.PRODUCER.keys(), "that would be less safe than what they choose"
     assert (kafka["bootstrap.servers"], registry["url"]) == ("a:1", "http://r:1")
     assert names["producer"]["bootstrap.servers"] == "a:1"
+
+
+def test_python_output_writes_the_private_key_for_its_owner_alone(printed, tmp_path):
+    login, _ = PROFILES["mtls"]
+    stack = {"bootstrapServers": "a:1", "schemaRegistryUrl": "https://r:1", "authorities": CA}
+    code = printed("--user", "billing", login=login, **stack)
+
+    subprocess.run([sys.executable], input=code, text=True, cwd=tmp_path, umask=0o022, check=True)
+
+    assert (tmp_path / "key.pem").read_text().strip() == KEY
+    assert (tmp_path / "key.pem").stat().st_mode & 0o777 == 0o600
 
 
 def right(kind, name, operation="Read", pattern="Literal"):
