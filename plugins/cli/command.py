@@ -16,7 +16,7 @@ from messaging.texts.documents import read_yaml_strings
 from messaging.texts.text import LimitError
 from messaging.workspace import backends
 from messaging.workspace.stack_files import PROJECT_FILE, configuration, file_name, short_name
-from plugins.cli import closed_pipes, docker_check, find, passphrase, provide
+from plugins.cli import closed_pipes, docker_check, find, killed_saves, passphrase, provide
 from plugins.cli.request import read
 from plugins.cli.routing import Router
 
@@ -56,6 +56,7 @@ def set_defaults(cli: Path, arguments: Sequence[str], environment: MutableMappin
 
     settings = read_yaml_strings(project / PROJECT_FILE)
     available = backends.find(project, settings, environment)
+    killed_saves.clear(available)  # before routing, which may list the stacks
     backend, stack = Router(available=available, folder=project, cli=cli, environment=environment).route(
         request
     )

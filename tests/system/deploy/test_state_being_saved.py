@@ -1,6 +1,7 @@
 """A state in a folder, at the moment when Pulumi's save has emptied its `.attrs` file. No containers."""
 
 import re
+import shutil
 import time
 import uuid
 from types import SimpleNamespace
@@ -9,6 +10,7 @@ import pytest
 
 from messaging import waiting
 from messaging.stack import pulumi_cli
+from plugins.cli import find
 from tests.support import harness
 
 SECTION = "docs/operations.md#failed-to-load-checkpoint"
@@ -24,11 +26,16 @@ def project(tmp_path, monkeypatch):
     workspace.remove()
 
 
+def attributes_file(folder):
+    (file,) = folder.glob(".pulumi/stacks/*/dev.json.attrs")
+    return file
+
+
 def begin_save(project):
-    """Empties the file, and returns a function that ends the save."""
-    (file,) = project.root.glob(".pulumi/stacks/*/dev.json.attrs")
+    """Acts like a save that begins after the wrapper has looked. Returns a function that ends it."""
+    file = attributes_file(project.root)
     content = file.read_bytes()
-    file.write_bytes(b"")
+    file.write_bytes(b"\n")  # empty for Pulumi, but not for the wrapper
     return lambda *_: file.write_bytes(content)
 
 
@@ -51,8 +58,7 @@ def test_deploy_goes_on_once_the_state_is_saved(project):
     assert project.outputs() == {"deployed": True}
 
 
-def test_after_a_killed_save_the_errors_lead_to_a_command_that_brings_the_state_back(project):
-    state = pulumi_cli.export_state("dev")
+def test_an_error_that_stays_leads_to_the_manual(project):
     begin_save(project)
 
     with pytest.raises(pulumi_cli.PulumiError, match=SECTION):
@@ -60,6 +66,36 @@ def test_after_a_killed_save_the_errors_lead_to_a_command_that_brings_the_state_
     deploy = project.command(str(project.root / ".ci/deploy"), "dev", check=False)
     assert (deploy.code, SECTION in deploy.err) == (1, True), deploy.text
 
-    project.shell(re.search(r"find \.pulumi .*", (harness.ROOT / "docs/operations.md").read_text())[0])
+
+def test_commands_go_on_after_a_killed_save(project):
+    project.up()
+    state = pulumi_cli.export_state("dev")
+    file = attributes_file(project.root)
+
+    for command in (("cancel", "--yes"), ("stack", "ls"), ("preview", "--expect-no-changes")):
+        file.write_bytes(b"")
+        project.command("pulumi", *command)
 
     assert pulumi_cli.export_state("dev") == state
+
+
+def test_a_state_in_another_folder_is_read_after_a_killed_save(project, tmp_path_factory):
+    state = pulumi_cli.ask("stack", "export", "--stack", "dev")
+    folder = tmp_path_factory.mktemp("shared states")
+    shutil.copytree(project.root / ".pulumi", folder / ".pulumi")
+    attributes_file(folder).write_bytes(b"")
+
+    assert pulumi_cli.ask("stack", "export", "--stack", "dev", PULUMI_BACKEND_URL=f"file://{folder}") == state
+
+
+def test_the_manual_brings_the_state_back_for_a_plain_pulumi(project):
+    state = pulumi_cli.export_state("dev")
+    cli = find.chosen(project.variables())
+    backend = f"PULUMI_BACKEND_URL={project.root.as_uri()}"
+    export = (shutil.which("env"), backend, str(cli), "stack", "export", "--stack", "dev")
+    attributes_file(project.root).write_bytes(b"")
+    assert "failed to load checkpoint" in project.command(*export, check=False).err
+
+    project.shell(re.search(r"find \.pulumi .*", (harness.ROOT / "docs/operations.md").read_text())[0])
+
+    assert project.command(*export).json() == state
