@@ -90,7 +90,7 @@ export function connection(
     return settingsOf(kafka).then(({ settings, log }) => ({ kafka: withFamily(settings), registry: access(settings), log }));
   }
   const settings = complete(kafka);
-  return { kafka: settings, registry: access(settings), log: complain };
+  return { kafka: settings, registry: access(settings), log: settings["debug"] ? printLine : complain };
 }
 
 /** A SettingsError with all that librdkafka does not take. Those of a Kafka are known only when it is used. */
@@ -119,7 +119,11 @@ function environment(names: Record<string, string>): Settings {
 }
 
 function complain(severity: number, text: string): void {
-  if (severity <= 4) console.error(`Kafka: ${text}`);
+  if (severity <= 4) printLine(severity, text);
+}
+
+function printLine(_severity: number, text: string): void {
+  console.error(`Kafka: ${text}`);
 }
 
 /** Whether a producer writes a message once, however often it repeats a request. */

@@ -1,8 +1,11 @@
-/** Calls of the binding that run beside each other. */
+/** Calls of the binding that run beside each other, and its log. */
 const assert = require("node:assert/strict");
+const { once } = require("node:events");
+const { createServer } = require("node:net");
 const { test } = require("node:test");
 
 const librdkafka = require("../dist/librdkafka");
+const { connection } = require("../dist/settings");
 
 test("asking why topics are hidden ends, although the consumer is busy in another thread", { timeout: 10_000 }, async () => {
   const settings = { "group.id": "without-brokers" };
@@ -15,4 +18,26 @@ test("asking why topics are hidden ends, although the consumer is busy in anothe
 
   await librdkafka.stop(consumer);
   assert.deepEqual(await librdkafka.errorsOf(consumer, ["a"], 50), new Map([["a", undefined]]), "also after its end");
+});
+
+test("the setting debug prints librdkafka's debug lines, without the password", { timeout: 10_000 }, async (t) => {
+  const server = createServer((socket) => socket.destroy()).listen(0, "127.0.0.1");
+  t.after(() => server.close());
+  await once(server, "listening");
+  const { kafka, log } = connection({
+    "bootstrap.servers": `127.0.0.1:${server.address().port}`,
+    "security.protocol": "SASL_PLAINTEXT",
+    "sasl.mechanism": "PLAIN",
+    "sasl.username": "billing",
+    "sasl.password": "not-for-logs",
+    "group.id": "debugging",
+    debug: "all",
+  });
+  const printed = new Promise((resolve) => t.mock.method(console, "error", (line) => line.includes("sasl.password") && resolve(line)));
+  const consumer = librdkafka.createClient("KafkaConsumer", kafka);
+  t.after(() => librdkafka.stop(consumer));
+
+  await librdkafka.start(consumer, kafka, log, () => undefined);
+
+  assert.doesNotMatch(await printed, /not-for-logs/);
 });
