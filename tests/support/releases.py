@@ -35,7 +35,9 @@ ELEVENTH_VERSION = "5c1fb544"
 """The last commit of 0.10.0."""
 TWELFTH_VERSION = "1514a72a"
 """The last commit of 0.10.1."""
-LAST_RELEASE = "435c70e7"
+THIRTEENTH_VERSION = "435c70e7"
+"""The last commit of 0.10.2."""
+LAST_RELEASE = "b7b99efd"
 """The last commit of the version before this one. The gate upgrades from it."""
 WITH_TODAYS_KAFKA = (
     FOURTH_VERSION,
@@ -47,6 +49,7 @@ WITH_TODAYS_KAFKA = (
     TENTH_VERSION,
     ELEVENTH_VERSION,
     TWELFTH_VERSION,
+    THIRTEENTH_VERSION,
     LAST_RELEASE,
 )
 """The releases whose brokers an upgrade does not restart."""

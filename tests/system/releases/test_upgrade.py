@@ -27,6 +27,7 @@ from tests.support.releases import (
     SIXTH_VERSION,
     TENTH_VERSION,
     THIRD_VERSION,
+    THIRTEENTH_VERSION,
     TWELFTH_VERSION,
     WITH_TODAYS_KAFKA,
     install,
@@ -68,6 +69,7 @@ def deploy(release: str, earlier: Workspace) -> None:
         TENTH_VERSION,
         ELEVENTH_VERSION,
         TWELFTH_VERSION,
+        THIRTEENTH_VERSION,
         pytest.param(LAST_RELEASE, id="last_release"),
     ],
 )
