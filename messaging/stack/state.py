@@ -224,7 +224,8 @@ def refuse_locked(stack: str, project: str) -> str:
     backend = str(json.loads(pulumi_cli.ask("whoami", "--json", PULUMI_STACK=stack))["url"])
     if backend.startswith(FOLDER):
         folder = folder_of(backend) / "locks" / "organization" / project / short_name(stack)
-        holders = [str(lock) for lock in folder.glob("*.json")]
+        # A run that was killed while it wrote its lock leaves a .tmp file, which Pulumi also takes for one.
+        holders = [str(lock) for lock in folder.glob("*") if lock.suffix in {".json", ".tmp"}]
     else:
         holders = _in_cloud(stack) if backend.startswith(CLOUD) else _in_storage(stack)
     if holders:

@@ -10,6 +10,7 @@ import pytest
 
 from messaging import waiting
 from messaging.stack import pulumi_cli
+from messaging.stack.state import LockedError, refuse_locked
 from plugins.cli import find
 from tests.support import harness
 
@@ -99,3 +100,17 @@ def test_the_manual_brings_the_state_back_for_a_plain_pulumi(project):
     project.shell(re.search(r"find \.pulumi .*", (harness.ROOT / "docs/operations.md").read_text())[0])
 
     assert project.command(*export).json() == state
+
+
+def test_a_half_written_lock_is_reported_with_the_command_that_removes_it(project):
+    lock = project.root / f".pulumi/locks/organization/messaging/dev/{uuid.uuid4()}.json.18c5.tmp"
+    lock.parent.mkdir(parents=True, exist_ok=True)
+    lock.touch()
+    assert "unexpected end of JSON input" in project.up(check=False).text
+
+    with pytest.raises(LockedError) as refusal:
+        refuse_locked("dev", "messaging")
+    project.command(*re.search(r"`(pulumi .+?)`", str(refusal.value))[1].split(), "--yes")
+
+    refuse_locked("dev", "messaging")
+    project.up()
