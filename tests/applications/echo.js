@@ -1,20 +1,10 @@
-/** The same as echo.py, with the Node.js client. */
+/** Sends a reading for each line of its input, and prints the sensor of each one that it consumes. */
 const { createInterface } = require("node:readline");
 
 const { ErrorHandlingService, Producer } = require("../../clients/node");
 
-const kafka = JSON.parse(process.argv[2]);
-
-async function main() {
-  const service = new ErrorHandlingService(kafka, { plain: true, enableDLQ: false });
-  const consuming = service.consume("echo", "echo", (message) => console.log(`read ${message.value}`));
-  const producer = new Producer(kafka);
-  const deliveries = [];
-  for await (const line of createInterface({ input: process.stdin })) deliveries.push(producer.sendBytes("echo", Buffer.from(line)));
-  await Promise.all(deliveries);
-  await producer.close();
-  await service.stop();
-  await consuming;
-}
-
-main();
+const producer = new Producer();
+createInterface(process.stdin).on("line", (line) => {
+  producer.send("sensor-data", { sensor_id: line, timestamp: 1, value: 1.5, unit: "celsius" });
+});
+new ErrorHandlingService().consume("sensor-data", process.argv[2], (message) => console.log("read", message.value.sensor_id));

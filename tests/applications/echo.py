@@ -1,22 +1,20 @@
-"""Writes each line of its input to the topic `echo`, and prints what it reads there. echo.py SETTINGS"""
+"""Sends a reading for each line of its input, and prints the sensor of each one that it consumes."""
 
-import json
 import sys
 import threading
 
 from messaging.client import Consumer, Producer
 
-kafka = json.loads(sys.argv[1])
+
+def send() -> None:
+    with Producer() as producer:
+        for line in sys.stdin:
+            producer.send(
+                "sensor-data", {"sensor_id": line.strip(), "timestamp": 1, "value": 1.5, "unit": "celsius"}
+            )
 
 
-def show(message):
-    sys.stdout.write(f"read {message.value.decode()}\n")
-    sys.stdout.flush()
-
-
-consumer = Consumer("echo", "echo", show, kafka=kafka, plain=True, dead_letters=False)
-threading.Thread(target=consumer.run).start()
-with Producer(kafka) as producer:
-    for line in sys.stdin:
-        producer.send_bytes("echo", line.strip().encode())
-consumer.stop()
+threading.Thread(target=send, daemon=True).start()
+Consumer(
+    "sensor-data", sys.argv[1], lambda message: sys.stderr.write(f"read {message.value['sensor_id']}\n")
+).run()

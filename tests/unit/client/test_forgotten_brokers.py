@@ -23,8 +23,8 @@ FORGETFUL = {
 @pytest.mark.parametrize(
     "program",
     [
-        pytest.param((sys.executable, APPLICATIONS / "echo.py"), id="python"),
-        pytest.param(("node", APPLICATIONS / "echo.js"), id="node", marks=harness.needs("node", "npm")),
+        pytest.param((sys.executable, APPLICATIONS / "round_trip.py"), id="python"),
+        pytest.param(("node", APPLICATIONS / "round_trip.js"), id="node", marks=harness.needs("node", "npm")),
     ],
 )
 def test_producer_and_consumer_connect_again_and_keep_all_messages_in_order(program, tmp_path):
