@@ -19,6 +19,7 @@ from messaging.admin.cluster import KafkaReader
 from messaging.admin.scan import scan
 from messaging.admin.timed_reads import Deadline
 from messaging.backup.archive import records as partitions
+from messaging.kafka import cluster as nodes
 from messaging.registry.client import RegistryClient, SchemaReference
 from tests.support import cluster, harness, letters
 from tests.support.backups import Kafka, killed_after
@@ -121,6 +122,26 @@ class Platform:
         """How many dead letters a replay would send, and why it would skip the others."""
         rows = json.loads(self.run("dlq", "replay", "orders", "-o", "json"))
         return sorted((row["what"], row["messages"], row["group"]) for row in rows)
+
+
+class ProductionKafka(Kafka):
+    """Topics of one test on several brokers, which do not all learn of a change at the same moment."""
+
+    def delete(self, *topics):
+        super().delete(*topics)
+        for topic in topics:
+            self.wait_for_brokers(topic, exists=False)
+
+    def wait_for_brokers(self, topic, *, exists):
+        """Waits until all brokers know that a topic was created or deleted, and so does the shared reader."""
+
+        def all_agree():
+            brokers = self.cluster.addresses(Deadline(20))
+            listed = [topic in nodes.configuration(broker, nodes.TOPIC, [topic]) for broker in brokers]
+            return all(listed) if exists else not any(listed)
+
+        harness.wait_for(all_agree, f"the change of {topic} on all brokers", 30, pause=0.05)
+        self.cluster.metadata(Deadline(20), fresh=True)  # the reader's cache can be older than the change
 
 
 def fill(platform):
@@ -248,7 +269,7 @@ def test_an_interrupted_restore_into_a_new_platform_brings_back_records_offsets_
 def test_a_backup_keeps_a_key_whose_old_record_is_compacted_away_while_it_runs(
     production, tmp_path, monkeypatch
 ):
-    kafka = Kafka(cluster.bootstrap(production), tmp_path)
+    kafka = ProductionKafka(cluster.bootstrap(production), tmp_path)
     copy = partitions.copy
     eager = {"cleanup.policy": "compact", "segment.ms": "1000", "min.cleanable.dirty.ratio": "0.001"}
     topic = kafka.topic(eager)
@@ -278,7 +299,7 @@ def test_a_restore_while_a_broker_is_down_keeps_the_replicas_and_health_reports_
     production, tmp_path
 ):
     platform = Platform(production)
-    kafka = Kafka(cluster.bootstrap(production), tmp_path)
+    kafka = ProductionKafka(cluster.bootstrap(production), tmp_path)
     topic = "sensor-data"
 
     def metadata():
@@ -309,6 +330,7 @@ def test_a_restore_while_a_broker_is_down_keeps_the_replicas_and_health_reports_
 
     kafka.delete(topic)
     platform.run("topic", "create", topic, "-p", str(len(numbers)), "-r", "2", "-c", "retention.ms=-1")
+    kafka.wait_for_brokers(topic, exists=True)
     with killed_after(1), pytest.raises(KeyboardInterrupt):
         kafka.restore(file)
     (unfinished,) = findings("restore-unfinished")
