@@ -341,10 +341,10 @@ class Consumer:
             if partition.crash is not None:
                 raise partition.crash
             if partition.holds() and not partition.paused:
-                self._consumer.pause([TopicPartition(*topic_partition)])
+                _call_twice(self._consumer.pause, topic_partition)
                 partition.paused = True
             elif partition.paused and not partition.holds(0.25):
-                self._consumer.resume([TopicPartition(*topic_partition)])
+                _call_twice(self._consumer.resume, topic_partition)
                 partition.paused = False
 
     def _store_offsets(self, partitions: Mapping[tuple[str, int], AssignedPartition]) -> None:
@@ -393,6 +393,12 @@ class Consumer:
         for topic_partition in topic_partitions:
             if partition := self._partitions.pop((topic_partition.topic, topic_partition.partition), None):
                 partition.leave()
+
+
+def _call_twice(method: Callable[[list[TopicPartition]], None], topic_partition: tuple[str, int]) -> None:
+    """Pauses or resumes a partition. librdkafka drops such a call if a rebalance begins just then."""
+    for _ in range(2):
+        method([TopicPartition(*topic_partition)])
 
 
 def _topic_partition(record: Any) -> tuple[str, int] | None:

@@ -266,14 +266,17 @@ export class LibrdkafkaReader implements Reader {
   #applyBackpressure(): void {
     for (const partition of this.#partitions.values()) {
       if (partition.error !== undefined) this.#fail(partition.error);
-      if (!partition.isPaused && partition.held > MOST_HELD) {
-        this.#consumer.pause([partition.place]);
-        partition.isPaused = true;
-      } else if (partition.isPaused && partition.held < MOST_HELD / 4) {
-        this.#consumer.resume([partition.place]);
-        partition.isPaused = false;
-      }
+      if (!partition.isPaused && partition.held > MOST_HELD) this.#setPaused(partition, true);
+      else if (partition.isPaused && partition.held < MOST_HELD / 4) this.#setPaused(partition, false);
     }
+  }
+
+  /** Asks twice: librdkafka drops such a call without an error if a rebalance begins at the same moment. */
+  #setPaused(partition: Partition, isPaused: boolean): void {
+    const method = isPaused ? "pause" : "resume";
+    this.#consumer[method]([partition.place]);
+    this.#consumer[method]([partition.place]);
+    partition.isPaused = isPaused;
   }
 
   #store(): void {
@@ -319,10 +322,11 @@ export class LibrdkafkaReader implements Reader {
         for (const place of places) {
           this.#partitions.set(nameOf(place), new Partition(place, this.#take, () => this.#goOn(), this.#partitions));
         }
+        // A partition that was paused when it was revoked returns paused. Resume it before the assignment: afterwards,
+        // the call races with the start of its fetcher, and librdkafka may drop either one.
+        if (places.length) this.#consumer.resume(places);
         if (isCooperative) this.#consumer.incrementalAssign(places);
         else this.#consumer.assign(places);
-        // One that was paused when it went comes back paused.
-        if (places.length) this.#consumer.resume(places);
       }
     }
   }

@@ -326,3 +326,42 @@ def test_no_message_is_handled_or_committed_after_stop(broker, batches):
     (committed,) = other.committed([confluent_kafka.TopicPartition(name, 0)], 10)
     other.close()
     assert committed.offset == 10
+
+
+def test_a_paused_partition_is_read_although_one_resume_is_lost(make_consumer, send, monkeypatch):
+    """librdkafka drops a `resume` if a rebalance begins at the same moment."""
+    paused = threading.Event()
+    lost = threading.Event()
+    offsets = [send()]
+
+    class Losing(confluent_kafka.Consumer):
+        def pause(self, partitions):
+            super().pause(partitions)
+            paused.set()
+
+        def resume(self, partitions):
+            if paused.is_set() and not lost.is_set():
+                lost.set()
+            else:
+                super().resume(partitions)
+
+    def handle(message):
+        if message.offset == offsets[0]:
+            assert paused.wait(30)
+            offsets.append(send())
+        else:
+            handled.append(message.offset)
+            consumer.stop()
+
+    monkeypatch.setattr(confluent_kafka, "Consumer", Losing)
+    monkeypatch.setattr("messaging.client.partition.MOST_HELD", 1)
+    handled = []
+    consumer = make_consumer(handle)
+    watchdog = threading.Timer(30, consumer.stop)
+    watchdog.start()
+
+    consumer.run()
+
+    watchdog.cancel()
+    assert lost.is_set()
+    assert handled == offsets[1:]
