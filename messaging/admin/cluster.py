@@ -29,6 +29,8 @@ METADATA_SECONDS = 1.0
 SLACK_SECONDS = 0.2
 OPTIONAL_SECONDS = 1.0
 """How long a page waits for optional data."""
+_CATCH_UP_SECONDS = 0.1
+"""How long a broker that does not know a new topic gets before it is asked again."""
 _LIST_OFFSETS = 2
 _WITH_MAX_TIMESTAMP = 7
 _TAIL = 20
@@ -87,7 +89,14 @@ class KafkaReader:
 
     def topic_config(self, topic: str, deadline: Deadline) -> Settings:
         """Return the effective configuration of `topic`, by name."""
-        return self._configs(ResourceType.TOPIC, [topic], deadline)[topic]
+        while True:
+            try:
+                return self._configs(ResourceType.TOPIC, [topic], deadline)[topic]
+            except ReadError as error:
+                # Brokers learn of a new topic one by one, and the one that answered may be behind.
+                if not (_is_unknown_topic(error) and self._any_broker_knows(topic, deadline)):
+                    raise
+            time.sleep(_CATCH_UP_SECONDS)
 
     def broker_configs(self, brokers: Iterable[int], deadline: Deadline) -> dict[int, Settings]:
         """Return the effective configuration of each broker; brokers that do not answer are left out."""
@@ -186,6 +195,12 @@ class KafkaReader:
     def scan(self, begin: Offsets, end: Offsets, deadline: Deadline, most: float) -> Iterator[model.Record]:
         """Return the records of partitions, as :func:`scan` reads them, with small buffers."""
         return scan(self.client | _PAGE_READS, begin, end, deadline, most)
+
+    def _any_broker_knows(self, topic: str, deadline: Deadline) -> bool:
+        from messaging.kafka import cluster as nodes  # loaded late: short commands do not need it
+
+        answers = self.ask_brokers(lambda broker: nodes.configuration(broker, nodes.TOPIC, [topic]), deadline)
+        return any(answers.values())
 
     def _offers_max_timestamp(self, deadline: Deadline) -> bool:
         def ask(broker: Address) -> bool:
@@ -298,6 +313,11 @@ def _answers(futures: Mapping[Any, Future[Any]], deadline: Deadline) -> dict[Any
     if error is not None and not answers:
         raise error
     return answers
+
+
+def _is_unknown_topic(error: ReadError) -> bool:
+    cause = error.__cause__
+    return isinstance(cause, KafkaException) and cause.args[0].code() == KafkaError.UNKNOWN_TOPIC_OR_PART
 
 
 def _failure(error: KafkaException | KafkaError) -> str:

@@ -5,12 +5,14 @@ from concurrent.futures import Future
 from types import SimpleNamespace
 
 import pytest
-from confluent_kafka import Producer, TopicPartition
+from confluent_kafka import KafkaError, KafkaException, Producer, TopicPartition
+from confluent_kafka.admin import ConfigEntry
 
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.model import Watermarks
 from messaging.admin.scan import LateError, scan
 from messaging.admin.timed_reads import Deadline, ReadError
+from messaging.kafka import cluster as nodes
 from tests.support.closed_port import CLOSED_ADDRESS
 
 TOPIC = "readings"
@@ -90,6 +92,34 @@ def test_offsets_at_asks_for_the_time_and_omits_a_partition_without_a_later_mess
 
     monkeypatch.setattr(cluster, "_ask", list_offsets)
     assert cluster.offsets_at([(TOPIC, 0), (TOPIC, 1)], 5000, Deadline()) == {(TOPIC, 0): 7}
+
+
+def unknown_twice(cluster, monkeypatch, *, known_to):
+    """Lets a topic's first two descriptions fail as unknown, while only these brokers know it."""
+    answers = [Future() for _ in range(3)]
+    for answer in answers[:2]:
+        answer.set_exception(KafkaException(KafkaError(KafkaError.UNKNOWN_TOPIC_OR_PART)))
+    answers[2].set_result({"retention.ms": ConfigEntry("retention.ms", "-1", source=1)})
+    ports = {broker.port for broker in cluster.metadata(Deadline()).brokers if broker.id in known_to}
+    monkeypatch.setattr(cluster, "_ask", lambda *_: {TOPIC: answers.pop(0)})
+    monkeypatch.setattr(
+        nodes, "configuration", lambda broker, *_: {TOPIC: {}} if broker.port in ports else {}
+    )
+
+
+def test_reading_a_new_topics_settings_waits_for_a_broker_that_is_behind(cluster, monkeypatch):
+    unknown_twice(cluster, monkeypatch, known_to=[3])
+
+    (setting,) = cluster.topic_config(TOPIC, Deadline(20))
+
+    assert (setting.name, setting.value) == ("retention.ms", "-1")
+
+
+def test_reading_the_settings_of_a_topic_that_no_broker_knows_is_not_repeated(cluster, monkeypatch):
+    unknown_twice(cluster, monkeypatch, known_to=[])
+
+    with pytest.raises(ReadError, match="Unknown topic"):
+        cluster.topic_config(TOPIC, Deadline(20))
 
 
 def test_reads_without_a_broker_fail_in_time_and_name_the_address():
