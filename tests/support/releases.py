@@ -37,7 +37,9 @@ TWELFTH_VERSION = "1514a72a"
 """The last commit of 0.10.1."""
 THIRTEENTH_VERSION = "435c70e7"
 """The last commit of 0.10.2."""
-LAST_RELEASE = "b7b99efd"
+FOURTEENTH_VERSION = "b7b99efd"
+"""The last commit of 0.10.3."""
+LAST_RELEASE = "2e73fa94"
 """The last commit of the version before this one. The gate upgrades from it."""
 WITH_TODAYS_KAFKA = (
     FOURTH_VERSION,
@@ -50,6 +52,7 @@ WITH_TODAYS_KAFKA = (
     ELEVENTH_VERSION,
     TWELFTH_VERSION,
     THIRTEENTH_VERSION,
+    FOURTEENTH_VERSION,
     LAST_RELEASE,
 )
 """The releases whose brokers an upgrade does not restart."""

@@ -17,6 +17,7 @@ from tests.support.releases import (
     ELEVENTH_VERSION,
     FIFTH_VERSION,
     FIRST_VERSION,
+    FOURTEENTH_VERSION,
     FOURTH_VERSION,
     LAST_RELEASE,
     NINTH_VERSION,
@@ -70,6 +71,7 @@ def deploy(release: str, earlier: Workspace) -> None:
         ELEVENTH_VERSION,
         TWELFTH_VERSION,
         THIRTEENTH_VERSION,
+        FOURTEENTH_VERSION,
         pytest.param(LAST_RELEASE, id="last_release"),
     ],
 )
