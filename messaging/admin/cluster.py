@@ -17,7 +17,7 @@ from confluent_kafka.admin import AdminClient, ConfigResource, ConfigSource, Off
 from messaging.admin import model
 from messaging.admin.model import Described, Offsets, PartitionId, Settings, Watermarks
 from messaging.admin.scan import scan
-from messaging.admin.timed_reads import Deadline, ReadError
+from messaging.admin.timed_reads import Deadline, NotFoundError, ReadError
 from messaging.conventions.naming import OFFSETS_TOPIC
 from messaging.kafka.protocol import Address, Answer, NodeConnection, NodeError, first_answer, import_library
 from messaging.security.credentials import Credentials
@@ -88,14 +88,16 @@ class KafkaReader:
         return known
 
     def topic_config(self, topic: str, deadline: Deadline) -> Settings:
-        """Return the effective configuration of `topic`, by name."""
+        """Return the effective configuration of `topic`, by name; a NotFoundError if no broker knows it."""
         while True:
             try:
                 return self._configs(ResourceType.TOPIC, [topic], deadline)[topic]
             except ReadError as error:
-                # Brokers learn of a new topic one by one, and the one that answered may be behind.
-                if not (_is_unknown_topic(error) and self._any_broker_knows(topic, deadline)):
+                if not _is_unknown_topic(error):
                     raise
+            # Brokers learn of a new topic one by one, and the one that answered may be behind.
+            if not self._any_broker_knows(topic, deadline):
+                raise NotFoundError(f"the cluster has no topic {topic!r}")
             time.sleep(_CATCH_UP_SECONDS)
 
     def broker_configs(self, brokers: Iterable[int], deadline: Deadline) -> dict[int, Settings]:

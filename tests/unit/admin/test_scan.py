@@ -11,7 +11,7 @@ from confluent_kafka.admin import ConfigEntry
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.model import Watermarks
 from messaging.admin.scan import LateError, scan
-from messaging.admin.timed_reads import Deadline, ReadError
+from messaging.admin.timed_reads import Deadline, NotFoundError, ReadError
 from messaging.kafka import cluster as nodes
 from tests.support.closed_port import CLOSED_ADDRESS
 
@@ -115,10 +115,10 @@ def test_reading_a_new_topics_settings_waits_for_a_broker_that_is_behind(cluster
     assert (setting.name, setting.value) == ("retention.ms", "-1")
 
 
-def test_reading_the_settings_of_a_topic_that_no_broker_knows_is_not_repeated(cluster, monkeypatch):
+def test_reading_the_settings_of_a_topic_that_no_broker_knows_says_so_at_once(cluster, monkeypatch):
     unknown_twice(cluster, monkeypatch, known_to=[])
 
-    with pytest.raises(ReadError, match="Unknown topic"):
+    with pytest.raises(NotFoundError, match=TOPIC):
         cluster.topic_config(TOPIC, Deadline(20))
 
 
