@@ -377,7 +377,9 @@ def free_offset() -> int:
     while True:
         # Not from `random`: runs side by side with the same seed would choose the same.
         offset = lowest + secrets.randbelow(width)
-        if all(is_free(port + offset) and port + offset not in REFUSED_BY_BROWSERS for port in PUBLISHED):
+        ports = [port + offset for port in PUBLISHED]
+        # At all addresses: some tests publish on Docker's bridge.
+        if all(is_free(port, "") and port not in REFUSED_BY_BROWSERS for port in ports):
             return offset
 
 
@@ -386,13 +388,13 @@ def _first_outgoing_port() -> int:
     return int(ports.read_text().split()[0]) if ports.exists() else 32768  # as in Docker's virtual machine
 
 
-def is_free(port: int) -> bool:
-    """Whether nothing listens on that port of the loopback address."""
+def is_free(port: int, address: str = "127.0.0.1") -> bool:
+    """Whether nothing listens on that port of the address; the empty one stands for all addresses."""
     if port > 65535:
         return False
     with socket.socket() as probe:
         try:
-            probe.bind(("127.0.0.1", port))
+            probe.bind((address, port))
         except OSError:
             return False
     return True

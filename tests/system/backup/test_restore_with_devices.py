@@ -168,10 +168,11 @@ def test_hold_refuses_a_misspelt_topic_and_resume_works_on_a_stopped_bridge(site
 @pytest.fixture
 def guest(deployed, tmp_path):
     """A stack whose Kafka, Schema Registry and MQTT broker are run by others; and the options for them."""
-    workspace = harness.new_workspace(tmp_path, f"t{uuid.uuid4().hex[:6]}")
     with ExitStack() as running:
         kafka = running.enter_context(foreign_cluster.running())
         registry = running.enter_context(Relay(deployed.workspace.port(8081)))
+        # After those two have taken their ports, so that the workspace chooses others.
+        workspace = harness.new_workspace(tmp_path, f"t{uuid.uuid4().hex[:6]}")
         port = workspace.port(1883)
         settings = "listener 1883\nallow_anonymous true\nmax_queued_messages 0"
         broker = harness.client().containers.run(
