@@ -31,6 +31,10 @@ OPTIONAL_SECONDS = 1.0
 """How long a page waits for optional data."""
 _CATCH_UP_SECONDS = 0.1
 """How long a broker that does not know a new topic gets before it is asked again."""
+_RETRY_SECONDS = 0.5
+"""A read that failed is repeated only if this much time is left."""
+_BROKER_LOST = ("_TRANSPORT", "_TIMED_OUT", "_DESTROY_BROKER")
+"""The broker that was asked has closed the connection, hangs, or has left the cluster."""
 _LIST_OFFSETS = 2
 _WITH_MAX_TIMESTAMP = 7
 _TAIL = 20
@@ -77,27 +81,34 @@ class KafkaReader:
         """Brokers and topics, at most METADATA_SECONDS old, or `fresh`."""
         until, known = self._known
         if fresh or known is None or until < time.monotonic():
+            was_connected = self._admin is not None
             try:
                 known = self._read_metadata(deadline)
             except ReadError:
-                # After an answer without brokers, as from one that was just unfrozen, the client finds none
-                # again; a new client starts from the bootstrap list.
+                # The client's broker may hang. And after an answer without brokers, as from one that was just
+                # unfrozen, the client finds none again. A new client starts from the bootstrap list.
                 self._admin = None
-                raise
+                if not was_connected or deadline.left() < _RETRY_SECONDS:
+                    raise
+                return self.metadata(deadline, fresh=True)
             self._known = (time.monotonic() + METADATA_SECONDS, known)
         return known
 
     def topic_config(self, topic: str, deadline: Deadline) -> Settings:
         """Return the effective configuration of `topic`, by name; a NotFoundError if no broker knows it."""
+        self.metadata(deadline)  # a cluster that does not answer at all is not asked again
         while True:
             try:
                 return self._configs(ResourceType.TOPIC, [topic], deadline)[topic]
             except ReadError as error:
-                if not _is_unknown_topic(error):
+                if _code(error) == "UNKNOWN_TOPIC_OR_PART":
+                    # Brokers learn of a new topic one by one, and the one that answered may be behind.
+                    if not self._any_broker_knows(topic, deadline):
+                        raise NotFoundError(f"the cluster has no topic {topic!r}") from None
+                elif _code(error) in _BROKER_LOST and deadline.left() >= _RETRY_SECONDS:
+                    self.metadata(deadline, fresh=True)  # names the broker that the client asks next
+                else:
                     raise
-            # Brokers learn of a new topic one by one, and the one that answered may be behind.
-            if not self._any_broker_knows(topic, deadline):
-                raise NotFoundError(f"the cluster has no topic {topic!r}")
             time.sleep(_CATCH_UP_SECONDS)
 
     def broker_configs(self, brokers: Iterable[int], deadline: Deadline) -> dict[int, Settings]:
@@ -317,9 +328,10 @@ def _answers(futures: Mapping[Any, Future[Any]], deadline: Deadline) -> dict[Any
     return answers
 
 
-def _is_unknown_topic(error: ReadError) -> bool:
+def _code(error: ReadError) -> str:
+    """Return the client's name for the cause of an error; empty if the client did not raise it."""
     cause = error.__cause__
-    return isinstance(cause, KafkaException) and cause.args[0].code() == KafkaError.UNKNOWN_TOPIC_OR_PART
+    return str(cause.args[0].name()) if isinstance(cause, KafkaException) else ""
 
 
 def _failure(error: KafkaException | KafkaError) -> str:
