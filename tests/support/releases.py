@@ -39,7 +39,9 @@ THIRTEENTH_VERSION = "435c70e7"
 """The last commit of 0.10.2."""
 FOURTEENTH_VERSION = "b7b99efd"
 """The last commit of 0.10.3."""
-LAST_RELEASE = "2e73fa94"
+FIFTEENTH_VERSION = "2e73fa94"
+"""The last commit of 0.10.4."""
+LAST_RELEASE = "350636f2"
 """The last commit of the version before this one. The gate upgrades from it."""
 WITH_TODAYS_KAFKA = (
     FOURTH_VERSION,
@@ -53,6 +55,7 @@ WITH_TODAYS_KAFKA = (
     TWELFTH_VERSION,
     THIRTEENTH_VERSION,
     FOURTEENTH_VERSION,
+    FIFTEENTH_VERSION,
     LAST_RELEASE,
 )
 """The releases whose brokers an upgrade does not restart."""

@@ -15,6 +15,7 @@ from tests.support import cluster, harness
 from tests.support.releases import (
     EIGHTH_VERSION,
     ELEVENTH_VERSION,
+    FIFTEENTH_VERSION,
     FIFTH_VERSION,
     FIRST_VERSION,
     FOURTEENTH_VERSION,
@@ -72,6 +73,7 @@ def deploy(release: str, earlier: Workspace) -> None:
         TWELFTH_VERSION,
         THIRTEENTH_VERSION,
         FOURTEENTH_VERSION,
+        FIFTEENTH_VERSION,
         pytest.param(LAST_RELEASE, id="last_release"),
     ],
 )
