@@ -119,7 +119,11 @@ def create(cluster: KafkaReader, admin: AdminClient, topics: Iterable[Mapping[st
     if faults:
         raise MessagingError("\n".join(faults))
     for topic in planned:
-        alter.create(admin, topic.name, topic.partitions, topic.replicas, topic.config)
+        try:
+            alter.create(admin, topic.name, topic.partitions, topic.replicas, topic.config)
+        except MessagingError as error:
+            # The cluster has just accepted the plan. If a broker was lost since, the topic may even exist.
+            raise MessagingError(f"{error}. Run the same command again") from None
         log.info("created %s", topic.name)
     if not until(lambda: all(_has_leaders(cluster, topic) for topic in planned), seconds=SECONDS, pause=0.2):
         raise MessagingError("the new topics have no leaders yet. Run the same command again")

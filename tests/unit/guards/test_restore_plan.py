@@ -4,6 +4,7 @@ from dataclasses import replace
 from unittest.mock import Mock
 
 import pytest
+from confluent_kafka import KafkaError, KafkaException
 
 from messaging.admin.model import Group, PartitionMetadata, TopicMetadata
 from messaging.backup import checkpoints
@@ -110,6 +111,32 @@ def test_restore_writes_nothing_if_the_cluster_changed_since_the_plan(store, kaf
         work.execute()
 
     assert MESSAGES[0] not in kafka.values("orders")
+
+
+@pytest.mark.parametrize("code", [KafkaError._TRANSPORT, KafkaError.TOPIC_ALREADY_EXISTS])
+def test_a_restore_that_loses_the_answer_to_a_new_topic_advises_a_second_run_that_works(
+    store, kafka, monkeypatch, code
+):
+    source = points.source(store, save(store, config={"retention.ms": "-1"}))
+    create_topics = kafka.create_topics
+
+    def unanswered(topics, *, validate_only, **_):
+        answers = create_topics(topics, validate_only=validate_only)
+        if not validate_only:
+            answers["orders"] = Mock(result=Mock(side_effect=KafkaException(KafkaError(code))))
+        return answers
+
+    def run():
+        work = Restore(source, kafka, kafka, None, parts=(), chosen=())
+        work.plan()
+        work.execute()
+
+    monkeypatch.setattr(kafka, "create_topics", unanswered)
+    with pytest.raises(MessagingError, match="same command again"):
+        run()
+    run()
+
+    assert kafka.values("orders") == MESSAGES
 
 
 def test_restore_of_records_from_a_backup_without_any_is_refused(store, kafka):
