@@ -68,7 +68,9 @@ def reachable_watermarks(
             )
         return all(partition in marks for partition in wanted)
 
-    until(has_all, seconds=seconds)
+    if not until(has_all, seconds=seconds):
+        # One request to a lost leader can use up the time, while another broker takes over.
+        has_all()
     return {partition: marks[partition] for partition in wanted if partition in marks}
 
 

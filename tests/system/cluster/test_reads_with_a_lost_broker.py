@@ -4,15 +4,17 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
 import pytest
+from confluent_kafka import ElectionType
+from confluent_kafka.admin import AdminClient
 
 from messaging.admin.cluster import KafkaReader
-from messaging.admin.lookup import deadline
+from messaging.admin.lookup import deadline, watermarks
 from messaging.stack.connection import CALL_SECONDS
 from tests.support import cluster, hanging, harness
 
 pytestmark = pytest.mark.timeout(900)
 
-TOPIC = "sensor-data"
+LOST = 2
 READERS = 16
 """Each client asks a broker of its own choice, so some of them will ask the one that is lost."""
 
@@ -36,25 +38,41 @@ def killed(container):
         container.start()
 
 
+def topics(reader):
+    return [topic for topic in reader.metadata(deadline(), fresh=True).topics.values() if not topic.internal]
+
+
+def wait_until_whole(reader):
+    """Waits until all replicas are in sync, and the broker that an earlier test has lost leads again."""
+    admin = AdminClient(reader.client)
+
+    def is_whole():
+        admin.elect_leaders(ElectionType.PREFERRED).result()
+        every = [partition for topic in topics(reader) for partition in topic.partitions]
+        return all(len(each.isr) == 3 for each in every) and any(each.leader == LOST for each in every)
+
+    harness.wait_for(is_whole, f"replicas in sync, and a partition that broker {LOST} leads", 180, pause=1)
+
+
+def names(reader):
+    return [topic.name for topic in topics(reader)]
+
+
 def settings(reader):
-    return reader.topic_config(TOPIC, deadline())
+    return reader.topic_config("sensor-data", deadline())
 
 
-def partitions(reader):
-    return [each.id for each in reader.metadata(deadline(), fresh=True).topics[TOPIC].partitions]
+def offsets(reader):
+    known = reader.metadata(deadline()).topics.values()
+    return watermarks(reader, [key for topic in known if not topic.internal for key in topic.partition_ids])
 
 
-@pytest.mark.parametrize("read", [settings, partitions])
+@pytest.mark.parametrize("read", [names, settings, offsets])
 @pytest.mark.parametrize("lost", [hanging.paused, killed])
 def test_another_broker_answers_in_place_of_the_lost_one(platform, lost, read):
     readers = [KafkaReader(cluster.bootstrap(platform), call_seconds=CALL_SECONDS) for _ in range(READERS)]
-
-    def is_in_sync():
-        topic = readers[0].metadata(deadline(), fresh=True).topics[TOPIC]
-        return all(len(partition.isr) == 3 for partition in topic.partitions)
-
-    harness.wait_for(is_in_sync, "replicas in sync", 180, pause=1)
+    wait_until_whole(readers[0])
     before = [read(reader) for reader in readers]
 
-    with lost(platform.container(hanging.BROKERS[2])), ThreadPoolExecutor(READERS) as threads:
+    with lost(platform.container(hanging.BROKERS[LOST])), ThreadPoolExecutor(READERS) as threads:
         assert [*threads.map(read, readers)] == before
