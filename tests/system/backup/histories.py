@@ -15,7 +15,9 @@ from unittest.mock import patch
 from messaging.backup.archive import snapshot
 from messaging.backup.archive.archive import ArchiveReader, ArchiveWriter
 from messaging.backup.log import batches
+from messaging.backup.rounds import schema_reader
 from messaging.messages.replay import messages
+from messaging.registry.transport import ANSWER_SECONDS
 from tests.support.backups import killed_after
 from tests.system.backup.history_kafka import SECONDS, Kafka, Member, number_of, until
 from tests.system.backup.history_model import (
@@ -237,8 +239,11 @@ class History:
         running = [*self._members]
         self.stop(*running)
         site = self._kafka.site
-        outcome = site.start(self._kafka.subjects).take()
-        assert not outcome.problems
+        # Apicurio drops a request now and then. The service leaves the schemas to its next round then, but
+        # the model needs them in this point: wait until the client has sent the request again.
+        with patch.object(schema_reader, "LONG_SECONDS", 2 * ANSWER_SECONDS):
+            outcome = site.start(self._kafka.subjects).take()
+        assert not outcome.problems, outcome.problems
         self._backups.append(
             ((site.store.location.to, "--at", f"@{outcome.point.time}"), self._model.take_a_point())
         )
