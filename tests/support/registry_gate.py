@@ -10,12 +10,14 @@ from tests.support.http_server import serving
 
 
 @contextmanager
-def gate(registry):
-    """A proxy for a registry. It answers 503 until its event is set."""
+def gate(registry, *, hangs=False):
+    """A proxy for a registry. Until its event is set, it answers 503, or with `hangs` not at all."""
     opened = threading.Event()
 
     class Handler(BaseHTTPRequestHandler):
         def do_GET(self):
+            if hangs:
+                opened.wait()
             answer = requests.get(registry + self.path, timeout=30) if opened.is_set() else None
             self.send_response(503 if answer is None else answer.status_code)
             self.end_headers()
@@ -25,4 +27,7 @@ def gate(registry):
             pass
 
     with serving(Handler) as port:
-        yield f"http://127.0.0.1:{port}", opened
+        try:
+            yield f"http://127.0.0.1:{port}", opened
+        finally:
+            opened.set()

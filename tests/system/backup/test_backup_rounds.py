@@ -15,6 +15,7 @@ import pytest
 from messaging.admin.alter import groups
 from messaging.backup import replays
 from messaging.backup.log import brokers
+from messaging.backup.restore import points
 from messaging.backup.rounds import copying
 from messaging.backup.rounds.rounds import ForeignHistoryError
 from messaging.backup.store import StoreError
@@ -27,6 +28,7 @@ from messaging.services.settings_file import VARIABLE
 from messaging.streams.dead_letters import queue_names
 from tests.support import harness
 from tests.support.older_broker import OlderBroker
+from tests.support.registry_gate import gate
 from tests.support.rounds import Site, numbered, span_of
 
 pytestmark = pytest.mark.filterwarnings("ignore:(read|open)_text is deprecated")  # kafka-python's
@@ -220,6 +222,28 @@ def test_a_registry_that_is_down_holds_up_no_record_and_its_last_schemas_stay(si
     assert outcome.point.schemas_at == rounds.newest.schemas_at
     subjects = site.store.document(outcome.point.documents["schemas"])
     assert "sensor-data-value" in {subject["subject"] for subject in subjects}
+
+
+def test_a_point_has_its_records_while_the_registry_hangs_and_a_later_one_gets_the_schemas(site, platform):
+    def warns_of_schemas(point):
+        return any("schemas" in text for _, text in points.source(site.store, point).warnings)
+
+    topic = site.topic()
+    with (
+        gate(f"http://localhost:{platform.port(8081)}", hangs=True) as (url, opened),
+        closing(RegistryClient(url)) as registry,
+    ):
+        rounds = site.start(registry)
+        opened.set()
+        harness.wait_for(lambda: rounds.take().point.schemas_at, "the schemas")
+        opened.clear()
+        site.write(topic, [b"new"])
+        assert site.values(rounds.take().point, topic) == [b"new"]
+        assert warns_of_schemas(rounds.take().point)
+
+        opened.set()
+        site.write(topic, [b"newer"])
+        harness.wait_for(lambda: not warns_of_schemas(rounds.take().point), "a point with current schemas")
 
 
 def test_a_platform_that_shares_no_topic_id_with_the_store_writes_nothing(site):
