@@ -16,6 +16,8 @@ from tests.support import deleted_topics, devices, harness
 STREAM = "sensor-data"
 QUEUE = "sensor-data.dlq.validation_error"
 BRIDGE = "mqtt-bridge-dev"
+CHECK_OF_NEW_BACKUP = "messaging backup status --stack prod"
+"""The command of "Recovery by hand" before which its reader waits for a point."""
 _ROUND_SECONDS = 0.5
 
 

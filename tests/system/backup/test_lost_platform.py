@@ -31,7 +31,7 @@ from messaging.security import credentials
 from messaging.stack import Stack
 from tests.support import backends, cluster, harness, letters
 from tests.support.relay import Relay
-from tests.support.restore_site import printed
+from tests.support.restore_site import CHECK_OF_NEW_BACKUP, printed
 from tests.support.traffic import QUIET
 
 pytestmark = [
@@ -110,6 +110,8 @@ class Site:
         shutil.copy(old.workspace.root / f"Pulumi.{stack}.yaml", root)
         self.workspace.instance, self.workspace.offset = old.workspace.instance, old.workspace.offset
         for line in printed("restore.md", "Recovery by hand"):
+            if line == CHECK_OF_NEW_BACKUP:
+                self.wait_for_point()
             own = line.replace("s3://acme-kafka/prod-2", self.to).replace("s3://acme-kafka/prod", old.to)
             own = own.replace(" prod", f" {stack}").replace("pulumi up", "pulumi up --yes")
             with timed(line):

@@ -12,7 +12,7 @@ from messaging.conventions.naming import data_volume
 from tests.support import devices, foreign_cluster, harness
 from tests.support.backups import KILLED_AFTER_A_BATCH
 from tests.support.relay import Relay
-from tests.support.restore_site import BRIDGE, QUEUE, STREAM, Site, printed
+from tests.support.restore_site import BRIDGE, CHECK_OF_NEW_BACKUP, QUEUE, STREAM, Site, printed
 
 pytestmark = pytest.mark.timeout(900)
 
@@ -126,6 +126,8 @@ def test_the_runbook_of_a_lost_platform_loses_nothing(site, has_state):
         for line in printed("restore.md", "Recovery by hand"):
             if has_state and line.startswith("pulumi config"):
                 site.run("messaging repair --accept-loss --without-schemas --stack prod")
+            if line == CHECK_OF_NEW_BACKUP:
+                site.wait_for_point()
             site.run(line)
             if "--exclude" in line:
                 harness.wait_for(lambda: site.health()["bridge"]["connected"], "the subscription")
@@ -143,6 +145,8 @@ def test_a_bridge_that_outlives_kafkas_volume_keeps_its_open_writes_out_of_the_n
         assert site.stored(STREAM) == []
         site.choose_new_store()
         for line in printed("restore.md", "Recovery by hand"):
+            if line == CHECK_OF_NEW_BACKUP:
+                site.wait_for_point()
             site.run(line)
 
     site.assert_each_message_is_stored_once()
