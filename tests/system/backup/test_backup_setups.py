@@ -6,6 +6,7 @@ Takes 20 minutes; the hosts take root.
 """
 
 import json
+import shlex
 import shutil
 import time
 import uuid
@@ -17,6 +18,7 @@ import yaml
 from tests.support import cluster, dashboards, harness, machines, programs
 from tests.support.applications import settings, written
 from tests.support.elsewhere import ADOPTED
+from tests.support.restore_site import printed
 
 EXAMPLE = harness.ROOT / "examples" / "pulumi"
 READINGS = [
@@ -124,9 +126,11 @@ def test_restore_works_after_everything_but_the_state_was_lost(tmp_path, folder,
         service = workspace.container("kafka-backup" if stack == "prod" else "kafka-backup-dev")
         harness.wait_for(lambda: b"another" in service.logs(), "the service's refusal")
         workspace.configure("backup.to", str(tmp_path / "backup-2"))
-        workspace.up("--skip-preview", "--exclude", "**:Subject::**", "--exclude-dependents")
+        (deploy,) = (line for line in printed("restore.md", "Recovery by hand") if "--exclude" in line)
+        workspace.up("--skip-preview", *shlex.split(deploy.removeprefix("pulumi up --stack prod")))
         assert sorted(folder.glob("points/*")) == objects
         workspace.command("messaging", "restore", str(folder), "--execute")
+        assert not list(tmp_path.glob("backup-2/points/*")), "a point lacks the restored messages"
         workspace.up("--skip-preview")
         assert workspace.command("messaging", "schema", "list", "-o", "json").json() == schemas
 

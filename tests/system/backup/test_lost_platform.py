@@ -117,6 +117,8 @@ class Site:
             with timed(line):
                 done = self.workspace.shell(own, timeout=1200)
             report(done.text if "restore" in line else "")
+            if "--execute" in line:
+                assert self.store.newest() is None, "a point lacks the restored messages"
         self.connect()
 
     def write_keys(self):

@@ -5,6 +5,7 @@ import shutil
 import signal
 import uuid
 from contextlib import ExitStack
+from pathlib import Path
 
 import pytest
 
@@ -132,6 +133,8 @@ def test_the_runbook_of_a_lost_platform_loses_nothing(site, has_state):
             if "--exclude" in line:
                 harness.wait_for(lambda: site.health()["bridge"]["connected"], "the subscription")
                 afterwards.enter_context(site.publishing())
+            if "--execute" in line:
+                assert not list(Path(site.store).glob("points/*")), "a point lacks the restored messages"
 
     site.assert_each_message_is_stored_once()
 
