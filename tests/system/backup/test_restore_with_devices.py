@@ -86,7 +86,7 @@ def test_a_killed_partial_restore_keeps_even_a_recreated_bridge_on_hold(site):
         killed = site.workspace.command("python", "-c", KILLED_AFTER_A_BATCH, *restore.split(), check=False)
         assert killed.code == -signal.SIGKILL, killed.text
         half = sorted(site.stored(STREAM))
-        site.workspace.container(BRIDGE).remove(force=True)
+        site.workspace.container(BRIDGE).remove(force=True, v=True)
         site.run("messaging repair")
         devices.wait_until_connected(site.workspace)
         assert site.held() == {STREAM, QUEUE}
@@ -134,13 +134,13 @@ def test_the_runbook_of_a_lost_platform_loses_nothing(site, has_state):
                 harness.wait_for(lambda: site.health()["bridge"]["connected"], "the subscription")
                 afterwards.enter_context(site.publishing())
             if "--execute" in line:
-                assert not list(Path(site.store).glob("points/*")), "a point lacks the restored messages"
+                assert not list(Path(site.store).glob("points/*")), "the new backup started too early"
 
     site.assert_each_message_is_stored_once()
 
 
 def test_a_bridge_that_outlives_kafkas_volume_keeps_its_open_writes_out_of_the_new_topics(site):
-    site.workspace.container("kafka-dev").remove(force=True)
+    site.workspace.container("kafka-dev").remove(force=True, v=True)
     harness.client().volumes.get(data_volume(site.workspace.name("kafka-dev"))).remove()
 
     with site.publishing():

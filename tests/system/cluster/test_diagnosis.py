@@ -47,7 +47,7 @@ def stop(platform, name):
 
 
 def remove(platform, name):
-    platform.container(name).remove(force=True)
+    platform.container(name).remove(force=True, v=True)
 
 
 def disconnect(platform, name):
