@@ -17,7 +17,7 @@ STREAM = "sensor-data"
 QUEUE = "sensor-data.dlq.validation_error"
 BRIDGE = "mqtt-bridge-dev"
 CHECK_OF_NEW_BACKUP = "messaging backup status --stack prod"
-"""The command of "Recovery by hand" before which its reader waits for a point."""
+"""The last command of "Recovery by hand". The runbook says to wait for a point before it."""
 _ROUND_SECONDS = 0.5
 
 

@@ -130,7 +130,7 @@ def test_restore_works_after_everything_but_the_state_was_lost(tmp_path, folder,
         workspace.up("--skip-preview", *shlex.split(deploy.removeprefix("pulumi up --stack prod")))
         assert sorted(folder.glob("points/*")) == objects
         workspace.command("messaging", "restore", str(folder), "--execute")
-        assert not list(tmp_path.glob("backup-2/points/*")), "a point lacks the restored messages"
+        assert not list(tmp_path.glob("backup-2/points/*")), "the new backup started too early"
         workspace.up("--skip-preview")
         assert workspace.command("messaging", "schema", "list", "-o", "json").json() == schemas
 

@@ -118,7 +118,7 @@ class Site:
                 done = self.workspace.shell(own, timeout=1200)
             report(done.text if "restore" in line else "")
             if "--execute" in line:
-                assert self.store.newest() is None, "a point lacks the restored messages"
+                assert self.store.newest() is None, "the new backup started too early"
         self.connect()
 
     def write_keys(self):
