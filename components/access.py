@@ -91,26 +91,17 @@ class Rights(pulumi.ComponentResource):
 
     def grant(self, rules: Sequence[AclRule]) -> None:
         """Declares the ACLs of ``rules``. They wait for this program's own ACLs on the same resources."""
-        own = self._own_acls(rules, parent=self, other_parent=self._platform)
+        own = self._own_acls(rules, parent=self)
         options = pulumi.ResourceOptions(parent=self, provider=self._kafka, depends_on=own)
         for rule in rules:
             acl(rule, self._existing.principal(rule.user), options, self._prefix)
 
     def before_client(self, rules: Sequence[AclRule]) -> list[pulumi.Resource]:
         """Returns this program's own ACLs, which must exist before those of a ``Client``."""
-        return self._own_acls(rules, parent=self._platform, other_parent=self)
+        return self._own_acls(rules, parent=self._platform)
 
-    def _own_acls(
-        self,
-        rules: Sequence[AclRule],
-        *,
-        parent: pulumi.Resource | None,
-        other_parent: pulumi.Resource | None,
-    ) -> list[pulumi.Resource]:
-        # Through a prefix, the catalogue and a Client can need the same ACL. It must stay one resource when
-        # it passes from one to the other, or the deletion of the old resource would remove it from Kafka.
-        aliases = [pulumi.Alias(parent=other_parent)] if other_parent else None
-        options = pulumi.ResourceOptions(parent=parent, provider=self._kafka, aliases=aliases)
+    def _own_acls(self, rules: Sequence[AclRule], *, parent: pulumi.Resource | None) -> list[pulumi.Resource]:
+        options = pulumi.ResourceOptions(parent=parent, provider=self._kafka)
         principal = self._existing.principal(self._existing.user)
         needed = own_rules(rules)
         for rule in needed:
@@ -149,10 +140,6 @@ def own_rules(rules: Iterable[AclRule]) -> list[AclRule]:
 
 def acl(rule: AclRule, principal: str, options: pulumi.ResourceOptions, prefix: str = "") -> kafka.Acl:
     """Declares the ACL that grants a rule to a principal."""
-    if rule.former_words:
-        # Without the alias, Pulumi would create the ACL again and then delete it with the old resource.
-        alias = pulumi.ResourceOptions(aliases=[pulumi.Alias(name=prefix + rule.former_words)])
-        options = pulumi.ResourceOptions.merge(options, alias)
     return kafka.Acl(
         prefix + rule.words,
         acl_principal=principal,

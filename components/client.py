@@ -152,8 +152,7 @@ class Client(pulumi.ComponentResource):
             for right, streams in used.items()
             for stream in streams
         ]
-        # No older stack has these ACLs under a former name.
-        named = {replace(rule, has_twin=True) for rule in rights.rules(entries, users)}
+        named = set(rights.rules(entries, users))
         deleted_with = applications.users
         acls: dict[rights.AclRule, pulumi.Resource] = {}
 

@@ -9,10 +9,10 @@ import pulumi
 
 from components import deployed_changes
 from components.deployed_comparison import recorded_sizes
-from components.dynamic.catalogue import PLATFORM, REGISTRY_MUST_ANSWER, CatalogueCheck
+from components.dynamic.catalogue import IN_CLUSTER, PLATFORM, REGISTRY_MUST_ANSWER, CatalogueCheck
 from components.dynamic.provider import PREVIEWING
 from components.dynamic.subject import Subject
-from components.event_stream import StreamTarget, has_fewer_queues, queue_classes
+from components.event_stream import StreamTarget, has_fewer_queues, queue_classes, queues_in_cluster
 from components.plan import teams as team_plan
 from components.plan.client import ClientAddresses
 from components.runtime import program_end, sdk
@@ -122,6 +122,7 @@ class Declarations:
     def check_of(self, declared: model.Catalogue, planned: Sequence[model.TopicSpec]) -> dict[str, Any]:
         """Returns the inputs of the ``StreamCheck`` of a catalogue's only entry."""
         (stream,) = declared.entries
+        quotas = sorted(quota.client for quota in stream.quotas)
         inputs = {
             **self.check_inputs,
             **self.target.registry.to_inputs(),
@@ -136,7 +137,9 @@ class Declarations:
             },
             PREVIEWING: pulumi.runtime.is_dry_run(),
             **recorded_sizes(planned, self.target.prefix),
-            **deployed_changes.in_kafka(planned, self.target.prefix, adopted=[*self.target.adopted]),
+            **deployed_changes.in_kafka(
+                planned, self.target.prefix, adopted=[*self.target.adopted], quotas=quotas
+            ),
             **deployed_changes.pending_subjects(declared.registered, self.target.prefix),
         }
         if not self.promises.has_other_topics:
@@ -147,7 +150,7 @@ class Declarations:
             "adopted": [name for name in stream.topic_names if name in self.target.adopted],
             "without": list(self.target.without),
             "overruled": {stream.name: overruled} if overruled else {},
-            "quotas": sorted(quota.client for quota in stream.quotas),
+            "quotas": quotas,
             REGISTRY_MUST_ANSWER: True,
         }
 
@@ -212,6 +215,7 @@ class Declarations:
             "deleted": list(self.deleted),
             "subjects": {},
             PLATFORM: self.label,
+            IN_CLUSTER: queues_in_cluster(self.target.prefix),
         }
         options = pulumi.ResourceOptions(parent=self.platform, protect=False)
         CatalogueCheck(f"{self.target.prefix}removals-check", inputs, options)

@@ -3,6 +3,7 @@
 import os
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 from components.dynamic.catalogue import PENDING
@@ -10,11 +11,12 @@ from components.dynamic.docker_drift import DECLARED
 from components.dynamic.kafka_drift import CHANGES
 from components.dynamic.stopped import KEPT
 from components.dynamic.subject import is_edited
+from components.moves import tracker
 from components.plan.blueprint import Blueprint, arguments, built_from
 from components.plan.platform import PlatformPlan
 from components.runtime import deployed
 from messaging.config.settings import Settings
-from messaging.conventions import tokens
+from messaging.conventions import kafka_objects, tokens
 from messaging.conventions.naming import (
     BROKER,
     BUILT_FROM_LABEL,
@@ -86,15 +88,17 @@ def in_kafka(
     *,
     adopted: Sequence[str] = (),
     deleted: Collection[str] = (),
+    quotas: Iterable[str] = (),
     with_logins: bool = False,
 ) -> dict[str, Any]:
     """Returns the input that says which topics this update changes. ``deleted`` are the confirmed names."""
     if not deployed.is_known():
         return {}
     changes: dict[str, Any] = {"created": [], "adopted": {}, "updated": [], "retention": {}}
+    in_state = partial(tracker.current().outputs_of, prefix=prefix)
     new = []
     for topic in topics:
-        if not (known := deployed.outputs(tokens.TOPIC, f"{prefix}{topic.name}-topic")):
+        if not (known := in_state(kafka_objects.topic(topic.name))):
             new.append(topic)
             continue
         settings = known.get("config") or {}
@@ -103,15 +107,14 @@ def in_kafka(
         }
         if (settings, known.get("partitions")) != (dict(topic.config), topic.partitions):
             changes["updated"].append(topic.name)
-    # With an alias, the state has a topic under another logical name.
-    elsewhere = {outputs.get("name") for outputs in deployed.all_of(tokens.TOPIC)} if new else set()
     for topic in new:
         if topic.name in adopted:
             changes["adopted"][topic.name] = topic.replication_factor
-        elif topic.name not in elsewhere:
+        else:
             changes["created"].append(topic.name)
     leaving = (topic for name in deleted for topic in (name, *queue_names(name, DeadLetterClass)))
-    changes["deleted"] = [name for name in leaving if deployed.has(tokens.TOPIC, f"{prefix}{name}-topic")]
+    changes["deleted"] = [name for name in leaving if in_state(kafka_objects.topic(name))]
+    changes["quotas"] = [client for client in quotas if in_state(kafka_objects.client_quota(client))]
     users = (outputs.get("username") for outputs in deployed.all_of(tokens.CREDENTIAL) if with_logins)
     changes["logins"] = [
         user for user in users if deployed.has(tokens.CREDENTIAL, f"{prefix}{user}-credential")

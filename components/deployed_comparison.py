@@ -1,5 +1,6 @@
 """Compares a plan with the deployed stack, to keep the first broker's name and to warn of deletions."""
 
+import re
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
 from typing import Any
@@ -7,11 +8,12 @@ from typing import Any
 import pulumi
 
 from components.dynamic.topics import RECORDED
+from components.moves import tracker
 from components.plan import bridge, service_settings
 from components.plan.platform import PlatformPlan
 from components.runtime import deployed
 from messaging.config.settings import Settings
-from messaging.conventions import tokens
+from messaging.conventions import kafka_objects, tokens
 from messaging.conventions.naming import MONITORING
 from messaging.report import partitions, retention
 from messaging.streams.model import TopicSpec
@@ -49,11 +51,36 @@ def brokers_settings(settings: Settings, prefix: str) -> tuple[Mapping[str, str]
     return before, settings.cluster.kafka_settings
 
 
+def deployed_topic(name: str, prefix: str) -> Mapping[str, Any]:
+    """Returns a topic's outputs in the state, under whatever URN; empty if the topic is new."""
+    return tracker.current().outputs_of(kafka_objects.topic(name), prefix)
+
+
+def unapproved_cuts(topic: TopicSpec, known: Mapping[str, Any], overrides: Collection[str]) -> dict[str, str]:
+    """Returns the properties by which a topic would shrink without an override, each with a warning.
+
+    The checks refuse that, but Pulumi skips them for ``--target`` and ``--exclude``. So the topic ignores
+    such a change. The program cannot refuse it: a refresh in the same run may find that the topic is gone.
+    """
+    cuts = {}
+    for key, noun, wanted in (
+        ("partitions", "partitions", topic.partitions),
+        ("replicationFactor", "replicas", topic.replication_factor),
+    ):
+        override = re.compile(rf"{re.escape(topic.name)} {noun} \d+ -> {wanted}")
+        if known.get(key, 0) > wanted and not any(map(override.fullmatch, overrides)):
+            cuts[key] = (
+                f"the state has {known[key]:g} {noun} of {topic.name}, and its stream declares {wanted}. "
+                "This run takes none away"
+            )
+    return cuts
+
+
 def recorded_sizes(topics: Iterable[TopicSpec], prefix: str) -> dict[str, Any]:
     """Returns the input by which a check compares deployed topics' sizes with Kafka's, if there are any."""
     sizes = {}
     for topic in topics:
-        known = deployed.outputs(tokens.TOPIC, f"{prefix}{topic.name}-topic")
+        known = deployed_topic(topic.name, prefix)
         if known.keys() >= {"partitions", "replicationFactor"}:
             sizes[topic.name] = {
                 "state": {"partitions": known["partitions"], "replicationFactor": known["replicationFactor"]},
@@ -65,11 +92,11 @@ def recorded_sizes(topics: Iterable[TopicSpec], prefix: str) -> dict[str, Any]:
 def warn_of_topic(
     resource: pulumi.Resource,
     topic: TopicSpec,
+    known: Mapping[str, Any],
     brokers: tuple[Mapping[str, str], Mapping[str, str]] | None,
     ignored: Collection[str],
 ) -> None:
     """Warns if a topic's new settings delete messages, or if more partitions move its keys."""
-    known = deployed.outputs(tokens.TOPIC, resource.pulumi_resource_name)
     sides = (known.get("config") or {}, topic.config)
     before, after = ({name: side[name] for name in side if name not in ignored} for side in sides)
     if known.get("name") == topic.name and (text := retention.of_topic(topic.name, before, after, brokers)):

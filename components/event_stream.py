@@ -9,11 +9,13 @@ import pulumi
 import pulumi_kafka as kafka
 
 from components import deployed_changes, deployed_comparison
-from components.dynamic.catalogue import REGISTRY_MUST_ANSWER, UNJUDGED, CatalogueCheck
+from components.dynamic.catalogue import IN_CLUSTER, REGISTRY_MUST_ANSWER, UNJUDGED, CatalogueCheck
 from components.dynamic.provider import PREVIEWING
 from components.dynamic.subject import Subject
 from components.dynamic.topics import TopicCheck
 from components.kafka_cluster import KafkaCluster
+from components.moves import tracker
+from components.runtime import deployed, program_end
 from components.runtime.options import component_options
 from messaging.config.settings import RegistryAccess
 from messaging.conventions import tokens
@@ -48,6 +50,8 @@ class StreamTarget:
     """Prefixes the logical names of topics and subjects, so that two clusters can have the same stream."""
     brokers: tuple[Mapping[str, str], Mapping[str, str]] | None = None
     """The brokers' settings as deployed and as planned; None if somebody else sets them."""
+    overrides: Collection[str] = ()
+    """The changes that the stack allows, although they lose data."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -89,29 +93,9 @@ class EventStream(pulumi.ComponentResource):
         super().__init__(tokens.EVENT_STREAM, name, summary, opts)
         target = args.target
         checks, types = self._declare_first(name, args)
-        topics = [
-            kafka.Topic(
-                f"{target.prefix}{topic.name}-topic",
-                name=topic.name,
-                partitions=topic.partitions,
-                replication_factor=topic.replication_factor,
-                config=dict(topic.config),
-                opts=pulumi.ResourceOptions(
-                    parent=self,
-                    depends_on=checks,
-                    deleted_with=target.identity,
-                    protect=target.protect_data,
-                    import_=topic.name if topic.name in target.adopted else None,
-                    ignore_changes=[f'config["{name}"]' for name in (*target.without, *THROTTLES)],
-                ),
-            )
-            for topic in args.topics
-        ]
-        for resource, topic in zip(topics, args.topics, strict=True):
-            deployed_comparison.warn_of_topic(resource, topic, target.brokers, target.without)
+        topics = [self._declare_topic(topic, target, checks) for topic in args.topics]
         for quota in args.stream.quotas:
             kafka.Quota(
-                # Named after the topic: after a rename, deleting the old resource would erase the quota.
                 f"{target.prefix + args.topic if args.topic else name}-{quota.client}-quota",
                 entity_name=quota.client,
                 entity_type="client-id",
@@ -146,6 +130,31 @@ class EventStream(pulumi.ComponentResource):
             outputs[route.OUTPUT] = json.dumps(plain)
         # Stack policies see outputs, not inputs.
         self.register_outputs(outputs | {key: summary[key] for key in ("queues", "topic") if key in summary})
+
+    def _declare_topic(
+        self, topic: model.TopicSpec, target: StreamTarget, checks: Sequence[pulumi.Resource]
+    ) -> kafka.Topic:
+        known = deployed_comparison.deployed_topic(topic.name, target.prefix)
+        cuts = deployed_comparison.unapproved_cuts(topic, known, target.overrides)
+        resource = kafka.Topic(
+            f"{target.prefix}{topic.name}-topic",
+            name=topic.name,
+            partitions=topic.partitions,
+            replication_factor=topic.replication_factor,
+            config=dict(topic.config),
+            opts=pulumi.ResourceOptions(
+                parent=self,
+                depends_on=checks,
+                deleted_with=target.identity,
+                protect=target.protect_data,
+                import_=topic.name if topic.name in target.adopted else None,
+                ignore_changes=[*(f'config["{name}"]' for name in (*target.without, *THROTTLES)), *cuts],
+            ),
+        )
+        deployed_comparison.warn_of_topic(resource, topic, known, target.brokers, target.without)
+        for warning in cuts.values():
+            pulumi.log.warn(warning, resource)
+        return resource
 
     def _declare_first(
         self, name: str, args: EventStreamArgs
@@ -225,8 +234,17 @@ class StreamCatalogue(pulumi.ComponentResource):
             inputs[REGISTRY_MUST_ANSWER] = True
         if fewer := [entry for entry in catalogue.entries if has_fewer_queues(entry)]:
             inputs["queues"] = {entry.name: queue_classes(entry) for entry in fewer}
+        before = deployed.outputs(tokens.CATALOGUE_CHECK, f"{name}-check").get("streams", ())
+        if parent and {*before}.difference(streams, catalogue.deleted):
+            # An entry may have become a `Stream`. Only then does the whole platform wait for the program.
+            inputs[IN_CLUSTER] = program_end.value_at_end(lambda: queues_in_cluster(prefix))
         self.checked = CatalogueCheck(f"{name}-check", inputs, pulumi.ResourceOptions(parent=self))
         self.register_outputs({"streams": streams})
+
+
+def queues_in_cluster(prefix: str) -> dict[str, list[str]]:
+    """Returns the dead letter queues of each stream in a platform's cluster, wherever that is declared."""
+    return {stream.name: [*stream.topic_names[1:]] for stream in tracker.current().streams_beside(prefix)}
 
 
 def has_fewer_queues(stream: model.StreamEntry) -> bool:

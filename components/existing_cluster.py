@@ -41,6 +41,7 @@ class ExistingCluster(pulumi.ComponentResource):
         super().__init__(tokens.EXISTING_CLUSTER, name, None, pulumi.ResourceOptions(parent=parent))
         entries = catalogue.entries
         environment = plan.settings.environment
+        quotas = sorted(quota.client for entry in entries for quota in entry.quotas)
         inputs = {
             "brokers": cluster.brokers,
             "clusterId": cluster.cluster_id,
@@ -51,11 +52,11 @@ class ExistingCluster(pulumi.ComponentResource):
             "overruled": {
                 entry.name: values for entry in entries if (values := entry.overruled(environment))
             },
-            "quotas": sorted(quota.client for entry in entries for quota in entry.quotas),
+            "quotas": quotas,
             "login": pulumi.Output.secret(login_inputs(cluster.credentials)),
             **recorded_sizes(plan.topics, prefix),
             **deployed_changes.in_kafka(
-                plan.topics, prefix, adopted=cluster.adopted, deleted=catalogue.deleted
+                plan.topics, prefix, adopted=cluster.adopted, deleted=catalogue.deleted, quotas=quotas
             ),
         }
         options = pulumi.ResourceOptions(parent=self, depends_on=[after])

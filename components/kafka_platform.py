@@ -16,6 +16,8 @@ from components.dynamic.stopped import KEPT
 from components.dynamic.stream_check import KEPT_BROKERS
 from components.event_stream import StreamTarget
 from components.kafka_cluster import KafkaCluster
+from components.moves import tracker
+from components.moves.platforms import prefix_outputs
 from components.plan import client, existing_cluster, platform
 from components.runtime import calls, policy_check, unknown
 from components.runtime.options import component_options, is_protected
@@ -26,6 +28,7 @@ from messaging.streams.model import Catalogue, StreamEntry
 
 if TYPE_CHECKING:
     import pulumi_docker as docker
+    import pulumi_kafka as kafka
 
     from components.team import Team
 
@@ -70,6 +73,7 @@ class KafkaPlatform(pulumi.ComponentResource):
     def __init__(self, name: str, args: Any = None, opts: Any = None, **keywords: Any) -> None:  # type: ignore[misc]
         args, opts = calls.arguments(f"KafkaPlatform {name!r}", args, opts, keywords)
         platform_arguments.check_mapping(name, args)
+        moves = tracker.current()
         given = unknown.resolve(args)
         checked = platform_arguments.read(name, given.values, given.faults)
         settings = checked.settings
@@ -77,12 +81,13 @@ class KafkaPlatform(pulumi.ComponentResource):
         policy_check.enforce_platform(name, settings.environment)
         options = component_options("KafkaPlatform", name, given.options(opts), engine=settings.host.engine)
         super().__init__(tokens.KAFKA_PLATFORM, name, None, options)
-        platforms.add(name)
+        prefix = moves.prefix_for(name, opts, settings.owner.instance)
+        platforms[prefix] = name
         streams: dict[str, StreamEntry] = {}
         self._teams: dict[str, Team] = {}
         scope = Scope(
             parent=self,
-            prefix=f"{name}-",
+            prefix=prefix,
             services=tuple(checked.services),
             streams=streams,
             teams=self._teams,
@@ -102,7 +107,7 @@ class KafkaPlatform(pulumi.ComponentResource):
         """Internal: each ``Stream`` and ``Client`` of the platform registers itself here."""
         self.declarations.guard_removals()
         names = {"instance": settings.owner.instance, "environment": settings.environment}
-        self.register_outputs(parts.once_accepted(self._exports | names))
+        self.register_outputs(parts.once_accepted(self._exports | names | prefix_outputs(name, prefix)))
 
     def exports(self) -> dict[str, Any]:
         """Returns the platform's outputs by name, such as ``bootstrapServers``, for ``pulumi.export``."""
@@ -131,6 +136,11 @@ class KafkaPlatform(pulumi.ComponentResource):
         """The first host's Docker provider, for your containers. None if the platform has no containers."""
         hosts = self._parts.hosts
         return hosts.providers[self.settings.host.name] if hosts else None
+
+    @property
+    def kafka_provider(self) -> kafka.Provider:
+        """The Kafka provider, for your own topics, ACLs and quotas. It waits for the cluster, and logs in."""
+        return self.target.provider
 
     def _when_ready(self, value: pulumi.Input[str]) -> pulumi.Output[str]:
         """No output comes from a container, or replacing that container would delete what uses the output."""

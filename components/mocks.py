@@ -8,6 +8,7 @@ from pulumi.runtime import MockCallArgs, MockResourceArgs, rpc
 
 from components.dynamic.certificates import Authority, Certificate
 from components.dynamic.password import Password
+from components.runtime.deployed import revealed
 
 _GENERATED = {resource.__name__: resource for resource in (Authority, Certificate, Password)}
 _DYNAMIC = "pulumi-python:dynamic/messaging:"
@@ -35,7 +36,7 @@ class Mocks(pulumi.runtime.Mocks):
         Secrets are in plain text.
         """
         return {
-            resource.name: _revealed(resource.inputs)
+            resource.name: revealed(resource.inputs)
             for resource in self.resources
             if resource.typ.rpartition(":")[2] == kind
         }
@@ -47,7 +48,7 @@ class Mocks(pulumi.runtime.Mocks):
         if args.typ == _STACK_REFERENCE:
             return args.name, outputs | {"outputs": dict(self._stacks.get(outputs["name"], {}))}
         if resource := _GENERATED.get(args.typ.removeprefix(_DYNAMIC)):
-            outputs |= resource.provider().apply({}, _revealed(args.inputs)) or {}
+            outputs |= resource.provider().apply({}, revealed(args.inputs)) or {}
             # Pulumi's engine makes this output a secret; Pulumi's mocks ignore that option.
             secret = resource.computed[-1]
             outputs[secret] = rpc.wrap_rpc_secret(outputs[secret])
@@ -56,10 +57,3 @@ class Mocks(pulumi.runtime.Mocks):
     def call(self, args: MockCallArgs) -> tuple[dict[str, Any], list[tuple[str, str]] | None]:
         """Raises if the program invokes a provider's function. The components invoke none."""
         raise NotImplementedError(f"the program calls {args.token}. Override Mocks.call to answer it")
-
-
-def _revealed(value: Any) -> Any:
-    value = rpc.unwrap_rpc_secret(value)
-    if isinstance(value, dict):
-        return {key: _revealed(item) for key, item in value.items()}
-    return [_revealed(item) for item in value] if isinstance(value, list) else value

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 import pulumi
 
 from components import docker_hosts, recovery, wiring
+from components.moves import tracker
 from components.runtime import policy_check, sdk
 from messaging.config.settings import load as load_settings
 from messaging.errors import MessagingError
@@ -25,6 +26,7 @@ def deploy(project: Path) -> None:
     sdk.tune()
     docker_hosts.guard_whole_stack()
     try:
+        tracker.current()
         recovery.guard()
         settings = load_settings(project)
         catalogue = load_catalogue(project / "schemas")

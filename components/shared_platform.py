@@ -12,6 +12,8 @@ from components.dynamic.existing import login_inputs
 from components.dynamic.provider import STAND_IN_TEXT, stand_ins
 from components.event_stream import StreamTarget
 from components.existing_cluster import provider_login
+from components.moves import tracker
+from components.moves.platforms import prefix_outputs
 from components.plan import teams as team_plan
 from components.plan.client import ClientAddresses
 from components.runtime import policy_check, sdk, unknown
@@ -61,6 +63,7 @@ class SharedPlatform(pulumi.ComponentResource):
             for argument, names in (("deleted", deleted), ("adopt", adopt))
             if not isinstance(names, list | tuple) or not all(isinstance(topic, str) for topic in names)
         ]
+        moves = tracker.current()
         try:
             values = _wait_for(access)
         except MessagingError as error:
@@ -73,9 +76,19 @@ class SharedPlatform(pulumi.ComponentResource):
         servers, registry, trust = (
             values[key] for key in ("bootstrapServers", "schemaRegistryUrl", "authorities")
         )
+        prefix = moves.prefix_for(name, opts)
+        moves.add_platform(
+            name,
+            prefix,
+            tokens.SHARED_PLATFORM,
+            cluster_id=values["clusterId"],
+            servers=servers,
+            streams=lambda: self.declarations.entries,
+            deleted=deleted,
+        )
         stack = TeamLogin.of(values["stack"])
         provider = kafka.Provider(
-            f"{name}-provider",
+            f"{prefix}provider",
             bootstrap_servers=servers.split(",") if values["team"] else unknown.hide(servers),
             **unknown.hide(provider_login(stack.credentials(trust))),
             opts=pulumi.ResourceOptions(parent=self),
@@ -105,7 +118,7 @@ class SharedPlatform(pulumi.ComponentResource):
                 depends_on=[],
                 protect_data=values["protectData"] or is_protected(opts),
                 adopted=tuple(adopt),
-                prefix=f"{name}-",
+                prefix=prefix,
             ),
             ready=[],
             check_inputs={
@@ -123,6 +136,7 @@ class SharedPlatform(pulumi.ComponentResource):
         self.bootstrap_servers, self.schema_registry_url, self.cluster_id = (
             pulumi.Output.from_input(value) for value in outputs.values()
         )
+        outputs |= prefix_outputs(name, prefix)
         self.register_outputs(outputs | {"team": values["team"], "environment": values["environment"]})
 
 

@@ -25,6 +25,8 @@ REGISTRY_MUST_ANSWER = "registryMustAnswer"
 """A check-only input: the registry is external, so no update will start it."""
 PLATFORM = "platform"
 """A check-only input: the platform's label, if the streams are a program's. Absent for a catalogue."""
+IN_CLUSTER = "inCluster"
+"""A check-only input: all of the program's streams in this cluster, each with its dead letter queues."""
 UNJUDGED = "unjudged"
 """A check-only input: by subject, the changes in git that only the registry can judge."""
 PENDING = "pending"
@@ -35,7 +37,7 @@ class CatalogueCheckProvider(EmptyProvider):
     """Does all its work in its check."""
 
     id_format = "catalogue"
-    check_only = (REGISTRY_MUST_ANSWER, PLATFORM, UNJUDGED, PENDING, stopped.KEPT)
+    check_only = (REGISTRY_MUST_ANSWER, PLATFORM, IN_CLUSTER, UNJUDGED, PENDING, stopped.KEPT)
 
     def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
         """Refuse what would lose data or break consumers."""
@@ -66,13 +68,10 @@ def _digest(values: Mapping[str, Any]) -> str:
 def _losses(olds: Mapping[str, Any], news: Mapping[str, Any]) -> list[str]:
     """Return a refusal for each topic that would be deleted without being listed in `deleted`."""
     before = _queues(olds)
-    after = _queues(news)
+    after = {**news.get(IN_CLUSTER, {}), **_queues(news)}
     deleted = {*news["deleted"]}
-    place = "the catalogue"
-    consent = "the list `deleted` in schemas/streams.yaml"
-    if PLATFORM in news:
-        place = "the program"
-        consent = f"the argument `deleted` of {news[PLATFORM]}"
+    platform = news.get(PLATFORM, "")
+    consent = _consent(platform)
     for name, old_queues in before.items():
         gone = [
             topic for topic in (name, *old_queues) if name not in after or topic not in (name, *after[name])
@@ -80,22 +79,42 @@ def _losses(olds: Mapping[str, Any], news: Mapping[str, Any]) -> list[str]:
         if gone and (name in deleted or {*gone} <= deleted):
             notify(f"deleting {', '.join(gone)} with all messages, as {consent} allows")
     streams = [
-        f"the {'stream' if before[name] else 'topic'} {name} is no longer in {place}, and would be "
-        f"removed with all its messages. Put it back; or to keep it outside of this stack, run `messaging "
-        f"topic release {name}`; or if the messages may go, add {name} to {consent}. "
-        "A renamed one is a new one: keep both until nobody reads the old one"
+        removal_refusal(name, platform, noun="stream" if before[name] else "topic")
         for name in before
         if name not in after and name not in deleted
     ]
     queues = [
-        f"the dead letter queue {queue} would be removed with its messages. Keep the queues of {name}; or if "
-        f"these messages may go, add {queue} to {consent}"
+        queue_refusal(queue, name, platform)
         for name in before
         if name in after
         for queue in before[name]
         if queue not in after[name] and queue not in deleted
     ]
     return streams + queues
+
+
+def removal_refusal(name: str, platform: str, *, noun: str = "topic") -> str:
+    """Refuse an unconfirmed deletion. ``platform`` is the component's label; empty for the catalogue."""
+    return (
+        f"the {noun} {name} is no longer in the {'program' if platform else 'catalogue'}, and would be "
+        f"removed with all its messages. Put it back; or to keep it outside of this stack, run `messaging "
+        f"topic release {name}`; or if the messages may go, add {name} to {_consent(platform)}. "
+        "A renamed one is a new one: keep both until nobody reads the old one"
+    )
+
+
+def queue_refusal(queue: str, stream: str, platform: str) -> str:
+    """Refuse the unconfirmed deletion of a dead letter queue whose stream stays."""
+    return (
+        f"the dead letter queue {queue} would be removed with its messages. Keep the queues of {stream}; or "
+        f"if these messages may go, add {queue} to {_consent(platform)}"
+    )
+
+
+def _consent(platform: str) -> str:
+    return (
+        f"the argument `deleted` of {platform}" if platform else "the list `deleted` in schemas/streams.yaml"
+    )
 
 
 def _queues(props: Mapping[str, Any]) -> dict[str, tuple[str, ...]]:

@@ -72,12 +72,14 @@ class ExistingIdentityProvider(EmptyProvider):
             if wrong := _wrong_cluster(live, expected, news["brokers"], must_be_named=must_be_named):
                 return [wrong]
             news["clusterId"] = live.cluster_id
-            known = {*olds.get("topics", ()), *adopted}
+            # Another check had a topic or quota before it moved here, but the state has it all the same.
+            deployed = {*olds.get("topics", ()), *news.get(RECORDED, ())}
+            own_quotas = {*olds.get("quotas", ()), *changes.get("quotas", ())}
             new = {name: topic for name, topic in wanted.items() if name not in live.topics}
             kept = {name: topic for name, topic in wanted.items() if name in live.topics}
             refused = [
                 *plugin_faults(login, os.environ),
-                *_conflicts(live, wanted, known),
+                *_conflicts(live, wanted, {*deployed, *adopted}),
                 *stale_state_refusals(live.topics, news.get(RECORDED, {})),
                 *kafka_drift.of_topics(
                     live.controller,
@@ -87,13 +89,13 @@ class ExistingIdentityProvider(EmptyProvider):
                     ignored=without,
                     timeout=ANSWER_SECONDS,
                 ),
-                *_absent(live, adopted, olds.get("topics", ())),
+                *_absent(live, adopted, deployed),
                 *_without_effect(live, olds, news.get("overruled", {})),
                 *_refused(live.controller, new, kept),
                 *_ignored(live, new),
-                *_quota_conflicts(live, set(news["quotas"]) - {*olds.get("quotas", ())}),
+                *_quota_conflicts(live, set(news["quotas"]) - own_quotas),
             ]
-            if gone := sorted(wanted.keys() & {*olds.get("topics", ())} - live.topics.keys() - {*adopted}):
+            if gone := sorted(wanted.keys() & deployed - live.topics.keys() - {*adopted}):
                 notify(f"topics of this stack are missing in the cluster: {', '.join(gone)}. {_RECREATE}")
             in_force = partial(wanted_topics.effective_settings, live.controller, timeout=ANSWER_SECONDS)
             news["inForce"] = in_force(new, kept, without) if without else {}

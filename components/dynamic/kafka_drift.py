@@ -20,7 +20,8 @@ CHANGES: Final = "changes"
 
 ``created``, ``updated`` and ``deleted`` name topics. ``adopted`` has the replicas of those that it takes
 over, and ``toAdopt`` is the whole ``kafka.adopt``.
-``retention`` has the deployed retention settings of each topic, and ``logins`` the deployed users.
+``retention`` has the deployed retention settings of each topic, ``logins`` the deployed users, and ``quotas``
+the clients whose quota is deployed.
 """
 _Brokers = tuple[Mapping[str, str], Mapping[str, str]] | None
 _RESTORE = "docs/restore.md#a-topic-was-deleted"

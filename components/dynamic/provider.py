@@ -41,8 +41,8 @@ stand_ins: set[str] = set()
 """In the program: the arguments that have a stand-in. While this is empty, no text counts as a stand-in."""
 _MAY_HAVE_STAND_IN = "standIn"
 """An input that only a preview with stand-ins sets. The check keeps it if the inputs contain a stand-in."""
-platforms: set[str] = set()
-"""In the program: the name of each KafkaPlatform, with which the names of its resources begin."""
+platforms: dict[str, str] = {}
+"""In the program: the name of each KafkaPlatform, by the prefix of its resources' logical names."""
 _STACK, _PLATFORM = "stackName", "platformName"
 """Inputs that every check removes. The SDK does not tell a provider a resource's stack or platform."""
 _run: dict[str, str] = {}
@@ -169,8 +169,8 @@ class DynamicResource(dynamic.Resource):
             secret = pulumi.ResourceOptions(additional_secret_outputs=[self.computed[-1]])
             opts = pulumi.ResourceOptions.merge(opts, secret)
         inputs = {**inputs, _STACK: pulumi.get_stack()}
-        if owners := [platform for platform in platforms if name.startswith(f"{platform}-")]:
-            inputs = {**inputs, _PLATFORM: max(owners, key=len)}
+        if prefixes := [prefix for prefix in platforms if name.startswith(prefix)]:
+            inputs = {**inputs, _PLATFORM: platforms[max(prefixes, key=len)]}
         if stand_ins and pulumi.runtime.is_dry_run():
             inputs = {**inputs, _MAY_HAVE_STAND_IN: True}
         # The SDK stores the provider in Python's default protocol, which would differ between operators.

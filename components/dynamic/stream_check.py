@@ -53,8 +53,7 @@ def _in_own_cluster(olds: Mapping[str, Any], news: dict[str, Any]) -> Iterator[s
             "partitions": {name: topic["partitions"] for name, topic in wanted.items()},
             KEPT: news.get(KEPT_BROKERS, ()),
             "topicSettings": {name: topic["config"] for name, topic in wanted.items()},
-            # Under another parent, Pulumi would create a stream's topics and then delete them.
-            "newTopics": sorted(wanted.keys() - olds.get("topics", {}).keys()),
+            "newTopics": sorted(wanted.keys() - {*olds.get("topics", ()), *news.get(topics.RECORDED, ())}),
             # The comparison with the state has judged these already.
             "overrides": [*news["overrides"], *shrinking],
         }

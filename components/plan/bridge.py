@@ -102,7 +102,7 @@ def container_name(settings: Settings) -> str:
 def _rules(routes: Iterable[Route]) -> tuple[AclRule, ...]:
     """Returns the bridge's rights: to write to the streams that it fills, and to one queue of each."""
     return tuple(
-        AclRule(own_users.BRIDGE, rights.TOPIC, topic, "Write", has_twin=True)  # no stack has an older name
+        AclRule(own_users.BRIDGE, rights.TOPIC, topic, "Write")
         for route in routes
         for topic in (route.stream, route.queue)
     )

@@ -13,7 +13,7 @@ from components.plan.platform import PlatformPlan
 from messaging.config.hosts import Host
 from messaging.config.keys import LOCAL
 from messaging.conventions import ports as numbers
-from messaging.conventions.naming import LOAD_BALANCER, Owner, data_volume
+from messaging.conventions.naming import LOAD_BALANCER, PROJECT_LABEL, STACK_LABEL, Owner, data_volume
 from messaging.engine.stack_engine import EngineMatch, StackEngine, is_given_up, is_remote
 from messaging.texts.phrases import phrase, stack_key
 
@@ -293,9 +293,12 @@ def _names(wanted: Claim, held: Claim | None, facts: HostFacts) -> Iterator[str]
             ours.append((kind, name))
             continue
         remove = "docker rm -f" if kind == "container" else f"docker {kind} rm"
+        advice = f"If nobody needs it: `{remove} {name}`; otherwise"
+        if kind == "volume" and STACK_LABEL in labels:
+            advice = f"It has the data of the stack {labels.get(PROJECT_LABEL)}/{labels[STACK_LABEL]}, so"
         yield phrase(
-            f"the {kind} {name} already exists and does not belong to this stack. If nobody needs it: "
-            f"`{remove} {name}`; otherwise choose other names for this stack: `pulumi config set ",
+            f"the {kind} {name} already exists and does not belong to this stack. {advice} choose other "
+            "names for this stack: `pulumi config set ",
             stack_key("instance"),
             " NAME`",
         )

@@ -102,11 +102,22 @@ def surround_transformations(
 def follow_transforms(last: pulumi.ResourceTransform) -> None:
     """Adds ``last`` as a stack transform, if the program has any transforms. Pulumi runs it after them."""
     with _needed_to("keep transforms from restarting brokers"):
-        # Each task that registers a transform may have started a server of its own.
-        for server in import_module("pulumi.runtime._callbacks")._CallbackServicer._servicers:
-            if server._transforms and server._loop is asyncio.get_running_loop():
+        for server in _transform_servers():
+            if server._loop is asyncio.get_running_loop():
                 server.register_stack_transform(last)
                 return
+
+
+def has_transforms() -> bool:
+    """Returns whether a transform may change a resource after the program has registered it."""
+    with _needed_to("follow moved resources"):
+        return bool(_transform_servers())
+
+
+def _transform_servers() -> list[Any]:
+    """Each task that registers a transform may have started a server of its own."""
+    servers = import_module("pulumi.runtime._callbacks")._CallbackServicer._servicers
+    return [server for server in servers if server._transforms]
 
 
 def replace_monitor(monitor: Any) -> None:

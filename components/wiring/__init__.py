@@ -3,15 +3,18 @@
 import pulumi
 
 from components import deployed_changes, deployed_comparison, recovery
+from components.moves import tracker
 from components.wiring import existing, own_cluster
 from components.wiring.parts import WHOLE_STACK, Parts, Scope
 from messaging.config.image_settings import release_warnings
 from messaging.config.settings import Settings
+from messaging.conventions import tokens
 from messaging.streams.model import Catalogue
 
 
 def declare(settings: Settings, catalogue: Catalogue, scope: Scope = WHOLE_STACK) -> Parts:
     """Declares a platform with its own cluster, or on the existing one that the settings name."""
+    _track(settings, catalogue, scope)
     settings = deployed_comparison.with_bridge_routes(deployed_comparison.with_brokers(settings))
     settings = deployed_changes.for_this_run(settings)
     recovery.warn_of_state(settings, is_recoverable=not scope.is_user_program)
@@ -23,3 +26,16 @@ def declare(settings: Settings, catalogue: Catalogue, scope: Scope = WHOLE_STACK
         parts = own_cluster.declare(settings, catalogue, scope)
     deployed_comparison.warn_of_containers(parts.plan, scope.prefix)
     return parts
+
+
+def _track(settings: Settings, catalogue: Catalogue, scope: Scope) -> None:
+    elsewhere = settings.existing
+    tracker.current().add_platform(
+        scope.parent.pulumi_resource_name if scope.parent else "",
+        scope.prefix,
+        tokens.EXISTING_CLUSTER if elsewhere else tokens.KAFKA_CLUSTER,
+        cluster_id=elsewhere.cluster_id if elsewhere else settings.owner.cluster_id(),
+        servers=elsewhere.brokers if elsewhere else "",
+        streams=lambda: [*catalogue.entries, *scope.streams.values()],
+        deleted=catalogue.deleted,
+    )

@@ -123,6 +123,7 @@ def declare(settings: Settings, catalogue: Catalogue, scope: Scope) -> Parts:
         adopted=settings.adopted,
         prefix=prefix,
         brokers=deployed_comparison.brokers_settings(settings, prefix),
+        overrides=settings.overrides,
     )
     make_streams(catalogue, plan.streams, target, parent)
     return Parts(

@@ -12,6 +12,7 @@ VOLUME = "docker:index/volume:Volume"
 KAFKA_PREFIX = "kafka:index/"
 ACL = "kafka:index/acl:Acl"
 CREDENTIAL = "kafka:index/userScramCredential:UserScramCredential"
+QUOTA = "kafka:index/quota:Quota"
 TOPIC = "kafka:index/topic:Topic"
 
 COMPONENT_PREFIX = "messaging:index:"

@@ -7,6 +7,7 @@ from enum import StrEnum
 from typing import Any, Self
 
 from messaging.conventions import tokens
+from messaging.conventions.kafka_objects import identify
 from messaging.engine.engine_ping import STAND_IN
 from messaging.report import retention
 from messaging.report.preview import (
@@ -161,6 +162,11 @@ def between(base: Preview, branch: Preview) -> list[Step]:
     """Returns the steps from one plan to the other, for a comparison without a state."""
     before = {step.urn: step for step in base.steps if step.operation == CREATE}
     after = {step.urn: step for step in branch.steps if step.operation == CREATE}
+    # The program gives a moved object its former URN, as when a quota passes to another stream.
+    moved = {identify(step.type, step.new): urn for urn, step in before.items() if urn not in after}
+    for urn, step in after.items():
+        if urn not in before and (object_ := identify(step.type, step.new)) and object_ in moved:
+            before[urn] = before.pop(moved.pop(object_))
     gone = [step for urn, step in before.items() if urn not in after]
     steps = [Step(operation=DELETE, urn=step.urn, type=step.type, old=step.new) for step in gone]
     for urn, step in after.items():

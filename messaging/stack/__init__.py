@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 from messaging.conventions import tokens
 from messaging.errors import CommandError
-from messaging.stack import platforms, pulumi_cli, state_file
+from messaging.stack import platforms, pulumi_cli, renaming, state_file
 from messaging.stack.project import StackFiles, declares_platform
 
 if TYPE_CHECKING:
@@ -55,7 +55,10 @@ class Stack(StackFiles):
 
     @cached_property
     def resources(self) -> platforms.Resources:
-        """The platform's resources in the state."""
+        """The platform's resources in the state. Raises for a renamed stack, whose data would seem lost."""
+        claims = (item.get("inputs") or {} for item in self.all_resources if item["type"] == tokens.PREFLIGHT)
+        if refusal := renaming.refusal(claims, str(self._project.get("name")), self.name):
+            raise CommandError(refusal)
         return platforms.part(self.all_resources, self.component)
 
     @property

@@ -4,9 +4,8 @@ Kafka allows nothing by default, so these rules are all that exist. Rights to re
 describing.
 """
 
-from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 
 from messaging.errors import MessagingError
 from messaging.streams.model import Catalogue, ServiceRights, StreamEntry
@@ -34,8 +33,6 @@ class AclRule:
     name: str
     operation: str
     pattern: str = LITERAL
-    has_twin: bool = field(default=False, compare=False)
-    """Whether another topic's name differs from this one's only in case."""
 
     @property
     def words(self) -> str:
@@ -43,12 +40,6 @@ class AclRule:
         star = "*" if self.pattern == PREFIXED else ""
         name = self.name if self.kind in {TOPIC, GROUP} else self.name.lower()
         return f"{self.user}-{self.operation}-{self.kind}-".lower() + name + star
-
-    @property
-    def former_words(self) -> str:
-        """Its logical name in older stacks, all in lower case; empty if that is the same or taken."""
-        is_newer = (self.kind, self.pattern) != (TOPIC, LITERAL)
-        return "" if is_newer or self.has_twin or self.words == self.words.lower() else self.words.lower()
 
 
 def users(
@@ -84,11 +75,9 @@ def rules(
     entries = list(streams)
     allowed = {rule for stream in entries for rule in _of_stream(stream)}
     allowed.update(rule for service in services for rule in _of_service(service, entries))
-    topics = {rule.name for rule in allowed if (rule.kind, rule.pattern) == (TOPIC, LITERAL)}
-    spellings = Counter(name.lower() for name in topics)
     return tuple(
         sorted(
-            replace(rule, user=user, has_twin=spellings[rule.name.lower()] > 1)
+            replace(rule, user=user)
             for user, service in users.items()
             for rule in allowed
             if rule.user == service
@@ -101,8 +90,7 @@ def of_prefixes(
 ) -> set[AclRule]:
     """Only the rules of ``services``, without those that the streams give by name."""
     unnamed = (replace(stream, produce=(), consume=(), repair=()) for stream in streams)
-    # No older stack has these ACLs under a former name.
-    return {replace(rule, has_twin=True) for rule in rules(unnamed, users, services)}
+    return set(rules(unnamed, users, services))
 
 
 def is_covered(stream: StreamEntry, prefixes: Iterable[str]) -> bool:

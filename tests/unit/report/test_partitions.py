@@ -6,7 +6,6 @@ import pulumi
 import pytest
 
 from components import deployed_comparison
-from components.runtime import deployed
 from messaging.conventions import tokens
 from messaging.report import assemble, markdown
 from messaging.report.preview import Preview, Step
@@ -25,11 +24,10 @@ from messaging.streams.model import TopicSpec
 )
 def test_preview_warns_only_if_a_deployed_stream_gets_more_partitions(monkeypatch, name, before, count):
     warnings = []
-    monkeypatch.setattr(deployed, "outputs", lambda *_: before)
     monkeypatch.setattr(pulumi.log, "warn", lambda text, _: warnings.append(text))
     topic = TopicSpec(name=name, partitions=9, replication_factor=1, config={})
 
-    deployed_comparison.warn_of_topic(MagicMock(), topic, None, ())
+    deployed_comparison.warn_of_topic(MagicMock(), topic, before, None, ())
 
     assert len(warnings) == count
     assert all("6 -> 9 moves keys of doors" in text and "cannot be undone" in text for text in warnings)

@@ -85,4 +85,3 @@ def test_topics_that_differ_only_in_case_have_rules_of_their_own():
     rules = rights.rules(streams, {"shop": "shop"})
 
     assert len({rule.words for rule in rules}) == len(rules)
-    assert [rule.former_words for rule in rules if rule.former_words] == ["shop-write-topic-bills"]

@@ -38,7 +38,6 @@ def test_groups_that_differ_in_case_or_repeat_the_own_one_are_one_resource_each(
 
     names = [rule.words.removeprefix("reader-read-group-") for rule in rules if rule.kind == rights.GROUP]
     assert names == ["Old", "old", "old*", "reader", "reader-*"]
-    assert not any(rule.former_words for rule in rules)
 
 
 @pytest.mark.parametrize(

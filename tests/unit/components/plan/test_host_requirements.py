@@ -82,7 +82,8 @@ def test_name_used_by_another_owner_is_refused_with_the_fix(wanted, labels, held
         "docker network rm iot-platform-dev",
         "docker volume rm kafka-dev-data",
     ]
-    assert all(way in fault for way, fault in zip(ways_out, messages, strict=True))
+    offered = [way in fault for way, fault in zip(ways_out, messages, strict=True)]
+    assert offered == [True, True, not labels]  # a labelled volume has the data of a stack
     assert all("messaging:instance" in fault for fault in messages)
 
 

@@ -1,0 +1,170 @@
+"""Inventory: the resources of a state by what they are, and by the cluster that they are in. Pure."""
+
+import re
+from collections import defaultdict
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, replace
+from itertools import takewhile
+from typing import Any
+
+from messaging.conventions import kafka_objects, tokens
+from messaging.conventions.kafka_objects import KafkaObject
+
+PLATFORM_TYPES = (tokens.KAFKA_PLATFORM, tokens.SHARED_PLATFORM)
+PROVIDER_NAMES = {
+    tokens.KAFKA_CLUSTER: "kafka-provider",
+    tokens.EXISTING_CLUSTER: "kafka-provider",
+    tokens.SHARED_PLATFORM: "provider",
+}
+"""The logical name of a platform's Kafka provider after the platform's prefix, by its parent's type."""
+
+
+class Urn(str):
+    """A URN: stack, project, the types of the ancestors and of the resource, and its logical name."""
+
+    __slots__ = ()
+
+    @property
+    def types(self) -> list[str]:
+        """The types from the outermost ancestor to the resource."""
+        return self.split("::")[2].split("$")
+
+    @property
+    def type(self) -> str:
+        """The resource's type."""
+        return self.types[-1]
+
+    @property
+    def parent_type(self) -> str:
+        """The parent's type; empty below the stack."""
+        return "".join(self.types[-2:-1])
+
+    @property
+    def name(self) -> str:
+        """The logical name."""
+        return self.split("::", 3)[3]
+
+    @property
+    def is_ours(self) -> bool:
+        """Whether it is one of this package's resources, or the child of one of its components."""
+        has_own_type = self.type.startswith((tokens.COMPONENT_PREFIX, tokens.DYNAMIC_PREFIX))
+        return has_own_type or self.parent_type.startswith(tokens.COMPONENT_PREFIX)
+
+    @property
+    def place(self) -> tuple[str, ...]:
+        """Name and types up to the platform, stream or client. No move in a user's program changes them."""
+        movable = (*PLATFORM_TYPES, tokens.EVENT_STREAM, tokens.CLIENT)
+        inner = takewhile(
+            lambda type_: type_.startswith(tokens.COMPONENT_PREFIX) and type_ not in movable,
+            reversed(self.types[:-1]),
+        )
+        return (self.name, self.type, *inner)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Cluster:
+    """What is known of the cluster behind a Kafka provider."""
+
+    provider: tuple[str, str]
+    """The type of the provider's parent if that is a platform's, and the provider's logical name."""
+    id: str = ""
+    addresses: frozenset[str] = frozenset()
+
+    @property
+    def prefix(self) -> str | None:
+        """The prefix of its platform's logical names; None for a user's own provider."""
+        parent_type, name = self.provider
+        ending = PROVIDER_NAMES.get(parent_type)
+        return name.removesuffix(ending) if ending and name.endswith(ending) else None
+
+    def is_same(self, other: "Cluster") -> bool:
+        """Whether both providers lead to one cluster."""
+        if self.id and other.id:
+            return self.id == other.id
+        return self.provider == other.provider or not self.addresses.isdisjoint(other.addresses)
+
+
+def addresses_in(*values: object) -> frozenset[str]:
+    """Returns each ``host:port`` in texts, lists and URLs."""
+    text = str(values).lower().replace("localhost:", "127.0.0.1:")
+    return frozenset(re.findall(r"(?:[\w.-]+|\[[\da-f:]+\]):\d+", text))
+
+
+def cluster_behind(provider: Urn, properties: Mapping[str, Any]) -> Cluster:
+    """Returns what a Kafka provider itself says of its cluster."""
+    parent_type = provider.parent_type if provider.parent_type in PROVIDER_NAMES else ""
+    name = re.sub(r"^default_[\d_]+$", "default", provider.name)  # a default provider's has its version
+    return Cluster(provider=(parent_type, name), addresses=addresses_in(properties.get("bootstrapServers")))
+
+
+class Inventory:
+    """The resources of a stack's state from before this run."""
+
+    def __init__(
+        self, outputs: Mapping[str, Mapping[str, Any]], provider_of: Callable[[str], str] = lambda _: ""
+    ) -> None:
+        """``outputs`` are by URN. ``provider_of`` is slow, and may not know a resource's provider."""
+        self.outputs = {Urn(urn): outputs[urn] for urn in sorted(outputs)}
+        self._provider_of = provider_of
+        self.objects: dict[Urn, KafkaObject] = {}
+        self.by_object: dict[KafkaObject, list[Urn]] = defaultdict(list)
+        self.by_place: dict[tuple[str, ...], list[Urn]] = defaultdict(list)
+        self.by_type: dict[str, list[Urn]] = defaultdict(list)
+        for urn, properties in self.outputs.items():
+            self.by_type[urn.type].append(urn)
+            if urn.is_ours:
+                self.by_place[urn.place].append(urn)
+            if object_ := kafka_objects.identify(urn.type, properties):
+                self.objects[urn] = object_
+                self.by_object[object_].append(urn)
+        self.clusters = {urn: self._cluster(urn) for urn in self.by_type[tokens.KAFKA_PROVIDER]}
+
+    def completed(self, cluster: Cluster) -> Cluster:
+        """Adds the id and the addresses that the state has for the same provider."""
+        for known in self.clusters.values():
+            if known.provider == cluster.provider:
+                addresses = cluster.addresses | known.addresses
+                cluster = replace(cluster, id=cluster.id or known.id, addresses=addresses)
+        return cluster
+
+    def is_in(self, urn: Urn, cluster: Cluster) -> bool | None:
+        """Whether a resource is in a cluster; None if the state does not tell.
+
+        Pulumi gives a program only the outputs of its state, without each resource's provider.
+        """
+        by_name = [
+            known
+            for known in self.clusters.values()
+            if urn.is_ours and known.prefix is not None and urn.name.startswith(known.prefix)
+        ]
+        # One prefix may begin with another, but a topic's logical name shows where its prefix ends.
+        topic = self.outputs[urn].get("name")
+        exact = [known for known in by_name if urn.name == f"{known.prefix}{topic}-topic"]
+        answers = {known.is_same(cluster) for known in exact or by_name or self.clusters.values()}
+        if len(answers) == 1:
+            return answers.pop()
+        known = self.clusters.get(Urn(self._provider_of(urn)))
+        return known.is_same(cluster) if known else None
+
+    def find(self, object_: KafkaObject, cluster: Cluster) -> Mapping[str, Any]:
+        """Returns the outputs of the resource that manages an object in a cluster; empty without one."""
+        return next((self.outputs[urn] for urn in self.by_object[object_] if self.is_in(urn, cluster)), {})
+
+    def _cluster(self, provider: Urn) -> Cluster:
+        """Returns a provider's cluster. A platform's has an id, and more addresses for its applications."""
+        cluster = cluster_behind(provider, self.outputs[provider])
+        if not cluster.provider[0]:
+            return cluster
+        parent = provider.name.removesuffix("-provider")
+        types = (*PROVIDER_NAMES, tokens.CLUSTER_IDENTITY, tokens.EXISTING_IDENTITY)
+        facts = [
+            self.outputs[urn]
+            for type_ in types
+            for urn in self.by_type[type_]
+            if urn.name in {parent, f"{parent}-identity"} and provider.parent_type in urn.types
+        ]
+        cluster_id = next((str(outputs["clusterId"]) for outputs in facts if outputs.get("clusterId")), "")
+        platforms = (self.outputs[urn] for urn in self.by_type[tokens.KAFKA_PLATFORM])
+        facts += [outputs for outputs in platforms if outputs.get("clusterId") == cluster_id]
+        addresses = addresses_in(*(outputs.get("bootstrapServers") for outputs in facts))
+        return replace(cluster, id=cluster_id, addresses=cluster.addresses | addresses)

@@ -1,0 +1,248 @@
+"""Tracker: stands between a program and Pulumi's engine, and gives each moved resource its former URN.
+
+Only there does it see every resource with its final values, a user's plain ``kafka.Acl`` included.
+"""
+
+import atexit
+import copy
+import sys
+import threading
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from functools import cache, partial
+from typing import Any, NoReturn
+
+import grpc
+import pulumi
+from pulumi.runtime import rpc, settings
+from pulumi.runtime.proto import alias_pb2, resource_pb2
+
+from components.dynamic import provider
+from components.moves import inventory, platforms
+from components.moves.inventory import Cluster, Inventory, Urn
+from components.moves.matching import Declared, Match, Matching
+from components.moves.platforms import Platform
+from components.runtime import deployed, program_end, sdk
+from messaging.conventions import kafka_objects, tokens
+from messaging.conventions.kafka_objects import KafkaObject
+from messaging.errors import MessagingError
+from messaging.kafka.findings import with_stack
+from messaging.stack import renaming
+from messaging.streams.model import StreamEntry
+
+_ATTRIBUTE = "messaging_tracker"
+_WITH_INPUTS = {*kafka_objects.IDENTIFYING, tokens.KAFKA_PROVIDER, tokens.EVENT_STREAM, tokens.CLIENT}
+"""The types whose inputs tell what they are."""
+
+
+def current() -> "Tracker":
+    """Returns the running program's tracker. The first call starts it, and must precede the policy check."""
+    monitor = settings.get_monitor()
+    if monitor is None:
+        return Tracker(None)
+    if not hasattr(monitor, _ATTRIBUTE):
+        setattr(monitor, _ATTRIBUTE, Tracker(monitor))
+    tracker: Tracker = getattr(monitor, _ATTRIBUTE)
+    return tracker
+
+
+class Tracker:
+    """Follows the moves in one run of a program. Pulumi's SDK calls it from many threads."""
+
+    def __init__(self, monitor: Any) -> None:
+        """Reads the state, and raises if the stack was renamed. With an empty state, nothing can move."""
+        self._stack = pulumi.get_stack()
+        providers = cache(partial(deployed.providers, deployed.stack_name()))
+        self._state = Inventory(deployed.by_urn(), lambda urn: providers().get(urn, ""))
+        self._matching = Matching(self._state)
+        if not self._state.outputs:
+            return
+        claims = (self._state.outputs[urn] for urn in self._state.by_type[tokens.PREFLIGHT])
+        if refusal := renaming.refusal(claims, pulumi.get_project(), deployed.stack_name()):
+            raise pulumi.RunError(refusal)
+        self._urn_start = f"urn:pulumi:{self._stack}::{pulumi.get_project()}::"
+        self._is_inline = sdk.is_inline()
+        self._lock = threading.Lock()
+        self._refusal = ""
+        self._requests: dict[Urn, tuple[Any, str]] = {}
+        """The request that has registered each object, and the URN that it got."""
+        servers = inventory.addresses_in(pulumi.runtime.get_config("kafka:bootstrapServers"))
+        self._clusters = {"": self._state.completed(Cluster(provider=("", "default"), addresses=servers))}
+        """By the provider's URN, which is empty for the default provider."""
+        self._invoke = monitor.Invoke
+        self._send, monitor.RegisterResource = monitor.RegisterResource, self._register
+        self._shut_down, monitor.SignalAndWaitForShutdown = monitor.SignalAndWaitForShutdown, self._finish
+        program_end.at_end(self._end_program)
+
+    def prefix_for(self, name: str, opts: pulumi.ResourceOptions | None, instance: str | None = None) -> str:
+        """Returns the prefix of a platform's logical names. A renamed platform keeps its first one."""
+        return platforms.find_prefix(self._state, name, instance=instance, former_names=_former_names(opts))
+
+    def add_platform(
+        self,
+        name: str,
+        prefix: str,
+        kind: str,
+        *,
+        cluster_id: str,
+        servers: str = "",
+        streams: Callable[[], Sequence[StreamEntry]],
+        deleted: Collection[str],
+    ) -> None:
+        """Records a platform before its resources. ``kind`` is the type of its Kafka provider's parent."""
+        cluster = Cluster(
+            provider=(kind, prefix + inventory.PROVIDER_NAMES[kind]),
+            id="" if provider.has_stand_in(cluster_id) else cluster_id,
+            addresses=inventory.addresses_in("" if provider.has_stand_in(servers) else servers),
+        )
+        platform = Platform(
+            name=name, prefix=prefix, cluster=self._state.completed(cluster), streams=streams, deleted=deleted
+        )
+        other = self._matching.platforms.setdefault(prefix, platform)
+        if other.name != name and self._state.outputs:
+            self._stop(
+                f"{other.label} and {platform.label} would both name their resources {prefix}…, because a "
+                "renamed platform keeps the names of its resources. Give the new platform another name"
+            )
+
+    def outputs_of(self, object_: KafkaObject, prefix: str) -> Mapping[str, Any]:
+        """Returns what the state has of an object in a platform's cluster, under whatever URN."""
+        if platform := self._matching.platforms.get(prefix):
+            return self._state.find(object_, platform.cluster)
+        # `Standalone` declares no platform, and its logical names allow each topic only once.
+        urns = (urn for urn in self._state.by_object[object_] if urn.name == f"{object_.values[0]}-topic")
+        return next((self._state.outputs[urn] for urn in urns), {})
+
+    def streams_beside(self, prefix: str) -> list[StreamEntry]:
+        """Returns all streams that the program has declared so far in a platform's cluster."""
+        cluster = self._matching.platforms[prefix].cluster
+        return [stream for platform in self._matching.on_cluster(cluster) for stream in platform.streams()]
+
+    def _register(self, request: Any) -> Any:
+        """Registers a resource with an alias to its former URN."""
+        if self._refusal:
+            self._stop(self._refusal)
+        resource = self._read(request)
+        try:
+            with self._lock:
+                match = self._matching.match(resource)
+        except MessagingError as error:
+            self._stop(str(error))
+        request = _as_matched(request, match)
+        if resource.object and match.former and request.type != tokens.TOPIC:
+            # Pulumi's own order would create the replacement, and then delete the same object.
+            request.deleteBeforeReplace = request.deleteBeforeReplaceDefined = True
+        response = self._send(request)
+        if resource.object:
+            self._requests[resource.urn] = request, response.urn
+        elif request.type == tokens.KAFKA_PROVIDER:
+            self._clusters[response.urn] = self._cluster(resource.urn, resource.inputs)
+        return response
+
+    def _finish(self, request: Any) -> Any:
+        """Tells Pulumi that all resources are registered. It deletes nothing before that."""
+        self._check_deletions()
+        return self._shut_down(request)
+
+    def _check_deletions(self) -> None:
+        refusals = []
+        for urn in () if self._refusal else self._matching.leaving():
+            try:
+                if self._registered(urn) is None and (kept := self._matching.keep(urn)):
+                    self._retain(*kept)
+            except MessagingError as error:
+                refusals.append(str(error))
+            except grpc.RpcError as error:  # the SDK would ignore it here
+                refusals.append(f"{urn.name} cannot be kept, so nothing was deleted: {error.details()}")
+        if refusals:
+            self._stop("\n".join(dict.fromkeys(refusals)))
+
+    def _retain(self, holder: Declared, match: Match) -> None:
+        """Keeps an object's second resource, which would take the object with it, as a copy of the first.
+
+        A program cannot drop a resource from the state. The copy leaves with the last declaration.
+        """
+        original, urn = self._requests[holder.urn]
+        request = _as_matched(original, match)
+        request.retainOnDelete = True
+        request.importId = ""
+        request.dependencies.append(urn)
+        if request.type == tokens.TOPIC:
+            request.ignoreChanges.append("*")
+        self._send(request)
+
+    def _read(self, request: Any) -> Declared:
+        ancestors = [] if not request.parent else Urn(request.parent).types
+        types = [type_ for type_ in ancestors if type_ != tokens.STACK] + [request.type]
+        urn = Urn(f"{self._urn_start}{'$'.join(types)}::{request.name}")
+        inputs = deployed.plain(request.object) if request.type in _WITH_INPUTS else {}
+        object_ = kafka_objects.identify(request.type, inputs)
+        if not object_ or rpc.UNKNOWN in object_.values:
+            return Declared(urn=urn, inputs=inputs)
+        cluster = None
+        if request.type != tokens.SUBJECT:
+            cluster = self._platforms_cluster(Urn(request.provider.rpartition("::")[0]))
+            if cluster is None:
+                return Declared(urn=urn, inputs=inputs)
+        is_ignored = not {"*", *kafka_objects.IDENTIFYING[request.type]}.isdisjoint(request.ignoreChanges)
+        return Declared(
+            urn=urn,
+            inputs=inputs,
+            object=object_,
+            cluster=cluster,
+            aliases=frozenset(alias.urn or alias.spec.name for alias in request.aliases),
+            is_imported=bool(request.importId),
+            is_final=not (is_ignored or sdk.has_transforms()),
+        )
+
+    def _platforms_cluster(self, urn: Urn) -> Cluster | None:
+        """Returns a provider's cluster; None unless a platform uses it. Other clusters are left to Pulumi."""
+        if urn not in self._clusters:
+            self._clusters[urn] = self._cluster(urn, self._registered(urn) or {})
+        cluster = self._clusters[urn]
+        declared = [platform.cluster for platform in [*self._matching.platforms.values()]]
+        known = (cluster, *declared, *self._state.clusters.values())
+        return next((other for other in known if other.provider[0] and other.is_same(cluster)), None)
+
+    def _cluster(self, urn: Urn, inputs: Mapping[str, Any]) -> Cluster:
+        cluster = inventory.cluster_behind(urn, inputs)
+        platform = None if cluster.prefix is None else self._matching.platforms.get(cluster.prefix)
+        return platform.cluster if platform else self._state.completed(cluster)
+
+    def _registered(self, urn: str) -> dict[str, Any] | None:
+        """Returns the outputs of a resource that this run has registered, even before the tracker began."""
+        request = resource_pb2.ResourceInvokeRequest(tok="pulumi:pulumi:getResource")
+        request.args["urn"] = urn
+        with suppress(grpc.RpcError):
+            return deployed.plain(getattr(self._invoke(request), "return")).get("state")
+        return None
+
+    def _end_program(self) -> None:
+        if isinstance(sys.exception(), SystemExit) and not self._is_inline:
+            # After `sys.exit(0)` the SDK signals no shutdown, and Pulumi deletes once the process has ended.
+            atexit.register(self._check_deletions)
+        for refusal in platforms.replacement_refusals(self._state, self._matching.platforms.values()):
+            self._stop(refusal)
+
+    def _stop(self, reason: str) -> NoReturn:
+        with self._lock:  # if several threads refuse, the first one's reason counts
+            self._refusal = self._refusal or with_stack(reason, self._stack)
+            sdk.stop(self._refusal, inline=self._is_inline)
+
+
+def _as_matched(original: Any, match: Match) -> Any:
+    request = copy.deepcopy(original)
+    request.name = match.urn.name
+    if match.former and match.former != match.urn:
+        # Pulumi uses the first alias that the state has.
+        request.aliases.insert(0, alias_pb2.Alias(urn=str(match.former)))
+    return request
+
+
+def _former_names(opts: pulumi.ResourceOptions | None) -> Iterator[str]:
+    aliases: Iterable[object] = (opts and opts.aliases) or ()
+    for alias in aliases:
+        if isinstance(alias, str):
+            yield alias.rpartition("::")[2]
+        elif isinstance(alias, pulumi.Alias) and isinstance(alias.name, str):
+            yield alias.name

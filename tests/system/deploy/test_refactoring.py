@@ -1,0 +1,286 @@
+"""Generated refactorings on Pulumi's engine and a broker with logins. After each, Kafka itself is asked.
+
+One platform serves as own brokers, as an existing cluster, and as a team's platform.
+"""
+
+import copy
+import json
+import re
+import shlex
+import sys
+from pathlib import Path
+
+import pytest
+import requests
+from confluent_kafka import Producer, TopicPartition
+from confluent_kafka import admin as kafka_admin
+
+from messaging.conventions import tokens
+from messaging.kafka import cluster
+from messaging.kafka.protocol import Address
+from messaging.security.credentials import Credentials
+from messaging.stack.state_file import revealed
+from tests.support import harness, programs, refactored_program, refactorings, seeds
+
+STEPS = 4
+"""Enough for each kind of edit."""
+INLINE = """
+import json, os, runpy
+from pulumi import automation
+
+declare = runpy.run_path("__main__.py")["declare"]
+layout = json.load(open("layout.json"))
+project = os.getcwd()
+os.chdir("..")  # an inline program runs outside of its project
+def program():
+    declare(layout)
+options = automation.LocalWorkspaceOptions(work_dir=project)
+automation.select_stack("dev", os.path.basename(project), program, opts=options).up()
+"""
+
+
+class Program:
+    """A deployed `refactored_program.py`."""
+
+    def __init__(self, root):
+        source = Path(refactored_program.__file__).read_text()
+        variables = {"PULUMI_CONFIG_PASSPHRASE": "of this test"}
+        self.workspace = programs.project(root, harness.BIN.parent, source, stack="dev", **variables)
+        self.layout = {}
+
+    def write(self, layout):
+        (self.workspace.root / "layout.json").write_text(json.dumps(layout))
+
+    def up(self, layout, *flags, check=True):
+        self.write(layout)
+        run = self.workspace.up("--skip-preview", *flags, check=check)
+        assert "Traceback" not in run.text, run.text
+        self.layout = self.layout if run.code else layout
+        return run
+
+    def up_inline(self, layout, *, check=True):
+        self.write(layout)
+        run = self.workspace.shell(f"PATH={harness.BIN}:$PATH python -c {shlex.quote(INLINE)}", check=check)
+        self.layout = self.layout if run.code else layout
+        return run
+
+    def follow(self, refused):
+        """Runs the first command that a refusal names."""
+        assert refused.code, refused.text
+        self.workspace.command(*shlex.split(re.search("`(pulumi [^`]+)`", refused.text)[1]), "--yes")
+
+    def edited(self, **changes):
+        return copy.deepcopy(self.layout) | {"aliases": [], "deleted": []} | changes
+
+    def outputs(self):
+        return self.workspace.pulumi("stack", "output", "--json", "--show-secrets").json()
+
+
+class Kafka:
+    """The broker and the registry, as a super user sees them."""
+
+    def __init__(self, program):
+        state = program.workspace.pulumi("stack", "export", "--show-secrets").json()["deployment"]
+        (provider,) = (item for item in state["resources"] if item["type"] == tokens.KAFKA_PROVIDER)
+        inputs = revealed(provider["inputs"])
+        self.outputs = program.outputs()
+        self.server = self.outputs["platform"]["operators"]["servers"]
+        self.registry = self.outputs["platform"]["schemaRegistryUrl"]
+        login = Credentials(trust=inputs["caCert"], pair=inputs["clientKey"] + inputs["clientCert"])
+        host, port = self.server.split(":")
+        self._address = Address(host=host, port=int(port), login=login)
+        self._settings = {"bootstrap.servers": self.server, **login.librdkafka()}
+        self._admin = kafka_admin.AdminClient(self._settings)
+        self._filled = set()
+
+    def allow_everything(self, user):
+        for kind, name in (("BROKER", "kafka-cluster"), ("TOPIC", "*")):
+            acl = kafka_admin.AclBinding(kind, name, "LITERAL", f"User:{user}", "*", "ALL", "ALLOW")
+            self._admin.create_acls([acl])[acl].result(30)
+
+    def contents(self, prefix):
+        anything = kafka_admin.AclBindingFilter("TOPIC", None, "PREFIXED", None, None, "WRITE", "ALLOW")
+        acls = self._admin.describe_acls(anything).result(30)
+        rights = {(acl.principal[5:], f"{acl.name}*") for acl in acls if acl.name.startswith(prefix)}
+        names = {
+            "topics": self._admin.list_topics(timeout=30).topics,
+            "subjects": requests.get(f"{self.registry}/subjects", timeout=30).json(),
+            "quotas": cluster.clients_with_quota(self._address, timeout=30),
+        }
+        contents = {kind: {name for name in names[kind] if name.startswith(prefix)} for kind in names}
+        return contents | {"acls": {right for right in rights if right[0] in refactorings.SERVICES}}
+
+    def assert_has(self, layout):
+        """Each topic gets one message when it is first seen, and must have it ever after."""
+        declared = refactorings.declared(layout)
+        assert self.contents(layout["prefix"]) == declared
+        producer = Producer(self._settings)
+        for topic in declared["topics"] - self._filled:
+            producer.produce(topic, b"kept", partition=0)
+        assert producer.flush(60) == 0
+        self._filled |= declared["topics"]
+        ends = {TopicPartition(topic, 0): kafka_admin.OffsetSpec.latest() for topic in declared["topics"]}
+        counts = {key.topic: end.result(30).offset for key, end in self._admin.list_offsets(ends).items()}
+        assert counts == dict.fromkeys(declared["topics"], 1)
+
+
+@pytest.fixture(scope="module")
+def own(tmp_path_factory):
+    program = Program(tmp_path_factory.mktemp("refactoring") / "shop")
+    workspace = program.workspace
+    arguments = {"environment": "dev", "instance": workspace.instance, "port_offset": workspace.offset}
+    arguments |= {"security": {"profile": "tls+scram"}, "services": [*refactorings.SERVICES, "guest"]}
+    try:
+        program.up(refactorings.first_layout(arguments, "own."))
+        yield program
+    finally:
+        workspace.remove()
+
+
+@pytest.fixture(scope="module")
+def kafka(own):
+    return Kafka(own)
+
+
+@pytest.fixture(scope="module")
+def team(kafka, tmp_path_factory):
+    program = Program(tmp_path_factory.mktemp("refactoring") / "lab")
+    program.up(refactorings.first_layout({"access": kafka.outputs["team"]}, "lab."))
+    return program
+
+
+@pytest.fixture(scope="module")
+def existing(kafka, tmp_path_factory):
+    program = Program(tmp_path_factory.mktemp("refactoring") / "guest")
+    outputs = kafka.outputs["platform"]
+    authority = program.workspace.root / "ca.pem"
+    authority.write_text(outputs["authorities"])
+    kafka.allow_everything("guest")
+    login = {"login": "scram-sha-512", "user": "guest", "authority": str(authority)}
+    arguments = {
+        "environment": "dev",
+        "kafka": {"brokers": outputs["bootstrapServers"], "rights": True, **login},
+        "kafka_password": outputs["logins"]["guest"]["password"],
+        "schema_registry": {"url": kafka.registry},
+    }
+    program.up(refactorings.first_layout(arguments, "guest."))
+    return program
+
+
+def all_moved(program, place):
+    layout = program.edited(
+        name=place.lower(), aliases=[program.layout["name"]], place=place, plain_place=place
+    )
+    for item in (*layout["streams"].values(), *layout["clients"].values()):
+        if item["place"] != refactored_program.CATALOGUE:
+            item["place"] = place
+    return layout
+
+
+def test_the_preview_of_a_pure_move_creates_only_the_new_parent(own):
+    own.write(all_moved(own, "Department"))
+
+    assert own.workspace.operations() == [("create", "Department")]
+
+
+def test_no_flag_takes_partitions_or_a_stream_away(own, kafka):
+    layout = own.edited()
+    kafka.assert_has(layout)
+    smaller = own.edited()
+    smaller["streams"]["own.orders"]["partitions"] = 1
+    without = own.edited()
+    del without["streams"]["own.orders"]
+
+    own.up(smaller, "--target", "**::shop-own.orders-topic", check=False)
+    assert own.up(without, "--exclude", "**::shop-removals-check", check=False).code
+    own.up(layout, "--replace", "**::acl-1")
+
+    kafka.assert_has(layout)
+
+
+@pytest.mark.parametrize("seed", seeds.chosen(1))
+@pytest.mark.parametrize("kind", ["own", "existing", "team"])
+def test_a_sequence_of_refactorings_loses_nothing(request, kafka, kind, seed):
+    program = request.getfixturevalue(kind)
+    generator = refactorings.Refactorings(f"{kind} {seed}")
+    kafka.assert_has(program.layout)
+
+    for _ in range(STEPS):
+        layout, edits = generator.step(program.layout)
+        sys.stdout.write(f"{edits}\n")
+        if refactorings.must_be_refused(program.layout, layout):
+            assert "`deleted`" in program.up(layout, check=False).text
+            kafka.assert_has(program.layout)
+            layout["deleted"] = sorted(program.layout["streams"].keys() - layout["streams"].keys())
+        program.up(layout)
+        kafka.assert_has(layout)
+
+    assert program.workspace.operations() == []
+
+
+def test_a_move_that_fails_halfway_can_be_taken_back(own, kafka):
+    broken = all_moved(own, "Halfway")
+    broken["topics"].append("no topic has this name")
+
+    assert own.up(broken, check=False).code
+    own.up(own.edited())
+
+    kafka.assert_has(own.layout)
+
+
+def test_an_inline_program_moves_everything(existing, kafka):
+    layout = all_moved(existing, "Inline")
+
+    existing.up_inline(layout)
+
+    kafka.assert_has(layout)
+    assert existing.workspace.operations() == []
+
+
+def test_an_inline_program_with_another_cluster_is_told_how_to_drop_a_second_acl(existing, kafka):
+    twice = [["mailer", "guest.twice*"]] * 2
+    existing.up(existing.edited(acls=twice, other_cluster=f"127.0.0.1:{existing.workspace.port(9092)}"))
+    layout = existing.edited(acls=twice[:1])
+
+    existing.follow(existing.up_inline(layout, check=False))
+    existing.up_inline(layout)
+
+    kafka.assert_has(layout)
+
+
+def test_a_plain_topic_becomes_a_stream_as_the_refusal_says(own, kafka):
+    layout = own.edited()
+    layout["streams"][layout["topics"].pop()] = {"label": "promoted", "place": "", "partitions": 1}
+
+    own.follow(own.up(layout, check=False))
+    own.up(layout)
+
+    kafka.assert_has(layout)
+
+
+def test_the_first_passwords_and_certificate_authority_still_work(own, kafka):
+    before = kafka.outputs["platform"]
+    login = before["logins"]["checkout"]
+    settings = {"bootstrap.servers": before["bootstrapServers"], "ssl.ca.pem": before["authorities"]}
+    settings |= {"security.protocol": "SASL_SSL", "sasl.mechanism": "SCRAM-SHA-512"}
+    settings |= {"sasl.username": login["username"], "sasl.password": login["password"]}
+
+    assert kafka_admin.AdminClient(settings).list_topics(timeout=30).cluster_id == before["clusterId"]
+    assert own.outputs()["team"] == kafka.outputs["team"]
+
+
+def test_a_renamed_stack_is_told_how_to_take_its_name_back(own):
+    workspace = own.workspace
+    workspace.pulumi("stack", "rename", "staging")
+
+    commands = (
+        ("pulumi", "preview"),
+        ("messaging", "repair"),
+        ("messaging", "reclaim", "--volumes", "--yes"),
+    )
+    runs = [workspace.command(*words, "--stack", "staging", check=False) for words in commands]
+    assert all(run.code for run in runs)
+    (advice,) = {re.search("`([^`]+)`", run.text)[1] for run in runs}
+    workspace.command(*shlex.split(advice))
+
+    assert workspace.operations() == []
