@@ -1,7 +1,8 @@
 """TopicCheck: finds topics that Kafka would not create or change as declared, before any is changed.
 
 Kafka cannot remove partitions. If a refresh has recorded partitions that were added by hand, the official
-kafka plugin deletes the topic with its messages and creates it again. The brokers validate the settings.
+kafka plugin deletes the topic with its messages and creates it again. It also removes replicas that were
+added by hand. The brokers validate the settings.
 """
 
 from collections.abc import Collection, Iterator, Mapping
@@ -10,10 +11,11 @@ from typing import Any, Final
 
 from components.dynamic import kafka_drift, stopped
 from components.dynamic.provider import PREVIEWING, DynamicResource, EmptyProvider, addresses, notify
+from components.dynamic.refreshing import has_refreshed
 from messaging.kafka import cluster, wanted_topics
 from messaging.kafka.protocol import ANSWER_SECONDS, Address, NodeError, first_answer
 from messaging.kafka.wanted_topics import Size, WantedTopic
-from messaging.texts.phrases import CATALOGUE_FILE, phrase, unless_stream
+from messaging.texts.phrases import CATALOGUE_FILE, override_example, phrase, stack_key, unless_stream
 from messaging.texts.text import short_list
 
 LOOK_SECONDS = 2.0
@@ -42,9 +44,10 @@ class TopicCheck(DynamicResource, provider=TopicCheckProvider):
 def refusals(
     props: Mapping[str, Any], brokers: tuple[Mapping[str, str], Mapping[str, str]] | None = None
 ) -> list[str]:
-    """Refuse topics that would lose ``partitions`` or have invalid ``topicSettings``, if a broker answers.
+    """Refuse topics that would lose ``partitions`` or replicas, or have invalid ``topicSettings``.
 
-    None of ``newTopics`` may exist yet. ``brokers`` are their settings before and after this update.
+    None of ``newTopics`` may exist yet, unless the state has it. ``brokers`` are their settings before and
+    after this update.
     """
     timeout = LOOK_SECONDS / len(props["nodes"]) if props.get(PREVIEWING) else ANSWER_SECONDS
 
@@ -60,25 +63,24 @@ def refusals(
     try:
         address, sizes = first_answer(addresses(props).values(), present)
     except NodeError:
-        return (
-            stopped.refusals(f"the topic {short_list(changed)}", props.get(stopped.KEPT, ()))
-            if changed
-            else []
-        )
+        return _without_broker(props, changed)
     refused = []
     with suppress(NodeError):
         counts = {name: size.partitions for name, size in sizes.items() if name in wanted}
         refused += shrinking(counts, wanted, props.get("overrides", ()))
         refused += _more_replicas(sizes, props.get(RECORDED, {}))
+        refused += _fewer_replicas(sizes, props.get(RECORDED, {}), props.get("overrides", ()))
         refused += stale_state_refusals(sizes, props.get(RECORDED, {}))
         refused += kafka_drift.of_existing_names(changes, sizes)
-        known = {*changes.get("adopted", ()), *changes.get("created", ())}
+        known = {*changes.get("adopted", ()), *changes.get("created", ()), *props.get(RECORDED, ())}
         if foreign := [name for name in props.get("newTopics", ()) if name in counts and name not in known]:
-            # Deleting them is no way out: Pulumi would create them, and then delete the old parent's.
             refused.append(
-                f"the cluster already has topics that it would create: {', '.join(foreign)}. If the Stream "
-                "has another parent now, name the old one in the option `aliases`. Otherwise choose another "
-                "name"
+                phrase(
+                    f"the cluster already has topics that this stack does not know: {', '.join(foreign)}. To "
+                    "take them over with their messages, add them to ",
+                    stack_key("kafka.adopt"),
+                    ". If they are somebody else's, choose another name",
+                )
             )
         settings = props.get("topicSettings", {})
         refused += kafka_drift.of_topics(address, changes, sizes, settings, brokers=brokers, timeout=timeout)
@@ -102,6 +104,16 @@ def refusals(
                 *wanted_topics.refused_settings(address, kept, timeout=timeout),
             )
         ]
+    return refused
+
+
+def _without_broker(props: Mapping[str, Any], changed: list[str]) -> list[str]:
+    """Judge by the state alone. In an update, a broker may answer again by the time the plugin asks."""
+    recorded = {} if props.get(PREVIEWING) else props.get(RECORDED, {})
+    sizes = {name: Size.of(topic["state"]) for name, topic in recorded.items()}
+    refused = [*_fewer_replicas(sizes, recorded, props.get("overrides", ()))]
+    if changed:
+        refused += stopped.refusals(f"the topic {short_list(changed)}", props.get(stopped.KEPT, ()))
     return refused
 
 
@@ -150,12 +162,10 @@ def stale_state_refusals(present: Mapping[str, Size], recorded: RecordedSizes) -
 
 
 def _more_replicas(present: Mapping[str, Size], recorded: RecordedSizes) -> Iterator[str]:
-    """Refuse to add replicas. The official plugin would copy at full speed, and to brokers of any rack."""
-    changes: dict[tuple[int, int], list[str]] = {}
-    for name, size, state, wanted in _compared(present, recorded):
-        if wanted.replicas > max(size.replicas, state.replicas):
-            changes.setdefault((size.replicas, wanted.replicas), []).append(name)
-    for (before, after), (first, *others) in changes.items():
+    """Refuse to add replicas. The plugins would copy at full speed, and to brokers of any rack."""
+    for (before, after), (first, *others) in _reassigned(present, recorded).items():
+        if after < before:
+            continue
         alike = f", like {short_list(others)}" if others else ""
         yield (
             f"topic {first} has {before} replicas and would have {after}{alike}, but an update "
@@ -163,6 +173,34 @@ def _more_replicas(present: Mapping[str, Size], recorded: RecordedSizes) -> Iter
             f"rebalance --copies {after} --execute` raises all topics. Then run `pulumi "
             "refresh`, and declare that number for all streams: see docs/runbooks.md#more-copies"
         )
+
+
+def _fewer_replicas(
+    present: Mapping[str, Size], recorded: RecordedSizes, overrides: Collection[str]
+) -> Iterator[str]:
+    """Refuse to remove replicas without an override. The plugins keep the first ones, on whatever racks."""
+    for (before, after), names in _reassigned(present, recorded).items():
+        change = f"replicas {before} -> {after}"
+        if after < before and (refused := [name for name in names if f"{name} {change}" not in overrides]):
+            first, *others = refused
+            alike = f", like {short_list(others)}" if others else ""
+            yield phrase(
+                f"topic {first} has {before} replicas and would have {after}{alike}: fewer brokers would "
+                f"have each message. Give its stream {before} replicas, in ",
+                CATALOGUE_FILE,
+                ". If you want this change, allow it for each topic: ",
+                override_example(f"{first} {change}"),
+            )
+
+
+def _reassigned(present: Mapping[str, Size], recorded: RecordedSizes) -> dict[tuple[int, int], list[str]]:
+    """Return the topics whose replicas this update would change, by their number before and after."""
+    changes: dict[tuple[int, int], list[str]] = {}
+    for name, size, state, wanted in _compared(present, recorded):
+        # The plugin acts if the state differs. The program may have read it before this run's refresh.
+        if wanted.replicas != size.replicas and (wanted.replicas != state.replicas or has_refreshed()):
+            changes.setdefault((size.replicas, wanted.replicas), []).append(name)
+    return changes
 
 
 def _compared(present: Mapping[str, Size], recorded: RecordedSizes) -> Iterator[tuple[str, Size, Size, Size]]:

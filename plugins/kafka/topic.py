@@ -5,11 +5,12 @@ from decimal import Decimal, InvalidOperation
 from typing import Any
 
 from messaging.conventions.naming import THROTTLES
+from messaging.kafka import cluster
+from messaging.kafka.protocol import NodeError, first_answer
 from messaging.waiting import until
-from plugins.kafka.cluster import Entry
+from plugins.kafka.cluster import SECONDS, Entry
 from plugins.provider.resource import ProviderError, takes_over_leftovers
-from plugins.provider.schema import Failure
-from plugins.provider.values import UNKNOWN, Values
+from plugins.provider.values import Values
 
 _ABSENT = "UNKNOWN_TOPIC_OR_PART"
 _PRESENT = "TOPIC_ALREADY_EXISTS"
@@ -21,20 +22,6 @@ _PROPAGATION_SECONDS = 10
 
 class Topic(Entry):
     """The resource ``kafka:index/topic:Topic``."""
-
-    def check(self, olds: Values, news: Values) -> list[Failure]:
-        """Reports changes that Kafka does not support."""
-        name = news["name"]
-        old = olds.get("replicationFactor")
-        new = news["replicationFactor"]
-        if olds.get("name") != name or UNKNOWN in (old, new) or old in (None, new) or _shrinks(olds, news):
-            return []
-        reason = (
-            f"the replication factor of topic {name} is {old}, and {new} would move data. If Kafka has "
-            f"{new} replicas already, run `pulumi refresh`. Otherwise first move the data with "
-            f"kafka-reassign-partitions, or set it back to {old}"
-        )
-        return [("replicationFactor", reason)]
 
     def diff(self, olds: Values, news: Values, ignored: Collection[str] = ()) -> dict[str, bool]:
         """Returns the differences. Fewer partitions replace the topic."""
@@ -67,6 +54,8 @@ class Topic(Entry):
         if olds:
             # Like the official plugin, this sends all settings, but adds partitions by what the state says.
             self._configure(name, olds.get("config", {}), news.get("config", {}))
+            if news["replicationFactor"] != olds["replicationFactor"]:
+                self._reassign(name, news["replicationFactor"])
             if partitions > olds["partitions"]:
                 if len(self._describe(name) or ()) >= partitions:
                     raise ProviderError(
@@ -167,6 +156,35 @@ class Topic(Entry):
         resource = ConfigResource(ResourceType.TOPIC, name, incremental_configs=entries)
         self.system.ask(f"cannot configure topic {name}", "incremental_alter_configs", [resource])
 
+    def _reassign(self, name: str, count: int) -> None:
+        """Gives each partition this many replicas. Like the official plugin: no throttle, and any rack."""
+        problem = f"cannot give topic {name} {count} replicas"
+        brokers = sorted(node.id for node in self.system.ask(problem, "describe_cluster").nodes)
+
+        def unfinished() -> dict[int, list[int]]:
+            partitions = (part for part in self._describe(name) or () if len(part.replicas) != count)
+            return {part.id: [node.id for node in part.replicas] for part in partitions}
+
+        moves = {
+            (name, number): _resized(replicas, count, brokers, number)
+            for number, replicas in unfinished().items()
+        }
+        if not moves:
+            return
+        if any(len(replicas) != count for replicas in moves.values()):
+            raise ProviderError(f"{problem}: with the brokers that run, 1 to {len(brokers)} are possible")
+
+        def is_done() -> bool:
+            moving = first_answer(self.system.addresses, cluster.reassignments)
+            return moves.keys().isdisjoint(moving) and not unfinished()
+
+        try:
+            first_answer(self.system.addresses, lambda broker: cluster.move(broker, moves))
+            if not until(is_done, seconds=SECONDS, pause=0.2):
+                raise ProviderError(f"{problem} within {SECONDS} s. Kafka goes on moving its partitions")
+        except NodeError as error:
+            raise ProviderError(f"{problem}: {error}") from None
+
     def _describe(self, name: str) -> Sequence[Any] | None:
         from confluent_kafka import TopicCollection
 
@@ -186,6 +204,13 @@ class Topic(Entry):
             for key, entry in sorted(configs[resource].items())
             if ConfigSource(entry.source) is ConfigSource.DYNAMIC_TOPIC_CONFIG
         }
+
+
+def _resized(replicas: Sequence[int], count: int, brokers: Sequence[int], partition: int) -> tuple[int, ...]:
+    """A partition's first replicas, filled up with other brokers in turn."""
+    others = [broker for broker in brokers if broker not in replicas]
+    start = partition % len(others) if others else 0
+    return (*replicas, *others[start:], *others[:start])[:count]
 
 
 def _shrinks(olds: Values, news: Values) -> bool:

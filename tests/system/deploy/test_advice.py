@@ -492,8 +492,6 @@ def test_replicas_move_to_a_second_broker_and_back_and_are_raised_by_the_advised
     workspace.configure("cluster.replicationFactor", "2")
     text = refusal(site)
     follow(site, text, "messaging rebalance")
-    of_plugin = refusal(site).partition("would move data")[2]
-    assert advised(text, "pulumi refresh").startswith(advised(of_plugin, "pulumi refresh"))
     follow(site, text, "pulumi refresh")
     workspace.up()
 

@@ -219,7 +219,7 @@ def test_stream_without_state_is_refused_if_its_topic_exists(engine, monkeypatch
 
     (reason,) = failures(StreamCheckProvider, {}, inputs)
 
-    assert "aliases" in reason
+    assert "kafka.adopt" in reason
     assert "topic delete" not in reason
     assert not failures(StreamCheckProvider, {"topics": inputs["topics"]}, inputs)
 

@@ -12,7 +12,7 @@ from plugins.kafka.package import KafkaPackage
 from plugins.kafka.topic import Topic
 from plugins.provider.resource import ProviderError
 from plugins.provider.service import Service
-from plugins.provider.values import UNKNOWN, to_struct
+from plugins.provider.values import to_struct
 
 TOPIC = {"name": "orders", "partitions": 2, "replicationFactor": 1}
 
@@ -45,14 +45,14 @@ def test_a_topic_that_was_given_partitions_elsewhere_is_not_replaced(monkeypatch
     assert preview(2, to_struct(grown)) == ["partitions"], "the program's own change is judged elsewhere"
 
 
-def test_new_replication_factor_is_refused_unless_the_topic_is_new_or_replaced():
+@pytest.mark.parametrize("replicas", [1, 3])
+def test_a_new_replication_factor_is_an_update_in_place_as_with_the_official_plugin(replicas):
     topic = KafkaPackage().resources["kafka:index/topic:Topic"]
-    wanted = TOPIC | {"replicationFactor": 3}
+    old = TOPIC | {"replicationFactor": 2}
+    new = TOPIC | {"replicationFactor": replicas}
 
-    assert topic.check(TOPIC, wanted)
-    for replacing_change in ({"name": "other"}, {"name": UNKNOWN}, {"partitions": 1}):
-        assert not topic.check(TOPIC, wanted | replacing_change)
-    assert not topic.check({}, wanted)
+    assert not topic.check(old, new)
+    assert topic.diff(old, new) == {"replicationFactor": False}
 
 
 def test_a_cluster_that_does_not_answer_is_asked_once_for_all_topics_of_a_refresh(monkeypatch):

@@ -110,6 +110,43 @@ def test_more_replicas_are_refused_with_the_command_that_adds_them(failures):
     assert "pulumi refresh" in reason
 
 
+@pytest.mark.parametrize(("state", "refreshes"), [(2, False), (3, False), (1, True)])
+def test_fewer_replicas_than_kafka_has_need_the_override(failures, monkeypatch, state, refreshes):
+    monkeypatch.setattr(topics, "has_refreshed", lambda: refreshes)
+    recorded = sizes((3, state), (3, 1))
+
+    (reason,) = failures({"readings": 3}, ["readings replicas 3 -> 1"], recorded=recorded)
+
+    assert "Give its stream 2 replicas" in reason
+    assert "'readings replicas 2 -> 1'" in reason
+    assert failures({"readings": 3}, ["readings replicas 2 -> 1"], recorded=recorded) == []
+
+
+@pytest.mark.parametrize("declared", [1, 3])
+def test_other_replicas_in_kafka_stop_only_an_update_that_refreshes(failures, monkeypatch, declared):
+    recorded = sizes((3, declared), (3, declared))
+    assert failures({"readings": 3}, recorded=recorded) == []
+
+    monkeypatch.setattr(topics, "has_refreshed", lambda: True)
+    assert failures({"readings": 3}, recorded=recorded)
+
+
+def test_an_update_keeps_the_states_replicas_while_no_broker_answers(brokers, failures):
+    brokers.silent = {9092, 9093}
+
+    assert failures({"readings": 3}, previewing=False, recorded=sizes((3, 2), (3, 1)))
+
+
+@pytest.mark.usefixtures("failures")
+def test_adoption_is_advised_only_for_a_topic_that_the_state_lacks():
+    news = props() | {"partitions": {"readings": 3}, "newTopics": ["readings"]}
+
+    (reason,) = topics.refusals(news)
+
+    assert "kafka.adopt" in reason
+    assert topics.refusals(news | {RECORDED: sizes((3, 2), (3, 2))}) == []
+
+
 def test_taking_back_a_change_that_was_saved_but_failed_is_refused_until_a_refresh(failures):
     (reason,) = failures({"readings": 3}, recorded=sizes((6, 2), (3, 2)))
 
