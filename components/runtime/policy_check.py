@@ -8,12 +8,11 @@ exceptions and a project's own policies are the same with every CLI.
 import os
 import subprocess
 import sys
-import threading
 import weakref
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
-from typing import Any, NoReturn
+from typing import Any
 
 import grpc
 import pulumi
@@ -22,9 +21,10 @@ from pulumi.runtime import settings
 from pulumi.runtime.proto import analyzer_pb2, analyzer_pb2_grpc
 
 import messaging
-from components.runtime import sdk
+from components.runtime import own_topics, sdk
+from components.runtime.platform_addresses import Brokers, brokers_of
+from components.runtime.policy_monitor import CheckingMonitor
 from messaging.config.settings import Settings
-from messaging.conventions import tokens
 from messaging.stack import state_file
 from messaging.texts.documents import load_json
 from messaging.texts.text import read_text
@@ -46,6 +46,9 @@ runpy.run_path("__main__.py", run_name="__main__")
 """
 """Runs a pack until its standard input closes, so that it ends with the program, however that ends."""
 
+# A program may register topics before it declares their platform, as when it waits for an invoke.
+own_topics.watch()
+
 
 def enforce(project: Path, stack: Settings) -> None:
     """Lets mandatory policies stop a run on production. Call it before the first resource is declared."""
@@ -58,14 +61,14 @@ def enforce(project: Path, stack: Settings) -> None:
             "load a pack of your own: `pulumi up --policy-pack FOLDER`"
         )
         return
-    _install(folder, stack.environment, "policies")
+    _install(folder, stack.environment, "policies").watch("", brokers_of(stack))
 
 
-def enforce_platform(name: str, environment: str) -> None:
+def enforce_platform(name: str, environment: str, brokers: Brokers | None = None) -> None:
     """Lets mandatory policies stop a run for a production platform in a user's own program.
 
-    Call it before the component is registered. Only that platform, its streams and the containers on its
-    provider are checked, so a development platform fits in the same program.
+    Call it before the component is registered. Only that platform, its streams, the containers on its
+    provider and the topics on its ``brokers`` are checked, so a development platform fits beside it.
     """
     if environment == "dev" or sdk.is_mocked():
         return
@@ -75,14 +78,16 @@ def enforce_platform(name: str, environment: str) -> None:
             f"{name} is a production platform, but the stack's passphrase is empty: anyone with the state "
             "can read its secrets. Choose one: `pulumi stack change-secrets-provider passphrase`"
         )
-    if not isinstance(settings.get_monitor(), _CheckingMonitor):
+    if not isinstance(settings.get_monitor(), CheckingMonitor):
         folder = _pack_for(state_file.find_project())
         if _is_loaded(folder, environment):
             return
         _install(folder, environment, str(folder), platforms=set())
     monitor = settings.get_monitor()
-    if isinstance(monitor, _CheckingMonitor) and monitor.platforms is not None:
+    if isinstance(monitor, CheckingMonitor) and monitor.platforms is not None:
         monitor.platforms.add(name)
+        if brokers:
+            monitor.watch(name, brokers)
 
 
 def _is_loaded(folder: Path, environment: str) -> bool:
@@ -101,7 +106,9 @@ def _pack_for(project: Path) -> Path:
     return package / "project" / "policies" if is_installed else package.parent / "policies"
 
 
-def _install(folder: Path, environment: str, shown: str, platforms: set[str] | None = None) -> None:
+def _install(
+    folder: Path, environment: str, shown: str, platforms: set[str] | None = None
+) -> CheckingMonitor:
     """Starts a pack with an environment's levels, and puts it between the program and Pulumi's engine."""
     pack = _start(folder)
     levels = folder / f"{environment}.json"
@@ -118,7 +125,9 @@ def _install(folder: Path, environment: str, shown: str, platforms: set[str] | N
     # The packaged pack does not name the program's virtual environment, so only the program can start it.
     is_own = platforms is None or folder.parent == state_file.find_project().resolve()
     advice = f"`{command}` shows more" if is_own else _COPY_THE_PACK
-    sdk.replace_monitor(_CheckingMonitor(settings.get_monitor(), pack, advice, platforms))
+    monitor = CheckingMonitor(settings.get_monitor(), pack, advice, platforms)
+    sdk.replace_monitor(monitor)
+    return monitor
 
 
 def _start(folder: Path) -> Any:
@@ -159,130 +168,3 @@ def _configuration(info: Any, entries: Mapping[str, Any]) -> Any:
         request.policyConfig[policy.name].enforcementLevel = level
         request.policyConfig[policy.name].properties.update(values)
     return request
-
-
-class _CheckingMonitor:
-    """Wraps the connection to Pulumi's engine, and shows each resource to the policy pack first.
-
-    A preview continues after a violation, to report all of them. An update stops before the resource.
-    """
-
-    def __init__(self, monitor: Any, pack: Any, advice: str, platforms: set[str] | None = None) -> None:
-        self.platforms = platforms
-        """The names of the platforms to check; None for the whole stack."""
-        self._checked: set[str] = set()
-        self._monitor = monitor
-        self._pack = pack
-        self._advice = advice
-        self._is_preview = pulumi.runtime.is_dry_run()
-        self._urn_start = f"urn:pulumi:{pulumi.get_stack()}::{pulumi.get_project()}::"
-        self._is_inline = sdk.is_inline()
-        self._ending = threading.Lock()
-        self._ended_for = ""
-        self._resources: list[Any] = []
-        self._violations: dict[str, None] = {}
-
-    def __getattr__(self, name: str) -> Any:
-        return getattr(self._monitor, name)
-
-    def RegisterResource(self, request: Any) -> Any:  # noqa: N802 - the protocol's name
-        """Checks a resource, and passes it on."""
-        if self._ended_for:
-            self._end(self._ended_for)
-        parent_type = request.parent.split("::")[2] if request.parent else ""
-        types = request.type if parent_type in {"", tokens.STACK} else f"{parent_type}${request.type}"
-        urn = f"{self._urn_start}{types}::{request.name}"
-        provider = request.provider.rpartition("::")[0]
-        is_platform = request.type in {tokens.KAFKA_PLATFORM, tokens.SHARED_PLATFORM}
-        owners = {request.parent, request.deletedWith, provider}
-        if request.type == tokens.STREAM_CHECK:
-            # It has no provider, so its dependencies identify its platform. Only a team's check has none.
-            teams = [known for known in [*self._checked] if f"{tokens.SHARED_PLATFORM}::" in known]
-            owners.update(request.dependencies or teams)
-        if (
-            self.platforms is None
-            or (is_platform and request.name in self.platforms)
-            or not self._checked.isdisjoint(owners)
-        ):
-            self._checked.add(urn)
-        elif request.type != tokens.EVENT_STREAM:  # only its topics tell which platform a stream is on
-            return self._monitor.RegisterResource(request)
-        resource = {
-            "provider": {"urn": provider} if provider else None,
-            "type": request.type,
-            "name": request.name,
-            "urn": urn,
-            "properties": request.object,
-            "options": {
-                "protect": request.protect,
-                "ignoreChanges": request.ignoreChanges,
-                "deleteBeforeReplace": request.deleteBeforeReplace,
-                "deleteBeforeReplaceDefined": request.deleteBeforeReplaceDefined,
-                "additionalSecretOutputs": request.additionalSecretOutputs,
-                "parent": request.parent,
-            },
-        }
-        self._analyze(self._pack.Analyze, analyzer_pb2.AnalyzeRequest(**resource), request.name)
-        response = self._monitor.RegisterResource(request)
-        if request.type in (tokens.EXISTING_IDENTITY, tokens.STREAM_CHECK) and response.object.fields:
-            # Its provider adds the cluster's settings to the inputs. It changes nothing in the cluster.
-            resource["properties"] = response.object
-            self._analyze(self._pack.Analyze, analyzer_pb2.AnalyzeRequest(**resource), request.name)
-        sources = {key: value.urns for key, value in request.propertyDependencies.items()}
-        links = {"parent": request.parent, "dependencies": request.dependencies}
-        self._resources.append(resource | links | {"propertyDependencies": sources})
-        return response
-
-    def SignalAndWaitForShutdown(self, request: Any) -> Any:  # noqa: N802 - the protocol's name
-        """Checks the whole stack, before Pulumi's engine deletes what is no longer declared."""
-        whole = analyzer_pb2.AnalyzeStackRequest(resources=self._checked_resources())
-        self._analyze(self._pack.AnalyzeStack, whole, "the stack")
-        self._stop_if_violated()
-        self._pack.end()
-        return self._monitor.SignalAndWaitForShutdown(request)
-
-    def _checked_resources(self) -> list[Any]:
-        """Returns the checked resources and their streams.
-
-        Links to other resources are removed, because the pack follows every link.
-        """
-        parents = {resource["parent"] for resource in self._resources if resource["urn"] in self._checked}
-        resources = [item for item in self._resources if item["urn"] in self._checked | parents]
-        urns = {resource["urn"] for resource in resources}
-        return [
-            resource
-            | {
-                "parent": resource["parent"] if resource["parent"] in urns else "",
-                "dependencies": [urn for urn in resource["dependencies"] if urn in urns],
-                "propertyDependencies": {
-                    key: analyzer_pb2.AnalyzerPropertyDependencies(urns=urns.intersection(sources))
-                    for key, sources in resource["propertyDependencies"].items()
-                },
-            }
-            for resource in resources
-        ]
-
-    def _analyze(self, method: Any, request: Any, name: str) -> None:
-        try:
-            self._violations |= dict.fromkeys(_mandatory(method(request).diagnostics, name))
-        except grpc.RpcError as error:
-            self._end(f"the policy pack failed on {name}: {error.details()}. {self._advice}")
-        if not self._is_preview:
-            self._stop_if_violated()
-
-    def _stop_if_violated(self) -> None:
-        if self._violations:
-            self._end("\n".join(["mandatory policies are violated:", *self._violations, f"{self._advice}."]))
-
-    def _end(self, reason: str) -> NoReturn:
-        with self._ending:  # if several threads fail, the first one's reason counts
-            self._ended_for = self._ended_for or reason
-            self._pack.end()
-            sdk.stop(self._ended_for, inline=self._is_inline)
-
-
-def _mandatory(diagnostics: Iterable[Any], name: str) -> Iterable[str]:
-    for violation in diagnostics:
-        if violation.enforcementLevel == analyzer_pb2.MANDATORY:
-            text = violation.message.replace("\n", " ")
-            yield f"  {violation.policyName} ({violation.urn.rpartition('::')[2] or name}): {text}"

@@ -4,7 +4,8 @@ from collections.abc import Iterable
 
 from pulumi_policy import PolicyResource
 
-from guardrails.inheritance import value_of
+from guardrails.ignoring import unless_deployed
+from guardrails.inheritance import is_left_to_cluster, value_of
 from guardrails.reading import (
     CONTAINER,
     NETWORK,
@@ -59,9 +60,10 @@ def _dead_letter_retention(resources: list[Resource]) -> Findings:
         for queue in (topics[queue] for queue in _queues(name, stream) if queue in topics):
             if (cleanup := queue.settings.get("cleanup.policy", "delete")) != "delete":
                 yield queue, f"{queue} has cleanup.policy {cleanup}; only delete is allowed."
-            is_known = name in topics and not queue.leaves("retention.ms")
+            is_known = name in topics and not is_left_to_cluster(queue, "retention.ms")
             if is_known and _retention_ms(queue) < _retention_ms(topics[name]):
-                yield queue, f"{queue} keeps dead letters for less time than {name} keeps messages."
+                problem = f"{queue} keeps dead letters for less time than {name} keeps messages."
+                yield queue, unless_deployed(queue, "retention.ms", problem)
 
 
 def _queues(name: str, stream: Resource) -> list[str]:

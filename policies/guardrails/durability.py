@@ -2,7 +2,8 @@
 
 from collections.abc import Iterable
 
-from guardrails.inheritance import described, value_of
+from guardrails.ignoring import unless_deployed
+from guardrails.inheritance import described, is_left_to_cluster, value_of
 from guardrails.reading import (
     BROKER_SETTINGS,
     CONTAINER,
@@ -57,9 +58,9 @@ def _required_replicas(resource: Resource, spare: int) -> int:
 )
 def _topic_min_isr(resource: Resource, minimum: int) -> Iterable[str]:
     """A topic's min.insync.replicas is high enough."""
-    is_own = resource.type == TOPIC and not resource.leaves(_ISR)
+    is_own = resource.type == TOPIC and not is_left_to_cluster(resource, _ISR)
     if is_own and (number(value_of(resource, _ISR)) or 0) < minimum:
-        yield f"{described(resource, _ISR)}; at least {minimum} is required."
+        yield unless_deployed(resource, _ISR, f"{described(resource, _ISR)}; at least {minimum} is required.")
     for topic, value in _cluster_values(resource, _ISR):
         if (number(value) or 0) < minimum:
             yield f"The cluster gives the topic {topic} {_ISR} {value}; at least {minimum} is required."
@@ -144,9 +145,10 @@ def _retention(resource: Resource, hours: int) -> Iterable[str]:
     is_topic = resource.type == TOPIC
     if not _has_kafka_settings(resource) or (is_topic and value_of(resource, "cleanup.policy") == "compact"):
         return
-    is_own = is_topic and not resource.leaves("retention.ms")
+    is_own = is_topic and not is_left_to_cluster(resource, "retention.ms")
     if is_own and _is_short(number(value_of(resource, "retention.ms")), hours):
-        yield f"{described(resource, 'retention.ms')}; at least {hours} hours are required."
+        problem = f"{described(resource, 'retention.ms')}; at least {hours} hours are required."
+        yield unless_deployed(resource, "retention.ms", problem)
     by_size = "retention.bytes" if is_topic else "log.retention.bytes"
     if settings.get(by_size, "-1") != "-1":
         yield f"{resource} has {by_size} {settings[by_size]}; only -1 is allowed: a limit deletes early."

@@ -25,27 +25,44 @@ def value_of(resource: Resource, setting: str) -> str | None:
     """The effective value of a setting of a topic, a node or all brokers; None if it is unknown."""
     if not resource.inherits(setting):
         return resource.settings.get(setting)
-    kinds = (EXISTING_CLUSTER, BROKER_SETTINGS, CONTAINER)
+    if (reported := _reported(resource, setting, "inForce", "inherited")) is not None:
+        return reported
+    declared = _on_platform(resource, BROKER_SETTINGS, CONTAINER)
+    brokers = [node for node in nodes(declared) if "broker" in node.settings.get("process.roles", "broker")]
+    common = [other for other in declared if other.type == BROKER_SETTINGS and other.props]
+    return _broker_default([*common, *brokers], setting) if brokers else None
+
+
+def is_left_to_cluster(topic: Resource, setting: str) -> bool:
+    """Whether `kafka.without` names a setting. The cluster's value is then judged, if it shows one."""
+    if not (topic.is_of_stream and topic.ignores(setting)):
+        return False
+    return _reported(topic, setting, "inForce") is not None or value_of(topic, setting) is None
+
+
+def _on_platform(resource: Resource, *kinds: str) -> list[Resource]:
     platform = resource.platform
-    declared = [
+    return [
         other
         for other in [*resource.declared.values()]
         if other.type in kinds and other.platform == platform and not other.is_foreign
     ]
+
+
+def _reported(topic: Resource, setting: str, *sources: str) -> str | None:
+    """The value that an existing cluster reports in one of these inputs of the topic's checks."""
     checks = [
         other
-        for other in [*resource.declared.values()]
-        if other.type == STREAM_CHECK and other.source.opts.parent == resource.source.opts.parent
+        for other in [*topic.declared.values()]
+        if other.type == STREAM_CHECK and other.source.opts.parent == topic.source.opts.parent
     ]
-    for cluster in (*checks, *(other for other in declared if other.type == EXISTING_CLUSTER)):
-        for source in ("inForce", "inherited"):
+    for cluster in (*checks, *_on_platform(topic, EXISTING_CLUSTER)):
+        for source in sources:
             topics = cluster.props.get(source) or {}
-            name = resource.props.get("name")
+            name = topic.props.get("name")
             if name in topics and setting in topics[name]:
                 return str(topics[name][setting])
-    brokers = [node for node in nodes(declared) if "broker" in node.settings.get("process.roles", "broker")]
-    common = [other for other in declared if other.type == BROKER_SETTINGS and other.props]
-    return _broker_default([*common, *brokers], setting) if brokers else None
+    return None
 
 
 def described(topic: Resource, setting: str) -> str:

@@ -84,13 +84,21 @@ class Resource:
             if name.startswith("KAFKA_")
         }
 
-    def leaves(self, setting: str) -> bool:
-        """Whether the cluster controls this setting, so that the topic ignores changes of it."""
+    def ignores(self, setting: str) -> bool:
+        """Whether `ignore_changes` names this setting of a topic, as `kafka.without` makes it do."""
         return f'config["{setting}"]' in self.source.opts.ignore_changes
+
+    leaves = ignores
+    """The name under which a project's own policies may know it."""
+
+    @property
+    def is_of_stream(self) -> bool:
+        """Whether it is one of a stream's topics."""
+        return f"{STREAM}${TOPIC}::" in self.urn
 
     def inherits(self, setting: str) -> bool:
         """Whether it is a stream's topic that omits a setting, and so gets the cluster's default."""
-        return f"{STREAM}${TOPIC}::" in self.urn and setting not in self.settings
+        return self.is_of_stream and setting not in self.settings
 
     @property
     def is_node(self) -> bool:

@@ -17,9 +17,12 @@ from pulumi_policy import (
 )
 
 from guardrails.exceptions import Exceptions
+from guardrails.ignoring import Tolerated
 from guardrails.reading import KINDS, Resource, by_platform
 
 _Judge = TypeVar("_Judge", bound="Callable[..., Iterable[Any]]")
+Warnings = dict[tuple[str, str], str]
+"""The tolerated violations, by URN and policy."""
 _FOR_APPLICATIONS = ("no-secret-in-sight",)
 """The policies that also check a user's own containers beside a `KafkaPlatform`."""
 
@@ -50,7 +53,15 @@ class Rule:
         switch = {"enabled": {"type": "boolean", "default": False}} if self.is_opt_in else {}
         return switch | {name: _schema(default) for name, default in self.thresholds.items()}
 
-    def policy(self, exceptions: Exceptions, declared: dict[str, Resource]) -> Policy:
+    def _refused(self, item: Resource, violations: Iterable[str], warnings: Warnings) -> Iterable[str]:
+        """Yields violations with their remedy. The tolerated ones go to ``warnings`` instead."""
+        for violation in violations:
+            if isinstance(violation, Tolerated):
+                warnings[item.urn, self.name] = f"{self.name}: {violation} {self.fix}"
+            else:
+                yield f"{violation} {self.fix}"
+
+    def policy(self, exceptions: Exceptions, declared: dict[str, Resource], warnings: Warnings) -> Policy:
         """Builds the SDK's policy. All rules of a pack share ``declared``: the resources so far, by URN."""
 
         def validate_resource(args: ResourceValidationArgs, report: Callable[[str], None]) -> None:
@@ -61,8 +72,8 @@ class Rule:
             if item.is_foreign and self.name not in _FOR_APPLICATIONS:
                 return
             if not exceptions.grants(self.name, args.urn):
-                for violation in self.against(item, args.get_config()):
-                    report(f"{violation} {self.fix}")
+                for violation in self._refused(item, self.against(item, args.get_config()), warnings):
+                    report(violation)
 
         def validate_stack(args: StackValidationArgs, report: Callable[[str, str], None]) -> None:
             items = [Resource(item, declared) for item in args.resources]
@@ -76,8 +87,9 @@ class Rule:
             is_on = not self.is_opt_in or args.get_config().get("enabled")
             for cluster in by_platform(items) if is_on else ():
                 for item, violation in self.judge(cluster):
-                    if not exceptions.grants(self.name, item.urn):
-                        report(f"{violation} {self.fix}", item.urn)
+                    violations = [] if exceptions.grants(self.name, item.urn) else [violation]
+                    for text in self._refused(item, violations, warnings):
+                        report(text, item.urn)
 
         options = self._options()
         common_arguments = {

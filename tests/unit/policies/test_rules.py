@@ -49,12 +49,14 @@ def existing_cluster(**settings: str) -> Any:
 
 def topic_without(setting: str) -> Any:
     """A topic that leaves a setting to such a cluster."""
-    return resource(
+    leaving = resource(
         TOPIC,
         "sensor-data",
         {"name": "sensor-data", "config": {"retention.ms": "-1", "min.insync.replicas": "2", setting: None}},
         ignoring=[f'config["{setting}"]'],
     )
+    leaving.urn = leaving.urn.replace(TOPIC, f"{STREAM}${TOPIC}")
+    return leaving
 
 
 def env(**variables: str | None) -> Any:
