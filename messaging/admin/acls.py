@@ -34,6 +34,10 @@ _OPERATIONS = {
 }
 
 
+class HiddenAclsError(CommandError):
+    """The login may not list ACLs."""
+
+
 @dataclass(frozen=True, kw_only=True, slots=True, order=True)
 class Acl:
     """One ACL, with values spelled as in Pulumi's Kafka provider."""
@@ -69,7 +73,7 @@ def read_acls(cluster: KafkaReader, broker: Address | None = None) -> set[Acl] |
     if answer.error_code == _NO_AUTHORIZER:
         return None
     if answer.error_code == _NOT_AUTHORIZED:
-        raise CommandError(
+        raise HiddenAclsError(
             "Kafka does not show its ACLs to this login: that takes the right Describe on the cluster. Ask "
             "the cluster's operator for it, or use the stack that runs the brokers"
         )

@@ -12,7 +12,15 @@ from types import SimpleNamespace
 from typing import Any
 
 from messaging.kafka.availability import Partition, Quorum
-from messaging.kafka.protocol import ANSWER_SECONDS, Address, NodeError, ask, call, error_name
+from messaging.kafka.protocol import (
+    ANSWER_SECONDS,
+    Address,
+    NodeError,
+    UnknownRequestError,
+    ask,
+    call,
+    error_name,
+)
 
 TOPIC = 2
 BROKER = 4
@@ -32,6 +40,8 @@ _OF_ONE_BROKER = 2
 _SET = 0
 _DELETE = 1
 _UPGRADE = 1
+_HIDDEN = (31, 35)
+"""CLUSTER_AUTHORIZATION_FAILED and UNSUPPORTED_VERSION."""
 _ANY_NAMED = 2
 
 
@@ -196,6 +206,23 @@ def clients_with_quota(address: Address, *, timeout: float = ANSWER_SECONDS) -> 
     )
     _raise(address, "cannot list the quotas", answer)
     return {part.entity_name for entry in answer.entries or () for part in entry.entity}
+
+
+def quota_limits(address: Address) -> set[tuple[str, str, str]] | None:
+    """Entity type, name (empty for the default) and key of each limit; None if the cluster hides them."""
+    try:
+        answer = call(address, "DescribeClientQuotas", components=[], strict=False, version=0)
+    except UnknownRequestError:
+        return None
+    if answer.error_code in _HIDDEN:
+        return None
+    _raise(address, "cannot list the quotas", answer)
+    return {
+        (entry.entity[0].entity_type, entry.entity[0].entity_name or "", limit.key)
+        for entry in answer.entries or ()
+        if len(entry.entity) == 1
+        for limit in entry.values
+    }
 
 
 def users_with_password(address: Address, *, timeout: float = ANSWER_SECONDS) -> set[str]:

@@ -42,7 +42,7 @@ def compare(
     acls: AbstractSet[Acl], scram_users: AbstractSet[str] | None, resources: Resources | None
 ) -> list[Right]:
     """Compare the cluster's ACLs with the stack's. Also list passwords that are missing or have no ACL."""
-    declared = {_acl(inputs) for inputs in _inputs(resources, tokens.ACL)}
+    declared = {acl_of(inputs) for inputs in _inputs(resources, tokens.ACL)}
     declared_users = {inputs["username"] for inputs in _inputs(resources, _CREDENTIAL)}
 
     def status(item: object, actual: AbstractSet[object], wanted: AbstractSet[object]) -> RightStatus | None:
@@ -97,7 +97,8 @@ def _inputs(resources: Resources | None, type_: str) -> Iterator[Mapping[str, An
     return (item["inputs"] for item in resources or () if item["type"] == type_ and not item.get("delete"))
 
 
-def _acl(inputs: Mapping[str, Any]) -> Acl:
+def acl_of(inputs: Mapping[str, Any]) -> Acl:
+    """Return the ACL that a resource's inputs declare."""
     return Acl(
         principal=inputs["aclPrincipal"],
         type=inputs["aclResourceType"],

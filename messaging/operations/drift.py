@@ -16,6 +16,7 @@ from typing import Any
 from messaging.conventions import tokens
 from messaging.errors import MessagingError
 from messaging.kafka.findings import Finding, Severity, command
+from messaging.operations.health import access
 from messaging.report.drift import HealthFinding
 from messaging.stack import Stack, platforms
 from messaging.stack.state_file import find_project
@@ -114,7 +115,8 @@ def main(stack: str, findings_file: str, events: str) -> int:
     health_findings = findings(stack)
     Path(findings_file).write_text(json.dumps({"findings": health_findings}), encoding="utf-8")
     is_down = any(
-        fault.is_drift and not fault.change for fault in map(HealthFinding.of_json, health_findings)
+        fault.is_drift and not fault.change and fault.kind not in access.KINDS
+        for fault in map(HealthFinding.of_json, health_findings)
     )
     return preview(stack, Path(events), PREVIEW_SECONDS if is_down else None)
 

@@ -30,6 +30,7 @@ class Stack(StackFiles):
     def __init__(self, folder: Path, name: str, platform: str = "") -> None:
         super().__init__(folder, name)
         self._wanted = platform
+        self._given_brokers = ""
 
     @cached_property
     def _state_file(self) -> platforms.Resources | None:
@@ -66,9 +67,30 @@ class Stack(StackFiles):
         """The platform's settings; for a `KafkaPlatform`, those that can be derived from the state."""
         return self._state_config if self.component else self._file_config
 
+    @property
+    def lacks_login(self) -> bool:
+        """Whether the platform is a `KafkaPlatform` on an existing cluster, with the login in its program."""
+        if self._given_brokers or not self.component:
+            return False
+        return any(resource["type"] == tokens.EXISTING_CLUSTER for resource in self.resources)
+
+    def use_login(self, connection: ClusterConnection) -> None:
+        """Reach such a platform with a client's settings; raise an error if they are another cluster's."""
+        from messaging.admin.lookup import deadline
+
+        brokers = connection.platform.brokers
+        actual = connection.cluster.metadata(deadline()).cluster_id
+        if (expected := self.outputs.get("clusterId", actual)) != actual:
+            raise CommandError(
+                f"{brokers} belongs to the Kafka cluster {actual}, but the platform {self.component} uses "
+                f"{expected}. Correct --brokers or --client-config"
+            )
+        self._given_brokers = brokers
+        self.platform = connection.platform
+
     @cached_property
     def _state_config(self) -> Mapping[str, Any]:
-        if any(resource["type"] == tokens.EXISTING_CLUSTER for resource in self.resources):
+        if self.lacks_login:
             raise CommandError(
                 f"the platform {self.component} uses a cluster that somebody else runs, and only the program "
                 "has its login. Name the cluster with --brokers and --client-config"
@@ -81,7 +103,7 @@ class Stack(StackFiles):
             "instance": self.outputs["instance"],
             "docker": {"host": hosts.pop("", "")},
             "hosts": {name: {"docker": address} for name, address in hosts.items()},
-        }
+        } | ({"kafka": {"brokers": self._given_brokers}} if self._given_brokers else {})
 
     def require_file(self) -> None:
         """Raise an error unless the stack has a file, or a `KafkaPlatform`, which needs none."""

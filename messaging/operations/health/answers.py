@@ -4,6 +4,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
+from messaging.admin.acls import Acl
 from messaging.kafka.cluster import Features
 from messaging.kafka.findings import command
 from messaging.kafka.roll import NodeFacts
@@ -27,6 +28,15 @@ class ServiceAnswer(NamedTuple):
     container: str
     status: Any
     """The result of its check's ``ask``, or a `NoAnswer`."""
+
+
+class QuotaLimit(NamedTuple):
+    """One limit of a quota."""
+
+    entity_type: str
+    entity_name: str
+    """Empty for the default of all clients or users."""
+    key: str
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -56,6 +66,9 @@ class Answers:
     """The topics whose restore is running or has stopped."""
     blocked: Sequence[str] = ()
     """The topics to which such a restore keeps applications from writing."""
+    missing_acls: Sequence[Acl] = ()
+    """What the state has and Kafka lacks, sorted; likewise the quotas."""
+    missing_quotas: Sequence[QuotaLimit] = ()
     recovery: Recovery | None = None
     """The unfinished recovery that the state records."""
     defaults: Mapping[str, Mapping[str, str]] = field(default_factory=dict)

@@ -10,7 +10,7 @@ from messaging.kafka.availability import Quorum
 from messaging.kafka.cluster import METADATA_VERSION, View
 from messaging.kafka.findings import Finding, Severity, worst
 from messaging.kafka.node_findings import judge_nodes, newest
-from messaging.operations.health import by_hand, cluster, services
+from messaging.operations.health import access, by_hand, cluster, services
 from messaging.operations.health.answers import Answers
 from messaging.operations.health.questions import NoAnswer
 from messaging.operations.health.service_checks import check_of, judge_services
@@ -201,6 +201,7 @@ def _findings(answers: Answers, view: View | None, quorum: Quorum | None) -> lis
         *by_hand.judge_settings(answers, answers.facts.keys() - at_fault),
         *by_hand.judge_levels(answers),
         *cluster.judge_cluster(answers, view, quorum),
+        *access.judge(answers),
         *services.judge_registry(answers, view),
         *services.judge_surroundings(answers, at_fault),
         *judge_services(answers, at_fault),

@@ -13,7 +13,7 @@ from messaging.kafka import cluster, observe, protocol
 from messaging.kafka.node_findings import newest
 from messaging.kafka.protocol import Address, NotListeningError, SlowError
 from messaging.kafka.roll import MISSING, NodeContainer, NodeFacts
-from messaging.operations.health import checks, hosts
+from messaging.operations.health import access, checks, hosts
 from messaging.operations.health.answers import Answers, ServiceAnswer, SurveyedNode
 from messaging.operations.health.hosts import InspectedContainer
 from messaging.operations.health.questions import DiagnosisDeadline, NoAnswer, Question
@@ -61,7 +61,7 @@ class Survey:
     def answers(self) -> Answers:
         """Asks. Raises an error if the stack cannot be read, or if its cluster or all its hosts refuse."""
         stack = self._stack
-        reading = self._ask(_read_state, self._stack)
+        reading = self._ask(_read_state, stack, self._connect)
         protocol.import_library()
         state = reading.answer()
         if isinstance(state, NoAnswer):
@@ -79,12 +79,22 @@ class Survey:
         lag = self._ask(checks.lag, self._connect)
         restores = self._ask(self._after_lag, checks.partly_restored, lag)
         blocked = self._ask(self._after_lag, checks.blocked, lag)
+        resources = stack.resources if state.there else ()
+        connect = stack.connect if answers.is_own else self._connect  # the options may name another cluster
+        acls = self._ask(self._after_lag, lambda _: access.missing_acls(connect, resources), lag)
+        quotas = self._ask(self._after_lag, lambda _: access.missing_quotas(connect, resources), lag)
         services = self._ask_services(state, is_own=answers.is_own)
         answers = (self._own_cluster if answers.is_own else self._existing_cluster)(answers, state)
         answers = replace(answers, **services())
         # If a broker does not answer, the groups would arrive late: do not wait for them.
         all_brokers_answer = all(answers.facts[node.name].answers for node in answers.nodes if node.broker)
         share = 1.0 if all_brokers_answer else 0.0
+        if all_brokers_answer and not isinstance(lag.answer(), NoAnswer):
+            answers = replace(
+                answers,
+                missing_acls=self._known("the ACLs", acls, []),
+                missing_quotas=self._known("the quotas", quotas, []),
+            )
         return replace(
             answers,
             lag=lag.answer(share),
@@ -95,8 +105,8 @@ class Survey:
         )
 
     def _after_lag(
-        self, check: Callable[[Callable[[], ClusterConnection]], list[str]], lag: Question[dict[str, int]]
-    ) -> list[str]:
+        self, check: Callable[[Callable[[], ClusterConnection]], list[Any]], lag: Question[dict[str, int]]
+    ) -> list[Any]:
         """Asks after the lag, which has fetched the login and shown that the group coordinators answer."""
         return [] if isinstance(lag.answer(), NoAnswer) else check(self._connect)
 
@@ -289,8 +299,10 @@ def _or_reason(question: Question[Answer] | None) -> Answer | str:
     return answer.reason if isinstance(answer, NoAnswer) else answer
 
 
-def _read_state(stack: Stack) -> StackState:
+def _read_state(stack: Stack, connect: Callable[[], ClusterConnection]) -> StackState:
     """Returns the last saved state, even during a run; warns if there is none."""
+    if stack.lacks_login:
+        stack.use_login(connect())
     _ = stack.owner, stack.uses_existing_cluster  # both may have to start Pulumi
     try:
         state = states.of(stack.resources)

@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from messaging.conventions.naming import BROKER, CONTROLLER, SCHEMA_REGISTRY, SCHEMAS_TOPIC, data_volume
 from messaging.errors import CommandError
 from messaging.kafka.findings import Finding, ManualChange
+from messaging.operations.health import access
 from messaging.operations.health.diagnosis import Diagnosis
 from messaging.operations.repair.loss import Loss, explain, summary
 from messaging.stack.state import DockerObject, StackState
@@ -174,7 +175,7 @@ def leaves(finding: Finding, *, accept_loss: bool) -> bool:
     """Returns whether the user still has to act on a finding after a repair."""
     if finding.kind == "missing":
         return not accept_loss
-    return finding.kind == "few-replicas" or bool(finding.advice and not finding.cure)
+    return finding.kind in {"few-replicas", *access.KINDS} or bool(finding.advice and not finding.cure)
 
 
 def plan_repair(state: StackState, damage: StackDamage, *, accept_loss: bool = False) -> list[RepairStep]:
