@@ -1,6 +1,7 @@
 """Declarations: collects the streams and clients of one platform, and tells them how to reach it."""
 
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from operator import itemgetter
 from typing import Any, Protocol
@@ -13,9 +14,10 @@ from components.dynamic.catalogue import IN_CLUSTER, PLATFORM, REGISTRY_MUST_ANS
 from components.dynamic.provider import PREVIEWING
 from components.dynamic.subject import Subject
 from components.event_stream import StreamTarget, has_fewer_queues, queue_classes, queues_in_cluster
+from components.moves import tracker
 from components.plan import teams as team_plan
 from components.plan.client import ClientAddresses
-from components.runtime import program_end, sdk
+from components.runtime import own_topics, program_end, sdk
 from messaging.errors import MessagingError
 from messaging.registry.check import subject_to_inputs
 from messaging.registry.subject import Subject as DeclaredSubject
@@ -23,6 +25,17 @@ from messaging.streams import model, mqtt, topics
 from messaging.streams.catalogue_names import collision_message, collisions
 from messaging.streams.rights import AclRule
 from messaging.texts.phrases import for_stream
+
+
+def watch_program() -> tracker.Tracker:
+    """Starts to follow the program's registrations, for policies and moves. Call it before any wait."""
+    own_topics.watch()
+    return tracker.current()
+
+
+# A program may register topics before it declares their platform, as when it waits for an invoke.
+with suppress(pulumi.RunError):  # the platform raises it again
+    watch_program()
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

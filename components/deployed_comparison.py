@@ -1,6 +1,5 @@
 """Compares a plan with the deployed stack, to keep the first broker's name and to warn of deletions."""
 
-import re
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
 from typing import Any
@@ -54,26 +53,6 @@ def brokers_settings(settings: Settings, prefix: str) -> tuple[Mapping[str, str]
 def deployed_topic(name: str, prefix: str) -> Mapping[str, Any]:
     """Returns a topic's outputs in the state, under whatever URN; empty if the topic is new."""
     return tracker.current().outputs_of(kafka_objects.topic(name), prefix)
-
-
-def unapproved_cuts(topic: TopicSpec, known: Mapping[str, Any], overrides: Collection[str]) -> dict[str, str]:
-    """Returns the properties by which a topic would shrink without an override, each with a warning.
-
-    The checks refuse that, but Pulumi skips them for ``--target`` and ``--exclude``. So the topic ignores
-    such a change. The program cannot refuse it: a refresh in the same run may find that the topic is gone.
-    """
-    cuts = {}
-    for key, noun, wanted in (
-        ("partitions", "partitions", topic.partitions),
-        ("replicationFactor", "replicas", topic.replication_factor),
-    ):
-        override = re.compile(rf"{re.escape(topic.name)} {noun} \d+ -> {wanted}")
-        if known.get(key, 0) > wanted and not any(map(override.fullmatch, overrides)):
-            cuts[key] = (
-                f"the state has {known[key]:g} {noun} of {topic.name}, and its stream declares {wanted}. "
-                "This run takes none away"
-            )
-    return cuts
 
 
 def recorded_sizes(topics: Iterable[TopicSpec], prefix: str) -> dict[str, Any]:

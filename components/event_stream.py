@@ -14,7 +14,7 @@ from components.dynamic.provider import PREVIEWING
 from components.dynamic.subject import Subject
 from components.dynamic.topics import TopicCheck
 from components.kafka_cluster import KafkaCluster
-from components.moves import tracker
+from components.moves import shrinking, tracker
 from components.runtime import deployed, program_end
 from components.runtime.options import component_options
 from messaging.config.settings import RegistryAccess
@@ -135,7 +135,14 @@ class EventStream(pulumi.ComponentResource):
         self, topic: model.TopicSpec, target: StreamTarget, checks: Sequence[pulumi.Resource]
     ) -> kafka.Topic:
         known = deployed_comparison.deployed_topic(topic.name, target.prefix)
-        cuts = deployed_comparison.unapproved_cuts(topic, known, target.overrides)
+        size = {
+            "name": topic.name,
+            "partitions": topic.partitions,
+            "replicationFactor": topic.replication_factor,
+        }
+        # The checks refuse these, but Pulumi skips them for --target and --exclude. The program only ignores
+        # them, because a refresh in the same run may find that the topic is gone.
+        cuts = shrinking.unapproved(known, size, target.overrides)
         resource = kafka.Topic(
             f"{target.prefix}{topic.name}-topic",
             name=topic.name,
@@ -152,8 +159,8 @@ class EventStream(pulumi.ComponentResource):
             ),
         )
         deployed_comparison.warn_of_topic(resource, topic, known, target.brokers, target.without)
-        for warning in cuts.values():
-            pulumi.log.warn(warning, resource)
+        for change in cuts.values():
+            pulumi.log.warn(f"this run leaves out a change that would lose data: {change}", resource)
         return resource
 
     def _declare_first(

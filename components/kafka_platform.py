@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Unpack, overload
 import pulumi
 
 from components import deployed_changes, platform_arguments, wiring
-from components.declarations import Applications, Declarations
+from components.declarations import Applications, Declarations, watch_program
 from components.dynamic.existing import login_inputs
 from components.dynamic.haproxy import LoadBalancerConfig
 from components.dynamic.provider import platforms
@@ -16,10 +16,9 @@ from components.dynamic.stopped import KEPT
 from components.dynamic.stream_check import KEPT_BROKERS
 from components.event_stream import StreamTarget
 from components.kafka_cluster import KafkaCluster
-from components.moves import tracker
 from components.moves.platforms import prefix_outputs
 from components.plan import client, existing_cluster, platform
-from components.runtime import calls, policy_check, unknown
+from components.runtime import calls, platform_addresses, policy_check, unknown
 from components.runtime.options import component_options, is_protected
 from components.wiring.parts import Scope
 from messaging.config.argument_types import KafkaPlatformArgs
@@ -73,12 +72,12 @@ class KafkaPlatform(pulumi.ComponentResource):
     def __init__(self, name: str, args: Any = None, opts: Any = None, **keywords: Any) -> None:  # type: ignore[misc]
         args, opts = calls.arguments(f"KafkaPlatform {name!r}", args, opts, keywords)
         platform_arguments.check_mapping(name, args)
-        moves = tracker.current()
+        moves = watch_program()
         given = unknown.resolve(args)
         checked = platform_arguments.read(name, given.values, given.faults)
         settings = checked.settings
         catalogue = checked.catalogue
-        policy_check.enforce_platform(name, settings.environment)
+        policy_check.enforce_platform(name, settings.environment, platform_addresses.brokers_of(settings))
         options = component_options("KafkaPlatform", name, given.options(opts), engine=settings.host.engine)
         super().__init__(tokens.KAFKA_PLATFORM, name, None, options)
         prefix = moves.prefix_for(name, opts, settings.owner.instance)

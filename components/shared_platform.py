@@ -7,16 +7,15 @@ from typing import Any
 import pulumi
 import pulumi_kafka as kafka
 
-from components.declarations import Applications, Declarations, refusal
+from components.declarations import Applications, Declarations, refusal, watch_program
 from components.dynamic.existing import login_inputs
 from components.dynamic.provider import STAND_IN_TEXT, stand_ins
 from components.event_stream import StreamTarget
 from components.existing_cluster import provider_login
-from components.moves import tracker
 from components.moves.platforms import prefix_outputs
 from components.plan import teams as team_plan
 from components.plan.client import ClientAddresses
-from components.runtime import policy_check, sdk, unknown
+from components.runtime import platform_addresses, policy_check, sdk, unknown
 from components.runtime.options import component_options, is_protected
 from messaging.config.settings import RegistryAccess
 from messaging.conventions import tokens
@@ -63,7 +62,7 @@ class SharedPlatform(pulumi.ComponentResource):
             for argument, names in (("deleted", deleted), ("adopt", adopt))
             if not isinstance(names, list | tuple) or not all(isinstance(topic, str) for topic in names)
         ]
-        moves = tracker.current()
+        moves = watch_program()
         try:
             values = _wait_for(access)
         except MessagingError as error:
@@ -71,7 +70,9 @@ class SharedPlatform(pulumi.ComponentResource):
         if faults:
             raise refusal("SharedPlatform", name, faults)
         if values["team"]:
-            policy_check.enforce_platform(name, values["environment"])
+            login = TeamLogin.of(values["stack"]).credentials(values["authorities"])
+            brokers = platform_addresses.OtherBrokers(values["bootstrapServers"], login)
+            policy_check.enforce_platform(name, values["environment"], brokers)
         super().__init__(tokens.SHARED_PLATFORM, name, None, component_options("SharedPlatform", name, opts))
         servers, registry, trust = (
             values[key] for key in ("bootstrapServers", "schemaRegistryUrl", "authorities")

@@ -53,7 +53,7 @@ def _in_own_cluster(olds: Mapping[str, Any], news: dict[str, Any]) -> Iterator[s
             "partitions": {name: topic["partitions"] for name, topic in wanted.items()},
             KEPT: news.get(KEPT_BROKERS, ()),
             "topicSettings": {name: topic["config"] for name, topic in wanted.items()},
-            "newTopics": sorted(wanted.keys() - {*olds.get("topics", ()), *news.get(topics.RECORDED, ())}),
+            "newTopics": sorted(wanted.keys() - olds.get("topics", {}).keys()),
             # The comparison with the state has judged these already.
             "overrides": [*news["overrides"], *shrinking],
         }

@@ -4,6 +4,7 @@ Pulumi knows a resource by its URN, and Kafka knows an object by its content. Af
 create the object under the new URN, and then delete the same object under the old one. So each resource that
 has moved gets an alias to its former URN, on its way to Pulumi's engine.
 
-``inventory`` reads the state, ``platforms`` recognizes a renamed platform in it, and ``matching`` finds each
-resource's former URN. These three are pure; ``tracker`` applies their decisions to a running program.
+``inventory`` reads the state, ``platforms`` recognizes a renamed platform in it, ``matching`` finds each
+resource's former URN, and ``shrinking`` compares a topic with its former size. These are pure; ``tracker``
+applies their decisions to a running program.
 """

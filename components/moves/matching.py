@@ -97,7 +97,7 @@ class Matching:
                     "it, too. The state does not tell whether both are in one cluster. If they are, run "
                     f"`pulumi state delete '{urn}'`; if not, `pulumi destroy --target '{urn}'`"
                 )
-        if _is_of_stream(urn) and object_.type == tokens.TOPIC:
+        if is_of_stream(urn) and object_.type == tokens.TOPIC:
             self._require_consent(urn, *object_.values)
         return None
 
@@ -155,7 +155,7 @@ class Matching:
         free.sort(key=lambda old: (not _is_named(old, resource), _plain_name(old) == old.name))
         is_topic = resource.urn.type == tokens.TOPIC
         is_second = is_topic and not free and not resource.is_imported
-        if is_second or self._streams_with(resource) > _is_of_stream(resource.urn):
+        if is_second or self._streams_with(resource) > is_of_stream(resource.urn):
             other = self._taken.get(same[0], same[0])
             raise MessagingError(
                 f"the {object_} is declared twice in one cluster: as {other.name}, and as "
@@ -188,8 +188,8 @@ class Matching:
         outputs = self.state.outputs[old]
         keys = ("partitions", "replicationFactor", "config")
         is_unchanged = all((outputs.get(key) or None) == (resource.inputs.get(key) or None) for key in keys)
-        is_stream = _is_of_stream(resource.urn)
-        if is_unchanged or _is_named(old, resource) or (is_stream and _is_of_stream(old)):
+        is_stream = is_of_stream(resource.urn)
+        if is_unchanged or _is_named(old, resource) or (is_stream and is_of_stream(old)):
             return
         mend = (
             f"run `pulumi state rename '{old}' {resource.urn.name}`"
@@ -207,7 +207,7 @@ class Matching:
         if resource.cluster is None:  # a subject. Several clusters may share its registry
             before, after = (str(side.get("registryUrl")).split(",") for side in (outputs, resource.inputs))
             return _is_named(old, resource) or not {*before}.isdisjoint(after)
-        if old.type == tokens.QUOTA and not (_is_of_stream(old) and _is_of_stream(resource.urn)):
+        if old.type == tokens.QUOTA and not (is_of_stream(old) and is_of_stream(resource.urn)):
             limits = {*(outputs.get("config") or ())}
             if limits.isdisjoint(resource.inputs.get("config") or ()):
                 return False  # Kafka sets and removes each limit of a client by itself
@@ -232,7 +232,7 @@ class Matching:
         raise MessagingError(removal_refusal(stream, owners[0].label))
 
 
-def _is_of_stream(urn: Urn) -> bool:
+def is_of_stream(urn: Urn) -> bool:
     """Whether a stream has declared a topic or quota. A user's resource may have a stream as its parent."""
     return urn.parent_type == tokens.EVENT_STREAM and _plain_name(urn).endswith(("-topic", "-quota"))
 

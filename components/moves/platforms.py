@@ -28,6 +28,7 @@ class Platform:
     """Returns the streams that the program has declared on it so far."""
     deleted: Collection[str]
     """The streams and dead letter queues that may be deleted with their messages."""
+    overrides: Collection[str] = ()
 
     @property
     def label(self) -> str:

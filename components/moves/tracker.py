@@ -18,9 +18,9 @@ from pulumi.runtime import rpc, settings
 from pulumi.runtime.proto import alias_pb2, resource_pb2
 
 from components.dynamic import provider
-from components.moves import inventory, platforms
+from components.moves import inventory, platforms, shrinking
 from components.moves.inventory import Cluster, Inventory, Urn
-from components.moves.matching import Declared, Match, Matching
+from components.moves.matching import Declared, Match, Matching, is_of_stream
 from components.moves.platforms import Platform
 from components.runtime import deployed, program_end, sdk
 from messaging.conventions import kafka_objects, tokens
@@ -88,6 +88,7 @@ class Tracker:
         servers: str = "",
         streams: Callable[[], Sequence[StreamEntry]],
         deleted: Collection[str],
+        overrides: Collection[str] = (),
     ) -> None:
         """Records a platform before its resources. ``kind`` is the type of its Kafka provider's parent."""
         cluster = Cluster(
@@ -96,7 +97,12 @@ class Tracker:
             addresses=inventory.addresses_in("" if provider.has_stand_in(servers) else servers),
         )
         platform = Platform(
-            name=name, prefix=prefix, cluster=self._state.completed(cluster), streams=streams, deleted=deleted
+            name=name,
+            prefix=prefix,
+            cluster=self._state.completed(cluster),
+            streams=streams,
+            deleted=deleted,
+            overrides=overrides,
         )
         other = self._matching.platforms.setdefault(prefix, platform)
         if other.name != name and self._state.outputs:
@@ -126,9 +132,11 @@ class Tracker:
         try:
             with self._lock:
                 match = self._matching.match(resource)
+            ignored = self._guard_size(resource, match, request.ignoreChanges)
         except MessagingError as error:
             self._stop(str(error))
         request = _as_matched(request, match)
+        request.ignoreChanges.extend(ignored)
         if resource.object and match.former and request.type != tokens.TOPIC:
             # Pulumi's own order would create the replacement, and then delete the same object.
             request.deleteBeforeReplace = request.deleteBeforeReplaceDefined = True
@@ -138,6 +146,16 @@ class Tracker:
         elif request.type == tokens.KAFKA_PROVIDER:
             self._clusters[response.urn] = self._cluster(resource.urn, resource.inputs)
         return response
+
+    def _guard_size(self, resource: Declared, match: Match, ignored: Collection[str]) -> list[str]:
+        """Guards a plain topic, which has no check as a stream's has. Returns properties for it to ignore."""
+        is_plain = resource.urn.type == tokens.TOPIC and not is_of_stream(resource.urn)
+        if not (is_plain and resource.is_final and resource.cluster and match.former):
+            return []
+        overrides = [key for owner in self._matching.on_cluster(resource.cluster) for key in owner.overrides]
+        return shrinking.guard_plain_topic(
+            self._state.outputs[match.former], resource.inputs, overrides, ignored
+        )
 
     def _finish(self, request: Any) -> Any:
         """Tells Pulumi that all resources are registered. It deletes nothing before that."""

@@ -14,8 +14,8 @@ import pulumi
 from pulumi.runtime import settings
 
 from components.runtime import sdk
+from components.runtime.deployed import plain
 from components.runtime.platform_addresses import Brokers, Server, parse
-from components.runtime.topic_policies import plain
 from messaging.conventions import tokens
 
 Send = Callable[[Any], Any]

@@ -21,7 +21,7 @@ from pulumi.runtime import settings
 from pulumi.runtime.proto import analyzer_pb2, analyzer_pb2_grpc
 
 import messaging
-from components.runtime import own_topics, sdk
+from components.runtime import sdk
 from components.runtime.platform_addresses import Brokers, brokers_of
 from components.runtime.policy_monitor import CheckingMonitor
 from messaging.config.settings import Settings
@@ -45,9 +45,6 @@ sys.path[0] = os.getcwd()
 runpy.run_path("__main__.py", run_name="__main__")
 """
 """Runs a pack until its standard input closes, so that it ends with the program, however that ends."""
-
-# A program may register topics before it declares their platform, as when it waits for an invoke.
-own_topics.watch()
 
 
 def enforce(project: Path, stack: Settings) -> None:

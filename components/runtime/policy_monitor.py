@@ -12,8 +12,9 @@ from google.protobuf import struct_pb2
 from pulumi.runtime.proto import analyzer_pb2
 
 from components.runtime import deployed, own_topics, sdk
+from components.runtime.deployed import plain, revealed
 from components.runtime.platform_addresses import Brokers
-from components.runtime.topic_policies import JudgedTopic, Values, Verdict, plain, revealed
+from components.runtime.topic_policies import JudgedTopic, Values, Verdict
 from messaging.conventions import tokens
 
 _PLATFORMS = (tokens.KAFKA_PLATFORM, tokens.SHARED_PLATFORM)

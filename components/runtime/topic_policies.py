@@ -5,7 +5,6 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
-from google.protobuf import json_format
 from pulumi.runtime import rpc
 
 Values = Mapping[str, Any]
@@ -94,20 +93,6 @@ class JudgedTopic:
 
     def _ignores(self, *keys: str) -> bool:
         return any(_covers(path, keys) for path in self.ignore_changes)
-
-
-def plain(properties: Any) -> Values:
-    """Returns the properties of a request or a response as plain values."""
-    values: Values = revealed(json_format.MessageToDict(properties))
-    return values
-
-
-def revealed(value: Any) -> Any:
-    """Returns a value without Pulumi's wrappers around secrets."""
-    value = rpc.unwrap_rpc_secret(value)
-    if isinstance(value, dict):
-        return {key: revealed(item) for key, item in value.items()}
-    return [*map(revealed, value)] if isinstance(value, list) else value
 
 
 def _config(values: Values) -> Values:

@@ -38,4 +38,5 @@ def _track(settings: Settings, catalogue: Catalogue, scope: Scope) -> None:
         servers=elsewhere.brokers if elsewhere else "",
         streams=lambda: [*catalogue.entries, *scope.streams.values()],
         deleted=catalogue.deleted,
+        overrides=settings.overrides,
     )

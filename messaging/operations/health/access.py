@@ -20,7 +20,6 @@ from messaging.texts.text import counted, short_list
 log = logging.getLogger(__name__)
 
 KINDS = ("missing-acl", "missing-quota")
-_QUOTA = f"{tokens.KAFKA_PREFIX}quota:Quota"
 
 
 def missing_acls(connect: Callable[[], ClusterConnection], resources: Resources) -> list[Acl]:
@@ -38,7 +37,7 @@ def missing_quotas(connect: Callable[[], ClusterConnection], resources: Resource
     """Asks Kafka for each limit of the state's quotas."""
     declared = {
         QuotaLimit(inputs["entityType"], inputs.get("entityName") or "", key)
-        for inputs in _inputs(resources, _QUOTA)
+        for inputs in _inputs(resources, tokens.QUOTA)
         for key in inputs.get("config") or ()
         if key != "__defaults"
     }

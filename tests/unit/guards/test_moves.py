@@ -32,7 +32,7 @@ def stream(kafka, label="orders", **args):
 
 def topic(provider, label, aliases=None, **args):
     opts = pulumi.ResourceOptions(provider=provider, aliases=aliases)
-    return pulumi_kafka.Topic(label, name="orders", partitions=1, replication_factor=1, opts=opts, **args)
+    return pulumi_kafka.Topic(label, opts, name="orders", **{"partitions": 1, "replication_factor": 1} | args)
 
 
 def foreign():
@@ -184,6 +184,19 @@ def test_a_topic_loses_partitions_only_with_an_override_even_if_no_check_runs(st
     run = stack.up(lambda: stream(platform(kafka=None, overrides=overrides), partitions=2))
 
     assert ("partitions" in run.named("shop-orders-topic").options["ignoreChanges"]) == (not overrides)
+
+
+@pytest.mark.parametrize(
+    ("argument", "noun"), [("partitions", "partitions"), ("replication_factor", "replicas")]
+)
+def test_a_plain_topic_shrinks_only_with_an_override(stack, argument, noun):
+    def program(number, **args):
+        topic(platform(**args).kafka_provider, "plain", **{argument: number})
+
+    stack.up(partial(program, 3))
+
+    assert f"orders {noun} 3 -> 2" in refusal(stack, partial(program, 2))
+    stack.up(partial(program, 2, overrides={f"orders {noun} 3 -> 2": APPROVAL}))
 
 
 def test_the_checks_of_removals_pass_streams_between_catalogue_and_components(stack):
