@@ -16,6 +16,8 @@ import socket
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final, cast
 
+from pulumi.dynamic import DiffResult
+
 from components.dynamic import advice, canary_report, restart_check, start_check
 from components.dynamic.gate_nodes import (
     MOVES_FROM,
@@ -67,6 +69,8 @@ _REASON: Final = "restartedFor"
 CHOSEN: Final = "chosen"
 _checked: dict[str, GateInputs] = {}
 """The inputs of a gate of each cluster in this run, by the cluster's id."""
+cleared: set[tuple[str, str]] = set()
+"""The cluster's id and the name of each node for whose turn this run has waited, or is going to."""
 
 
 class BrokerGateProvider(EmptyProvider):
@@ -103,6 +107,13 @@ class BrokerGateProvider(EmptyProvider):
         if ((previewing and chosen) or olds) and (not news["previous"] or own == first_of_kind):
             yield from _start_refusals(news, before, pull=not previewing)
 
+    def diff(self, _id: str, _olds: dict[str, Any], _news: dict[str, Any]) -> DiffResult:
+        """Note a gate that is going to run, so that the node's guard need not wait, too."""
+        result = super().diff(_id, _olds, _news)
+        if result.changes and stack_name():
+            cleared.add((str(_news.get("clusterId")), _news["node"]))
+        return result
+
     def changed(self, olds: GateInputs, news: GateInputs) -> bool:
         """Whether the running container differs from the declared one."""
         if stack_name() and MOVES_FROM in news:
@@ -119,7 +130,7 @@ class BrokerGateProvider(EmptyProvider):
     def apply(self, olds: GateInputs, news: GateInputs) -> dict[str, Any]:
         """Wait until the node may stop; on create too, as its container may be older than its gate."""
         target = own_node(news)
-        facts = _wait_for_turn(olds, news, float(news["timeoutSeconds"]), moves_leaders=True)
+        facts = wait_for_turn(olds, news, float(news["timeoutSeconds"]), moves_leaders=True)
         container = facts[target.name].container
         if container and container.runs and not target.is_built(container):
             canary_report.note_restart(str(news["clusterId"]))
@@ -131,7 +142,9 @@ class BrokerGateProvider(EmptyProvider):
         """Unregister the removed broker, so that no new replicas are assigned to it."""
         props = cast("GateInputs", _props)
         own = next(node for node in props["nodes"] if node["name"] == props["node"])
-        if not own["broker"]:
+        declared, _ = declared_nodes(str(props["clusterId"]))
+        # With `--replace`, Pulumi deletes the old gate of a broker that stays.
+        if not own["broker"] or any(node.name == own["name"] for node in declared):
             return
         others = {name: address for name, address in addresses_by_name(props).items() if name != own["name"]}
         engines = engines_of(None, props)
@@ -156,7 +169,7 @@ class BrokerGate(DynamicResource, provider=BrokerGateProvider):
     """Guards the replacement of one node's container."""
 
 
-def _wait_for_turn(
+def wait_for_turn(
     olds: NodeInCluster, news: NodeInCluster, timeout: float, *, moves_leaders: bool
 ) -> dict[str, roll.NodeFacts]:
     """Wait until the node may stop, or raise a Refusal. Return the last facts."""
@@ -207,7 +220,7 @@ def early_refusals(moves: Sequence[NodeMove]) -> Iterator[str]:
             _gets_repaired(node, facts) for node in nodes if node.name in move["after"]
         ):
             try:
-                _wait_for_turn(olds, news, move["timeoutSeconds"], moves_leaders=False)
+                wait_for_turn(olds, news, move["timeoutSeconds"], moves_leaders=False)
             except Refusal as error:
                 yield str(error)
         is_first = False

@@ -33,6 +33,12 @@ PREVIEWING: Final = "previewing"
 """A check-only input: whether the check is part of a preview."""
 FROM_SITE: Final = "fromSite"
 """A check-only input: the values that a production stack takes from the site file."""
+IN_STATE: Final = "inState"
+"""An input that every check removes: the state has this resource, and the check needs its old inputs."""
+_WITHOUT_OLDS = (
+    "this update would create the resource anew, so it could not check the changes against what is deployed. "
+    "Leave it out of --replace, or remove its taint. If its component has moved, give that `aliases`"
+)
 TO_BUILD = "toBuild"
 """A check-only input: maps the project's own image, if ``pulumi up`` builds it, to its public base image."""
 STAND_IN_TEXT, STAND_IN_NETWORK = "value-not-known-in-this-preview", "240.254.254."
@@ -116,6 +122,8 @@ class EmptyProvider(dynamic.ResourceProvider):
             _run[_STACK] = stack
         if (platform := news.pop(_PLATFORM, "")) and "clusterId" in news:
             _platform_of[str(news["clusterId"])] = platform
+        if news.pop(IN_STATE, False) and not _olds:
+            return dynamic.CheckResult(news, [dynamic.CheckFailure("", _WITHOUT_OLDS)])
         if news.pop(_MAY_HAVE_STAND_IN, False) and has_stand_in(news):
             news[_MAY_HAVE_STAND_IN] = True
         reasons = None if _MAY_HAVE_STAND_IN in news else self.check_inputs(_olds, news)

@@ -4,11 +4,13 @@ from dataclasses import replace
 from unittest.mock import Mock
 
 import pytest
+from pulumi.runtime import rpc
 
-from components.dynamic import broker_gate, canary_report, gate
+from components.dynamic import broker_gate, broker_guard, canary_report, gate
 from components.dynamic.broker_gate import BrokerGateProvider
 from components.dynamic.engine_guard import EngineGuardProvider
-from components.dynamic.provider import FROM_SITE, Refusal
+from components.dynamic.identity import ClusterIdentityProvider
+from components.dynamic.provider import FROM_SITE, IN_STATE, Refusal
 from components.dynamic.topics import TopicCheckProvider
 from messaging.config import site
 from messaging.engine import stack_engine
@@ -53,6 +55,7 @@ def answer(monkeypatch):
     """Sets the view of all nodes, and the container of kafka-2 with its engine."""
     monkeypatch.setattr(canary_report, "_began", {})
     monkeypatch.setattr(broker_gate, "_checked", {})
+    monkeypatch.setattr(broker_gate, "cleared", set())
     monkeypatch.setattr(observe, "bytes_behind", lambda *_: 0)
 
     def arrange(cluster_view, own=RUNNING, engine="new-host"):
@@ -188,3 +191,49 @@ def test_destroy_is_refused_if_the_docker_engine_is_unreachable(monkeypatch):
 
     with pytest.raises(Refusal, match="nothing was deleted"):
         EngineGuardProvider().delete("id", stack_on("silent"))
+
+
+def ask_guard(container_id=rpc.UNKNOWN):
+    """Calls the guard of kafka-2 as Pulumi does; with an unknown id, before it replaces the container."""
+    olds = {"node": "kafka-2", "clusterId": "c"}
+    container_id = rpc.deserialize_property(container_id, keep_unknowns=True)
+    news = olds | broker_guard.inputs_from(inputs(wanted="old")) | {broker_guard.CONTAINER_ID: container_id}
+    return broker_guard.BrokerGuardProvider().diff("kafka-2", olds, news)
+
+
+def test_guard_refuses_a_replacement_without_a_gate_until_the_others_are_in_sync(answer):
+    answer(view(in_sync=(1, 2)))
+    assert not ask_guard("same").changes
+    with pytest.raises(Refusal, match="messaging restart kafka-2"):
+        ask_guard()
+
+    answer(view())
+    assert not ask_guard().changes
+
+
+def test_guard_leaves_the_waiting_only_to_a_gate_that_runs(answer, monkeypatch):
+    monkeypatch.setattr(broker_gate, "stack_name", lambda: "prod")
+    answer(view(in_sync=(1, 2)))
+    BrokerGateProvider().diff("kafka-2", inputs(wanted="old"), inputs(wanted="old"))
+    with pytest.raises(Refusal):
+        ask_guard()
+
+    BrokerGateProvider().diff("kafka-2", inputs(wanted="old"), inputs())
+    ask_guard()
+
+
+def test_replaced_gate_does_not_unregister_its_broker(answer, monkeypatch):
+    answer(view())
+    monkeypatch.setattr(cluster, "check_cluster_id", Mock())
+    monkeypatch.setattr(cluster, "unregister", Mock())
+
+    BrokerGateProvider().check({}, inputs())
+    BrokerGateProvider().delete("kafka-2", inputs())
+
+    cluster.unregister.assert_not_called()
+
+
+def test_identity_in_the_state_is_not_checked_without_its_old_inputs():
+    (failure,) = ClusterIdentityProvider().check({}, {IN_STATE: True}).failures
+
+    assert "--replace" in failure.reason

@@ -240,6 +240,7 @@ def delete_gate(monkeypatch, *, broker=True, answers=True, strangers=()):
         if address.port in strangers:
             raise NodeError(f"{address} belongs to another Kafka cluster than {cluster_id}")
 
+    monkeypatch.setattr(broker_gate, "_checked", {})
     monkeypatch.setattr(cluster, "unregister", unregister)
     monkeypatch.setattr(cluster, "check_cluster_id", confirm)
     monkeypatch.setattr(observe, "containers", dict.fromkeys)
