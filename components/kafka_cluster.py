@@ -14,12 +14,12 @@ from components import deployed_changes, scaling
 from components.container import container
 from components.deployed_comparison import recorded_sizes
 from components.dynamic.broker_gate import CHOSEN, BrokerGate
-from components.dynamic.broker_guard import BrokerGuard
+from components.dynamic.broker_guard import CONTAINER_ID, BrokerGuard, inputs_from
 from components.dynamic.cluster_settings import ClusterSettings
 from components.dynamic.gate import ClusterReady
 from components.dynamic.gate_nodes import MOVES_FROM
 from components.dynamic.identity import RETAINED, TO_RETAIN, ClusterIdentity
-from components.dynamic.provider import FROM_SITE, PREVIEWING
+from components.dynamic.provider import FROM_SITE, IN_STATE, PREVIEWING
 from components.plan import broker_properties
 from components.plan.blueprint import arguments, built_from
 from components.plan.listeners import OPERATOR
@@ -98,9 +98,10 @@ class KafkaCluster(pulumi.ComponentResource):
         brokers = [node for node in nodes if node["broker"]]
         self.connection_inputs = {"clusterId": args.topology.cluster_id, "nodes": _addresses(brokers)}
         # Every container waits for the identity, which refuses a change that would lose data.
+        in_state = {IN_STATE: True} if deployed.has(tokens.CLUSTER_IDENTITY, f"{name}-identity") else {}
         self.identity = ClusterIdentity(
             f"{name}-identity",
-            _identity_inputs(args, [*_moves(name, args, nodes)]),
+            {**_identity_inputs(args, [*_moves(name, args, nodes)]), **in_state},
             pulumi.ResourceOptions(parent=self),
         )
         settings = args.settings
@@ -162,14 +163,14 @@ class KafkaCluster(pulumi.ComponentResource):
             may_leave = args.topology.may_leave(node)
             # The first node waits for the drain, and the others wait for that node.
             before = [*(previous or drain), *(kept if may_leave else ())]
-            guard = self.connection_inputs | {"broker": node.id, "node": node.name}
+            guard = self.connection_inputs | {"node": node.name}
             containers[node.id] = KafkaNode(
                 f"{name}-{node.id}",
                 self,
                 args.settings,
                 blueprint,
                 gate=_gate_inputs(args, blueprint, nodes, previous),
-                guard=guard if node.is_broker else None,
+                guard=guard | {"broker": node.id} if node.is_broker else guard,
                 # Children do not inherit a component's ``depends_on``.
                 depends_on=[*args.depends_on, self.identity, *before],
                 may_leave=may_leave,
@@ -217,7 +218,8 @@ class KafkaNode(pulumi.ComponentResource):
             options = pulumi.ResourceOptions(
                 parent=self, depends_on=[self.container], deleted_with=cluster.identity
             )
-            BrokerGuard(f"{name}-guard", guard, options)
+            inputs = {**guard, **inputs_from(gate), CONTAINER_ID: self.container.id}
+            BrokerGuard(f"{name}-guard", inputs, options)
         self.register_outputs({"containerName": blueprint.name})
 
 
