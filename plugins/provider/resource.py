@@ -69,6 +69,9 @@ class Resource(ABC, Generic[System]):
         """Properties that differ between old outputs and new inputs; True if one forces a replacement."""
         return diff(self.type["properties"], olds, news, ignored)
 
+    def preview(self, news: Values) -> None:
+        """Raises an error if a creation or a change cannot be planned with these inputs."""
+
     def refusal(self, declared: Values, olds: Values, news: Values) -> str:  # noqa: ARG002 - for subclasses
         """Why the resource must not be changed, given its last declared inputs; empty if it may."""
         return ""

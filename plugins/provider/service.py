@@ -142,6 +142,7 @@ class Service(provider_pb2_grpc.ResourceProviderServicer):
         declared = from_struct(request.old_inputs)
         if request.urn in self._planned and (refusal := resource.refusal(declared, olds, news)):
             raise ProviderError(refusal)
+        resource.preview(news)
         changes = resource.diff(olds, news, request.ignoreChanges)
         replaces = [name for name, replace in changes.items() if replace]
         return provider_pb2.DiffResponse(
@@ -157,6 +158,7 @@ class Service(provider_pb2_grpc.ResourceProviderServicer):
         resource = self._resource(request.urn)
         inputs = from_struct(request.properties)
         if request.preview:
+            resource.preview(inputs)
             return provider_pb2.CreateResponse(properties=to_struct(inputs))
         identifier, outputs = resource.create(inputs, Call(self._cancelled, request.timeout))
         return provider_pb2.CreateResponse(id=identifier, properties=_stored_outputs(resource, outputs))
