@@ -3,7 +3,7 @@
 from typing import Any
 
 from plugins.kafka.cluster import Entry
-from plugins.provider.schema import Failure
+from plugins.provider.resource import ProviderError
 from plugins.provider.values import UNKNOWN, Values
 
 _ABSENT = "RESOURCE_NOT_FOUND"
@@ -12,10 +12,10 @@ _ABSENT = "RESOURCE_NOT_FOUND"
 class UserScramCredential(Entry):
     """The resource ``kafka:index/userScramCredential:UserScramCredential``."""
 
-    def check(self, olds: Values, news: Values) -> list[Failure]:  # noqa: ARG002 - only the new password matters
+    def preview(self, news: Values) -> None:
         """Refuses a password that a preview does not know. The official plugin crashes on it."""
-        is_unknown = news.get("password") == UNKNOWN
-        return [("password", "is not known in this preview: give it a stand-in")] if is_unknown else []
+        if news.get("password") == UNKNOWN:
+            raise ProviderError("the password is not known in this preview: give it a stand-in")
 
     def identify(self, inputs: Values) -> str:
         """User and mechanism."""
