@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -9,6 +10,7 @@ import pulumi
 import pulumi_kafka as kafka
 
 from components.dynamic.provider import STAND_IN_TEXT
+from components.runtime import deployed
 from messaging.config.security import SCRAM
 from messaging.conventions import tokens
 from messaging.security import team_access
@@ -117,15 +119,19 @@ def credential(
 
     If an update in place fails, the plugin saves the new password as set, and never sets it.
     """
-    # The official plugin crashes in a preview that does not know the password yet.
-    known = pulumi.Output.secret(password).apply(
-        lambda value: value if isinstance(value, str) else STAND_IN_TEXT, run_with_unknowns=True
-    )
+    # The official plugin crashes if it previews an unknown password, but a stand-in spoils a saved plan.
+    # So our `pulumi` sets this variable for a plan: plugins then preview no creation.
+    previews_creation = os.environ.get("PULUMI_DISABLE_PROVIDER_PREVIEW", "").lower() not in {"1", "true"}
+    planned = pulumi.Output.secret(password)
+    if previews_creation or deployed.has(tokens.CREDENTIAL, name):
+        planned = planned.apply(
+            lambda value: value if isinstance(value, str) else STAND_IN_TEXT, run_with_unknowns=True
+        )
     replacing = pulumi.ResourceOptions(replace_on_changes=["password"], delete_before_replace=True)
     return kafka.UserScramCredential(
         name,
         username=user,
-        password=known,
+        password=planned,
         scram_mechanism=team_access.MECHANISM,
         scram_iterations=8192,
         opts=pulumi.ResourceOptions.merge(options, replacing),
