@@ -62,6 +62,8 @@ class BackupStoreProvider(EmptyProvider):
                 return [f"the backup store {news['to']} cannot be checked: {error}"]
             notify_once(f"the backup store {news['to']} is not checked: {error}")
             return []
+        if is_new and news[PREVIEWING] and news["to"].startswith("/") and not (fault or news["owner"]):
+            news["owner"] = pulumi.UNKNOWN  # the update finds it, and must not contradict a saved plan
         return [fault] if fault else []
 
 
