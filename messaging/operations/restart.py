@@ -11,7 +11,7 @@ from messaging.conventions import tokens
 from messaging.errors import CommandError
 from messaging.kafka import maintenance
 from messaging.kafka.roll import Verdict
-from messaging.operations.maintenance import PATIENCE_SECONDS, NodeWatcher
+from messaging.operations.maintenance import HOPELESS_SECONDS, PATIENCE_SECONDS, NodeWatcher
 from messaging.stack import Stack
 from messaging.stack.containers import GRACE_SECONDS, StackContainers
 from messaging.waiting import until
@@ -98,6 +98,14 @@ class RollingRestart:
             platform = self._stack.component and f" --platform {self._stack.component}"
             command = f"messaging restart {' '.join(names)} --stack {self._stack.name}{platform}"
             raise CommandError(f"{error}\nWhen that is resolved, continue with `{command}`") from None
+
+
+def require_spare(stack: Stack, name: str) -> None:
+    """Raises a CommandError unless a node's gate would pass now, or within a few seconds."""
+    with stack.containers(partly=True) as containers:
+        watcher = NodeWatcher(containers, stack.state, HOPELESS_SECONDS)
+        refusal = f"replacing {name} would interrupt clients now"
+        watcher.wait([name], maintenance.may_replace, f"waiting to replace {name}", refusal)
 
 
 def _ready_timeout(stack: Stack) -> float:

@@ -16,7 +16,9 @@ from messaging.texts.documents import read_yaml_strings
 from messaging.texts.text import LimitError
 from messaging.workspace import backends
 from messaging.workspace.stack_files import PROJECT_FILE, configuration, file_name, short_name
-from plugins.cli import closed_pipes, docker_check, find, killed_saves, passphrase, provide
+from plugins.cli import closed_pipes, docker_check, find, flag_check, killed_saves, passphrase, provide
+from plugins.cli.flags import Flags
+from plugins.cli.invocation import Invocation
 from plugins.cli.request import read
 from plugins.cli.routing import Router
 
@@ -26,15 +28,17 @@ _INTERRUPTED = 130
 
 
 def main() -> NoReturn:
-    """Replaces this process with the CLI, with the same arguments."""
+    """Replaces this process with the CLI, unless the command would get past a guard."""
     context.follow(os.environ)
     try:
         cli = find.chosen(os.environ) or provide.provide(os.environ)
         set_defaults(cli, sys.argv[1:], os.environ)
-        docker_check.refuse_another(cli, sys.argv[1:], os.environ)
-        if read(sys.argv[1:], os.environ).command in closed_pipes.LOCKING:
+        run = Invocation(cli, sys.argv[1:], os.environ)
+        docker_check.refuse_another(run)
+        arguments = flag_check.safe_arguments(run)
+        if run.request.command in closed_pipes.LOCKING:
             closed_pipes.relay_output()
-        os.execv(cli, ["pulumi", *sys.argv[1:]])  # noqa: S606 - replaces this process on purpose
+        os.execv(cli, ["pulumi", *arguments])  # noqa: S606 - replaces this process on purpose
     except (find.NoCliError, LimitError) as error:
         sys.exit(f"error: {error}")
     except OSError as error:
@@ -53,6 +57,9 @@ def set_defaults(cli: Path, arguments: Sequence[str], environment: MutableMappin
     environment.setdefault("PULUMI_SKIP_UPDATE_CHECK", "true")
     # The CLI serializes the whole state for each step, and Go would collect garbage after nearly every one.
     environment.setdefault("GOGC", "400")
+    if Flags(arguments, environment).has_plan:
+        # Only then can a plan leave a new login's password open: see `credential` in components/access.py.
+        environment.setdefault("PULUMI_DISABLE_PROVIDER_PREVIEW", "true")
 
     settings = read_yaml_strings(project / PROJECT_FILE)
     available = backends.find(project, settings, environment)

@@ -4,48 +4,34 @@ The program checks the engine in a preview, and before the first deletion. This 
 refresh without a preview, commands with targets, and a stack that has no `EngineGuard` yet.
 """
 
-import json
-import subprocess
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
-from pathlib import Path
 from typing import Any
 
 from messaging.conventions import tokens
 from messaging.engine import stack_engine
 from messaging.engine.stack_engine import StackEngine
-from messaging.stack import platforms, pulumi_cli
+from messaging.stack import platforms
+from messaging.stack.pulumi_cli import PulumiError
 from plugins.cli import find, request
+from plugins.cli.invocation import Invocation
 
-_DROPPING = frozenset({"destroy", "down", "dn", "refresh"})
-_UPDATING = frozenset({"up", "update"})
+_DROPPING = request.DESTROYING | {"refresh"}
 _UNCHECKED = {"refresh": "r", "skip-preview": "f", "target": "t", "target-replace": "", "exclude": ""}
 """Flags, with their short forms, with which an update may act before all of its checks have run."""
 
 
-def refuse_another(cli: Path | str, arguments: Sequence[str], environment: Mapping[str, str]) -> None:
+def refuse_another(run: Invocation) -> None:
     """Raises an error if the command could drop resources of another engine from the state.
 
     Where the state cannot be read or an engine does not answer, the CLI itself reports that.
     """
-    if not may_drop(arguments, environment):
+    if not may_drop(run.arguments, run.environment):
         return
-    parsed = request.read(arguments, environment)
-    stack = [f"--stack={parsed.stack}"] if parsed.stack else []
-    export = pulumi_cli.retry_while_saved(
-        lambda: subprocess.run(
-            [cli, "stack", "export", "--non-interactive", *stack, f"--cwd={parsed.folder}"],
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            env=environment,
-            encoding="utf-8",
-            errors="replace",
-            check=False,
-        )
-    )
-    if export.returncode:
+    try:
+        resources = run.resources
+    except PulumiError:
         return
-    resources = (json.loads(export.stdout).get("deployment") or {}).get("resources") or ()
     if refusals := stack_engine.check(list(engines_in(resources)), must_answer=False):
         raise find.NoCliError(f"nothing was changed: {'; '.join(refusals)}")
 
@@ -61,7 +47,7 @@ def may_drop(arguments: Sequence[str], environment: Mapping[str, str]) -> bool:
         flag in long or letter in short or f"PULUMI_OPTION_{flag.upper().replace('-', '_')}" in environment
         for flag, letter in _UNCHECKED.items()
     )
-    return command in _DROPPING or (command in _UPDATING and is_unchecked)
+    return command in _DROPPING or (command in request.UPDATING and is_unchecked)
 
 
 def engines_in(resources: Sequence[Mapping[str, Any]]) -> Iterator[StackEngine]:

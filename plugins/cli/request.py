@@ -6,12 +6,16 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
+UPDATING = frozenset({"up", "update"})
+PREVIEWING = frozenset({"preview", "pre"})
+DESTROYING = frozenset({"destroy", "down", "dn"})
 _CREATING = ("init", "new", "create")
 _NAMING = (*_CREATING, "select", "rm", "remove", "delete")
 """Subcommands of `pulumi stack` that take a stack's name."""
 _WITH_VALUE = (
     *("--color", "--memprofilerate", "--otel-traces", "--profiling", "--tracing", "--verbose", "-v"),
     *("--copy-config-from", "--secrets-provider", "--target", "--teams"),
+    *("--exclude", "--replace", "--target-replace"),
 )
 """Flags whose values could be mistaken for a command or for a stack's name."""
 _SWITCHES = "dejQry"
@@ -44,7 +48,7 @@ def read(arguments: Sequence[str], environment: Mapping[str, str]) -> Request:
     flags.add_argument("-C", "--cwd", nargs="?", default=environment.get("PULUMI_OPTION_CWD"))
     for flag in _WITH_VALUE:
         flags.add_argument(flag, nargs="?")
-    options, others = flags.parse_known_args([*_with_single_flags(arguments)])
+    options, others = flags.parse_known_args([*with_single_flags(arguments)])
     command, verb, first, second, *_ = [word for word in others if not word.startswith("-")] + [""] * 4
     verb = verb if command == "stack" else ""
     named = first if verb in _NAMING else second if verb == "migrate" else ""
@@ -63,7 +67,7 @@ def read(arguments: Sequence[str], environment: Mapping[str, str]) -> Request:
     )
 
 
-def _with_single_flags(arguments: Sequence[str]) -> Iterator[str]:
+def with_single_flags(arguments: Sequence[str]) -> Iterator[str]:
     """Splits combined short flags as the CLI does: ``-ys`` becomes ``-y`` and ``-s``."""
     # -c takes a value except in `stack select`, and -f takes one in `import`.
     switches = _SWITCHES + ("c" if "select" in arguments else "") + ("" if "import" in arguments else "f")

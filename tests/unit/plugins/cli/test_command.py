@@ -209,3 +209,11 @@ def test_production_is_recognized_however_its_key_is_written(project, tmp_path, 
     assert defaults(tmp_path, "up", "--stack", "prod")[LEVELS] == str(project / "policies" / "prod.json")
     with pytest.raises(find.NoCliError, match="empty"):
         defaults(tmp_path, "up", "--stack", "prod", **{PASSPHRASE: ""})
+
+
+@pytest.mark.parametrize(
+    ("line", "is_disabled"),
+    [("preview --save-plan plan.json", True), ("up --strict", True), ("preview", False)],
+)
+def test_plugins_preview_no_creation_for_a_plan(project, tmp_path, line, is_disabled):
+    assert ("PULUMI_DISABLE_PROVIDER_PREVIEW" in defaults(tmp_path, *line.split())) is is_disabled

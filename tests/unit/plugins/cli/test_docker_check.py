@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from plugins.cli import docker_check
+from plugins.cli.invocation import Invocation
 
 RELEASED = Path(__file__).parents[3] / "data" / "released" / "dev.json"
 
@@ -42,7 +43,7 @@ def test_the_state_of_the_named_stack_is_read(tmp_path, flags):
     cli.write_text('#!/bin/sh\necho "$@" >"$0.asked"\necho {}\n')
     cli.chmod(0o755)
 
-    docker_check.refuse_another(cli, ["destroy", *flags.split(), "-C", "/there"], {})
+    docker_check.refuse_another(Invocation(cli, ["destroy", *flags.split(), "-C", "/there"], {}))
 
     assert (tmp_path / "pulumi.asked").read_text().split()[-2:] == ["--stack=prod", "--cwd=/there"]
 

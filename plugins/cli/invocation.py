@@ -1,0 +1,83 @@
+"""One call of ``pulumi``, and what the wrapper asks the CLI before it hands that call over."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import sys
+from functools import cached_property
+from getpass import getpass
+from typing import TYPE_CHECKING
+
+from messaging.stack import pulumi_cli
+from messaging.stack.pulumi_cli import PulumiError
+from plugins.cli import request
+from plugins.cli.flags import Flags, variable_of
+
+if TYPE_CHECKING:
+    from collections.abc import MutableMapping, Sequence
+    from pathlib import Path
+
+    from messaging.report.preview import Preview
+    from messaging.stack.platforms import Resources
+
+_NOT_PASSED_ON = frozenset(
+    variable_of(flag)
+    for flag in (
+        *("target", "target-replace", "exclude", "replace"),
+        *("expect-no-changes", "save-plan", "import-file", "event-log", "output"),
+    )
+)
+
+
+class Invocation:
+    """A command line with its CLI and its environment."""
+
+    def __init__(self, cli: Path, arguments: Sequence[str], environment: MutableMapping[str, str]) -> None:
+        self._cli = cli
+        self.arguments = arguments
+        self.environment = environment
+        self.request = request.read(arguments, environment)
+        self.flags = Flags(arguments, environment)
+
+    @cached_property
+    def resources(self) -> Resources:
+        """The resources in the stack's state; raises a PulumiError if that cannot be read."""
+        export = self._ask("stack", "export")
+        if export.returncode:
+            raise PulumiError(("stack", "export"), export.returncode, export.stderr)
+        return (json.loads(export.stdout).get("deployment") or {}).get("resources") or ()
+
+    @cached_property
+    def whole_preview(self) -> Preview:
+        """The preview of an update of all resources; raises a PulumiError if it cannot start."""
+        from messaging.report import preview as events  # loaded late: few commands need it
+
+        sys.stderr.write("note: previewing the whole stack first, to check what this command leaves out\n")
+        words = ("preview", "--json", *self.flags.for_program)
+        preview = self._ask(*words)
+        if preview.returncode and "passphrase must be set" in preview.stderr and self._may_prompt():
+            self.environment["PULUMI_CONFIG_PASSPHRASE"] = getpass("Enter the stack's passphrase: ")
+            preview = self._ask(*words)
+        try:
+            return events.read(preview.stdout.splitlines(), "the preview")
+        except events.EventsError:
+            raise PulumiError(("preview",), preview.returncode, preview.stderr) from None
+
+    def _may_prompt(self) -> bool:
+        return sys.stdin.isatty() and not self.flags.is_set("non-interactive")
+
+    def _ask(self, *words: str) -> subprocess.CompletedProcess[str]:
+        stack = [f"--stack={self.request.stack}"] if self.request.stack else []
+        variables = {name: value for name, value in self.environment.items() if name not in _NOT_PASSED_ON}
+        return pulumi_cli.retry_while_saved(
+            lambda: subprocess.run(
+                [self._cli, *words, "--non-interactive", *stack, f"--cwd={self.request.folder}"],
+                stdin=subprocess.DEVNULL,
+                capture_output=True,
+                env=variables | {"PULUMI_ENABLE_STREAMING_JSON_PREVIEW": "true"},
+                encoding="utf-8",
+                errors="replace",
+                check=False,
+            )
+        )
