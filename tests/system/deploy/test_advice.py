@@ -18,6 +18,7 @@ import pytest
 
 from messaging.client import Consumer, Producer, SettingsError
 from tests.support import harness, site_images
+from tests.support.engines import plain_pulumi
 from tests.support.small_site import TOPIC, Site, refusal
 
 BROKER = "kafka-dev"
@@ -202,7 +203,7 @@ def partitions_added_by_hand_and_given_up(site):
 def partitions_added_by_hand_and_refused_by_the_plugin(site):
     count = add_partition(site)
     site.workspace.pulumi("refresh", "--yes", "--skip-preview")
-    text = refusal(site, "--target", f"**::{TOPIC}-topic")
+    text = plain_pulumi(site.workspace, "preview", "--target", f"**::{TOPIC}-topic", check=False).text
     follow(site, text, "messaging topic delete", "pulumi refresh")
     site.workspace.up()
     assert described(site)["partitions"] == count - 1
