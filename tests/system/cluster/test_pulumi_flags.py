@@ -157,3 +157,5 @@ def test_a_changed_broker_is_targeted_only_with_its_gate(production):
     production.up("--skip-preview", "--target", FIRST, *shlex.split(text.rpartition("Add ")[2]))
 
     assert len(ids(production) - before) == 1
+    production.up()
+    assert not ids(production) & before

@@ -1,5 +1,6 @@
 """What the providers of gates and checks refuse, from their inputs and the cluster's answers."""
 
+import json
 from dataclasses import replace
 from unittest.mock import Mock
 
@@ -13,6 +14,7 @@ from components.dynamic.identity import ClusterIdentityProvider
 from components.dynamic.provider import FROM_SITE, IN_STATE, Refusal
 from components.dynamic.topics import TopicCheckProvider
 from messaging.config import site
+from messaging.config.keys import DEDICATED
 from messaging.engine import stack_engine
 from messaging.engine.docker_engine import NoAnswerError
 from messaging.kafka import cluster, observe, roll, wanted_topics
@@ -22,6 +24,7 @@ from messaging.kafka.protocol import NodeError
 from messaging.kafka.roll import NodeContainer, NodeFacts
 from tests.fakes import docker_api
 from tests.fakes.topic_sizes import existing
+from tests.support.default_settings import IMAGES, PRODUCTION_IMAGES
 
 RUNNING = NodeContainer(state="running", built_from="old")
 MISSING = NodeContainer(state=roll.MISSING, built_from="")
@@ -237,3 +240,19 @@ def test_identity_in_the_state_is_not_checked_without_its_old_inputs():
     (failure,) = ClusterIdentityProvider().check({}, {IN_STATE: True}).failures
 
     assert "--replace" in failure.reason
+
+
+def test_guard_of_each_broker_and_controller_has_its_container_as_an_input(configure, recording_engine):
+    sections = {"images": IMAGES | PRODUCTION_IMAGES, "cluster": {"controllers": DEDICATED}}
+    configure({"environment": "prod"} | {key: json.dumps(value) for key, value in sections.items()})
+    engine = recording_engine("prod")
+
+    engine.run_project()
+
+    nodes = [node.name for node in engine.of_type(":KafkaNode")]
+    assert len(nodes) == 6
+    for node in nodes:
+        (urn,) = engine.named(f"{node}-guard").options["propertyDependencies"][broker_guard.CONTAINER_ID][
+            "urns"
+        ]
+        assert urn.endswith(f"::{node}-container")
