@@ -37,7 +37,7 @@ IN_STATE: Final = "inState"
 """An input that every check removes: the state has this resource, and the check needs its old inputs."""
 _WITHOUT_OLDS = (
     "this update would create the resource anew, so it could not check the changes against what is deployed. "
-    "Leave it out of --replace, or remove its taint. If its component has moved, give that `aliases`"
+    "Leave it out of --replace, or remove its taint"
 )
 TO_BUILD = "toBuild"
 """A check-only input: maps the project's own image, if ``pulumi up`` builds it, to its public base image."""

@@ -13,7 +13,7 @@ from plugins.cli.graph import Graph, Resource
 
 _HARMLESS = frozenset(
     {
-        *(tokens.CONTAINER, tokens.ACL, tokens.CREDENTIAL, f"{tokens.KAFKA_PREFIX}quota:Quota"),
+        *(tokens.CONTAINER, tokens.ACL, tokens.CREDENTIAL, tokens.QUOTA),
         *(tokens.PASSWORD, tokens.CERTIFICATE, tokens.CLUSTER_READY, tokens.CONTAINER_HEALTHY),
         *(tokens.CONTAINER_FILES, tokens.SECRET_FILES, tokens.LOAD_BALANCER_CONFIG),
         *(tokens.HOST_IMAGES, tokens.HOST_NAMES),

@@ -202,8 +202,8 @@ def partitions_added_by_hand_and_given_up(site):
 
 def partitions_added_by_hand_and_refused_by_the_plugin(site):
     count = add_partition(site)
-    site.workspace.pulumi("refresh", "--yes", "--skip-preview")
-    text = plain_pulumi(site.workspace, "preview", "--target", f"**::{TOPIC}-topic", check=False).text
+    flags = ("--refresh", "--target", f"**::{TOPIC}-topic")
+    text = plain_pulumi(site.workspace, "preview", *flags, check=False).text
     follow(site, text, "messaging topic delete", "pulumi refresh")
     site.workspace.up()
     assert described(site)["partitions"] == count - 1
