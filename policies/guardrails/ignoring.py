@@ -6,9 +6,12 @@ value gets a warning. Pulumi tells a pack nothing of the state, so for such a vi
 
 import json
 import os
+import shutil
 import subprocess
+import sys
 from collections.abc import Mapping
 from functools import cache
+from pathlib import Path
 from typing import Any
 
 from guardrails.reading import Resource
@@ -50,7 +53,9 @@ def _in_state(urn: str) -> Mapping[str, Any] | None:
 
 @cache
 def _export(stack: str) -> dict[str, Mapping[str, Any]] | None:
-    command = ["pulumi", "stack", "export", "--non-interactive", "--stack", stack]
+    # The virtual environment need not be active.
+    cli = shutil.which("pulumi") or Path(sys.executable).with_name("pulumi")
+    command = [cli, "stack", "export", "--non-interactive", "--stack", stack]
     try:
         run = subprocess.run(
             command, stdin=subprocess.DEVNULL, capture_output=True, check=True, timeout=_EXPORT_SECONDS
