@@ -14,6 +14,7 @@ from components.runtime import deployed
 from messaging.config.security import SCRAM
 from messaging.conventions import tokens
 from messaging.security import team_access
+from messaging.security.own_users import ANCHOR
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -57,6 +58,9 @@ class Users(pulumi.ComponentResource):
         acls = {rule: acl(rule, f"User:{rule.user}", self._options, prefix) for rule in (*own, *rules)}
         self.service_acls = [acls[rule] for rule in own]
         self.credentials = {}
+        if (password := certificates.anchor_password) is not None:
+            self.credentials[ANCHOR] = anchor = credential(f"{prefix}{ANCHOR}-credential", ANCHOR, password, options)
+            options = options.merge(pulumi.ResourceOptions(depends_on=[anchor]))
         for user, login in certificates.logins.items() if certificates.profile == SCRAM else ():
             self.credentials[user] = credential(
                 f"{prefix}{user}-credential", user, login["password"], options

@@ -16,7 +16,7 @@ from components.plan.blueprint import Blueprint
 from components.plan.haproxy_config import OPERATORS_FILE, USERS_FILE
 from components.plan.listeners import CLIENTS_FILE, CLIENTS_TRUST_FILE, OPERATOR, SECURE
 from components.plan.platform import PlatformPlan
-from messaging.config.security import MTLS
+from messaging.config.security import MTLS, SCRAM
 from messaging.conventions import ports, tokens
 from messaging.conventions.naming import GIVEN_CERTIFICATE, GIVEN_EXPIRES, LOAD_BALANCER, MONITORING, SECRETS
 from messaging.errors import MessagingError
@@ -46,6 +46,8 @@ class Certificates(pulumi.ComponentResource):
     logins: dict[str, pulumi.Output[dict[str, Any]]]
     password: pulumi.Output[str] | None = None
     """The operator's password for the web pages; None if they require no login."""
+    anchor_password: pulumi.Output[str] | None = None
+    """The password of ``own_users.ANCHOR``, which nobody gets; None without SCRAM."""
     generated: list[tuple[pulumi.Resource, pulumi.Output[str]]]
     """Each resource whose secret only the state has, with that secret."""
     files: list[pulumi.Resource]
@@ -74,6 +76,8 @@ class Certificates(pulumi.ComponentResource):
         self.logins = {user: self._login(user) for user in users}
         if self._security.has_users:
             self.password = self._password("operator")
+        if self.profile == SCRAM:
+            self.anchor_password = self._password(own_users.ANCHOR)
         # Monitoring comes last, so its metrics include the expiry of all other certificates.
         for blueprint in plan.containers:
             if blueprint.user:

@@ -19,7 +19,7 @@ from components.plan.platform import PlatformPlan, promises
 from components.runtime import sdk, unknown
 from messaging.config.security import SCRAM
 from messaging.conventions import tokens
-from messaging.security import team_access, teams
+from messaging.security import own_users, team_access, teams
 
 
 class Team(pulumi.ComponentResource):
@@ -39,13 +39,14 @@ class Team(pulumi.ComponentResource):
         cluster: KafkaCluster,
         certificates: Certificates,
         users: pulumi.Resource | None,
+        anchor: pulumi.Resource | None,
         parent: pulumi.Resource | None,
     ) -> None:
         opts = pulumi.ResourceOptions(parent=parent, providers=[cluster.provider])
         super().__init__(tokens.TEAM, name, {"prefix": teams.prefix(team)}, opts)
         self._name = name
         self._certificates = certificates
-        self._in_kafka = pulumi.ResourceOptions(parent=self, deleted_with=cluster.identity)
+        self._in_kafka = pulumi.ResourceOptions(parent=self, deleted_with=cluster.identity, depends_on=anchor)
         with_users = pulumi.ResourceOptions(parent=self, deleted_with=users)
         for rule in team_plan.rules(team):
             acl(rule, f"User:{rule.user}", with_users, f"{name}.")
@@ -110,5 +111,6 @@ def declare_team(
         cluster=cluster,
         certificates=certificates,
         users=declarations.applications.users,
+        anchor=declarations.applications.credentials.get(own_users.ANCHOR),
         parent=declarations.platform,
     )

@@ -99,5 +99,6 @@ def of_logins(address: Address, changes: Mapping[str, Any], *, timeout: float) -
     if gone := sorted({*users} - cluster.users_with_password(address, timeout=timeout)):
         yield (
             f"Kafka no longer has the login of {short_list(gone)}. `pulumi up --refresh` creates it again. "
-            "If it was removed on purpose, first give that user a new password, or take it out of the stack"
+            "If it was removed on purpose, first give that user a new password, or take it out of the stack. "
+            "If other brokers still have it, `messaging health` names the cure"
         )

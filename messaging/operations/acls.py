@@ -9,6 +9,7 @@ from typing import Any
 
 from messaging.admin.acls import Acl
 from messaging.conventions import tokens
+from messaging.security.own_users import ANCHOR
 from messaging.stack.platforms import Resources
 
 _USER = "User:"
@@ -60,7 +61,7 @@ def compare(
         for (acl, state), names in operations.items()
     ]
     if scram_users is not None:
-        without_acls = scram_users - {right.user for right in rights}
+        without_acls = scram_users - {ANCHOR, *(right.user for right in rights)}
         rights += [
             Right(user=user, status=status(user, scram_users, declared_users))
             for user in without_acls | (declared_users - scram_users)

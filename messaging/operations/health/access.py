@@ -1,4 +1,4 @@
-"""Finds the ACLs and quotas that a stack has deployed, and that Kafka lacks."""
+"""Finds the ACLs, quotas and passwords that a stack has deployed, and that Kafka lacks."""
 
 import logging
 from collections.abc import Callable, Iterator, Mapping
@@ -9,17 +9,18 @@ from messaging.admin import lookup
 from messaging.admin.acls import Acl, HiddenAclsError, read_acls
 from messaging.conventions import tokens
 from messaging.kafka import cluster
-from messaging.kafka.findings import Finding
-from messaging.kafka.protocol import UnknownRequestError, first_answer
+from messaging.kafka.findings import Finding, Severity
+from messaging.kafka.protocol import Address, UnknownRequestError, first_answer
 from messaging.operations.acls import acl_of, user_of
 from messaging.operations.health.answers import Answers, QuotaLimit
+from messaging.security.own_users import ANCHOR
 from messaging.stack.connection import ClusterConnection
 from messaging.stack.platforms import Resources
 from messaging.texts.text import counted, short_list
 
 log = logging.getLogger(__name__)
 
-KINDS = ("missing-acl", "missing-quota")
+KINDS = ("missing-acl", "missing-quota", "missing-login")
 
 
 def missing_acls(connect: Callable[[], ClusterConnection], resources: Resources) -> list[Acl]:
@@ -50,9 +51,33 @@ def missing_quotas(connect: Callable[[], ClusterConnection], resources: Resource
     return sorted(declared - actual)
 
 
+def missing_logins(broker: Address, resources: Resources) -> set[str]:
+    """Asks one broker for the state's SCRAM users. Each broker can lose them by itself, at its start."""
+    credentials = (item for item in resources if item["type"] == tokens.CREDENTIAL and is_on_platform(item))
+    names = ((item.get("inputs") or {}).get("username") for item in credentials)
+    declared = {name for name in names if isinstance(name, str)}
+    return declared and declared - cluster.users_with_password(broker)
+
+
+def is_on_platform(resource: Mapping[str, Any]) -> bool:
+    """Whether a resource is in the platform's cluster. A provider of the user's own may point at another."""
+    return tokens.COMPONENT_PREFIX in resource.get("provider", "") and not resource.get("delete")
+
+
 def judge(answers: Answers) -> Iterator[Finding]:
-    """Yields a finding for each user that lacks ACLs, and for each quota that lacks limits."""
+    """Yields a finding for each user that lacks its password or ACLs, and each quota that lacks limits."""
     cure = f"pulumi up --stack {answers.stack} --refresh"
+    for user in sorted({user for users in answers.missing_logins.values() for user in users}):
+        brokers = sorted(name for name, users in answers.missing_logins.items() if user in users)
+        effect = "so a restart can lose the other passwords" if user == ANCHOR else "so it cannot log in there"
+        yield Finding(
+            kind="missing-login",
+            subject=user,
+            cause=f"the password of {user} is missing on {short_list(brokers)}, {effect}",
+            status=Severity.DEGRADED if user == ANCHOR else Severity.CRITICAL,
+            # If no broker has it, somebody may have revoked it: a repair must not bring it back unasked.
+            cure=cure if len(brokers) == len(answers.missing_logins) else answers.command("repair"),
+        )
     for user, acls in groupby(answers.missing_acls, lambda acl: user_of(acl.principal)):
         rights = [*map(_described, acls)]
         cause = f"Kafka lacks {counted(len(rights), 'declared ACL')} of {user}: {short_list(rights)}"
@@ -69,10 +94,9 @@ def _described(acl: Acl) -> str:
 
 
 def _inputs(resources: Resources, kind: str) -> Iterator[Mapping[str, Any]]:
-    """Yields the readable inputs of a type. A provider of the user's own may point at another cluster."""
+    """Yields the readable inputs of a type."""
     for resource in resources:
-        is_on_platform = tokens.COMPONENT_PREFIX in resource.get("provider", "")
-        if resource["type"] == kind and is_on_platform and not resource.get("delete"):
+        if resource["type"] == kind and is_on_platform(resource):
             inputs = resource.get("inputs") or {}
             if inputs and not any(map(_is_secret, inputs.values())):
                 yield inputs

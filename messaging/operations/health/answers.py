@@ -1,6 +1,6 @@
 """What a survey has learned about a stack, as plain values."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
@@ -69,6 +69,8 @@ class Answers:
     missing_acls: Sequence[Acl] = ()
     """What the state has and Kafka lacks, sorted; likewise the quotas."""
     missing_quotas: Sequence[QuotaLimit] = ()
+    missing_logins: Mapping[str, Collection[str]] = field(default_factory=dict)
+    """The state's users whose password a broker lacks, for each broker that has answered."""
     recovery: Recovery | None = None
     """The unfinished recovery that the state records."""
     defaults: Mapping[str, Mapping[str, str]] = field(default_factory=dict)

@@ -196,6 +196,8 @@ class Survey:
         brokers = {node.name: (node.id, addresses[node.name]) for node in nodes if node.name in addresses}
         details = {name: self._ask(_settings_and_features, *broker) for name, broker in brokers.items()}
         moves = {name: self._ask(cluster.reassignments, address) for name, address in addresses.items()}
+        resources = stack.resources if state.there else ()
+        logins = {name: self._ask(access.missing_logins, addresses[name], resources) for name in brokers}
         facts = self._after_election(nodes, self._facts(nodes, addresses))
         serving = [name for name in brokers if facts[name].answers]
         known = {
@@ -236,6 +238,11 @@ class Survey:
             facts={
                 name: replace(fact, container=containers[name].container if name in containers else None)
                 for name, fact in facts.items()
+            },
+            missing_logins={
+                name: users
+                for name in known
+                if (users := self._known(f"the logins on {name}", logins[name], None)) is not None
             },
             features=[*features.values()],
             released={} if isinstance(released, NoAnswer) else released,

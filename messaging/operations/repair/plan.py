@@ -76,6 +76,13 @@ class RevertLevel(RepairStep):
 
 
 @dataclass(frozen=True)
+class SetPasswords(RepairStep):
+    """Sets the deployed passwords of users again, which some brokers have lost."""
+
+    users: Sequence[str]
+
+
+@dataclass(frozen=True)
 class WaitForQuorum(RepairStep):
     """Waits until a majority of controllers has all metadata, as an empty one could elect a stale leader."""
 
@@ -157,6 +164,8 @@ def cures(diagnosis: Diagnosis) -> list[RepairStep]:
         for name, inspected in answers.containers.items()
         if inspected.container.is_off_network and (networks := answers.declared.networks.get(name))
     ]
+    if users := [finding.subject for finding in diagnosis.findings if _is_partly_lost_login(finding)]:
+        steps.append(SetPasswords(users))
     # Kafka's nodes restart last: that takes minutes, and the other cures need not wait for it.
     for finding in sorted(
         diagnosis.findings, key=lambda finding: finding.subject in answers.facts and not finding.change
@@ -171,10 +180,16 @@ def cures(diagnosis: Diagnosis) -> list[RepairStep]:
     return steps
 
 
+def _is_partly_lost_login(finding: Finding) -> bool:
+    return finding.kind == "missing-login" and finding.cure.startswith("messaging repair")
+
+
 def leaves(finding: Finding, *, accept_loss: bool) -> bool:
     """Returns whether the user still has to act on a finding after a repair."""
     if finding.kind == "missing":
         return not accept_loss
+    if _is_partly_lost_login(finding):
+        return False
     return finding.kind in {"few-replicas", *access.KINDS} or bool(finding.advice and not finding.cure)
 
 
@@ -221,7 +236,7 @@ def _quorum(state: StackState, missing: Sequence[DockerObject]) -> Iterator[Wait
         yield WaitForQuorum(survivors, majority)
 
 
-def describe(*steps: RepairStep) -> Iterator[str]:
+def describe(*steps: RepairStep) -> Iterator[str]:  # noqa: C901 - one case for each kind of step
     """Yields a line for each change that the steps make."""
     for step in steps:
         match step:
@@ -241,6 +256,8 @@ def describe(*steps: RepairStep) -> Iterator[str]:
             case RevertSetting(subject, change) | RevertLevel(subject, change):
                 values = f"{change.actual or 'not set'} -> {change.declared or 'not set'}"
                 yield f"revert {change.name} of {subject}: {values}"
+            case SetPasswords(users):
+                yield from (f"set the deployed password of {user} again" for user in users)
             case Recreate(items):
                 for item in items:
                     yield f"make the {item.kind} {item.name} again{item.host and f' on host {item.host}'}"

@@ -17,7 +17,7 @@ from messaging.errors import CommandError
 from messaging.kafka import cluster
 from messaging.kafka.protocol import NodeError
 from messaging.operations import maintenance
-from messaging.operations.repair import curing, killed_run, lost_acls, lost_folders, lost_hosts, plan
+from messaging.operations.repair import curing, killed_run, lost_acls, lost_folders, lost_hosts, passwords, plan
 from messaging.operations.repair.loss import Key, Loss, assess, electable, leaderless
 from messaging.report.preview import CREATE, DELETE, REPLACE, UPDATE
 from messaging.stack import Stack, declared, platforms, pulumi_cli
@@ -110,6 +110,8 @@ def apply(step: plan.RepairStep, stack: Stack, containers: StackContainers) -> N
             curing.revert_setting(subject, change, containers)
         case plan.RevertLevel(subject, change):
             curing.revert_level(subject, change, stack)
+        case plan.SetPasswords(users):
+            passwords.set_again(users, stack, containers)
         case _:
             _bring_back(step, containers)
 

@@ -72,8 +72,6 @@ def another_password(site):
 
 def another_reader(site):
     name = f"guard{next(numbers)}"
-    # The former reader stays a user: see docs/security.md#after-a-user-was-removed.
-    site.entry["access"]["produce"] += site.entry["access"]["consume"]
     site.entry["access"]["consume"] = [name]
     site.save()
     return lambda: name in site.messaging("acl", "list").out

@@ -9,6 +9,7 @@ from messaging.conventions import tokens
 from messaging.kafka.findings import Severity
 from messaging.operations.health import access, diagnosis
 from messaging.operations.health.answers import Answers
+from messaging.operations.repair import plan
 
 INPUTS = {
     "aclPrincipal": "User:checkout",
@@ -45,3 +46,17 @@ def test_an_acl_that_cannot_be_compared_is_not_reported(monkeypatch, answer, cha
     monkeypatch.setattr(access, "read_acls", Mock(side_effect=[answer]))
 
     assert access.missing_acls(Mock(), [ACL | changed]) == []
+
+
+@pytest.mark.parametrize(
+    ("lacking", "cure"),
+    [({"kafka-2"}, "messaging repair --stack prod"), ({"kafka-1", "kafka-2"}, "pulumi up --stack prod --refresh")],
+)
+def test_a_lost_login_is_critical_and_a_repair_sets_only_one_that_a_broker_still_has(lacking, cure):
+    missing = {name: {"checkout"} if name in lacking else set() for name in ("kafka-1", "kafka-2")}
+
+    result = diagnosis.judge(Answers(stack="prod", missing_logins=missing))
+
+    (finding,) = (finding for finding in result.findings if finding.kind == "missing-login")
+    assert (finding.status, finding.cure) == (Severity.CRITICAL, cure)
+    assert plan.cures(result) == [plan.SetPasswords(["checkout"])] * ("repair" in cure)
