@@ -18,8 +18,8 @@ DOCKER_DATA_ROOT ?=
 # What `make reclaim` does with volumes: `yes` removes them with the data in them.
 VOLUMES ?=
 
-# How many unit tests run at the same time: some only wait. And how many parts of `make test-all`: two platforms fill two
-# processors.
+# How many unit tests run at the same time: some only wait. And how many parts of `make test-all`, or small proofs: two
+# platforms fill two processors.
 WORKERS ?= 4
 PLATFORMS ?= 2
 # Which shards of tests/shards.toml run; empty for all. For test-slow, test-production and test-long: pytest's -k.
@@ -42,7 +42,7 @@ LISTED_TESTS = $(if $(ONLY),$(PYTEST) $$($(OF_TARGET) --files) -k '$(ONLY)',$(OF
 ON_STACK = $(BIN)/python -m plugins.cli.stack $(STACK)
 
 .DEFAULT_GOAL := help
-.PHONY: help up destroy preview test test-all proofs soak test-slow test-production test-hosts test-long parity public check format docs site images ready tools host lock reclaim clean
+.PHONY: help up destroy preview test test-all proofs soak test-slow test-production test-hosts test-long parity public check format docs site images ready tools host lock release reclaim clean
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -204,6 +204,10 @@ lock: $(VENV)/.installed ## renew the lock files from pyproject.toml
 	@$(PIP_COMPILE) --no-annotate --constraint requirements.lock --output-file images/python/requirements.lock \
 		images/python/requirements.in
 	@$(PIP_COMPILE) --no-annotate --output-file docs/site/requirements.lock docs/site/requirements.in
+
+COMMIT ?= origin/main
+release: ## set a new version everywhere (VERSION=1.2.3; COMMIT=the last one of the current version)
+	@$(PYTHON) -m tests.runner.versions '$(VERSION)' '$(COMMIT)'
 
 clean: ## remove the virtual environment and caches, not the platform
 	rm -rf $(VENV) .cache build .mypy_cache .ruff_cache .pytest_cache *.egg-info

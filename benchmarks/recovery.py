@@ -16,8 +16,8 @@ from rich.console import Console
 from benchmarks.figures import Figures
 from benchmarks.production import RECORD_BYTES
 from messaging.stack import Stack
+from tests.support.cluster import QUIET
 from tests.support.recovery_site import Site, bucket
-from tests.support.traffic import QUIET
 
 TOPIC = "readings"
 BY_HAND = "a first `pulumi up`, and `messaging restore`"

@@ -15,8 +15,9 @@ from messaging.kafka import cluster
 from messaging.kafka.leadership import AT_ONCE, misplaced_leaders
 from tests.support import cluster as production
 from tests.support import harness
+from tests.support.cluster import QUIET
 from tests.support.harness import Workspace
-from tests.support.traffic import QUIET, Traffic
+from tests.support.traffic import Traffic
 
 _PARTITIONS_OF_TOPIC = 100
 

@@ -59,7 +59,9 @@ class Users(pulumi.ComponentResource):
         self.service_acls = [acls[rule] for rule in own]
         self.credentials = {}
         if (password := certificates.anchor_password) is not None:
-            self.credentials[ANCHOR] = anchor = credential(f"{prefix}{ANCHOR}-credential", ANCHOR, password, options)
+            self.credentials[ANCHOR] = anchor = credential(
+                f"{prefix}{ANCHOR}-credential", ANCHOR, password, options
+            )
             options = options.merge(pulumi.ResourceOptions(depends_on=[anchor]))
         for user, login in certificates.logins.items() if certificates.profile == SCRAM else ():
             self.credentials[user] = credential(

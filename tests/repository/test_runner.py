@@ -357,3 +357,44 @@ def test_ci_selects_shards_by_all_commits_since_the_merge_base_or_all_without_on
     repository.commit("README.md")
 
     assert repository.chosen("gate") == repository.chosen("gate", "--changed", "main") == ["first"]
+
+
+def test_a_new_version_selects_no_proof_but_another_edit_of_the_same_file_does(repository):
+    repository.write("pyproject.toml", '[project]\nversion = "0.9.0"\n')
+    repository.write("docs/examples.md", "pip install iot_platform_messaging-0.9.0.whl\n")
+    repository.write("CHANGELOG.md", "## 0.9.0 (2026-12-31)\n")
+    repository.commit()
+    repository.run("proofs")
+    command = [sys.executable, "-m", "tests.runner.versions", "0.10.0", "HEAD"]
+
+    subprocess.run(command, cwd=repository.root, check=True)
+
+    changed = repository.git("grep", "--files-with-matches", "0.10.0").split()
+    assert changed == ["CHANGELOG.md", "docs/examples.md", "pyproject.toml"]
+    assert repository.git("rev-parse", "--short=12", "HEAD") in (repository.root / "CHANGELOG.md").read_text()
+    assert repository.chosen("proofs", "--changed", "HEAD") == []
+    assert (repository.run("proofs", "--release").returncode, repository.ran) == (0, [])
+    assert subprocess.run(command, cwd=repository.root, check=False).returncode, "it is that version already"
+    repository.write("pyproject.toml")
+    assert repository.chosen("proofs", "--changed", "HEAD") == ["first"]
+
+
+def test_a_shared_fixtures_module_selects_only_proofs_that_request_the_fixture(repository):
+    fixtures = "@pytest.fixture\ndef inner(): return unused\n@pytest.fixture\ndef outer(inner): pass\n"
+    repository.write("tests/conftest.py", f"from tests.support import unused\n{fixtures}")
+
+    for test, chosen in (("", []), ("def test_more(outer): pass\n", ["first", "second"])):
+        repository.write("tests/test_long.py", test)
+        repository.commit()
+        repository.write("tests/support/unused.py")
+        assert repository.chosen("proofs", "--changed", "HEAD") == chosen
+
+
+def test_small_proofs_run_at_the_same_time(repository):
+    (repository.root / "tests" / "shards.toml").write_text(f'small = ["first", "second"]\n{TABLE}')
+    # Each waits until the other one has begun.
+    meeting = "import time\nend = time.time() + 60\nwhile len(open('build/ran').read().split()) < 2:\n"
+    for name in ("first", "second"):
+        repository.write(f"build/{name}", f"{meeting}    assert time.time() < end")
+
+    assert repository.run("proofs").returncode == 0

@@ -71,6 +71,7 @@ def test_shards_have_unique_names_and_known_needs():
     assert {name for target in TABLE["targets"].values() for name in target} <= {
         shard.name for shard in SHARDS
     }
+    assert {*TABLE["small"]} <= {shard.name for shard in PROOFS}
     assert {need for shard in SHARDS for need in shard.needs} == TABLE["needs"].keys()
 
 

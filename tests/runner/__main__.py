@@ -4,8 +4,8 @@ import argparse
 import json
 import subprocess
 import sys
-from collections.abc import Sequence
-from concurrent.futures import ThreadPoolExecutor, as_completed
+from collections.abc import Callable, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
 from tests.runner import memory, summary
@@ -54,37 +54,40 @@ def choose(parser: argparse.ArgumentParser, options: argparse.Namespace) -> list
     return [shard for shard in chosen if shard.is_changed(base)]
 
 
-def run_parts(shards: Sequence[Shard], *, at_once: int, workers: int) -> list[Result]:
-    """Runs parts of `make test-all`, and prints each one's row and failures as soon as it ends."""
+def side_by_side(shards: Sequence[Shard], work: Callable[[Shard, str], Result], at_once: int) -> list[Result]:
+    """Runs several shards at a time. Each gets its place among them, and so ports of its own."""
     places = min(at_once, len(shards))
     free = [f"{place}/{places}" for place in range(places)]
 
-    def run_part(shard: Shard) -> Result:
+    def in_place(shard: Shard) -> Result:
         place = free.pop()
         try:
-            return run(shard, seeds=seeds(shard), workers=workers, place=place)
+            return work(shard, place)
         finally:
             free.append(place)
 
     with ThreadPoolExecutor(at_once) as pool:
-        parts = {pool.submit(run_part, shard): shard for shard in shards}
         try:
-            for part in as_completed(parts):
-                say(summary.row(parts[part], part.result()))
-                say(summary.findings(parts[part], part.result()), end="")
+            return [*pool.map(in_place, shards)]
         finally:
             pool.shutdown(cancel_futures=True)
-    return [part.result() for part in parts]
 
 
-def prove(shard: Shard) -> Result:
+def run_part(shard: Shard, place: str, workers: int = 1) -> Result:
+    """Runs a part of `make test-all`, and prints its row and its failures."""
+    result = run(shard, seeds=seeds(shard), workers=workers, place=place)
+    say(f"{summary.row(shard, result)}\n{summary.findings(shard, result)}", end="")
+    return result
+
+
+def prove(shard: Shard, place: str = "0/1") -> Result:
     """Runs a proof or a shard of the soak, and remembers its result."""
     drawn = seeds(shard)
-    say(f"{shard.name}: {shard.about}")
+    say(f"{shard.name}: {shard.about}\n", end="")
     if drawn:
         say(f"  to repeat: make {shard.tier} ONLY={shard.name} SEEDS='{drawn}'")
-    result = memory.recorded(shard, partial(run, shard, seeds=drawn))
-    say(f"  {result.verdict} after {result.seconds / 60:.1f} minutes")
+    result = memory.recorded(shard, partial(run, shard, seeds=drawn, place=place))
+    say(f"  {shard.name} {result.verdict} after {result.seconds / 60:.1f} minutes\n", end="")
     return result
 
 
@@ -99,11 +102,15 @@ def run_all(shards: Sequence[Shard], options: argparse.Namespace) -> list[Result
     if quick or slow:
         say(summary.HEAD)
     if quick:
-        results += run_parts(quick, at_once=1, workers=options.workers)
+        results += side_by_side(quick, partial(run_part, workers=options.workers), 1)
     if slow:
-        results += run_parts(slow, at_once=options.parts, workers=1)
+        results += side_by_side(slow, run_part, options.parts)
     if proofs:
-        proved = [earlier.get(shard.name) or prove(shard) for shard in proofs]
+        small = [shard for shard in proofs if shard.is_small and shard.name not in earlier]
+        small.sort(key=lambda shard: -shard.minutes)  # so that no long one runs alone at the end
+        together = zip(small, side_by_side(small, prove, options.parts), strict=True)
+        done = earlier | {shard.name: result for shard, result in together}
+        proved = [done.get(shard.name) or prove(shard) for shard in proofs]
         say(f"\n{summary.HEAD}")
         for shard, result in zip(proofs, proved, strict=True):
             say(summary.row(shard, result, is_earlier=shard.name in earlier))
@@ -126,7 +133,7 @@ def main() -> int:
     parser.add_argument("--files", action="store_true", help="print their tests' files, and run nothing")
     parser.add_argument("--set-up", action="store_true", help="print the targets of make that they need")
     parser.add_argument("--workers", type=int, default=4, help="unit tests at a time")
-    parser.add_argument("--parts", type=int, default=2, help="parts of `make test-all` at a time")
+    parser.add_argument("--parts", type=int, default=2, help="parts or small proofs at a time")
     options = parser.parse_args()
     if min(options.workers, options.parts) < 1:
         parser.error("WORKERS and PLATFORMS must be at least 1")

@@ -3,12 +3,15 @@
 import os
 import shutil
 import subprocess
+import threading
 from pathlib import Path
 
 from tests.runner.table import TABLE, image_source
 
 # Tests of root run some programs as other users, who cannot enter root's home.
 _CACHE = Path("/var/cache" if os.geteuid() == 0 else os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache"))
+_INSTALLING = threading.Lock()
+"""Shards that run side by side may have the same need."""
 
 
 def programs(need: str) -> Path:
@@ -33,7 +36,8 @@ def provide(need: str) -> str:
         return f"it needs an image that is not built here: name one in {row['image']}, or use public images"
     absent = [name for name in row.get("commands", ()) if not shutil.which(name, path=search_path([]))]
     if "conda" in row and (absent or "commands" not in row):
-        return _install(row["conda"], programs(need).parent)
+        with _INSTALLING:
+            return _install(row["conda"], programs(need).parent)
     return f"not installed: {', '.join(absent)}" if absent else ""
 
 

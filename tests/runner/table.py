@@ -8,8 +8,12 @@ import subprocess
 import sys
 import tomllib
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
+
+from tests.runner import versions
+from tests.runner.modules import used_by
 
 ROOT = Path(__file__).resolve().parents[2]
 TABLE = tomllib.loads((ROOT / "tests" / "shards.toml").read_text(encoding="utf-8"))
@@ -44,6 +48,11 @@ class Shard:
         return self.tier in {"proofs", "soak"}
 
     @property
+    def is_small(self) -> bool:
+        """Whether it is a proof that may run beside another one."""
+        return self.name in TABLE.get("small", ())
+
+    @property
     def paths(self) -> list[str]:
         """The folders and files that contain its tests."""
         return sorted({entry.partition("::")[0] for entry in self.tests})
@@ -52,9 +61,10 @@ class Shard:
         """Those files of a git command's listing that it guards, or that its tests consist of."""
         # One call for each guard: a pathspec that excludes would also exclude from the others.
         guards = [TABLE["paths"].get(guard, [guard]) for guard in [*self.guards, "common"]]
-        modules = _test_modules(self.paths)
+        modules = used_by(ROOT, self.paths)
         pathspecs = [*guards, [*self.paths, *modules, *_pages(modules)]]
-        return {name for paths in pathspecs for name in git(*listing, "-z", "--", *paths).split("\0") if name}
+        listed = {name for paths in pathspecs for name in git(*listing, "-z", "--", *paths).split("\0")}
+        return listed - {"", versions.CHANGELOG}
 
     def fingerprint(self) -> str:
         """Changes with its row, Python, the choice of images and plugins, and its files, committed or not."""
@@ -65,12 +75,13 @@ class Shard:
         digest.update(f"{image_source()} {images} {plugins}".encode())
         for name in sorted(self.files("ls-files", "--cached", "--others", "--exclude-standard")):
             if (ROOT / name).is_file():
-                digest.update(name.encode() + hashlib.sha256((ROOT / name).read_bytes()).digest())
+                digest.update(name.encode() + hashlib.sha256(_content(name)).digest())
         return digest.hexdigest()
 
     def is_changed(self, commit: str) -> bool:
         """Whether one of its files differs from a commit, or is new."""
         changed = self.files("diff", "--name-only", "--no-renames", commit)
+        changed = {name for name in changed if not _has_only_new_version(name, commit)}
         return bool(changed or self.files("ls-files", "--others", "--exclude-standard"))
 
 
@@ -107,22 +118,18 @@ def git(*words: str) -> str:
     return subprocess.run(["git", *words], cwd=ROOT, capture_output=True, text=True, check=True).stdout
 
 
-def _test_modules(paths: Sequence[str]) -> set[str]:
-    """The modules of tests/ that pytest loads for these paths: their conftests, and all that is imported."""
-    waiting = [file for path in paths for file in (ROOT / path, *(ROOT / path).rglob("*.py"))]
-    waiting += [ROOT / folder / "conftest.py" for path in paths for folder in Path(path).parents]
-    loaded: set[Path] = set()
-    while waiting:
-        file = waiting.pop()
-        if file.suffix == ".py" and file.is_file() and file not in loaded and "runner" not in file.parts[-2:]:
-            loaded.add(file)
-            for module, imported in re.findall(r"from (tests[\w.]*) import (\([^)]*|.*)", file.read_text()):
-                place = ROOT.joinpath(*module.split("."))
-                waiting += [
-                    place.with_suffix(".py"),
-                    *(place / f"{name}.py" for name in re.findall(r"\w+", imported)),
-                ]
-    return {file.relative_to(ROOT).as_posix() for file in loaded}
+def _content(name: str) -> bytes:
+    """A file as far as it matters to a proof: without the release's version."""
+    if versions.has_version(name):
+        return versions.with_version(name, (ROOT / name).read_text(encoding="utf-8"), "").encode()
+    return (ROOT / name).read_bytes()
+
+
+def _has_only_new_version(name: str, commit: str) -> bool:
+    with suppress(OSError, subprocess.CalledProcessError):  # the file is gone, or new
+        if versions.has_version(name):
+            return versions.with_version(name, git("show", f"{commit}:{name}"), "").encode() == _content(name)
+    return False
 
 
 def _pages(modules: set[str]) -> set[str]:

@@ -6,7 +6,7 @@ import os
 import signal
 import uuid
 from contextlib import contextmanager, suppress
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import requests
 import yaml
@@ -15,7 +15,6 @@ from confluent_kafka.admin import AdminClient
 
 from messaging.kafka.protocol import Address
 from tests.support import harness
-from tests.support.traffic import QUIET, TOPIC
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -25,6 +24,8 @@ if TYPE_CHECKING:
     from tests.support.harness import Workspace
     from tests.support.traffic import Stretch
 
+TOPIC = "traffic"
+QUIET: dict[str, Any] = {"log_level": 0, "error_cb": lambda _: None}
 BROKERS = ("kafka-1", "kafka-2", "kafka-3")
 REGISTRIES = ("schema-registry-1", "schema-registry-2")
 CONTAINERS = (*BROKERS, *REGISTRIES, "kafka-lb", "kafka-ui", "kafka-canary")

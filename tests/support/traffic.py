@@ -22,13 +22,13 @@ from docker.errors import DockerException
 from messaging.client.known_brokers import BrokerWatcher
 from messaging.kafka.protocol import Address, NodeError, ask
 from tests.support import harness
+from tests.support.cluster import QUIET, TOPIC
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from tests.support.harness import Workspace
 
-TOPIC = "traffic"
 SEEN = [TOPIC, "__consumer_offsets"]
 """The topics whose replicas are sampled."""
 RATE = 400
@@ -37,7 +37,6 @@ TICK_SECONDS = 0.02
 """The interval at which messages are handed to the producer."""
 PARTITIONS = 6
 MIN_IN_SYNC = 2
-QUIET: dict[str, Any] = {"log_level": 0, "error_cb": lambda _: None}
 CLIENT: dict[str, Any] = QUIET | {
     "reconnect.backoff.ms": 50,
     "reconnect.backoff.max.ms": 500,

@@ -69,7 +69,9 @@ def judge(answers: Answers) -> Iterator[Finding]:
     cure = f"pulumi up --stack {answers.stack} --refresh"
     for user in sorted({user for users in answers.missing_logins.values() for user in users}):
         brokers = sorted(name for name, users in answers.missing_logins.items() if user in users)
-        effect = "so a restart can lose the other passwords" if user == ANCHOR else "so it cannot log in there"
+        effect = (
+            "so a restart can lose the other passwords" if user == ANCHOR else "so it cannot log in there"
+        )
         yield Finding(
             kind="missing-login",
             subject=user,

@@ -17,7 +17,15 @@ from messaging.errors import CommandError
 from messaging.kafka import cluster
 from messaging.kafka.protocol import NodeError
 from messaging.operations import maintenance
-from messaging.operations.repair import curing, killed_run, lost_acls, lost_folders, lost_hosts, passwords, plan
+from messaging.operations.repair import (
+    curing,
+    killed_run,
+    lost_acls,
+    lost_folders,
+    lost_hosts,
+    passwords,
+    plan,
+)
 from messaging.operations.repair.loss import Key, Loss, assess, electable, leaderless
 from messaging.report.preview import CREATE, DELETE, REPLACE, UPDATE
 from messaging.stack import Stack, declared, platforms, pulumi_cli

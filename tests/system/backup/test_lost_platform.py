@@ -30,9 +30,9 @@ from messaging.registry import wire
 from messaging.security import credentials
 from messaging.stack import Stack
 from tests.support import backends, cluster, harness, letters
+from tests.support.cluster import QUIET
 from tests.support.relay import Relay
 from tests.support.restore_site import CHECK_OF_NEW_BACKUP, printed
-from tests.support.traffic import QUIET
 
 pytestmark = [
     backends.NEEDS_S3,

@@ -23,6 +23,7 @@ from tests.support import harness, seeds
 from tests.support.cluster import (
     BROKERS,
     INSIDE,
+    QUIET,
     SMALL,
     UP_SECONDS,
     assert_never_under_min,
@@ -37,7 +38,6 @@ from tests.support.cluster import (
     wait_until_healthy,
 )
 from tests.support.disks import MEGABYTE, SmallDisk
-from tests.support.traffic import QUIET
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

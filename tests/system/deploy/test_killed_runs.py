@@ -13,7 +13,7 @@ import pytest
 from confluent_kafka.admin import AdminClient
 
 from tests.support import cluster, harness
-from tests.support.traffic import QUIET
+from tests.support.cluster import QUIET
 
 pytestmark = pytest.mark.timeout(1500)
 AS_OFFICIAL = {"MESSAGING_LEFTOVERS": "refuse"}

@@ -7,7 +7,7 @@ import yaml
 
 from tests.support import devices, harness
 from tests.support.devices import Reader, publish, reading, readings
-from tests.support.releases import FOURTH_VERSION, install
+from tests.support.releases import COMMITS, install
 
 BRIDGE = "mqtt-bridge-dev"
 
@@ -36,7 +36,7 @@ def test_an_upgrade_that_also_widens_the_pattern_writes_each_message_once(tmp_pa
     port = today.port(1883)
     try:
         today.configure("mqtt.enabled", "true")
-        deploy(install(FOURTH_VERSION, tmp_path / "released", today), devices.PATTERN)
+        deploy(install(COMMITS["0.4.0"], tmp_path / "released", today), devices.PATTERN)
         with closing(Reader(today)) as reader:
             publish(port, readings([0], 1), retain=True)
             harness.wait_for(lambda: reader.has(1), "the retained message")

@@ -11,7 +11,7 @@ from messaging.kafka.cluster import METADATA_VERSION, features
 from messaging.kafka.release import kafka_release
 from tests.support import cluster
 from tests.support.cluster import BROKERS, UP_SECONDS, assert_unnoticed, ids
-from tests.support.releases import THIRD_VERSION, install
+from tests.support.releases import COMMITS, install
 from tests.support.traffic import Traffic
 
 pytestmark = pytest.mark.timeout(2400)
@@ -31,7 +31,7 @@ def test_a_kafka_upgrade_is_previewed_can_be_rolled_back_and_loses_nothing(tmp_p
     today = cluster.make(tmp_path)
     messaging = ("messaging", "--stack", "prod")
     try:
-        earlier = install(THIRD_VERSION, tmp_path / "released", today)
+        earlier = install(COMMITS["0.3.0"], tmp_path / "released", today)
         earlier.command(str(earlier.root / ".venv/bin/python"), "-m", "images", "build", "kafka", timeout=900)
         old = yaml.safe_load((earlier.root / ".site.yaml").read_text())["images"]["kafka"]
         new = IMAGES["kafka"].reference

@@ -7,7 +7,7 @@ from collections import Counter
 from messaging.conventions import tokens
 from tests.support import backends, cluster, harness
 from tests.support.recovery_site import Application, Site, bucket
-from tests.support.releases import SEVENTH_VERSION, install
+from tests.support.releases import COMMITS, install
 
 pytestmark = backends.NEEDS_S3
 KEPT = {
@@ -42,7 +42,7 @@ def test_an_upgrade_replaces_no_volume_topic_subject_or_credential_and_restarts_
         site = Site(tmp_path, "prod", s3)
         today = site.workspace
         try:
-            earlier = install(SEVENTH_VERSION, tmp_path / "released", today)
+            earlier = install(COMMITS["0.6.1"], tmp_path / "released", today)
             shutil.copy(today.root / "schemas/streams.yaml", earlier.root / "schemas")
             earlier.up("--skip-preview", timeout=cluster.UP_SECONDS)
             starts = broker_starts(today)

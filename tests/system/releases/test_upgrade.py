@@ -12,28 +12,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from tests.support import cluster, harness
-from tests.support.releases import (
-    EIGHTH_VERSION,
-    ELEVENTH_VERSION,
-    FIFTEENTH_VERSION,
-    FIFTH_VERSION,
-    FIRST_VERSION,
-    FOURTEENTH_VERSION,
-    FOURTH_VERSION,
-    LAST_RELEASE,
-    NINTH_VERSION,
-    OWN_ENGINE,
-    PULUMI_CLI,
-    SECOND_VERSION,
-    SEVENTH_VERSION,
-    SIXTH_VERSION,
-    TENTH_VERSION,
-    THIRD_VERSION,
-    THIRTEENTH_VERSION,
-    TWELFTH_VERSION,
-    WITH_TODAYS_KAFKA,
-    install,
-)
+from tests.support.releases import COMMITS, LAST_RELEASE, OWN_ENGINE, PULUMI_CLI, WITH_TODAYS_KAFKA, install
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -59,21 +38,7 @@ def deploy(release: str, earlier: Workspace) -> None:
     [
         OWN_ENGINE,
         PULUMI_CLI,
-        FIRST_VERSION,
-        SECOND_VERSION,
-        THIRD_VERSION,
-        FOURTH_VERSION,
-        FIFTH_VERSION,
-        SIXTH_VERSION,
-        SEVENTH_VERSION,
-        EIGHTH_VERSION,
-        NINTH_VERSION,
-        TENTH_VERSION,
-        ELEVENTH_VERSION,
-        TWELFTH_VERSION,
-        THIRTEENTH_VERSION,
-        FOURTEENTH_VERSION,
-        FIFTEENTH_VERSION,
+        *(pytest.param(commit, id=version) for version, commit in COMMITS.items() if commit != LAST_RELEASE),
         pytest.param(LAST_RELEASE, id="last_release"),
     ],
 )
@@ -86,7 +51,8 @@ def test_upgrading_a_stack_of_an_earlier_release_keeps_its_messages(release: str
         broker = today.container("kafka-dev").id
 
         # The steps of docs/upgrading.md.
-        today.pulumi("refresh", "--yes")
+        if release == OWN_ENGINE:
+            today.pulumi("refresh", "--yes")
         today.up()
 
         if release in WITH_TODAYS_KAFKA:
@@ -100,7 +66,9 @@ def test_upgrading_a_stack_of_an_earlier_release_keeps_its_messages(release: str
         today.remove()
 
 
-@pytest.mark.parametrize("release", [FOURTH_VERSION, pytest.param(LAST_RELEASE, id="last_release")])
+@pytest.mark.parametrize(
+    "release", [pytest.param(COMMITS["0.4.0"], id="0.4.0"), pytest.param(LAST_RELEASE, id="last_release")]
+)
 def test_released_production_is_upgraded_without_a_restart_and_can_shrink(
     release: str, tmp_path: Path
 ) -> None:

@@ -18,6 +18,7 @@ from messaging.kafka.leadership import misplaced_leaders
 from tests.support import harness
 from tests.support.cluster import (
     BROKERS,
+    QUIET,
     REGISTRIES,
     UP_SECONDS,
     alarmed,
@@ -34,7 +35,7 @@ from tests.support.cluster import (
     says_healthy,
     set_kafka,
 )
-from tests.support.traffic import QUIET, Traffic
+from tests.support.traffic import Traffic
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

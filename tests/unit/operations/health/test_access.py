@@ -50,7 +50,10 @@ def test_an_acl_that_cannot_be_compared_is_not_reported(monkeypatch, answer, cha
 
 @pytest.mark.parametrize(
     ("lacking", "cure"),
-    [({"kafka-2"}, "messaging repair --stack prod"), ({"kafka-1", "kafka-2"}, "pulumi up --stack prod --refresh")],
+    [
+        ({"kafka-2"}, "messaging repair --stack prod"),
+        ({"kafka-1", "kafka-2"}, "pulumi up --stack prod --refresh"),
+    ],
 )
 def test_a_lost_login_is_critical_and_a_repair_sets_only_one_that_a_broker_still_has(lacking, cure):
     missing = {name: {"checkout"} if name in lacking else set() for name in ("kafka-1", "kafka-2")}
