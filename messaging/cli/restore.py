@@ -18,7 +18,7 @@ from messaging.admin.lookup import deadline
 from messaging.backup import checkpoints
 from messaging.backup.archive.archive import ArchiveReader
 from messaging.backup.contents import SKIP_DAMAGED
-from messaging.backup.restore import occupied, overlaps, points, restoring, source, unfilled
+from messaging.backup.restore import occupied, overlaps, points, restoring, selection, source, unfilled
 from messaging.backup.restore.held_topics import Scope
 from messaging.backup.store import DamagedError, Point, Store
 from messaging.cli import context, output
@@ -87,11 +87,11 @@ def restore(
     consent = Consent(dry_run=dry_run, yes=yes, execute=execute)
     parts = {part.strip() for part in only.split(",") if part.strip()}
     chosen = topic or []
-    if unknown := sorted(parts - set(restoring.PARTS)):
-        raise CommandError(f"there is no part {', '.join(unknown)}. There are: {', '.join(restoring.PARTS)}")
+    if unknown := sorted(parts - set(selection.PARTS)):
+        raise CommandError(f"there is no part {', '.join(unknown)}. There are: {', '.join(selection.PARTS)}")
     if location is not None and not location.strip():
         raise CommandError("the location is empty: name a backup's file, s3://BUCKET/PREFIX or a folder")
-    names = restoring.choice(chosen)
+    names = selection.choice(chosen)
     moment = moment_of(at)
     file = Path(location) if location and "://" not in location and not Path(location).is_dir() else None
     if file and (at or endpoint or region or authority):
@@ -102,7 +102,7 @@ def restore(
     lacks = []
     with ExitStack() as opened:
         if store:
-            moment = restoring.interrupted(cluster, names) if moment is None else moment
+            moment = selection.interrupted(cluster, names) if moment is None else moment
             point = points.choose(store, moment, names.values())
             _note_point(store, point, moment)
             content = points.source(store, point, names.values(), skips_damaged=skip_damaged)

@@ -4,7 +4,7 @@ import pytest
 
 from messaging.backup.restore import occupied
 from messaging.backup.restore.held_topics import Scope
-from messaging.backup.restore.restoring import PARTS, choice
+from messaging.backup.restore.selection import PARTS, choice
 from messaging.conventions import holds
 
 QUEUE = "a.dlq.validation_error"

@@ -7,7 +7,7 @@ import pytest
 
 from messaging.admin.timed_reads import ReadError
 from messaging.backup import checkpoints
-from messaging.backup.restore import restoring
+from messaging.backup.restore import selection
 from messaging.conventions.naming import RESTORE_GROUP
 from messaging.errors import MessagingError
 
@@ -27,7 +27,7 @@ def test_checkpoints_of_an_earlier_release_are_read_once_the_cluster_has_coordin
 
 
 def test_topic_can_be_chosen_under_both_its_own_and_a_new_name():
-    assert restoring.choice(["a", "a:a.old", "a", "b:b"]) == {"a": "a", "a.old": "a", "b": "b"}
+    assert selection.choice(["a", "a:a.old", "a", "b:b"]) == {"a": "a", "a.old": "a", "b": "b"}
 
 
 @pytest.mark.parametrize(
@@ -35,4 +35,4 @@ def test_topic_can_be_chosen_under_both_its_own_and_a_new_name():
 )
 def test_a_new_name_that_cannot_be_used_is_refused(chosen):
     with pytest.raises(MessagingError, match=chosen[-1]):
-        restoring.choice(chosen)
+        selection.choice(chosen)
