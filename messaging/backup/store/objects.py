@@ -8,6 +8,7 @@ import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from datetime import timedelta
+from functools import cache, partial
 from pathlib import Path
 from typing import Any
 
@@ -24,7 +25,16 @@ UNFINISHED = "unfinished"
 """The folder of probes, and of files that are not yet on disk."""
 _DRAFT = re.compile(r"[0-9a-f]{32}(#\d+)?")
 _UNFINISHED_SECONDS = 3600
-_REQUEST_SECONDS = 300
+_REQUEST_SECONDS = 24 * 3600
+"""obstore needs a limit for a whole request. A download ends much sooner if no byte arrives."""
+_SHORTEST_WAIT_SECONDS = 1.0
+_SLOWEST_LINE = 16 * 1024
+"""Bytes a second, for all uploads together."""
+_PARALLEL_UPLOADS = 9
+"""Eight pieces of a round, and a joined one."""
+_PARALLEL_BYTES = 8 * 1024 * 1024
+"""About the most that other uploads send meanwhile."""
+_SMALL_BYTES = 16 * 1024
 _MOST_RETRIES = 1_000_000
 """So many that only the time limits them."""
 _ENVIRONMENT = threading.Lock()
@@ -40,8 +50,10 @@ class Objects:
         self.location = location
         self._seconds = seconds
         self._root = None if location.is_s3 else Path(location.to).expanduser().absolute()
-        with self._explained("open"), _without_amazon_variables():
-            self._bucket = _bucket(location, seconds) if location.is_s3 else None
+        self._needs_checksum = False
+        self._client = cache(partial(_bucket, location, seconds))
+        with self._explained("open"):
+            self._bucket = self._client(0, with_checksum=False) if location.is_s3 else None
 
     @property
     def _store(self) -> S3Store | LocalStore:
@@ -94,8 +106,9 @@ class Objects:
 
     def _put_in_bucket(self, name: str, data: bytes, *, create: bool) -> None:
         def is_written() -> bool:
+            client = self._client(_sending_seconds(len(data)), with_checksum=self._needs_checksum)
             try:
-                self._store.put(name, data, mode="create" if create else "overwrite", use_multipart=False)
+                client.put(name, data, mode="create" if create else "overwrite", use_multipart=False)
             except (exceptions.AlreadyExistsError, exceptions.PreconditionError):
                 # obstore also says so if S3 has met another request, stored nothing, and asks for a retry.
                 if self.has(name):
@@ -109,8 +122,7 @@ class Objects:
             if not failures.asks_for_checksum(str(error)):
                 raise
             # Only on demand, because some servers refuse the header.
-            with _without_amazon_variables():
-                self._bucket = _bucket(self.location, self._seconds, checksum_algorithm="SHA256")
+            self._needs_checksum = True
             is_done = until(is_written, seconds=self._seconds, pause=0.2)
         if not is_done:
             raise self.error(f"keeps reporting a conflict for {name}, which it does not have: check its log")
@@ -159,38 +171,52 @@ class Objects:
             raise self.error(*failures.cause(self.location, verb, text)) from None
 
 
-def _bucket(location: Location, seconds: float, **options: Any) -> S3Store:
+def _sending_seconds(size: int) -> float:
+    """Return how long an upload may take on the slowest line, which it shares with the others.
+
+    obstore's wait for an answer begins with the first byte that it sends, and it reports no progress. On
+    Linux, its connections end sooner, when the server has taken no byte for 30 s (TCP_USER_TIMEOUT).
+    """
+    if size <= _SMALL_BYTES:
+        return 0
+    rounded = 1 << (size - 1).bit_length()  # each limit needs a client of its own
+    return min(rounded * _PARALLEL_UPLOADS, rounded + _PARALLEL_BYTES) / _SLOWEST_LINE
+
+
+def _bucket(location: Location, seconds: float, sending_seconds: float, *, with_checksum: bool) -> S3Store:
     region = location.region or "us-east-1"
     client: Any = {
         "allow_http": location.endpoint.startswith("http://"),
         "connect_timeout": timedelta(seconds=min(max(seconds, 1), 5)),
-        "read_timeout": timedelta(seconds=max(seconds, 1)),
+        "read_timeout": timedelta(seconds=max(seconds, _SHORTEST_WAIT_SECONDS) + sending_seconds),
         "timeout": timedelta(seconds=_REQUEST_SECONDS),
     }
     if location.authority:
         client["root_certificate"] = location.authority.encode()
     temporary: Any = {"session_token": location.token} if location.token else {}
-    return S3Store(
-        location.bucket,
-        prefix=location.prefix or None,
-        endpoint=location.endpoint.rstrip("/") or f"https://s3.{region}.amazonaws.com",
-        region=region,
-        # Without keys, obstore would ask the cloud's metadata service for some.
-        access_key_id=location.access_key,
-        secret_access_key=location.secret,
-        **temporary,
-        **options,
-        client_options=client,
-        retry_config={
-            "max_retries": _MOST_RETRIES,
-            "retry_timeout": timedelta(seconds=seconds),
-            "backoff": {
-                "init_backoff": timedelta(seconds=0.1),
-                "max_backoff": timedelta(seconds=2),
-                "base": 2,
+    checksum: Any = {"checksum_algorithm": "SHA256"} if with_checksum else {}
+    with _without_amazon_variables():
+        return S3Store(
+            location.bucket,
+            prefix=location.prefix or None,
+            endpoint=location.endpoint.rstrip("/") or f"https://s3.{region}.amazonaws.com",
+            region=region,
+            # Without keys, obstore would ask the cloud's metadata service for some.
+            access_key_id=location.access_key,
+            secret_access_key=location.secret,
+            **temporary,
+            **checksum,
+            client_options=client,
+            retry_config={
+                "max_retries": _MOST_RETRIES,
+                "retry_timeout": timedelta(seconds=seconds),
+                "backoff": {
+                    "init_backoff": timedelta(seconds=0.1),
+                    "max_backoff": timedelta(seconds=2),
+                    "base": 2,
+                },
             },
-        },
-    )
+        )
 
 
 @contextmanager
