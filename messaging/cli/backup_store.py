@@ -1,6 +1,7 @@
 """``messaging backup status`` and ``verify``: inspect the store of a continuous backup."""
 
 import time
+from collections.abc import Sequence
 from typing import Annotated, Any
 
 import typer
@@ -8,7 +9,9 @@ import typer
 from messaging.admin import formats
 from messaging.backup import missing_types
 from messaging.backup import store as stores
+from messaging.backup.rounds import seen_restores
 from messaging.backup.store import DamagedError, Notes, Point, Store, restores
+from messaging.backup.store.restores import TopicRestore
 from messaging.cli import context, output
 from messaging.cli.output import Form, options
 from messaging.cli.store_options import Authority, Endpoint, Region, Where, open_store
@@ -46,7 +49,9 @@ def status(
     unsaved = [f"{span.topic}-{span.partition}" for span in newest.spans if not span.complete_at]
     damage = [fault.text for fault in newest.damage if not 0 < fault.until <= time.time() * 1000]
     lost_schemas = _lost_schemas(store, newest)
-    complete_point, incomplete = _completeness(store, newest, oldest)
+    later = _later_restores(ctx, location, newest)
+    complete_point, incomplete = _completeness(store, newest, oldest, later)
+    lacks_restore = complete_point != newest or any(not restore.is_copy for restore in later)
     limit = _age_limit(ctx, location, newest)
     is_behind = asked_at - (newest.saved_at or newest.time) / 1000 > limit if limit else None
     if options.output is Form.JSON:
@@ -92,7 +97,7 @@ def status(
             *(("damage", text) for text in damage),
         ]
         output.say("\n".join(f"{name:<16}{text}" for name, text in lines))
-    if damage or report.gaps or unsaved or lost_schemas or is_behind or complete_point != newest:
+    if damage or report.gaps or unsaved or lost_schemas or is_behind or lacks_restore:
         raise typer.Exit(DAMAGED if damage else HAS_GAPS)
 
 
@@ -126,42 +131,63 @@ def verify(
         text = f"{store.location}: {counts}; {result}"
     numbers = store.numbers()
     newest, oldest = (next(store.readable(order), None) for order in (numbers[::-1], numbers))
-    incomplete = _completeness(store, newest, oldest)[1] if newest and oldest else []
+    later = _later_restores(ctx, location, newest) if newest else []
+    incomplete = _completeness(store, newest, oldest, later)[1] if newest and oldest else []
     facts = formats.plain(verdict) | {"damage": damage, "incomplete": incomplete}
     output.show_result("\n".join((text, *incomplete)), store=store.location.to, deep=deep, **facts)
     if verdict.damage:
         raise typer.Exit(DAMAGED)
 
 
-def _completeness(store: Store, newest: Point, oldest: Point) -> tuple[Point | None, list[str]]:
+def _later_restores(ctx: typer.Context, location: str | None, newest: Point) -> list[TopicRestore]:
+    """Ask the stack's Kafka for the restores that its backup service has not seen yet."""
+    # The service of an early release notes no restores, so each would count as unseen for ever.
+    if Notes.RESTORES not in newest.notes or not _is_of_stack(ctx, location):
+        return []
+    try:
+        with output.working("asking Kafka for restores"):
+            seen = seen_restores.ask(context.stack(ctx).connect().cluster, newest.cluster_id)
+    except MessagingError as error:
+        output.note(f"cannot tell whether a restore has run since the newest point: {error}")
+        return []
+    return seen_restores.missed(restores.listed_in(newest), seen)
+
+
+def _completeness(
+    store: Store, newest: Point, oldest: Point, later: Sequence[TopicRestore]
+) -> tuple[Point | None, list[str]]:
     """Return the newest complete point, and a sentence for each stretch of incomplete ones."""
-    complete = restores.newest_complete(store, newest)
+    complete = restores.newest_complete(store, newest, later=later)
     known = restores.listed_in(newest)
     lines = []
-    if topics := restores.lacking(newest, known):
+    if topics := sorted({*restores.lacking(newest, known), *(restore.topic for restore in later)}):
         lines.append(restores.explain(newest, topics))
     if complete != newest:
         found = f"number {complete.number} of {formats.iso(complete.time)}" if complete else "none"
         lines.append(f"the newest complete point: {found}")
-    ended: dict[int, list[str]] = {}
+    ended: dict[int, set[str]] = {}
     for restore in known:
         if restore.until > oldest.time and not restore.is_copy:
-            ended.setdefault(restore.since, []).append(restore.topic)
+            ended.setdefault(restore.since, set()).add(restore.topic)
     for since, names in ended.items():
         until = max(restore.until for restore in known if restore.since == since)
         lines.append(
             f"points after {formats.iso(max(since, oldest.time - 1))} and before {formats.iso(until)} may be "
-            f"incomplete: the restore of {short_list(names)} had not ended"
+            f"incomplete: the restore of {short_list(sorted(names))} had not ended"
         )
     return complete, lines
 
 
+def _is_of_stack(ctx: typer.Context, location: str | None) -> bool:
+    try:
+        return not location or backup_limit.writes_to(context.stack(ctx), location)
+    except MessagingError:  # a named store needs neither a project nor its state
+        return False
+
+
 def _age_limit(ctx: typer.Context, location: str | None, newest: Point) -> int | None:
     """Return the age in seconds at which the stack's own backup counts as behind; None for other stores."""
-    try:
-        if location and not backup_limit.writes_to(context.stack(ctx), location):
-            return None
-    except MessagingError:  # a named store needs neither a project nor its state
+    if not _is_of_stack(ctx, location):
         return None
     limit = backup_limit.behind_seconds(context.stack(ctx)) or newest.notes.get(Notes.BEHIND)
     if not limit:

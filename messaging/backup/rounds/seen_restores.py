@@ -1,12 +1,13 @@
 """Follows the restores into the cluster, so that points can say which of them are incomplete."""
 
 from collections.abc import Iterable, Mapping
+from contextlib import closing
 from dataclasses import replace
 
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.backup import checkpoints
-from messaging.backup.log.brokers import SECONDS, Layout
+from messaging.backup.log.brokers import SECONDS, Brokers, Layout
 from messaging.backup.store.layout import topic_id
 from messaging.backup.store.restores import TopicRestore
 from messaging.conventions.naming import OFFSETS_TOPIC, RESTORE_GROUP, RESTORED_GROUP
@@ -40,6 +41,27 @@ def read(cluster: KafkaReader, layout: Layout) -> Seen | None:
             )
             seen[restore] = seen.get(restore, True) and has_ended
     return seen
+
+
+def ask(cluster: KafkaReader, cluster_id: str) -> Seen:
+    """Return the restores that Kafka has a record of; raise an error unless this cluster answers."""
+    with closing(Brokers(cluster)) as brokers:
+        layout = brokers.layout()
+    if layout.cluster_id != cluster_id:
+        raise ReadError(f"the backup is of the cluster {cluster_id}, but {layout.cluster_id} answers")
+    if (seen := read(cluster, layout)) is None:
+        raise ReadError(f"the groups {RESTORE_GROUP} and {RESTORED_GROUP} cannot be read")
+    return seen
+
+
+def missed(known: Iterable[TopicRestore], seen: Seen) -> list[TopicRestore]:
+    """Return the restores that have begun since a point noted the `known` ones. Pure."""
+    ends = {replace(restore, until=0): restore.until for restore in known}
+    return [
+        restore
+        for restore, has_ended in seen.items()
+        if restore not in ends or (ends[restore] and not has_ended)
+    ]
 
 
 def follow(

@@ -59,14 +59,17 @@ def explain(point: Point, topics: Sequence[str]) -> str:
     )
 
 
-def newest_complete(store: Store, newest: Point, topics: Collection[str] = ()) -> Point | None:
+def newest_complete(
+    store: Store, newest: Point, topics: Collection[str] = (), later: Iterable[TopicRestore] = ()
+) -> Point | None:
     """Return the newest point that no restore of these topics spoils; None if there is none.
 
-    Without `topics`, all count but the copies beside a live topic.
+    Without `topics`, all count but the copies beside a live topic. `later` has the restores that no
+    point lists yet.
     """
     restores = [
         restore
-        for restore in listed_in(newest)
+        for restore in (*listed_in(newest), *later)
         if (restore.topic in topics if topics else not restore.is_copy)
     ]
 
