@@ -167,9 +167,14 @@ class KafkaReader:
         return [Address(host=broker.host, port=broker.port, login=self.login) for broker in brokers]
 
     def ask_brokers(
-        self, ask: Callable[[Address], Answer], deadline: Deadline, enough: int | None = None
+        self,
+        ask: Callable[[Address], Answer],
+        deadline: Deadline,
+        enough: int | None = None,
+        *,
+        seconds: float = OPTIONAL_SECONDS,
     ) -> dict[int, Answer]:
-        """Asks all brokers at once; returns the answers that arrive soon, by broker, at most `enough`."""
+        """Asks all brokers at once; returns the answers within `seconds`, by broker, at most `enough`."""
         brokers = self.metadata(deadline).brokers
         import_library()
         threads = ThreadPoolExecutor(len(brokers), thread_name_prefix="broker")
@@ -180,7 +185,7 @@ class KafkaReader:
         threads.shutdown(wait=False)
         answers = {}
         with suppress(TimeoutError):
-            for future in as_completed(asked, min(OPTIONAL_SECONDS, deadline.left())):
+            for future in as_completed(asked, min(seconds, deadline.left())):
                 with suppress(NodeError):
                     answers[asked[future]] = future.result()
                 if len(answers) == enough:

@@ -113,21 +113,21 @@ def list_groups(cluster: KafkaReader, deadline: Deadline, *, most: int = MAX_GRO
 
 def detail(cluster: KafkaReader, group: str, deadline: Deadline) -> GroupLag:
     """Return a group with its members and its lag in each partition; a NotFoundError if there is none."""
-    lag = lag_of(cluster, group, deadline)
+    lag, _ = lag_of(cluster, group, deadline)
     if lag.group.state == "dead" and not lag.partitions:
         raise NotFoundError(f"the cluster has no consumer group {group!r}")
     return lag
 
 
-def lag_of(cluster: KafkaReader, group: str, deadline: Deadline) -> GroupLag:
-    """Return a group with its lag. An unknown group is dead and has no partitions."""
+def lag_of(cluster: KafkaReader, group: str, deadline: Deadline) -> tuple[GroupLag, list[str]]:
+    """Return a group with its lag, and what could not be read. An unknown group is dead and empty."""
     (lag,), problems = _lags(cluster, [Group(id=group, state="unknown")], deadline)
     if problems and not lag.partitions:
         raise ReadError("; ".join(dict.fromkeys(problems)))
     if lag.group.state == "dead":  # Kafka reports share groups and streams groups as dead, too
         others = (other for other in cluster.groups(deadline)[0] if other.kind != CONSUMER)
-        return replace(lag, group=next((other for other in others if other.id == group), lag.group))
-    return lag
+        lag = replace(lag, group=next((other for other in others if other.id == group), lag.group))
+    return lag, problems
 
 
 def _lags(

@@ -1,18 +1,21 @@
 """Finds the topics, partitions, offsets and consumer groups that a user names."""
 
 import itertools
+import logging
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 
-from messaging.admin import groups
+from messaging.admin import failover, groups
 from messaging.admin.alter.results import SECONDS
 from messaging.admin.cluster import KafkaReader
-from messaging.admin.model import Offsets, PartitionId, TopicMetadata, Watermarks
+from messaging.admin.model import Described, Offsets, PartitionId, TopicMetadata, Watermarks
 from messaging.admin.positions import Position
 from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.errors import CommandError, unknown
 from messaging.texts.text import counted, short_list
 from messaging.waiting import until
+
+log = logging.getLogger(__name__)
 
 _ELECTION_SECONDS = 5.0
 """A partition that is new, or whose leader changes, answers within this time."""
@@ -34,11 +37,34 @@ def topic(cluster: KafkaReader, name: str) -> TopicMetadata:
 
 def group(cluster: KafkaReader, name: str, *, new: bool = False) -> groups.GroupLag:
     """Return a consumer group with its lag. It must exist, unless it may be `new`."""
-    listed, problems = cluster.groups(deadline())
+    listed, problems = listed_groups(cluster)
     if name not in (names := [group.id for group in listed]) and not new:
         require_all_groups(problems)
         raise _not_listed(cluster, "group", name, names)
-    return groups.lag_of(cluster, name, deadline())
+    lag, _ = failover.read(
+        cluster,
+        lambda: groups.lag_of(cluster, name, deadline()),
+        lambda answer: _has_all_offsets(answer[0]) and not answer[1],
+    )
+    return lag
+
+
+def listed_groups(cluster: KafkaReader) -> Described:
+    """Return all groups without their members, and what could not be read even after a failover."""
+    return failover.read(cluster, lambda: cluster.groups(deadline().share(0.5)), lambda answer: not answer[1])
+
+
+def group_lags(cluster: KafkaReader, most: int, seconds: float = SECONDS) -> groups.GroupList:
+    """Return the first `most` groups with their lag, and what could not be read even after a failover."""
+    return failover.read(
+        cluster,
+        lambda: groups.list_groups(cluster, Deadline(seconds), most=most),
+        lambda listing: not listing.problems and all(map(_has_all_offsets, listing.rows)),
+    )
+
+
+def _has_all_offsets(lag: groups.GroupLag) -> bool:
+    return all(partition.offsets is not None for partition in lag.partitions)
 
 
 def partitions(cluster: KafkaReader, name: str, numbers: str = "") -> list[PartitionId]:
@@ -68,7 +94,11 @@ def reachable_watermarks(
             )
         return all(partition in marks for partition in wanted)
 
-    if not until(has_all, seconds=seconds):
+    def report(*_: object) -> None:
+        silent = [f"{name}-{number}" for name, number in wanted if (name, number) not in marks]
+        log.info("waiting for a leader of %s", short_list(silent))
+
+    if not until(has_all, seconds=seconds, progress=report):
         # One request to a lost leader can use up the time, while another broker takes over.
         has_all()
     return {partition: marks[partition] for partition in wanted if partition in marks}

@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any, TypeVar
 
-from messaging.admin import groups, topics
+from messaging.admin import lookup, topics
 from messaging.admin.alter import topic_setting
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.model import TopicMetadata
@@ -86,7 +86,7 @@ def is_saved(group: str) -> bool:
 
 def committed_offsets(cluster: KafkaReader, kept: set[str]) -> dict[str, list[list[Any]]]:
     """Return the offsets of each group in the `kept` topics."""
-    listing = groups.list_groups(cluster, Deadline(_SECONDS), most=_MOST_GROUPS)
+    listing = lookup.group_lags(cluster, _MOST_GROUPS, _SECONDS)
     if listing.problems:
         raise MessagingError(f"cannot read the offsets of all groups: {'; '.join(listing.problems)}")
     committed = {

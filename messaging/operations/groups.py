@@ -29,7 +29,7 @@ class Listed(NamedTuple):
 
 def list_groups(cluster: KafkaReader, *, internal: bool = False) -> Listed:
     """Return all consumer groups with their lag."""
-    listing = groups.list_groups(cluster, deadline(), most=MAX_GROUPS)
+    listing = lookup.group_lags(cluster, MAX_GROUPS)
     more = [f"there are {listing.more:,} more than {MAX_GROUPS:,}, so name them"] if listing.more else []
     return Listed([row for row in listing.rows if internal or not row.internal], [*listing.problems, *more])
 

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing
 from dataclasses import dataclass
 
-from messaging.admin import dead_letters, groups, lookup
+from messaging.admin import dead_letters, failover, groups, lookup
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline
 from messaging.admin.model import Offsets, PartitionId, TopicMetadata, Watermarks
@@ -62,9 +62,12 @@ def describe(cluster: KafkaReader, names: Sequence[str]) -> Iterator[Description
     topics = [lookup.topic(cluster, name) for name in names] or [
         topic for topic in cluster.metadata(deadline()).topics.values() if not topic.internal
     ]
-    all_marks = lookup.reachable_watermarks(cluster, [key for topic in topics for key in topic.partition_ids])
+    wanted = [key for topic in topics for key in topic.partition_ids]
+    all_marks = failover.read(
+        cluster, lambda: lookup.reachable_watermarks(cluster, wanted), lambda marks: marks.keys() >= {*wanted}
+    )
     all_sizes = _sizes(cluster)
-    listing, problem = attempt(lambda: groups.list_groups(cluster, deadline(), most=MAX_GROUPS))
+    listing, problem = attempt(lambda: lookup.group_lags(cluster, MAX_GROUPS))
     all_groups, unread = (listing.rows, listing.problems) if listing else ((), [str(problem)])
     all_groups = [lag for lag in all_groups if lag.group.id != RESTORED_GROUP]  # it reads nothing
     for topic in topics:

@@ -44,7 +44,7 @@ class FakeKafka:
         log.append(Record(topic=topic, partition=partition, offset=len(log), value=value, **more))
         log.extend([None] * markers)
 
-    def metadata(self, deadline):
+    def metadata(self, deadline, *, fresh=False):
         self._answer()
         return Metadata(cluster_id="cluster", brokers=self.brokers, topics=self.topics)
 
@@ -55,7 +55,7 @@ class FakeKafka:
     def broker_configs(self, brokers, deadline):
         return dict.fromkeys(brokers, self.config)
 
-    def ask_brokers(self, ask, deadline, enough=None):
+    def ask_brokers(self, ask, deadline, enough=None, **_):
         self._answer()
         return self.answers.get(ask, {})
 

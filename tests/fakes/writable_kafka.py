@@ -63,9 +63,6 @@ class WritableKafka(FakeKafka):
         """Returns the messages of the first partition."""
         return [record.value for record in self.log[topic, 0]]
 
-    def metadata(self, deadline, *, fresh=False):
-        return super().metadata(deadline)
-
     def addresses(self, _deadline):
         return self.brokers
 

@@ -3,6 +3,7 @@
 The coordinator is asked without librdkafka, which may end the whole process while a coordinator changes.
 """
 
+import logging
 from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from itertools import groupby
@@ -17,6 +18,8 @@ from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.errors import MessagingError
 from messaging.kafka.protocol import Address, NodeError, ask, call, error_name, first_answer
 from messaging.waiting import until
+
+log = logging.getLogger(__name__)
 
 IDLE = ("empty", "dead")
 """States of groups without members: only their offsets can be changed."""
@@ -94,6 +97,12 @@ def _change(cluster: KafkaReader, group: str, send: Callable[[Address], set[int]
             return str(error), True
         return (error_name(max(errors)), errors <= _TEMPORARY) if errors else ("", False)
 
-    problem, _ = until(attempt, seconds=SECONDS, pause=0.2, done=lambda result: not result[1])
+    problem, _ = until(
+        attempt,
+        seconds=SECONDS,
+        pause=0.2,
+        done=lambda result: not result[1],
+        progress=lambda result, _: log.info("waiting for the coordinator of %s: %s", group, result[0]),
+    )
     if problem:
         raise MessagingError(f"the offsets of {group} were not changed: {problem}")

@@ -13,7 +13,8 @@ from confluent_kafka.admin import (
     ResourceType,
 )
 
-from messaging.admin.alter.results import SECONDS, answer
+from messaging.admin.alter.results import SECONDS, answer, report_delay
+from messaging.admin.cluster import error_text
 from messaging.admin.model import Metadata, Offsets, TopicMetadata
 
 REFUSALS = (
@@ -36,7 +37,18 @@ def create(
 ) -> None:
     """Create a topic. None means the cluster's default."""
     topic = NewTopic(name, partitions or -1, replicas or -1, config=dict(config))
-    answer(admin.create_topics([topic], validate_only=dry_run)[name], f"{name} was not created")
+    future = admin.create_topics([topic], validate_only=dry_run)[name]
+    answer(report_delay(future, f"{'check' if dry_run else 'create'} {name}"), f"{name} was not created")
+
+
+def refusal(admin: AdminClient, new: NewTopic) -> str:
+    """Return why the cluster would not take a topic; empty if it would, or fails for another reason."""
+    future = admin.create_topics([new], validate_only=True, request_timeout=SECONDS)[new.topic]
+    try:
+        report_delay(future, f"check {new.topic}").result()
+    except KafkaException as error:
+        return error_text(error) if error.args[0].code() in REFUSALS else ""
+    return ""
 
 
 def possible_replicas(admin: AdminClient, metadata: Metadata, name: str, wanted: int) -> int:
@@ -44,13 +56,8 @@ def possible_replicas(admin: AdminClient, metadata: Metadata, name: str, wanted:
     known = len(metadata.brokers) + len(metadata.down_brokers)
     # Only the controller knows of a stopped broker that has no replica of a topic that this user can see.
     for replicas in range(wanted, known, -1):
-        new = NewTopic(name, 1, replicas)
-        try:
-            admin.create_topics([new], validate_only=True, request_timeout=SECONDS)[name].result()
-        except KafkaException as error:
-            if error.args[0].code() in REFUSALS:
-                continue
-        return replicas
+        if not refusal(admin, NewTopic(name, 1, replicas)):
+            return replicas
     return min(wanted, known)
 
 

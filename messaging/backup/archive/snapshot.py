@@ -12,6 +12,7 @@ from typing import Any
 
 from messaging.admin import formats, lookup
 from messaging.admin.cluster import KafkaReader
+from messaging.admin.lookup import listed_groups
 from messaging.admin.model import TopicMetadata
 from messaging.admin.timed_reads import Deadline
 from messaging.backup import contents, missing_types, quotas, replays
@@ -181,7 +182,7 @@ def take(
         writer.add(PLATFORM, description)
 
     def topic_entries() -> list[dict[str, Any]]:
-        known = [group.id for group in cluster.groups(Deadline(_SECONDS))[0]]
+        known = [group.id for group in listed_groups(cluster)[0]]
         return [*contents.of_each(cluster, wanted, lambda topic: contents.topic_entry(cluster, topic, known))]
 
     documents: dict[str, Callable[[], Any]] = {

@@ -1,5 +1,6 @@
 """Reads one partition at a time, and waits for leaders and quotas."""
 
+import logging
 from collections.abc import Sequence
 
 from messaging.admin import lookup
@@ -9,6 +10,8 @@ from messaging.admin.timed_reads import ReadError
 from messaging.backup.log.brokers import Brokers, Fetched, FetchPosition, Layout
 from messaging.kafka.protocol import CLIENT_ID, NodeError
 from messaging.waiting import until
+
+log = logging.getLogger(__name__)
 
 ANSWER_SECONDS = 30.0
 RETRY_SECONDS = 60.0
@@ -50,9 +53,15 @@ class LogReader:
                 lambda: self._fetch(partition, offset),
                 seconds=RETRY_SECONDS,
                 done=lambda answer: not (answer and answer.is_temporary),
+                progress=lambda answer, _: log.info("waiting for %s: %s", name, answer and answer.error),
             )
 
-        fetched = until(from_leader, seconds=self._throttled_seconds, pause=0.05)
+        fetched = until(
+            from_leader,
+            seconds=self._throttled_seconds,
+            pause=0.05,
+            progress=lambda *_: log.info("waiting for %s: a quota holds its messages back", name),
+        )
         if fetched is None:
             raise NodeError(
                 f"{name}: a quota lets nothing through at offset {offset}. Raise "

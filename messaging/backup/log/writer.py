@@ -1,5 +1,6 @@
 """Appends record batches to partitions, each once, and waits for leaders."""
 
+import logging
 from collections.abc import Callable
 from typing import Any
 
@@ -18,6 +19,8 @@ from messaging.backup.log.brokers import TEMPORARY, Brokers
 from messaging.backup.log.reader import ANSWER_SECONDS, RETRY_SECONDS
 from messaging.kafka.protocol import Address, NodeError, error_name
 from messaging.waiting import until
+
+log = logging.getLogger(__name__)
 
 SEQUENCES = 1 << 31
 """After so many records, a producer's sequence numbers begin at 0 again."""
@@ -88,7 +91,12 @@ class LogWriter:
                 raise RefusedError(what, code)
             return answer, error_name(code) if code else None
 
-        answer, problem = until(attempt, seconds=RETRY_SECONDS, done=lambda result: result[1] is None)
+        answer, problem = until(
+            attempt,
+            seconds=RETRY_SECONDS,
+            done=lambda result: result[1] is None,
+            progress=lambda result, _: log.info("waiting for %s: %s", what, result[1]),
+        )
         if problem is not None:
             if problem in map(error_name, _TOO_FEW_IN_SYNC):
                 problem += ": fewer replicas are in sync than the topic's min.insync.replicas"

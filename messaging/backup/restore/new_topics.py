@@ -5,12 +5,11 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from typing import Any
 
-from confluent_kafka import KafkaException
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from messaging.admin.alter import topics as alter
 from messaging.admin.alter.results import SECONDS
-from messaging.admin.cluster import KafkaReader, error_text
+from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline
 from messaging.admin.model import Metadata
 from messaging.errors import MessagingError
@@ -52,11 +51,7 @@ class Planned:
     def refusal(self, admin: AdminClient) -> str:
         """Return why the cluster would not take the topic; empty if it would, or fails for another reason."""
         new = NewTopic(self.name, self.partitions, self.replicas, config=dict(self.config))
-        try:
-            admin.create_topics([new], validate_only=True, request_timeout=SECONDS)[self.name].result()
-        except KafkaException as error:
-            return error_text(error) if error.args[0].code() in alter.REFUSALS else ""
-        return ""
+        return alter.refusal(admin, new)
 
 
 def plan(admin: AdminClient, topic: Mapping[str, Any], metadata: Metadata) -> Planned:
@@ -125,7 +120,12 @@ def create(cluster: KafkaReader, admin: AdminClient, topics: Iterable[Mapping[st
             # The cluster has just accepted the plan. If a broker was lost since, the topic may even exist.
             raise MessagingError(f"{error}. Run the same command again") from None
         log.info("created %s", topic.name)
-    if not until(lambda: all(_has_leaders(cluster, topic) for topic in planned), seconds=SECONDS, pause=0.2):
+    if not until(
+        lambda: all(_has_leaders(cluster, topic) for topic in planned),
+        seconds=SECONDS,
+        pause=0.2,
+        progress=lambda *_: log.info("waiting for the leaders of the new topics"),
+    ):
         raise MessagingError("the new topics have no leaders yet. Run the same command again")
 
 

@@ -6,7 +6,7 @@ from typing import Any
 
 from messaging.admin.alter import topic_setting
 from messaging.admin.cluster import KafkaReader
-from messaging.admin.lookup import deadline
+from messaging.admin.lookup import deadline, listed_groups
 from messaging.backup.restore import differences, retention
 from messaging.backup.restore.differences import ComparedSettings
 
@@ -73,7 +73,7 @@ class SettingsCheck:
 
     @cached_property
     def _groups(self) -> list[str]:
-        return [group.id for group in self._cluster.groups(deadline())[0]]
+        return [group.id for group in listed_groups(self._cluster)[0]]
 
 
 def _saved(topic: Mapping[str, Any]) -> ComparedSettings:

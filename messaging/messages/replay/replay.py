@@ -18,7 +18,7 @@ from messaging.admin import dead_letters, lookup
 from messaging.admin.alter import groups, topic_setting
 from messaging.admin.cluster import KafkaReader, error_text
 from messaging.admin.codec import TopicCodec
-from messaging.admin.lookup import deadline, require_all_groups
+from messaging.admin.lookup import deadline, listed_groups, require_all_groups
 from messaging.admin.matching import Field, text_of
 from messaging.admin.model import Record, TopicMetadata
 from messaging.admin.record import document
@@ -297,7 +297,7 @@ def _is_compacted(cluster: KafkaReader, stream: str) -> bool:
 
 def _readers(cluster: KafkaReader, stream: str) -> list[str]:
     """Return the consumer groups that read a stream."""
-    listed, problems = cluster.groups(deadline())
+    listed, problems = listed_groups(cluster)
     require_all_groups(problems)
     names = [group.id for group in listed]
     committed = cluster.committed(names, deadline())

@@ -2,19 +2,25 @@
 
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
+from functools import partial
+from operator import call
 
 import pytest
 from confluent_kafka import ElectionType
 from confluent_kafka.admin import AdminClient
 
+from messaging.admin.alter.groups import commit
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline, watermarks
+from messaging.operations import groups
+from messaging.operations.topics import describe
 from messaging.stack.connection import CALL_SECONDS
 from tests.support import cluster, hanging, harness
 
 pytestmark = pytest.mark.timeout(900)
 
 LOST = 2
+GROUPS = [f"reader-{number}" for number in range(6)]
 READERS = 16
 """Each client asks a broker of its own choice, so some of them will ask the one that is lost."""
 
@@ -76,3 +82,27 @@ def test_another_broker_answers_in_place_of_the_lost_one(platform, lost, read):
 
     with lost(platform.container(hanging.BROKERS[LOST])), ThreadPoolExecutor(READERS) as threads:
         assert [*threads.map(read, readers)] == before
+
+
+def lags(reader, chosen):
+    listed = groups.chosen_groups(reader, chosen)
+    groups.refuse_incomplete(reader, listed)
+    return [(lag.group.state, lag.partitions) for lag in listed.lags if lag.group.id in GROUPS]
+
+
+def description(reader):
+    (topic,) = describe(reader, ["sensor-data"])
+    return topic.messages, topic.silent, topic.unread, [(lag.group.id, lag.lag) for lag in topic.groups]
+
+
+@pytest.mark.parametrize("lost", [hanging.paused, killed])
+def test_groups_are_read_from_their_new_coordinators(platform, lost):
+    reads = [description, partial(lags, chosen=()), *(partial(lags, chosen=[name]) for name in GROUPS)]
+    readers = [KafkaReader(cluster.bootstrap(platform), call_seconds=CALL_SECONDS) for _ in reads]
+    wait_until_whole(readers[0])
+    for name in GROUPS:
+        commit(readers[0], name, dict.fromkeys(offsets(readers[0]), 0))
+    before = [*map(call, reads, readers)]
+
+    with lost(platform.container(hanging.BROKERS[LOST])), ThreadPoolExecutor(len(reads)) as threads:
+        assert [*threads.map(call, reads, readers)] == before

@@ -1,11 +1,12 @@
 """Restores that are interrupted or disturbed, and the groups and settings that they must leave alone."""
 
 import time
+from concurrent.futures import Future
 from unittest.mock import Mock
 
 import pytest
 
-from messaging.admin.alter import topic_setting
+from messaging.admin.alter import results, topic_setting
 from messaging.backup import checkpoints
 from messaging.backup.log import writer
 from messaging.backup.log.writer import RefusedError
@@ -215,3 +216,27 @@ def test_a_stopped_restore_is_unfinished_in_the_topics_that_it_has_not_reached(r
     restore("--execute")
 
     assert checkpoints.partly_filled(kafka) == []
+
+
+def test_restore_says_that_it_waits_for_the_controllers(restore, store, kafka, monkeypatch, caplog):
+    caplog.set_level("INFO", "messaging")
+    save(store)
+    said_before = []
+    unanswered = Future()
+    unanswered.result = lambda: said_before.append(caplog.text)
+    kafka.create_topics = lambda *_, **__: {"orders": unanswered}
+    monkeypatch.setattr(results, "_SILENT_SECONDS", 0)
+
+    restore()
+
+    assert "waiting for Kafka's controllers to check orders" in said_before[0]
+
+
+def test_a_write_says_why_it_waits(kafka, caplog):
+    caplog.set_level("INFO", "messaging")
+    kafka.add_topic("orders", leader=None)
+
+    with pytest.raises(NodeError):
+        writer.LogWriter(kafka).write(ORDERS, batch(0, MESSAGES), 7, 0)
+
+    assert "waiting for orders-0: LeaderNotAvailable" in caplog.text
