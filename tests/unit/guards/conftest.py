@@ -50,8 +50,10 @@ def restore(project, store, kafka, bridge, monkeypatch):
     monkeypatch.setattr(restore_command, "writers_of", bridge.writers_of)
     monkeypatch.setattr(ClusterConnection, "admin_client", lambda _: kafka)
 
-    def run(*options, location=store.location.to, registry=None):
-        platform = SimpleNamespace(registry_client=lambda _: nullcontext(registry), is_super_user=False)
+    def run(*options, location=store.location.to, registry=None, is_super_user=False):
+        platform = SimpleNamespace(
+            registry_client=lambda _: nullcontext(registry), is_super_user=is_super_user
+        )
         monkeypatch.setattr(context, "connect", lambda _: ClusterConnection(platform, kafka))
         return CliRunner().invoke(restore_command.app, [location, *options], catch_exceptions=False)
 

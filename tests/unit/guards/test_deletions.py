@@ -1,0 +1,57 @@
+"""Commands delete messages and offsets only with consent, and leave those of running consumers alone."""
+
+from unittest.mock import Mock
+
+import pytest
+from typer.testing import CliRunner
+
+from messaging.admin.model import Group, Member
+from messaging.cli import context
+from messaging.cli.main import app
+from messaging.errors import MessagingError
+from messaging.stack.connection import ClusterAccess, ClusterConnection
+
+ORDERS = ("orders", 0)
+DELETIONS = [
+    "topic delete orders",
+    "topic trim orders --before end",
+    "group delete billing",
+    "group delete billing -t orders",
+]
+
+
+@pytest.fixture
+def run(kafka, monkeypatch):
+    """Runs a command without a terminal. Fails the test if it changes the cluster."""
+    kafka.produce("orders", b"first")
+    kafka.commit("billing", {ORDERS: 0})
+    admin = Mock()
+    access = ClusterAccess(name="the cluster", brokers="kafka-1:9092")
+    monkeypatch.setattr(ClusterConnection, "admin_client", lambda _: admin)
+    monkeypatch.setattr(context, "connect", lambda _: ClusterConnection(access, kafka))
+    yield lambda line: CliRunner().invoke(app, line.split(), catch_exceptions=False)
+    assert (admin.mock_calls, kafka.settings["orders"], kafka.offsets) == ([], {}, {"billing": {ORDERS: 0}})
+
+
+@pytest.mark.parametrize(
+    "line", [*DELETIONS, "topic config orders --set retention.ms=1", "topic alter orders -c retention.ms=1"]
+)
+def test_a_deletion_without_consent_is_refused(run, line):
+    with pytest.raises(MessagingError, match="--yes"):
+        run(line)
+
+
+@pytest.mark.parametrize("line", [*DELETIONS, "group reset-offsets billing --to end --execute"])
+def test_a_dry_run_deletes_nothing(run, line):
+    assert run(f"{line} --dry-run --yes").exit_code == 0
+
+
+@pytest.mark.parametrize(
+    "line", ["group reset-offsets billing --to end --execute", "group delete billing -t orders --yes"]
+)
+def test_the_offsets_of_a_running_consumer_stay(run, kafka, line):
+    member = Member(id="1", client_id="reader", host="", assigned=(ORDERS,))
+    kafka.found_groups = [Group(id="billing", state="stable", members=(member,))]
+
+    with pytest.raises(MessagingError, match="stop them first"):
+        run(line)

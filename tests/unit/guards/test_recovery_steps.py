@@ -1,0 +1,160 @@
+"""The plan of a recovery, its run and the program each call their guards."""
+
+import json
+import signal
+from contextlib import suppress
+from dataclasses import asdict, replace
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+
+from components import program
+from messaging.backup.store import Location, Notes, Store
+from messaging.backup.store.restores import TopicRestore
+from messaging.conventions.naming import RECOVERING, Owner
+from messaging.errors import MessagingError
+from messaging.operations.recovery import planning, restoring, run
+from messaging.stack import recovery
+from messaging.stack.recovery import Recovery, RecoveryOptions
+from messaging.stack.state import DockerObject
+from tests.fakes.pulumi_stack import PulumiStack
+from tests.support.default_settings import IMAGES
+from tests.support.harness import ROOT
+from tests.support.stores import MINUTE, batch
+from tests.unit.guards.saved import MESSAGES, save
+
+OWNER = Owner(project="shop", stack="dev", instance="")
+UNFINISHED = Recovery(
+    stack="dev", location="/store", options=RecoveryOptions(), point=1, to="", former_to="", machine="here"
+)
+CATALOGUE = """
+streams:
+  orders:
+    owner: shop
+    purpose: Orders.
+    key: string
+    value: orders.avsc
+    compatibility: BACKWARD
+    volume: low
+    environments: {dev: {partitions: 1, retention: 7d}, prod: {partitions: 1, retention: 7d}}
+    access: {produce: [checkout]}
+"""
+
+
+@pytest.fixture
+def stack(project, store):
+    (project.folder / "schemas").mkdir()
+    (project.folder / "schemas" / "streams.yaml").write_text(CATALOGUE)
+    (project.folder / "schemas" / "orders.avsc").write_text('{"type":"record","name":"Order","fields":[]}')
+    config = {"environment": "dev", "backup": {"to": store.location.to}}
+    stack = SimpleNamespace(name="dev", owner=OWNER, folder=project.folder, config=config)
+    stack.section = lambda name: config.get(name, {})
+    stack.reloaded = lambda: stack
+    return stack
+
+
+class TestPlan:
+    @pytest.fixture
+    def make(self, stack, store):
+        def make(*objects, **options):
+            hosts = SimpleNamespace(items=lambda: objects, engines={})
+            return planning.make(stack, hosts, store, RecoveryOptions(**options), exported={}, moment=None)
+
+        save(store, cluster_id=OWNER.cluster_id())
+        return make
+
+    def test_empty_hosts_get_a_plan_with_a_new_store(self, make, store):
+        assert make().recovery.to == f"{store.location.to}-2"
+
+    def test_a_platform_that_has_its_data_is_refused(self, make):
+        with pytest.raises(MessagingError, match="still has data, in kafka-1-data"):
+            make(DockerObject(kind="volume", name="kafka-1-data", role="data", id=""))
+
+    def test_a_platform_that_still_writes_points_is_refused(self, make, store, monkeypatch):
+        def numbers(*arguments):
+            listed = Store.numbers(store, *arguments)
+            save(Store.open(store.location), cluster_id=OWNER.cluster_id())
+            return listed
+
+        monkeypatch.setattr(store, "numbers", numbers)
+
+        with pytest.raises(MessagingError, match="still runs"):
+            make(at="@-1s")
+
+    def test_a_store_that_a_later_one_has_replaced_is_refused(self, make, store):
+        later = f"{store.location.to}-2"
+        Path(later).mkdir()
+        for _ in range(2):
+            save(Store.open(Location(later)), cluster_id=OWNER.cluster_id())
+
+        with pytest.raises(MessagingError, match="has a later backup"):
+            make()
+
+    def test_a_point_that_sets_other_topics_back_is_refused(self, make, store):
+        notes = {Notes.RESTORES: [asdict(TopicRestore(topic="orders", topic_id="", since=MINUTE))]}
+        save(store, {("orders", 0): b"", ("refunds", 0): batch(0, MESSAGES)}, notes=notes)
+
+        with pytest.raises(MessagingError, match="lacks later messages of other topics"):
+            make()
+
+    def test_a_catalogue_with_other_partitions_is_refused(self, make, store):
+        save(store, {("orders", number): batch(0, MESSAGES) for number in (0, 1)})
+
+        with pytest.raises(MessagingError, match=r"(?s)nothing was changed.*orders.*partition"):
+            make()
+
+    def test_a_new_store_on_a_disk_that_is_not_mounted_is_refused(self, make, tmp_path):
+        with pytest.raises(MessagingError, match="Mount or create"):
+            make(to=f"{tmp_path}/disk/new")
+
+
+def test_wrong_messages_stop_a_recovery_while_the_bridge_is_held(stack, bridge, monkeypatch):
+    compared = SimpleNamespace(wrong_messages=["orders-0 lacks a message"], counts={}, differences=[])
+    monkeypatch.setattr(run, "writers_of", bridge.writers_of)
+    monkeypatch.setattr(run, "record", lambda *_: pytest.fail("the messages count as restored"))
+    monkeypatch.setattr(restoring, "deploy", lambda *_: None)
+    monkeypatch.setattr(restoring, "fill", lambda *_: compared)
+
+    with pytest.raises(MessagingError, match="orders-0 lacks a message"):
+        run.finish(stack, UNFINISHED, source=object())
+    assert bridge.held() == {"orders", "readings"}
+
+
+class TestProgram:
+    @pytest.fixture
+    def update(self, stack, recording_engine, configure, monkeypatch):
+        """Runs the program on a state that records a recovery, and returns the users that get ACLs."""
+        (stack.folder / "images").symlink_to(ROOT / "images")
+        settings = {"environment": "dev", "images": json.dumps(IMAGES), "security": '{"profile":"tls+scram"}'}
+        configure({f"shop:{key}": value for key, value in settings.items()})
+        monkeypatch.setattr(program, "signal", SimpleNamespace(**vars(signal) | {"signal": lambda *_: None}))
+
+        def deploy():
+            with suppress(SystemExit):
+                program.deploy(stack.folder)
+
+        def update(unfinished):
+            deployed = PulumiStack()
+            record = recovery.recorded({}, OWNER, unfinished)["resources"][-1]
+            deployed.state[record["urn"]] = record | {"content": None, "provider": ""}
+            deployed.up(deploy)
+            return {principal for principal, *_ in deployed.of_kind("Acl")}
+
+        return update
+
+    @pytest.mark.parametrize("restored", [None, {"messages": 3}])
+    def test_applications_get_their_acls_only_once_the_messages_are_back(self, update, monkeypatch, restored):
+        monkeypatch.setenv(RECOVERING, "yes")
+
+        users = update(replace(UNFINISHED, restored=restored))
+
+        assert users
+        assert ("User:checkout" in users) is bool(restored)
+
+    def test_another_update_is_refused(self, update, monkeypatch):
+        errors = []
+        monkeypatch.setattr("pulumi.log.error", errors.append)
+
+        assert not update(UNFINISHED)
+        assert UNFINISHED.command in errors[0]
