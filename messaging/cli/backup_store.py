@@ -146,7 +146,7 @@ def _later_restores(ctx: typer.Context, location: str | None, newest: Point) -> 
         return []
     try:
         with output.working("asking Kafka for restores"):
-            seen = seen_restores.ask(context.stack(ctx).connect().cluster, newest.cluster_id)
+            seen = seen_restores.ask(context.connect(ctx).cluster, newest.cluster_id)
     except MessagingError as error:
         output.note(f"cannot tell whether a restore has run since the newest point: {error}")
         return []

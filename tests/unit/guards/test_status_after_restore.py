@@ -12,9 +12,10 @@ from messaging.backup.log.brokers import Brokers, Layout
 from messaging.backup.store import Notes
 from messaging.backup.store.layout import topic_id
 from messaging.backup.store.restores import TopicRestore
+from messaging.cli import context
 from messaging.cli.main import app
 from messaging.conventions.naming import OFFSETS_TOPIC
-from messaging.stack import Stack, backup_limit
+from messaging.stack import backup_limit
 from tests.support.stores import MINUTE
 from tests.unit.guards.saved import save
 
@@ -42,7 +43,7 @@ def backup(project, store, kafka, monkeypatch):
 
     kafka.add_topic(OFFSETS_TOPIC)
     monkeypatch.setattr(Brokers, "layout", layout)
-    monkeypatch.setattr(Stack, "connect", lambda _: SimpleNamespace(cluster=kafka))
+    monkeypatch.setattr(context, "connect", lambda _: SimpleNamespace(cluster=kafka))
     monkeypatch.setattr(backup_limit, "writes_to", lambda *_: True)
     monkeypatch.setattr("messaging.cli.restore._is_backed_up", lambda _: True)
     take_point(store)
