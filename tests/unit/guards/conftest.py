@@ -12,6 +12,7 @@ from messaging.backup.restore import filling
 from messaging.backup.store import Location, Store
 from messaging.cli import context
 from messaging.cli import restore as restore_command
+from messaging.stack import Stack
 from messaging.stack.connection import ClusterConnection
 from tests.fakes.clock import Clock
 from tests.fakes.stream_writer import StreamWriter
@@ -48,6 +49,7 @@ def bridge():
 def restore(project, store, kafka, bridge, monkeypatch):
     """Runs `messaging restore` from the store into the cluster, and raises its error."""
     monkeypatch.setattr(restore_command, "writers_of", bridge.writers_of)
+    monkeypatch.setattr(Stack, "all_resources", ())  # reading the state would start Pulumi's CLI
     monkeypatch.setattr(ClusterConnection, "admin_client", lambda _: kafka)
 
     def run(*options, location=store.location.to, registry=None, is_super_user=False):

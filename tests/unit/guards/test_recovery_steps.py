@@ -2,20 +2,23 @@
 
 import json
 import signal
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from dataclasses import asdict, replace
 from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
+from typer.testing import CliRunner
 
 from components import program
 from messaging.backup.store import Location, Notes, Store
 from messaging.backup.store.restores import TopicRestore
-from messaging.conventions.naming import RECOVERING, Owner
+from messaging.cli import context, recover
+from messaging.cli.main import app
+from messaging.conventions.naming import BROKER, RECOVERING, Owner
 from messaging.errors import MessagingError
-from messaging.operations.recovery import planning, restoring, run
-from messaging.stack import recovery
+from messaging.operations.recovery import killed_runs, planning, remains, restoring, run
+from messaging.stack import engines, pulumi_cli, recovery
 from messaging.stack.recovery import Recovery, RecoveryOptions
 from messaging.stack.state import DockerObject
 from tests.fakes.pulumi_stack import PulumiStack
@@ -107,6 +110,32 @@ class TestPlan:
     def test_a_new_store_on_a_disk_that_is_not_mounted_is_refused(self, make, tmp_path):
         with pytest.raises(MessagingError, match="Mount or create"):
             make(to=f"{tmp_path}/disk/new")
+
+
+def test_a_recovery_replaces_no_state_without_consent(stack, store, monkeypatch):
+    save(store)
+    stack.require_file = lambda: None
+    stack.uses_existing_cluster = False
+    monkeypatch.setattr(context, "stack", lambda _: stack)
+    monkeypatch.setattr(recover, "declares_platform", lambda _: False)
+    monkeypatch.setattr(killed_runs, "alone", lambda *_: nullcontext())
+    monkeypatch.setattr(killed_runs, "unlock", lambda _: None)
+    monkeypatch.setattr(pulumi_cli, "export_if_exists", lambda _: None)
+    monkeypatch.setattr(remains, "hosts_of", lambda _: nullcontext(SimpleNamespace(items=list, engines={})))
+    monkeypatch.setattr(run, "begin", lambda *_: pytest.fail("the state is replaced"))
+
+    with pytest.raises(MessagingError, match="replaces its state"):
+        CliRunner().invoke(app, ["recover", store.location.to], catch_exceptions=False)
+
+
+def test_a_drill_is_refused_on_the_host_of_its_production(project, store, monkeypatch):
+    owner = replace(OWNER, stack="prod")
+    save(store, cluster_id=owner.cluster_id())
+    engine = SimpleNamespace(containers=lambda **_: [{"Labels": owner.labels(BROKER)}])
+    monkeypatch.setattr(engines, "client_of", lambda _: nullcontext(engine))
+
+    with pytest.raises(MessagingError, match="--beside-production"):
+        CliRunner().invoke(app, ["backup", "drill", store.location.to, "--dry-run"], catch_exceptions=False)
 
 
 def test_wrong_messages_stop_a_recovery_while_the_bridge_is_held(stack, bridge, monkeypatch):
