@@ -31,10 +31,10 @@ async function send({ schemas, kafka, topic, bursts, inject: injected }) {
 async function stop({ topic, size, at, fails }) {
   const service = new ErrorHandlingService();
   const calls = [];
-  const handle = (given) => {
+  const handle = async (given) => {
     calls.push([given].flat().map(({ offset }) => Number(offset)));
     if (!calls.at(-1).includes(at)) return;
-    void service.stop();
+    await service.stop();
     if (fails) throw new Error("not now");
   };
   await (size ? service.consumeBatches(topic, topic, handle, { size, waitMs: 60_000 }) : service.consume(topic, topic, handle));

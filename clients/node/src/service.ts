@@ -5,6 +5,7 @@ import type { ConsumerConfig, Kafka } from "kafkajs";
 import { Breaker } from "./breaker";
 import { Codec } from "./codec";
 import { RegistryError, SettingsError } from "./errors";
+import { isInStoppingHandler, tracked } from "./handlerCalls";
 import { CONSUMER_OPTIONS, ofConsumer as translated } from "./kafkajs";
 import { Unusable } from "./language";
 import { queuesOf, streamOf } from "./letters";
@@ -75,7 +76,7 @@ export class ErrorHandlingService {
   async consume(topics: string | string[], groupId: string, handle: Handler, ...rest: never[]): Promise<void> {
     const mistake = notConsume(topics, groupId, handle) ?? tooMany(rest);
     if (mistake) throw new TypeError(`${mistake}. Call consume(topics, groupId, handle)`);
-    await this.#run([topics].flat(), groupId, { handle }, {});
+    await this.#run([topics].flat(), groupId, { handle: tracked(handle, this.#stopped.signal) }, {});
   }
 
   /**
@@ -91,7 +92,7 @@ export class ErrorHandlingService {
     if (mistake) throw new TypeError(`${mistake}. Call consumeBatches(topics, groupId, handle, { size, waitMs })`);
     const wrong = [...batchFaults(batches)];
     if (wrong.length) throw new SettingsError(wrong.join("; "));
-    await this.#run([topics].flat(), groupId, { handle, isBatch: true }, batches);
+    await this.#run([topics].flat(), groupId, { handle: tracked(handle, this.#stopped.signal), isBatch: true }, batches);
   }
 
   async #run(names: string[], groupId: string, handling: Handling, batches: BatchOptions): Promise<void> {
@@ -124,10 +125,11 @@ export class ErrorHandlingService {
     }
   }
 
-  /** Lets `consume` end after the messages at hand. A handler that awaits it waits for itself. */
+  /** Lets `consume` end after the messages at hand, and waits for that. In a handler it does not wait. */
   async stop(): Promise<void> {
     this.#stopped.abort();
-    await Promise.all([...this.#readers].map((reader) => reader.stop()));
+    const ended = Promise.all([...this.#readers].map((reader) => reader.stop()));
+    await Promise.race([ended, isInStoppingHandler().then((isInHandler) => (isInHandler ? undefined : ended))]);
   }
 
   /** Refuses what cannot work, and notes the queues that streams do without. */

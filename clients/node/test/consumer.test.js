@@ -3,6 +3,7 @@ const assert = require("node:assert/strict");
 const { spawn } = require("node:child_process");
 const { once } = require("node:events");
 const { after, before, describe, test } = require("node:test");
+const { setImmediate: nextTurn } = require("node:timers/promises");
 
 const { ErrorHandlingService, InvalidMessage, Producer, SettingsError, Unavailable } = require("../dist");
 const { queuesOf } = require("../dist/letters");
@@ -12,7 +13,7 @@ const { cluster, records } = require("./cluster");
 const { registry } = require("./registry");
 const { until } = require("./until");
 
-const STREAMS = ["twice", "letters", "slow", "breaker", "packed", "signal", "away", "thrown", "order", "stopped", "stopped-batches"];
+const STREAMS = ["twice", "letters", "slow", "breaker", "packed", "signal", "away", "thrown", "order", "stopped", "stopped-batches", "later", "mutual"];
 const READING = { sensor_id: "s", timestamp: 1, value: 2, unit: "celsius", location: null, metadata: null };
 /** Keys of four partitions. */
 const KEYS = ["a", "d", "c", "f"];
@@ -54,14 +55,14 @@ function consumer(topic, handle = () => undefined, options = {}) {
 
 describe("a consumer", { concurrency: true }, () => {
   for (const topic of ["stopped", "stopped-batches"]) {
-    test(`no message is handled or committed after stop: ${topic}`, async () => {
+    test(`no message is handled or committed after a handler awaits stop: ${topic}`, { timeout: 30_000 }, async () => {
       const numbers = Array.from({ length: 200 }, (_, number) => number);
       await send(topic, numbers, { key: "é" });
       const service = new ErrorHandlingService(...where());
       const handled = [];
       const handle = (given) => {
         handled.push(...[given].flat());
-        if (handled.length === 10) void service.stop();
+        return handled.length === 10 && nextTurn().then(() => service.stop());
       };
 
       if (topic === "stopped") await service.consume(topic, topic, handle);
@@ -252,5 +253,40 @@ describe("a consumer", { concurrency: true }, () => {
     const { ended } = consumer(["order", "odrer"]);
 
     await assert.rejects(ended, (error) => error instanceof SettingsError && /no topic odrer/.test(error.message));
+  });
+});
+
+describe("stop", { concurrency: true }, () => {
+  test("a stop that its handler does not await still waits for the other handlers", async () => {
+    await send("later", [0, 1]);
+    const service = new ErrorHandlingService(...where());
+    const events = [];
+    let stopped;
+
+    await service.consume("later", "later", async () => {
+      if (events.push("began") === 2) {
+        stopped = service.stop().then(() => events.push("stopped"));
+        return;
+      }
+      await until("the other handler has called stop", () => stopped !== undefined);
+      await send("later", [2]);
+      events.push("handled");
+    });
+    await stopped;
+
+    assert.deepEqual(events, ["began", "began", "handled", "stopped"]);
+  });
+
+  test("handlers of two services can await each other's stop", { timeout: 30_000 }, async () => {
+    await send("mutual", [0]);
+    const services = [0, 1].map(() => new ErrorHandlingService(...where()));
+    let running = 0;
+    const stopOther = (index) => async () => {
+      running++;
+      await until("both handlers run", () => running === 2);
+      await services[1 - index].stop();
+    };
+
+    await Promise.all(services.map((service, index) => service.consume("mutual", `mutual-${index}`, stopOther(index))));
   });
 });
