@@ -16,7 +16,7 @@ export interface MessageOptions {
   partition?: number;
   /** `deliver` raises it if it is not above that of the message before. Default: 0. */
   offset?: string | number;
-  /** Milliseconds since 1970. Default: 0. */
+  /** Milliseconds since 1970. Default: the present time. */
   timestamp?: number;
   /** For calling a handler directly; `deliver` counts by itself. Default: 1. */
   attempt?: number;
@@ -28,7 +28,7 @@ const OPTIONS = ["key", "headers", "topic", "partition", "offset", "timestamp", 
 export function message<Value>(value: Value, options: MessageOptions = {}): Message<Value> {
   const mistake = notOptions("the second argument", options, OPTIONS) ?? notHeaders(options.headers);
   if (mistake) throw new TypeError(`${mistake}. Call message(value, { ${OPTIONS.join(", ")} })`);
-  const { key = null, headers = {}, topic = "test", partition = 0, offset = 0, timestamp = 0, attempt = 1 } = options;
+  const { key = null, headers = {}, topic = "test", partition = 0, offset = 0, timestamp = Date.now(), attempt = 1 } = options;
   const valueAs = (_: Buffer, { typeName }: { typeName: string }): Value => {
     if ((value as { $typeName?: string }).$typeName === typeName) return value;
     throw new TypeError(`valueAs needs a ${typeName}: pass one to message(), or use FakeProducer.messages()`);

@@ -3,7 +3,7 @@ const assert = require("node:assert/strict");
 const { join } = require("node:path");
 const { test } = require("node:test");
 
-const { deliver, FakeProducer } = require("../dist/testing");
+const { deliver, FakeProducer, message: testMessage } = require("../dist/testing");
 
 const FOLDER = join(__dirname, "../../../tests/data/three_languages");
 const CASES = require(join(FOLDER, "cases.json"));
@@ -47,4 +47,14 @@ test("sending loads no native library", async () => {
   await new FakeProducer(FOLDER).send("doors", CASES.doors.value);
 
   assert.deepEqual(Object.keys(require.cache).filter((file) => file.endsWith(".node")), []);
+});
+
+test("send takes the default timestamp of a test message", async () => {
+  const producer = new FakeProducer(FOLDER);
+  const [[topic, { value }]] = Object.entries(CASES);
+  const { timestamp } = testMessage(value);
+
+  await producer.send(topic, value, { timestamp });
+
+  assert.equal((await producer.messages(topic))[0].timestamp, timestamp);
 });

@@ -1,5 +1,6 @@
 """Builds messages for tests, without a broker."""
 
+import time
 from collections.abc import Callable, Mapping, Sequence
 from copy import copy, deepcopy
 from typing import Any
@@ -52,7 +53,7 @@ def message(
     topic: str = "test",
     partition: int = 0,
     offset: int = 0,
-    timestamp: int = 0,
+    timestamp: int | None = None,
     attempt: int = 1,
 ) -> Message:
     """Builds a message to test a handler with.
@@ -66,9 +67,11 @@ def message(
         topic: the name of its stream.
         partition: `deliver` keeps the order, and makes batches, within each partition.
         offset: `deliver` increases it if it is not above the previous offset of the partition.
-        timestamp: milliseconds since 1970.
+        timestamp: milliseconds since 1970; by default the present time.
         attempt: matters only if you call the handler directly; `deliver` counts attempts itself.
     """
+    if timestamp is None:
+        timestamp = time.time_ns() // 1_000_000
     record = FakeRecord(value, key, header_pairs(headers), (topic, partition, offset), timestamp)
     return Message(value, record, _AsGiven(), attempt)
 

@@ -78,3 +78,13 @@ def test_an_inject_that_is_async_or_returns_a_coroutine_is_refused():
 def test_creating_a_fake_producer_without_a_catalogue_names_the_folder(tmp_path):
     with pytest.raises(SettingsError, match=str(tmp_path)):
         FakeProducer(tmp_path)
+
+
+def test_send_takes_the_default_timestamp_of_a_test_message():
+    producer = FakeProducer(FOLDER)
+    topic = next(iter(CASES))
+    given = message(CASES[topic]["value"])
+
+    producer.send(topic, given.value, timestamp=given.timestamp).result()
+
+    assert [sent.timestamp for sent in producer.messages(topic)] == [given.timestamp]
