@@ -13,7 +13,7 @@ from messaging.cli.messages import Fields, decoder, print_messages
 from messaging.cli.output import Form, options
 from messaging.messages import consume
 from messaging.messages.replay import queues
-from messaging.messages.replay.dead_letter_text import text_of
+from messaging.messages.replay.dead_letter_text import keys_text, text_of
 from messaging.messages.replay.replay import Filter, Replay
 
 app = output.verbs("dlq", "Dead letters: show, replay or delete them.")
@@ -22,6 +22,9 @@ Stream = Annotated[str, typer.Argument(help="The stream, or a queue.", autocompl
 Class = Annotated[str, typer.Option("--class", help=f"One of: {', '.join(dead_letters.SUFFIXES)}.")]
 Where = Annotated[str, typer.Option(help="Only messages whose error contains this.")]
 Key = Annotated[str, typer.Option(help="Only messages whose key contains this.")]
+ExactKey = Annotated[
+    str | None, typer.Option(help="Only messages with this whole key, as in `topic consume --key`.")
+]
 
 
 @app.command("list")
@@ -42,11 +45,13 @@ def show(
     error_class: Class = "",
     where: Where = "",
     key: Key = "",
+    exact_key: ExactKey = None,
     field: Fields = None,
     most: Annotated[int, typer.Option("--max", "-n", min=1, help="Only the newest N.")] = 20,
 ) -> None:
     """Show the newest dead letters in each queue of a stream, decoded, with their errors."""
-    match = Filter(error=where, key=key, fields=[Field.parse(text) for text in field or ()]).match
+    fields = [Field.parse(text) for text in field or ()]
+    match = Filter(error=where, key=key, exact_key=exact_key, fields=fields).match
     platform, cluster = context.connect(ctx)
     with decoder(platform) as codec:
         for queue in queues.find(cluster, stream, error_class):
@@ -66,6 +71,7 @@ def replay(
     error_class: Class = "",
     where: Where = "",
     key: Key = "",
+    exact_key: ExactKey = None,
     field: Fields = None,
     rate: Annotated[float, typer.Option(min=0, help="Max. messages per second.")] = 0,
     max_replays: Annotated[
@@ -90,7 +96,14 @@ def replay(
     """
     consent = Consent(dry_run=dry_run, yes=yes, execute=execute)
     fields = [Field.parse(text) for text in field or ()]
-    filter_ = Filter(error_class=error_class, error=where, key=key, fields=fields, max_replays=max_replays)
+    filter_ = Filter(
+        error_class=error_class,
+        error=where,
+        key=key,
+        exact_key=exact_key,
+        fields=fields,
+        max_replays=max_replays,
+    )
     connection = context.connect(ctx)
     with decoder(connection.platform) as codec:
         work = Replay(
@@ -101,6 +114,9 @@ def replay(
         {"queue": queue, "messages": count, "what": fate.value.format(replays=replays), "group": group}
         for (queue, fate, group, replays), count in outcomes.most_common()
     ]
+    if work.keys:
+        advice = ". To select one key, use --exact-key" if len(work.keys) > 1 else ""
+        output.note(f"--key {key} selects {keys_text(work.keys)}{advice}")
     consent.show_steps(rows, none="there are no dead letters to replay")
 
 

@@ -1,5 +1,6 @@
 """Formats a dead letter for a terminal: its error, source and content. Pure."""
 
+from collections import Counter
 from collections.abc import Mapping
 from typing import Any
 
@@ -9,6 +10,7 @@ from messaging.admin.record import name_of
 MOST_CHARACTERS = 2_000
 """The limit for each key, value and header; `-o json` has none."""
 _WIDTH = 9
+_MOST_KEYS = 20
 
 
 def text_of(dead_letter: Mapping[str, Any]) -> str:
@@ -28,6 +30,12 @@ def text_of(dead_letter: Mapping[str, Any]) -> str:
     ]
     position = f"{dead_letter['partition']}:{dead_letter['offset']}  {dead_letter['timestamp'] or '-'}"
     return "\n".join([position, *(f"  {name:{_WIDTH}} {_shown(text)}" for name, text in rows if text)])
+
+
+def keys_text(keys: Counter[str]) -> str:
+    """List the most frequent keys, each with its number of dead letters."""
+    listed = ", ".join(f"{_shown(key)} ({count:,})" for key, count in keys.most_common(_MOST_KEYS))
+    return f"{listed}, and {len(keys) - _MOST_KEYS:,} more" if len(keys) > _MOST_KEYS else listed
 
 
 def _source(headers: dict[str, str]) -> str:

@@ -19,9 +19,9 @@ from messaging.admin.alter import groups, topic_setting
 from messaging.admin.cluster import KafkaReader, error_text
 from messaging.admin.codec import TopicCodec
 from messaging.admin.lookup import deadline, listed_groups, require_all_groups
-from messaging.admin.matching import Field, text_of
+from messaging.admin.matching import Field, Match, text_of
 from messaging.admin.model import Record, TopicMetadata
-from messaging.admin.record import document
+from messaging.admin.record import document, json_line, name_of
 from messaging.admin.scan import scan
 from messaging.admin.timed_reads import ReadError
 from messaging.admin.topics import matches_pattern
@@ -51,18 +51,24 @@ class Filter:
     error_class: str = ""
     error: str = ""
     key: str = ""
+    exact_key: str | None = None
+    """The whole key, as `topic consume --key` takes it."""
     fields: Sequence[Field] = ()
     max_replays: int = 3
 
+    def __post_init__(self) -> None:
+        if self.exact_key == "":
+            raise CommandError("--exact-key is empty: give a key, or leave the option out to select all keys")
+
     def match(self, dead_letter: Mapping[str, Any]) -> bool:
-        """Checks a decoded dead letter. Of its error and its key, a part is enough."""
+        """Checks a decoded dead letter. For `error` and `key`, a part is enough."""
         errors = (
             header for header in dead_letter.get("headers", ()) if header["name"] == "dlq.error.message"
         )
         return (
             (not self.error or any(matches_pattern(text_of(error, "value"), self.error) for error in errors))
             and matches_pattern(text_of(dead_letter, "key"), self.key)
-            and all(field.is_in(dead_letter) for field in self.fields)
+            and Match(key=self.exact_key or "", fields=self.fields)(dead_letter)
         )
 
 
@@ -107,12 +113,14 @@ class Replay:
         self._stack = stack
         self._limit = 0
         self._afterwards = ExitStack()
+        self.keys: Counter[str] = Counter()
+        """The keys that `plan` or `run` has chosen to replay, as JSON, if the filter has a part of a key."""
 
     def plan(self) -> Counter[ReplayOutcome]:
         """Count what `run` would do, and change nothing."""
         payloads = self._payloads()
         return Counter(
-            self._outcome(decision) for queue in self._queues for decision in self._read(queue, payloads)[2]
+            self._count(decision) for queue in self._queues for decision in self._read(queue, payloads)[2]
         )
 
     def run(self, rate: float = 0) -> Counter[ReplayOutcome]:
@@ -122,7 +130,7 @@ class Replay:
         payloads = self._payloads()
         with self._afterwards:
             return Counter(
-                self._outcome(decision)
+                self._count(decision)
                 for queue in self._queues
                 for decision in self._replay(queue, payloads, rate)
             )
@@ -133,8 +141,12 @@ class Replay:
         limit = self._limit or settings_of(self._cluster, name).largest
         return Payloads(name, lambda: deployed_route(self._stack(), cluster_id, name), self._codec, limit)
 
-    def _outcome(self, decision: Decision) -> ReplayOutcome:
+    def _count(self, decision: Decision) -> ReplayOutcome:
+        """Count a dead letter's key, and return its outcome."""
         record, fate, _ = decision
+        if self._filter.key and fate is Fate.REPLAYED:
+            decoded = self._decode(record)
+            self.keys[json_line(name_of(decoded.get("key", decoded.get("keyBase64"))))] += 1
         group = (messages.group_of(record, self._readers) or "all") if fate is Fate.REPLAYED else ""
         return ReplayOutcome(
             record.topic, fate, group, messages.replays(record) if fate is Fate.TOO_OFTEN else 0
@@ -162,11 +174,13 @@ class Replay:
         compacted = CompactedStream(client, self._stream, set(keys())) if self._is_compacted else None
         return replays, compacted, (self._decide(record, payloads, compacted) for record in waiting())
 
+    def _decode(self, record: Record) -> Mapping[str, Any]:
+        return document(record, None if messages.is_payload(record) else self._codec)
+
     def _decide(self, record: Record, payloads: Payloads, compacted: CompactedStream | None) -> Decision:
-        is_payload = messages.is_payload(record)
-        if not self._filter.match(document(record, None if is_payload else self._codec)):
+        if not self._filter.match(self._decode(record)):
             return Decision(record, Fate.NOT_CHOSEN)
-        if is_payload:
+        if messages.is_payload(record):
             decision = payloads.decide(record)
             return compacted.without_outdated(decision) if compacted else decision
         if messages.replays(record) >= self._filter.max_replays:

@@ -9,6 +9,7 @@ from confluent_kafka import Producer
 
 from messaging import client
 from messaging.admin.scan import scan
+from tests.support import letters
 
 LIMIT = 100_000
 
@@ -128,3 +129,18 @@ def test_health_reports_no_lag_for_replay_groups(messaging, producer, topic):
     health = json.loads(messaging("health", "-o", "json"))
 
     assert not any(name.startswith("messaging-replay") for name in health["lag"])
+
+
+def test_replay_lists_the_keys_that_a_part_selects_and_an_exact_key_selects_one(platform, messaging, topic):
+    stream = topic()
+    topic(name=f"{stream}.dlq.processing_error")
+    letters.write(platform, stream, 11)
+
+    plan = platform.command("messaging", "dlq", "replay", stream, "--key", "letter-1")
+    shown = messaging("dlq", "show", stream, "--exact-key", "letter-1", "-o", "json")
+    messaging("dlq", "replay", stream, "--exact-key", "letter-1", "--execute")
+
+    assert '"letter-1" (1), "letter-10" (1)' in plan.err
+    assert "--exact-key" in plan.err
+    for lines in (shown, messaging("topic", "consume", stream, "-o", "json")):
+        assert [json.loads(line)["key"] for line in lines.splitlines()] == ["letter-1"]

@@ -1,12 +1,16 @@
 """The ledger of replayed dead letters, and the messages that dead letters are replayed as."""
 
 import random
+from collections import Counter
 
 import pytest
 
 from messaging.admin.model import Record
+from messaging.errors import CommandError
+from messaging.messages.replay.dead_letter_text import keys_text
 from messaging.messages.replay.ledger import Ledger
 from messaging.messages.replay.messages import message, needed_limit, replays
+from messaging.messages.replay.replay import Filter
 
 
 def replay_chosen(ledger, letters, chosen):
@@ -79,3 +83,22 @@ def test_size_limit_is_raised_only_if_the_compressed_message_exceeds_it(value, m
 
     assert 1000 <= needed <= most
     assert needed == 1000 or needed > len(value)
+
+
+def test_key_selects_by_a_part_and_exact_key_by_the_whole():
+    keys = ["s1", {"sensor_id": "s1"}, "s10", {"sensor_id": "s10"}, None]
+
+    assert [key for key in keys if Filter(key="s1").match({"key": key})] == keys[:4]
+    assert [key for key in keys if Filter(exact_key="s1").match({"key": key})] == keys[:2]
+
+
+def test_an_empty_exact_key_is_refused_instead_of_selecting_everything():
+    with pytest.raises(CommandError, match="--exact-key is empty"):
+        Filter(exact_key="")
+
+
+def test_a_long_list_of_keys_begins_with_the_most_frequent_and_counts_the_rest():
+    text = keys_text(Counter({f"s{number}": number for number in range(1, 26)}))
+
+    assert text.startswith("s25 (25), s24 (24), ")
+    assert text.endswith("s6 (6), and 5 more")
