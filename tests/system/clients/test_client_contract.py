@@ -8,6 +8,7 @@ import pytest
 from tests.support import contract, harness
 from tests.support.contract import HOUR, Stored
 from tests.support.course import Stream
+from tests.support.kafka_relay import LeaderChange
 
 pytestmark = harness.needs("node", "npm")
 
@@ -85,6 +86,21 @@ def test_refused_first_batch_of_one_partition_repeats_nothing_of_its_key_in_anot
 
     assert contract.errors_of(results) == [None, "InvalidMessage", None]
     assert [(record.number, record.partition) for record in records] == [(0, 0), (2, 1)]
+
+
+@pytest.mark.parametrize("refusals", [2, 3])
+def test_one_request_in_flight_writes_each_message_once_if_a_leader_dies_before_it_answers(
+    platform, send, refusals
+):
+    """With the default of five, a later batch overtakes the refused ones, and value-1 is written twice."""
+    messages = [{"bytes": f"value-{number}", "key": "k"} for number in range(6)]
+    kafka = {"max.in.flight.requests.per.connection": 1, "batch.num.messages": 1}
+
+    with LeaderChange(platform.port(9092), b"value-1", refusals) as relay:
+        _, records = send([messages[:1], messages[1:]], kafka=kafka | {"bootstrap.servers": relay.brokers})
+
+    assert not relay.refusals_left
+    assert [(record.number, record.offset) for record in records] == [(number, number) for number in range(6)]
 
 
 def test_partition_of_a_missing_topic_is_reported_as_a_missing_topic(run, stream):
