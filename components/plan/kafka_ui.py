@@ -72,6 +72,7 @@ def service(
 
 def _page(cluster: Topology, settings: Settings) -> Blueprint:
     has_dashboards = settings.ui_product == CONSOLE and settings.monitoring is not None
+    host_names = ui_proxy.host_names(settings).variables() if settings.ui_product == CONSOLE else {}
     return Blueprint(
         name=settings.owner.name(f"kafka-ui{settings.deployment.suffix}"),
         role=UI,
@@ -80,7 +81,7 @@ def _page(cluster: Topology, settings: Settings) -> Blueprint:
         host=pages.host(settings),
         memory_mib=settings.ui_memory_mib,
         health=health_checks.http(ports.UI, _HEALTH_PATH),
-        environment=dict(sorted((_variables(cluster, settings) | _backup(settings)).items())),
+        environment=dict(sorted((_variables(cluster, settings) | _backup(settings) | host_names).items())),
         files=monitoring_files.dashboards(settings) if has_dashboards else {},
         secret_files=_files(cluster, settings),
         user=own_users.UI if settings.security.is_on else "",

@@ -8,6 +8,7 @@ from components.plan import health_checks, pages
 from components.plan.blueprint import Blueprint
 from messaging.config.settings import Settings
 from messaging.conventions import ports
+from messaging.conventions.host_names import ALWAYS_ALLOWED, HostNames
 from messaging.conventions.naming import UI
 
 SERVER_PORT = 6666
@@ -35,6 +36,12 @@ def container(name: str, server: Blueprint, settings: Settings) -> Blueprint:
     )
 
 
+def host_names(settings: Settings) -> HostNames:
+    """Returns the names under which the web page answers, be it Kafka UI or the console."""
+    names = dict.fromkeys((pages.host(settings).address, *settings.ui_other_names))
+    return HostNames(tuple(names), str(ports.UI) if pages.are_behind_balancer(settings) else "")
+
+
 def _config(server: Blueprint, settings: Settings) -> str:
     return f"""\
 global
@@ -57,7 +64,7 @@ frontend page
   bind :{ports.UI}
   monitor-uri {_HEALTH_PATH}
   monitor fail if {{ nbsrv(kafka-ui) eq 0 }}
-{_known_names(server, settings)}\
+{_known_names(host_names(settings))}\
   # To https and localhost, browsers say where a request comes from. Another site may only link to the page.
   acl is_told req.hdr(sec-fetch-site) -m found
   acl is_own req.hdr(sec-fetch-site) -m str same-origin none
@@ -77,14 +84,13 @@ backend kafka-ui
 """
 
 
-def _known_names(server: Blueprint, settings: Settings) -> str:
+def _known_names(allowed: HostNames) -> str:
     """Refuses names that another site could resolve to this host, which would make it the page's origin."""
-    # A load balancer's certificate limits the names, except in a request to this container's own port.
-    is_direct = f" {{ req.fhdr(host) -m end :{ports.UI} }}" if pages.are_behind_balancer(settings) else ""
-    names = " ".join(dict.fromkeys((server.host.address, *settings.ui_other_names))).lower()
+    is_direct = f" {{ req.fhdr(host) -m end :{allowed.direct_port} }}" if allowed.direct_port else ""
+    names = " ".join(allowed.names).lower()
     return f"""\
   # An address, a name without a domain, or a name of the stack. Another site could point its own name here.
-  acl is_known req.fhdr(host) -m reg -i ^(\\[.*\\]|[0-9.]+|[^.]+|.*\\.localhost)(:[0-9]+)?$
+  acl is_known req.fhdr(host) -m reg -i {ALWAYS_ALLOWED}
   acl is_known req.fhdr(host),lower,field(1,:) -m str {names}
   http-request {_refusal(_OTHER_NAME)} if !is_known{is_direct}
 """

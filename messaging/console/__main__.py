@@ -8,6 +8,7 @@ import logging
 import os
 import re
 import signal
+import socket
 import sys
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
@@ -20,6 +21,7 @@ from messaging.admin.messages import REGISTRY_SECONDS
 from messaging.admin.prometheus import Prometheus
 from messaging.console.app import create_app
 from messaging.console.views import BY_PROMETHEUS, ConsoleCluster
+from messaging.conventions.host_names import HostNames
 from messaging.errors import MessagingError
 from messaging.registry.client import RegistryClient
 from messaging.security import client_settings
@@ -64,9 +66,11 @@ def main() -> int:
         for fault in str(error).splitlines():
             _log.error("%s", fault)
         return 2
+    host_names = HostNames.from_variables(os.environ)
+    host_names = replace(host_names, names=(*host_names.names, socket.gethostname()))
     try:
         server = create_server(
-            create_app(clusters, path),
+            create_app(clusters, path, host_names),
             host="0.0.0.0",  # noqa: S104 - in a container the published port decides who gets here
             port=port,
             threads=THREADS,
@@ -90,7 +94,7 @@ def from_environment(environment: Mapping[str, str]) -> tuple[tuple[ConsoleClust
 
     An empty value counts as an absent one. The error lists all faults, one a line.
     """
-    faults: list[str] = []
+    faults = HostNames.from_variables(environment).faults()
     values = {name: value.strip() for name, value in environment.items() if value.strip()}
     if file := values.get(_FILE_VARIABLE):
         try:

@@ -17,6 +17,7 @@ from messaging.admin.dead_letters import SUFFIXES
 from messaging.admin.timed_reads import gather
 from messaging.console import metrics, views
 from messaging.console.views import ConsoleCluster, View
+from messaging.conventions.host_names import NAMES_VARIABLE, HostNames
 from messaging.texts.text import visible_in_json
 
 READS = ("GET", "HEAD")
@@ -33,7 +34,9 @@ HEADERS = {
 }
 
 
-def create_app(clusters: tuple[ConsoleCluster, ...], context_path: str = "") -> Flask:
+def create_app(
+    clusters: tuple[ConsoleCluster, ...], context_path: str = "", host_names: HostNames | None = None
+) -> Flask:
     """The WSGI application that shows `clusters` under `context_path`."""
     app = Flask(__name__, static_folder=None)
     app.jinja_env.trim_blocks = app.jinja_env.lstrip_blocks = True
@@ -55,6 +58,7 @@ def create_app(clusters: tuple[ConsoleCluster, ...], context_path: str = "") -> 
             "api": _api_address(context_path),
         }
     )
+    app.before_request(partial(_refuse_foreign_host, host_names or HostNames()))
     app.before_request(_refuse_all_but_reads)
     app.after_request(lambda response: response.headers.update(HEADERS) or response)
     app.register_error_handler(HTTPException, _failed)
@@ -95,6 +99,18 @@ def _addresses(clusters: dict[str, ConsoleCluster], context_path: str) -> Bluepr
     # The console's own health: it must not be restarted because a broker is down.
     add("/actuator/health", "health", lambda: {"status": "UP"})
     return pages
+
+
+def _refuse_foreign_host(host_names: HostNames) -> Response | None:
+    """Answers in plain text, because the error page names the clusters."""
+    host = request.headers.get("Host", "")
+    if request.endpoint == "console.health" or host_names.allows(host):
+        return None
+    advice = (
+        f"The console does not answer under the name {host.partition(':')[0]!r}. To allow it, add it to "
+        f"messaging:ui.otherNames, or to {NAMES_VARIABLE} if you run the console without a stack.\n"
+    )
+    return Response(advice, 403, mimetype="text/plain")
 
 
 def _refuse_all_but_reads() -> None:
