@@ -4,7 +4,7 @@ So two containers of a service never stop together or race to create their share
 runs right after an update can reach them.
 """
 
-from typing import Any
+from typing import Any, NamedTuple
 
 from components.dynamic.advice import docker
 from components.dynamic.provider import DynamicResource, EmptyProvider, Refusal, notify_waiting
@@ -14,6 +14,16 @@ from messaging.waiting import until
 
 READY_SECONDS = 180.0
 PROGRESS_SECONDS = 30.0
+
+
+class _State(NamedTuple):
+    health: str
+    restarts: int = 0
+
+    @property
+    def restarts_text(self) -> str:
+        times = "once" if self.restarts == 1 else f"{self.restarts} times"
+        return f", and has restarted {times}" if self.restarts else ""
 
 
 class ContainerHealthyProvider(EmptyProvider):
@@ -26,16 +36,19 @@ class ContainerHealthyProvider(EmptyProvider):
         name = str(news["container"])
         seconds = float(news.get("timeoutSeconds", READY_SECONDS))
         state = until(
-            lambda: _health(name, news["dockerHost"]),
-            done=lambda state: state == "healthy",
+            lambda: _state(name, news["dockerHost"]),
+            done=lambda state: state.health == "healthy",
             seconds=seconds,
-            progress=lambda state, waited: notify_waiting(f"for {name}", waited, f"it is {state}"),
+            progress=lambda state, waited: notify_waiting(
+                f"for {name}", waited, f"it is {state.health}{state.restarts_text}"
+            ),
             every=PROGRESS_SECONDS,
         )
-        if state != "healthy":
+        if state.health != "healthy":
             raise Refusal(
                 phrase(
-                    f"{name} is {state} {seconds:.0f} s after its start, so the update stops here. "
+                    f"{name} is {state.health} {seconds:.0f} s after its start{state.restarts_text}, "
+                    "so the update stops here. "
                     f"Its log says why: {docker(news['dockerHost'])} logs {name} --tail 50. "
                     "Then run the same command again. A host that is only slow needs a longer ",
                     stack_key("cluster.readyTimeout"),
@@ -47,9 +60,10 @@ class ContainerHealthy(DynamicResource, provider=ContainerHealthyProvider):
     """A healthy container."""
 
 
-def _health(name: str, docker_host: str) -> str:
+def _state(name: str, docker_host: str) -> _State:
     try:
         with connected(docker_host) as client:
-            return health(client, name) or "without a health check"
+            restarts = client.inspect_container(name).get("RestartCount", 0)
+            return _State(health(client, name) or "without a health check", restarts)
     except DockerEngineError as error:
-        return f"unreachable ({error})"
+        return _State(f"unreachable ({error})")

@@ -26,6 +26,9 @@ _FORWARD_CONNECT_MS = 2000
 _FORWARD_READ_MS = 2 * _STORE_TIMEOUT_MS + 1000
 """A write waits for its acknowledgement, and then until it is read back. With the time to connect, this stays
 below the 20 s of our client and the 60 s of the load balancer, so the client gets an error code."""
+_SHORTEST_START_SECONDS = 300
+"""The built registry ends a start that takes longer than this and than ``cluster.readyTimeout``. So a stack
+can shorten that timeout for its brokers without replacing its registries."""
 _RULES = (
     *(
         AclRule(own_users.REGISTRY, rights.TOPIC, SCHEMAS_TOPIC, operation, rights.PREFIXED)
@@ -137,6 +140,9 @@ def _registry(
     }
     if is_confluent:
         variables |= _confluent_timeouts(settings)
+    else:
+        seconds = max(_SHORTEST_START_SECONDS, settings.cluster.ready_timeout_seconds)
+        variables["SCHEMA_REGISTRY_KAFKASTORE_INIT_TIMEOUT_MS"] = str(seconds * 1000)
     if _skips_rebalance_delays(settings):
         variables["SCHEMA_REGISTRY_OPTS"] = "-Dapicurio.kafkasql.consumer.group.protocol=consumer"
     if secure:

@@ -118,7 +118,7 @@ class ClusterArgs(TypedDict, total=False):
     data_folder: str | None
     """A folder on a mounted disk of the Docker host, in which the Kafka nodes keep their data."""
     ready_timeout: str | None
-    """How long `pulumi up` waits for Kafka while nothing improves, and for the Schema Registry."""
+    """How long `pulumi up` waits for Kafka while nothing improves, and for the Schema Registry. The built registry restarts if it is not ready after this time, but not before 5 minutes; so a change above `5m` replaces it."""
     settings: Mapping[str, str | int | float | bool] | None
     """See docs/configuration.md."""
     nodes: Mapping[int | str, ClusterNodesArgs] | None
@@ -210,7 +210,7 @@ class UiArgs(TypedDict, total=False):
     memory: str | None
     """Memory limit of its container."""
     other_names: Sequence[str] | None
-    """Further names under which Kafka UI answers."""
+    """Further names under which the web page answers."""
 
 
 MonitoringReceiversArgs = TypedDict("MonitoringReceiversArgs", {

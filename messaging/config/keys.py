@@ -158,7 +158,9 @@ KEYS = (  # a table is easier to read than five lines for each key
         "a folder on a [mounted disk](disks.md) of the Docker host, in which the Kafka nodes keep their data",
         follows="Docker's own disk"),
     Key("cluster.readyTimeout", DURATION,
-        "how long `pulumi up` waits for Kafka while nothing improves, and for the Schema Registry", "3m"),
+        "how long `pulumi up` waits for Kafka while nothing improves, and for the Schema Registry. "
+        "The built registry restarts if it is not ready after this time, but not before 5 minutes; "
+        "so a change above `5m` replaces it", "3m"),
     Key("cluster.settings", _SETTINGS, "see [below](#settings-of-kafka)"),
     Key("cluster.nodes.N.advertisedHost", HOST, "the advertised host of broker N", follows="the common one"),
     Key("cluster.nodes.N.port", integer(1024, HIGHEST_PORT),
@@ -236,7 +238,7 @@ KEYS = (  # a table is easier to read than five lines for each key
         "the host on which the web page and monitoring run", follows="the first host"),
     Key("ui.memory", size(64), "memory limit of its container", 0, follows="`1g`, of the console `128m`"),
     Key("ui.otherNames", texts("host names", r"\w[\w.-]*", example="[kafka.example.org]"),
-        "further names under which [Kafka UI](console.md#the-console-or-kafka-ui) answers"),
+        "further names under which [the web page](console.md#host-names) answers"),
     Key("monitoring.enabled", TRUTH, "whether [monitoring](monitoring.md) runs",
         {"dev": False, "prod": True}),
     Key("monitoring.retention", DURATION, "how long metrics are kept", {"dev": "2d", "prod": "15d"}),

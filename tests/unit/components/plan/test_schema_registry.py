@@ -57,3 +57,19 @@ def test_a_write_to_confluents_registry_outlasts_a_lost_broker_and_ends_before_t
 
     assert store > int(variables["KAFKA_BROKER_SESSION_TIMEOUT_MS"])
     assert 2 * store < read < CLIENT_TIMEOUT_MS - connect
+
+
+def test_a_long_ready_timeout_reaches_the_built_registry_and_changes_no_other_container(load):
+    usual = containers(load(**STACKS["dev"]))
+
+    patient = containers(load(**STACKS["dev"], cluster={"readyTimeout": "15m"}))
+
+    (registry,) = (container for container in patient if container not in usual)
+    assert registry.environment["SCHEMA_REGISTRY_KAFKASTORE_INIT_TIMEOUT_MS"] == "900000"
+
+
+@pytest.mark.parametrize("timeout", ["60s", "5m"])
+def test_a_ready_timeout_of_up_to_five_minutes_changes_no_container(load, timeout):
+    changed = load(**STACKS["dev"], cluster={"readyTimeout": timeout})
+
+    assert containers(changed) == containers(load(**STACKS["dev"]))
