@@ -118,7 +118,7 @@ class ClusterArgs(TypedDict, total=False):
     data_folder: str | None
     """A folder on a mounted disk of the Docker host, in which the Kafka nodes keep their data."""
     ready_timeout: str | None
-    """How long `pulumi up` waits for Kafka while nothing improves, and for the Schema Registry. The built registry restarts if it is not ready after this time, but not before 5 minutes; so a change above `5m` replaces it."""
+    """How long `pulumi up` waits for Kafka while nothing improves, and for the Schema Registry."""
     settings: Mapping[str, str | int | float | bool] | None
     """See docs/configuration.md."""
     nodes: Mapping[int | str, ClusterNodesArgs] | None

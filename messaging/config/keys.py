@@ -158,9 +158,7 @@ KEYS = (  # a table is easier to read than five lines for each key
         "a folder on a [mounted disk](disks.md) of the Docker host, in which the Kafka nodes keep their data",
         follows="Docker's own disk"),
     Key("cluster.readyTimeout", DURATION,
-        "how long `pulumi up` waits for Kafka while nothing improves, and for the Schema Registry. "
-        "The built registry restarts if it is not ready after this time, but not before 5 minutes; "
-        "so a change above `5m` replaces it", "3m"),
+        "how long `pulumi up` waits for Kafka while nothing improves, and for the Schema Registry", "3m"),
     Key("cluster.settings", _SETTINGS, "see [below](#settings-of-kafka)"),
     Key("cluster.nodes.N.advertisedHost", HOST, "the advertised host of broker N", follows="the common one"),
     Key("cluster.nodes.N.port", integer(1024, HIGHEST_PORT),
