@@ -54,9 +54,19 @@ class Certificates(pulumi.ComponentResource):
     """Every container depends on these."""
 
     def __init__(
-        self, name: str, plan: PlatformPlan, users: Iterable[str], hosts: DockerHosts, prefix: str = ""
+        self,
+        name: str,
+        plan: PlatformPlan,
+        users: Iterable[str],
+        hosts: DockerHosts,
+        prefix: str = "",
+        *,
+        record: Mapping[str, Any],
     ) -> None:
-        """Declares the certificates of all containers, and a login for each of ``users``."""
+        """Declares the certificates of all containers, and a login for each of ``users``.
+
+        ``record`` becomes the component's outputs, which a recovery brings back with the secrets.
+        """
         options = pulumi.ResourceOptions.merge(hosts.options, pulumi.ResourceOptions(depends_on=hosts.ready))
         super().__init__(tokens.CERTIFICATES, name, None, options)
         self._providers = hosts.providers
@@ -82,7 +92,7 @@ class Certificates(pulumi.ComponentResource):
         for blueprint in plan.containers:
             if blueprint.user:
                 self._write_files(blueprint)
-        self.register_outputs({})
+        self.register_outputs(record)
 
     @property
     def exports(self) -> dict[str, Any]:

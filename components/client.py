@@ -152,12 +152,15 @@ class Client(pulumi.ComponentResource):
             for right, streams in used.items()
             for stream in streams
         ]
-        named = set(rights.rules(entries, users))
+        wide = applications.transactions.wide
+        named = set(rights.rules(entries, users, wide=wide))
         deleted_with = applications.users
         acls: dict[rights.AclRule, pulumi.Resource] = {}
 
         def grant() -> None:
-            rules = sorted((named | rights.of_prefixes(declarations.entries, users, [service])) - acls.keys())
+            prefixed = rights.of_prefixes(declarations.entries, users, [service], wide=wide)
+            rules = sorted((named | prefixed) - acls.keys())
+            applications.transactions.warn_of_shared_ids(rules)
             own_acls = applications.own_acls(rules) if applications.own_acls else []
             options = pulumi.ResourceOptions(parent=self, deleted_with=deleted_with, depends_on=own_acls)
             acls.update({rule: acl(rule, principal(rule.user), options, target.prefix) for rule in rules})

@@ -18,6 +18,7 @@ from components.moves import tracker
 from components.plan import teams as team_plan
 from components.plan.client import ClientAddresses
 from components.runtime import own_topics, program_end, sdk
+from components.transaction_rights import TransactionRights
 from messaging.errors import MessagingError
 from messaging.registry.check import subject_to_inputs
 from messaging.registry.subject import Subject as DeclaredSubject
@@ -60,6 +61,7 @@ class Applications:
     """ACLs in the stack's own cluster are ``deleted_with`` it. In a shared one, Pulumi must delete each."""
     own_acls: Callable[[Sequence[AclRule]], list[pulumi.Resource]] | None = None
     """Returns the ACLs that this program needs itself before it grants rules. None for a super user."""
+    transactions: TransactionRights = field(default_factory=TransactionRights)
 
 
 @dataclass(kw_only=True, eq=False)

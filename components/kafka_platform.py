@@ -175,6 +175,7 @@ class KafkaPlatform(pulumi.ComponentResource):
                 acting=settings.security.acting,
                 principal="User:{}".format if parts.users else None,
                 users=parts.users,
+                transactions=parts.transactions,
             )
         elif existing := settings.existing:
             promises = existing_cluster.promises(settings)
@@ -188,6 +189,7 @@ class KafkaPlatform(pulumi.ComponentResource):
                 trust=existing.credentials.trust if existing.credentials else "",
                 principal=existing.principal if existing.has_rights else None,
                 own_acls=parts.rights.before_client if parts.rights else None,
+                transactions=parts.transactions,
             )
         return Declarations(
             platform=self,

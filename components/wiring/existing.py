@@ -6,6 +6,7 @@ from components.event_stream import StreamCatalogue, StreamTarget, make_streams
 from components.existing_cluster import ExistingCluster
 from components.plan import existing_cluster
 from components.services import Foundation, declare_services
+from components.transaction_rights import TransactionRights
 from components.wiring.parts import Parts, Scope, cover_later_streams
 from messaging.config.existing_cluster import ExistingClusterSettings
 from messaging.config.settings import RegistryAccess, Settings
@@ -53,11 +54,13 @@ def declare(
             )
         )
     acls = None
+    transactions = TransactionRights.of_existing_cluster(settings)
     if existing.has_rights:
         users = {service: service for service in rights.services_in(catalogue)}
-        rules = rights.rules(catalogue.entries, users, catalogue.services)
+        rules = rights.rules(catalogue.entries, users, catalogue.services, wide=transactions.wide)
+        transactions.warn_of_shared_ids(rules)
         acls = Rights(f"{prefix}rights", cluster, existing, rules, prefix, platform=parent)
-        cover_later_streams(acls, users, rules, catalogue, scope)
+        cover_later_streams(acls, users, rules, catalogue, scope, wide=transactions.wide)
     exports = {
         **plan.service_outputs,
         "bootstrapServers": existing.brokers,
@@ -71,6 +74,7 @@ def declare(
         cluster=cluster,
         target=target,
         exports=exports,
+        transactions=transactions,
         hosts=hosts,
         rights=acls,
     )

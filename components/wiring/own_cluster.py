@@ -17,6 +17,7 @@ from components.runtime import program_end
 from components.runtime.options import declared_later
 from components.schema_registry import SchemaRegistry
 from components.services import Foundation, declare_services
+from components.transaction_rights import TransactionRights
 from components.wiring.parts import Parts, Scope, cover_later_streams
 from messaging.config.settings import Settings
 from messaging.conventions.naming import CANARY, LOAD_BALANCER, SCHEMA_REGISTRY
@@ -37,6 +38,7 @@ def declare(settings: Settings, catalogue: Catalogue, scope: Scope) -> Parts:
     security = settings.security
     services = (*scope.services, *rights.services_in(catalogue))
     users = rights.users(catalogue.entries, security.acting, services) if security.has_users else {}
+    transactions = TransactionRights.of_own_cluster(settings, users.values(), prefix)
     if security.is_on:
         # Imported here: cryptography is slow to load, and only secured platforms need it.
         from components.certificates import Certificates, check_given_certificate
@@ -53,7 +55,9 @@ def declare(settings: Settings, catalogue: Catalogue, scope: Scope) -> Parts:
         hosts = DockerHosts(f"{prefix}docker", plan, parent, after_checks)
         certificates = None
         if security.is_on:
-            certificates = Certificates(f"{prefix}certificates", plan, users, hosts, prefix)
+            certificates = Certificates(
+                f"{prefix}certificates", plan, users, hosts, prefix, record=transactions.record
+            )
         files = certificates.files if certificates else []
         # The load balancer must serve leaving brokers until they are empty.
         after = [*hosts.ready, streams.checked]
@@ -85,7 +89,8 @@ def declare(settings: Settings, catalogue: Catalogue, scope: Scope) -> Parts:
     logins = files
     accounts = None
     if certificates and security.has_users:
-        rules = rights.rules(catalogue.entries, users, catalogue.services)
+        rules = rights.rules(catalogue.entries, users, catalogue.services, wide=transactions.wide)
+        transactions.warn_of_shared_ids(rules)
         accounts = Users(
             f"{prefix}users",
             cluster,
@@ -95,7 +100,7 @@ def declare(settings: Settings, catalogue: Catalogue, scope: Scope) -> Parts:
             prefix=prefix,
             parent=parent,
         )
-        cover_later_streams(accounts, users, rules, catalogue, scope)
+        cover_later_streams(accounts, users, rules, catalogue, scope, wide=transactions.wide)
         logins = [*files, *accounts.service_acls]
     registry_args = hosts.service(SCHEMA_REGISTRY, *logins, *cluster.started)
     registry = SchemaRegistry(f"{prefix}schema-registry", registry_args, hosts.options, [cluster.ready])
@@ -132,6 +137,7 @@ def declare(settings: Settings, catalogue: Catalogue, scope: Scope) -> Parts:
         cluster=cluster,
         target=target,
         exports=plan.outputs | client.network_outputs(plan) | (certificates.exports if certificates else {}),
+        transactions=transactions,
         hosts=hosts,
         certificates=certificates,
         users=accounts,

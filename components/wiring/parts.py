@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from components.kafka_cluster import KafkaCluster
     from components.plan.platform import PlatformPlan
     from components.team import Team
+    from components.transaction_rights import TransactionRights
     from messaging.config.settings import Settings
     from messaging.streams.model import Catalogue, StreamEntry
 
@@ -61,6 +62,7 @@ class Parts:
     cluster: KafkaCluster | ExistingCluster
     target: StreamTarget
     exports: Mapping[str, Any]
+    transactions: TransactionRights
     hosts: DockerHosts | None = None
     certificates: Certificates | None = None
     users: Users | None = None
@@ -81,12 +83,14 @@ def cover_later_streams(
     granted: Sequence[rights.AclRule],
     catalogue: Catalogue,
     scope: Scope,
+    *,
+    wide: Collection[str],
 ) -> None:
     """Extends the catalogue's prefixes to the dead letter queues of the program's streams."""
     if catalogue.services and (final_streams := scope.final_streams(catalogue)):
 
         def grant() -> None:
-            rules = rights.of_prefixes(final_streams(), users, catalogue.services)
+            rules = rights.of_prefixes(final_streams(), users, catalogue.services, wide=wide)
             grantor.grant(sorted(rules.difference(granted)))
 
         program_end.at_end(grant)

@@ -4,7 +4,7 @@ Kafka allows nothing by default, so these rules are all that exist. Rights to re
 describing.
 """
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from messaging.errors import MessagingError
@@ -69,12 +69,19 @@ def services_in(catalogue: Catalogue) -> list[str]:
 
 
 def rules(
-    streams: Iterable[StreamEntry], users: Mapping[str, str], services: Sequence[ServiceRights] = ()
+    streams: Iterable[StreamEntry],
+    users: Mapping[str, str],
+    services: Sequence[ServiceRights] = (),
+    *,
+    wide: Collection[str] = (),
 ) -> tuple[AclRule, ...]:
-    """All rules, sorted; ``users`` has the service of each user."""
+    """All rules, sorted; ``users`` has the service of each user.
+
+    The producers in ``wide`` may use every transactional id that begins with their name, even without a dash.
+    """
     entries = list(streams)
-    allowed = {rule for stream in entries for rule in _of_stream(stream)}
-    allowed.update(rule for service in services for rule in _of_service(service, entries))
+    allowed = {rule for stream in entries for rule in _of_stream(stream, wide)}
+    allowed.update(rule for service in services for rule in _of_service(service, entries, wide))
     return tuple(
         sorted(
             replace(rule, user=user)
@@ -86,11 +93,28 @@ def rules(
 
 
 def of_prefixes(
-    streams: Iterable[StreamEntry], users: Mapping[str, str], services: Sequence[ServiceRights]
+    streams: Iterable[StreamEntry],
+    users: Mapping[str, str],
+    services: Sequence[ServiceRights],
+    *,
+    wide: Collection[str],
 ) -> set[AclRule]:
     """Only the rules of ``services``, without those that the streams give by name."""
     unnamed = (replace(stream, produce=(), consume=(), repair=()) for stream in streams)
-    return set(rules(unnamed, users, services))
+    return set(rules(unnamed, users, services, wide=wide))
+
+
+def shared_transactional_ids(granted: Iterable[AclRule]) -> set[tuple[AclRule, str]]:
+    """Each rule that lets a service use the transactional ids of another one, with that other service."""
+    prefixes = [
+        rule
+        for rule in granted
+        if (rule.kind, rule.pattern) == (TRANSACTION, PREFIXED) and rule.name in {rule.user, f"{rule.user}-"}
+    ]
+    services = {rule.user for rule in prefixes}
+    return {
+        (rule, other) for rule in prefixes for other in services - {rule.user} if other.startswith(rule.name)
+    }
 
 
 def is_covered(stream: StreamEntry, prefixes: Iterable[str]) -> bool:
@@ -98,7 +122,9 @@ def is_covered(stream: StreamEntry, prefixes: Iterable[str]) -> bool:
     return stream.name.startswith(tuple(prefix.removesuffix("*") for prefix in prefixes))
 
 
-def _of_service(service: ServiceRights, streams: Iterable[StreamEntry]) -> Iterator[AclRule]:
+def _of_service(
+    service: ServiceRights, streams: Iterable[StreamEntry], wide: Collection[str]
+) -> Iterator[AclRule]:
     """The rights on a service's prefixes and groups."""
     name = service.name
     for kind, operation, resources in (
@@ -110,7 +136,7 @@ def _of_service(service: ServiceRights, streams: Iterable[StreamEntry]) -> Itera
             pattern = PREFIXED if resource.endswith("*") else LITERAL
             yield AclRule(name, kind, resource.removesuffix("*"), operation, pattern)
     if service.produce:
-        yield AclRule(name, TRANSACTION, name, "Write", PREFIXED)
+        yield from _of_producer(name, wide)
     if service.consume or service.repair:
         yield from _on_own_names(name, GROUP, "Read")
     # Kafka has no pattern for the end of a name, and a prefix would include the streams themselves.
@@ -118,15 +144,15 @@ def _of_service(service: ServiceRights, streams: Iterable[StreamEntry]) -> Itera
         if is_covered(stream, service.consume):
             yield from (AclRule(name, TOPIC, queue, "Write") for queue in stream.topic_names[1:])
         if is_covered(stream, service.repair) and stream.queues:
-            yield from _of_stream(replace(stream, produce=(), consume=(), repair=(name,)))
+            yield from _of_stream(replace(stream, produce=(), consume=(), repair=(name,)), wide)
 
 
-def _of_stream(stream: StreamEntry) -> Iterator[AclRule]:
+def _of_stream(stream: StreamEntry, wide: Collection[str]) -> Iterator[AclRule]:
     """The rights that a stream gives to services."""
     queues = stream.topic_names[1:]
     for service in stream.produce:
         yield AclRule(service, TOPIC, stream.name, "Write")
-        yield AclRule(service, TRANSACTION, service, "Write", PREFIXED)
+        yield from _of_producer(service, wide)
     for service in stream.consume:
         yield AclRule(service, TOPIC, stream.name, "Read")
         # a consumer writes dead letters
@@ -138,6 +164,14 @@ def _of_stream(stream: StreamEntry) -> Iterator[AclRule]:
         yield from _on_own_names(service, TRANSACTION, "Write")
     for service in {*stream.consume, *stream.repair}:
         yield from _on_own_names(service, GROUP, "Read")
+
+
+def _of_producer(service: str, wide: Collection[str]) -> Iterator[AclRule]:
+    """A producer's rights on transactional ids."""
+    if service in wide:
+        yield AclRule(service, TRANSACTION, service, "Write", PREFIXED)
+    else:
+        yield from _on_own_names(service, TRANSACTION, "Write")
 
 
 def _on_own_names(service: str, kind: str, operation: str) -> Iterator[AclRule]:

@@ -55,7 +55,9 @@ def test_repair_still_grants_the_acls_of_earlier_releases():
         ("Topic", "readings", "Write", "Literal"),
         ("TransactionalID", "support", "Write", "Prefixed"),
     }
-    assert released <= allowed([stream(produce=("support",), repair=("support",))], "support")
+    streams = [stream(produce=("support",), repair=("support",))]
+    granted = rights.rules(streams, {"support": "support"}, wide={"support"})
+    assert released <= {(rule.kind, rule.name, rule.operation, rule.pattern) for rule in granted}
 
 
 def test_consumer_gets_only_the_groups_that_are_named_after_it():
