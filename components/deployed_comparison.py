@@ -14,8 +14,9 @@ from components.runtime import deployed
 from messaging.config.settings import Settings
 from messaging.conventions import kafka_objects, tokens
 from messaging.conventions.naming import MONITORING
+from messaging.kafka.findings import with_stack
 from messaging.report import partitions, retention
-from messaging.streams.model import TopicSpec
+from messaging.streams.model import StreamEntry, TopicSpec
 
 
 def with_brokers(settings: Settings) -> Settings:
@@ -94,3 +95,15 @@ def warn_of_containers(plan: PlatformPlan, prefix: str) -> None:
     name = f"{prefix}{MONITORING}"
     if MONITORING not in plan.services and deployed.has(tokens.MONITORING, name):
         pulumi.log.warn(f"{retention.LESS}monitoring.enabled true -> false deletes all metrics and silences")
+
+
+def warn_of_routes(settings: Settings, streams: Iterable[StreamEntry]) -> None:
+    """Warns of each stream that the bridge stops filling, because its queued messages are then lost."""
+    file = deployed.uploaded_file(bridge.container_name(settings), service_settings.FILE)
+    for stream, pattern in bridge.dropped_routes(file, streams if settings.mqtt else ()).items():
+        warning = (
+            f"the bridge stops writing to {stream}: messages that the MQTT broker has acknowledged and still "
+            f"queues for {pattern} will not reach Kafka. Before this update, stop the devices that publish "
+            "there, and check with `messaging health` that the bridge is connected and not behind"
+        )
+        pulumi.log.warn(with_stack(warning, settings.owner.stack))

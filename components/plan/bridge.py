@@ -83,6 +83,16 @@ def unsaved_routes(deployed_file: str) -> tuple[Mapping[str, Any], ...]:
     return tuple(values.get("unsavedRoutes" if "stateFolder" in values else "routes", ()))
 
 
+def dropped_routes(deployed_file: str, streams: Iterable[StreamEntry]) -> dict[str, str]:
+    """Returns the deployed patterns whose queued messages none of ``streams`` would get, by former stream."""
+    patterns = {stream.name: stream.mqtt_topic for stream in streams if stream.mqtt_topic}
+    return {
+        route["stream"]: route["pattern"]
+        for route in json.loads(deployed_file or "{}").get("routes", ())
+        if route["stream"] not in patterns and route["pattern"] not in patterns.values()
+    }
+
+
 def client_id(settings: Settings) -> str:
     """Returns the name of the bridge's session at the MQTT broker."""
     chosen = settings.mqtt.client_id if settings.mqtt else ""

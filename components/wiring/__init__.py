@@ -4,9 +4,10 @@ import pulumi
 
 from components import deployed_changes, deployed_comparison, recovery
 from components.moves import tracker
+from components.runtime import passphrase, program_end
 from components.wiring import existing, own_cluster
 from components.wiring.parts import WHOLE_STACK, Parts, Scope
-from messaging.config.image_settings import release_warnings
+from messaging.config.image_settings import release_warning
 from messaging.config.settings import Settings
 from messaging.conventions import tokens
 from messaging.streams.model import Catalogue
@@ -18,13 +19,18 @@ def declare(settings: Settings, catalogue: Catalogue, scope: Scope = WHOLE_STACK
     settings = deployed_comparison.with_bridge_routes(deployed_comparison.with_brokers(settings))
     settings = deployed_changes.for_this_run(settings)
     recovery.warn_of_state(settings, is_recoverable=not scope.is_user_program)
-    for warning in release_warnings(settings.images):
+    passphrase.warn_if_empty()
+    if warning := release_warning(settings.images, settings.owner.stack, are_arguments=scope.is_user_program):
         pulumi.log.warn(warning)
     if settings.existing:
         parts = existing.declare(settings, settings.existing, catalogue, scope)
     else:
         parts = own_cluster.declare(settings, catalogue, scope)
     deployed_comparison.warn_of_containers(parts.plan, scope.prefix)
+    if final_streams := scope.final_streams(catalogue):
+        program_end.at_end(lambda: deployed_comparison.warn_of_routes(settings, final_streams()))
+    else:
+        deployed_comparison.warn_of_routes(settings, catalogue.entries)
     return parts
 
 

@@ -6,12 +6,12 @@ from typing import Any
 
 import messaging
 from messaging import own_image
-from messaging.config import keys
+from messaging.config import keys, site
 from messaging.config.fields import Section
 from messaging.config.keys import CONSOLE, REGISTRY
 from messaging.config.sources import PINS_FILE, SITE_FILE, Sources
 from messaging.texts.documents import read_yaml_file
-from messaging.texts.phrases import for_any_program, phrase, stack_key
+from messaging.texts.phrases import for_platform, join_phrases, phrase, stack_key
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -35,6 +35,8 @@ class Images:
     mosquitto: str = ""
     python: str = ""
     """The public image on which ``pulumi up`` builds the project's own; empty if it builds none."""
+    built_console: str = ""
+    """The console's image according to the site file; empty if this machine has built none."""
 
     @property
     def registry_is_confluent(self) -> bool:
@@ -78,20 +80,36 @@ def read_images(
     return {role: image for role, image in images.items() if image}
 
 
-def release_warnings(images: Images) -> list[str]:
-    """Return a warning for each of the project's own images that another release has built."""
-    return [
-        for_any_program(
-            phrase(
-                f"the image {image} is not of this release, {own_image.VERSION}: its programs may ignore or "
-                "refuse this release's settings. Renew it, and ",
-                stack_key(f"images.{role}"),
-                " if that is set: see docs/upgrading.md#named-images",
-            )
-        )
-        for role, image in ((CONSOLE, images.ui), (keys.SERVICES, images.services))
-        if own_image.is_of_another_release(image)
-    ]
+def release_warning(images: Images, stack: str, *, are_arguments: bool) -> str:
+    """Say how to renew the project's own images that another release has built; empty if there are none.
+
+    ``are_arguments`` if a ``KafkaPlatform`` names the images, and not the stack's file.
+    """
+    own = {CONSOLE: images.ui, keys.SERVICES: images.services, keys.MOSQUITTO: images.mosquitto}
+    outdated = {f"images.{role}": own[role] for role in own if own_image.is_of_another_release(own[role])}
+    if not outdated:
+        return ""
+    warning = phrase(
+        f"these images are not of this release, {own_image.VERSION}, and may ignore or refuse its settings: ",
+        join_phrases(", ", (phrase(f"{image} (", stack_key(key), ")") for key, image in outdated.items())),
+        ". ",
+        _renewal(outdated, images.built_console, stack, are_arguments=are_arguments),
+    )
+    return for_platform(warning) if are_arguments else warning
+
+
+def _renewal(outdated: Mapping[str, str], built: str, stack: str, *, are_arguments: bool) -> str:
+    """Advise the tag of the image that is ``built`` here for the ``outdated`` ones, which are by key."""
+    tag = built.rpartition(":")[2]
+    if not tag.startswith(f"{own_image.VERSION}-"):
+        return "This machine has not built the new ones: see docs/upgrading.md#named-images"
+    renewed = {key: f"{image.partition('@')[0].rpartition(':')[0]}:{tag}" for key, image in outdated.items()}
+    namespace = built.rpartition("/")[0]
+    mirrored = sorted({image for image in renewed.values() if image.rpartition("/")[0] != namespace})
+    push = f"First push {built} as {' and '.join(mirrored)}. " if mirrored else ""
+    if are_arguments:
+        return f"{push}Give them the tag {tag}"
+    return phrase(f"{push}To renew them, run:\n", site.set_commands(renewed, stack))
 
 
 def _packaged(role: str) -> str:

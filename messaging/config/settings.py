@@ -278,6 +278,7 @@ def read(sources: Sources) -> Settings:
             services=images.get(keys.SERVICES, ""),
             mosquitto=images.get(keys.MOSQUITTO, ""),
             python=images.get(keys.PYTHON, ""),
+            built_console=site["images"][CONSOLE],
         ),
         host=all_hosts[0],
         other_hosts=all_hosts[1:],

@@ -25,7 +25,7 @@ def warning(values: Mapping[str, str], stack: str) -> str:
     return (
         f"the stack {stack} takes settings from .site.yaml, which other operators and CI do not have. If "
         f"this machine deploys the stack, move them to Pulumi.{stack}.yaml and commit that file:\n"
-        f"{_commands(own, stack)}"
+        f"{set_commands(own, stack)}"
     )
 
 
@@ -46,9 +46,9 @@ def refusal(values: Mapping[str, str], deployed: Mapping[str, str], stack: str) 
         f"Pulumi.{stack}.yaml leaves {', '.join(deployed)} to .site.yaml, and this machine has other values "
         "than the deployed ones, which would restart containers. Choose, and commit that file. To keep what "
         "is deployed:\n",
-        _commands(deployed, stack),
+        set_commands(deployed, stack),
         "\nTo deploy this machine's values:\n",
-        _commands(here, stack),
+        set_commands(here, stack),
         "\n",
     )
 
@@ -57,7 +57,8 @@ def _repository(image: str) -> str:
     return image.rpartition(":")[0]
 
 
-def _commands(values: Mapping[str, str], stack: str) -> str:
+def set_commands(values: Mapping[str, str], stack: str) -> str:
+    """The commands that write values to the stack's file, one on each line."""
     return join_phrases(
         "\n",
         (

@@ -1,0 +1,36 @@
+"""Warns of secrets in a stack's file that only the empty passphrase protects."""
+
+import os
+from contextlib import suppress
+
+import pulumi
+
+from components.runtime import sdk
+from messaging.errors import CommandError
+from messaging.stack.project import read_mapping
+from messaging.stack.state_file import find_project
+from messaging.workspace.stack_files import file_name
+
+
+def warn_if_empty() -> None:
+    """Warns if everybody who has the stack's file can decrypt the secrets in it."""
+    # An inline program has its caller's variables, not the stack's.
+    if os.environ.get("PULUMI_CONFIG_PASSPHRASE") != "" or sdk.is_inline():
+        return
+    stack = pulumi.get_stack()
+    with suppress(CommandError):
+        content = read_mapping(find_project() / file_name(stack))
+        secrets = [key for key, value in (content.get("config") or {}).items() if _has_secret(value)]
+        if secrets and "encryptionsalt" in content:  # a stack with a key service has no salt
+            pulumi.log.warn(
+                f"the passphrase of the stack {stack} is empty, so everybody who has {file_name(stack)} can "
+                f"read {', '.join(secrets)}. Choose one with `pulumi stack change-secrets-provider "
+                f"passphrase --stack {stack}`, and then set PULUMI_CONFIG_PASSPHRASE to it. If you have "
+                "shared or committed that file, change these secrets, too"
+            )
+
+
+def _has_secret(value: object) -> bool:
+    if isinstance(value, dict):
+        return value.keys() == {"secure"} or any(map(_has_secret, value.values()))
+    return isinstance(value, list) and any(map(_has_secret, value))
