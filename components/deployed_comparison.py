@@ -37,6 +37,17 @@ def with_brokers(settings: Settings) -> Settings:
     )
 
 
+def with_broker_ports(settings: Settings) -> Settings:
+    """Adds to the settings the ports of the deployed brokers."""
+    nodes = (
+        node
+        for ready in deployed.all_of(tokens.CLUSTER_READY)
+        for node in deployed.revealed(ready).get("nodes", ())
+    )
+    ports = {node["name"]: int(node["port"]) for node in nodes if node.get("port")}
+    return replace(settings, cluster=replace(settings.cluster, deployed_ports=ports))
+
+
 def with_bridge_routes(settings: Settings) -> Settings:
     """Adds to the settings the routes of an earlier bridge that had no volume on which to save them."""
     if not settings.mqtt:

@@ -3,12 +3,12 @@
 Every address is known before any container exists, so no container depends on another's output.
 """
 
-from collections.abc import Iterator
-from dataclasses import dataclass
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
 
 from components.plan import listeners
 from messaging.config.cluster_settings import round_robin
-from messaging.config.hosts import Host
+from messaging.config.hosts import Host, is_loopback
 from messaging.config.keys import PROXY
 from messaging.config.security import DONE, OPEN, PLAIN, SWITCHED, Security
 from messaging.config.settings import Settings
@@ -19,6 +19,8 @@ _FEWEST_DURABLE = 3
 """The number of bootstrap brokers in production, which needs three replicas."""
 _FEWEST = 2
 """The number of bootstrap brokers elsewhere: two, so that either may be down."""
+_EVERYWHERE = {"0.0.0.0", "::"}  # noqa: S104 - only compared
+"""The bind addresses that include the loopback address, on which JMX is published."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -133,10 +135,13 @@ class Topology:
 
 def plan(settings: Settings) -> Topology:
     """Returns the nodes that the settings describe."""
+    nodes = [*_controllers(settings)]
+    for broker in _brokers(settings):
+        nodes.append(_off_taken_ports(broker, nodes, settings))
     return Topology(
         cluster_id=settings.owner.cluster_id(),
         network=settings.owner.name(f"iot-platform-{settings.environment}"),
-        nodes=(*_controllers(settings), *_brokers(settings)),
+        nodes=tuple(nodes),
         security=settings.security,
         hosts_step=settings.hosts_step,
         fewest_brokers=_FEWEST_DURABLE if settings.deployment.durable else _FEWEST,
@@ -174,6 +179,27 @@ def _brokers(settings: Settings) -> Iterator[Node]:
             host=address.host if settings.other_hosts else settings.host,
             **_between_hosts(number, settings),
         )
+
+
+def _off_taken_ports(broker: Node, earlier: Sequence[Node], settings: Settings) -> Node:
+    """Moves a broker's default ports if an earlier node on its host has them for JMX.
+
+    Only a real collision moves a port: deployed brokers have the same numbers where they do not collide.
+    """
+    address = settings.cluster.addresses[broker.id - 1]
+    taken = {node.jmx_port for node in earlier if node.host.name == broker.host.name}
+    if broker.jmx_port in taken and not address.is_jmx_port_chosen:
+        broker = replace(broker, jmx_port=broker.jmx_port + ports.JMX_DETOUR)
+    if address.is_port_chosen or is_proxied(settings):
+        return broker
+    bound = broker.host.bind_address
+    is_beside_jmx = settings.security.step != DONE and (is_loopback(bound) or bound in _EVERYWHERE)
+    detour = broker.external_port + ports.BROKER_DETOUR
+    # The port stays when the collision ends, as it does once a secured cluster closes its plaintext ports.
+    has_moved = settings.cluster.deployed_ports.get(broker.name) in {detour, detour + listeners.OPERATOR}
+    if has_moved or (is_beside_jmx and broker.external_port in taken):
+        return replace(broker, external_port=detour)
+    return broker
 
 
 def _controllers(settings: Settings) -> Iterator[Node]:

@@ -17,6 +17,7 @@ def declare(settings: Settings, catalogue: Catalogue, scope: Scope = WHOLE_STACK
     """Declares a platform with its own cluster, or on the existing one that the settings name."""
     _track(settings, catalogue, scope)
     settings = deployed_comparison.with_bridge_routes(deployed_comparison.with_brokers(settings))
+    settings = deployed_comparison.with_broker_ports(settings)
     settings = deployed_changes.for_this_run(settings)
     recovery.warn_of_state(settings, is_recoverable=not scope.is_user_program)
     passphrase.warn_if_empty()

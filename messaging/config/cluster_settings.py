@@ -39,6 +39,8 @@ class BrokerAddress:
     jmx_port: int
     rack: str
     host: Host = field(default_factory=Host)
+    is_port_chosen: bool = False
+    is_jmx_port_chosen: bool = False
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -59,6 +61,8 @@ class OwnClusterSettings:
     data_folder: str = ""
     node_folders: Mapping[str, str] = field(default_factory=dict)
     """The data folders of single nodes, by id."""
+    deployed_ports: Mapping[str, int] = field(default_factory=dict)
+    """The port at which Pulumi reaches each deployed broker, by the broker's name."""
 
     def folder_of(self, node_id: int, host: Host) -> str:
         """Return the folder that is chosen for a node's data; empty for a plain volume."""
@@ -264,6 +268,8 @@ def _addresses(
             advertised_host=advertised,
             port=node.get("port") or ports.broker(number),
             jmx_port=node.get("jmxPort") or ports.FIRST_JMX + number - 1,
+            is_port_chosen=bool(node.get("port")),
+            is_jmx_port_chosen=bool(node.get("jmxPort")),
             rack=node.get("rack") or host.name or (f"rack-{number}" if deployment.durable else ""),
         )
         addresses.append(address)

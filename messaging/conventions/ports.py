@@ -8,6 +8,10 @@ FIRST_PROXIED = 9201
 FIRST_JMX = 9101
 FIRST_CONTROLLER_JMX = 9111
 """For controllers that are not brokers."""
+BROKER_DETOUR = 400
+"""Added to a broker's default port if a node has that for JMX, as happens from the ninth broker on."""
+JMX_DETOUR = 600
+"""Added to a broker's default JMX port if a controller has that, as happens from the eleventh broker on."""
 FIRST_PEER = 29_092
 """On several hosts, each node has its own port for other brokers, the same inside and outside."""
 FIRST_VOTER = 29_292
