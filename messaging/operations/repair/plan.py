@@ -60,6 +60,13 @@ class Restart(RepairStep):
 
 
 @dataclass(frozen=True)
+class RestartExporters(RepairStep):
+    """Restarts node exporters, so that they measure the disks that are mounted now."""
+
+    names: Sequence[str]
+
+
+@dataclass(frozen=True)
 class RevertSetting(RepairStep):
     """Reverts a setting of one broker, or of all."""
 
@@ -253,6 +260,8 @@ def describe(*steps: RepairStep) -> Iterator[str]:  # noqa: C901 - one case for 
                 yield f"connect {name} to the network {', '.join(networks)}"
             case Restart(name, kind):
                 yield f"restart {name} ({kind})"
+            case RestartExporters(names):
+                yield from (f"restart {name}, so that it measures the mounted disk" for name in names)
             case RevertSetting(subject, change) | RevertLevel(subject, change):
                 values = f"{change.actual or 'not set'} -> {change.declared or 'not set'}"
                 yield f"revert {change.name} of {subject}: {values}"

@@ -27,6 +27,7 @@ from messaging.operations.repair import (
     plan,
 )
 from messaging.operations.repair.loss import Key, Loss, assess, electable, leaderless
+from messaging.operations.repair.remounted_disks import stale_exporters
 from messaging.report.preview import CREATE, DELETE, REPLACE, UPDATE
 from messaging.stack import Stack, declared, platforms, pulumi_cli
 from messaging.stack.containers import StackContainers, unanswered
@@ -103,6 +104,8 @@ def prepare(
             "left to `pulumi up --stack %s`: %s", stack.name, short_list([item.name for item in missing])
         )
         steps = plan.plan_repair(state, replace(damage, missing=()))
+    if exporters := stale_exporters(containers, state.declared.folders, stopped, missing):
+        steps.append(plan.RestartExporters(exporters))
     containers.confirm(state)
     return steps
 
@@ -114,6 +117,8 @@ def apply(step: plan.RepairStep, stack: Stack, containers: StackContainers) -> N
             curing.reconnect(step, containers)
         case plan.Restart(name):
             curing.restart(name, stack, containers)
+        case plan.RestartExporters(names):
+            containers.restart(names)
         case plan.RevertSetting(subject, change):
             curing.revert_setting(subject, change, containers)
         case plan.RevertLevel(subject, change):
