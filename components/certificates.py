@@ -30,6 +30,7 @@ OWN_DAYS = 3650
 """Validity of the internal certificates, which are never renewed. Their authority signs nothing else."""
 ENDS_FILE = "certificates.prom"
 """Prometheus metrics with the expiry time of each certificate that is renewed."""
+AUTHORITY_ENDS_FILE = "authorities.prom"
 _REGISTRY_TLS_PORT = ports.SCHEMA_REGISTRY + SECURE
 
 
@@ -78,6 +79,7 @@ class Certificates(pulumi.ComponentResource):
         self._security = plan.settings.security
         self.profile = plan.settings.security.profile
         self._expiring: dict[str, pulumi.Output[str]] = {}
+        self._authorities: dict[str, pulumi.Output[str]] = {}
         self._signer, *others = (self._authority(authority) for authority in self._security.authorities)
         self._trusted = pulumi.Output.concat(*(ca.certificate for ca in (self._signer, *others)))
         self.trust = pulumi.Output.from_input(self._security.given_trust or self._trusted)
@@ -113,7 +115,16 @@ class Certificates(pulumi.ComponentResource):
         common_name = f"{self._plan.topology.network} {name}"
         authority = Authority(f"{self._prefix}{name}-authority", {"commonName": common_name}, self._child)
         self.generated.append((authority, authority.key))
+        self._authorities[name] = authority.certificate
         return authority
+
+    def _authority_metrics(self, generated: Mapping[str, str]) -> str:
+        """Returns the expiry of the generated authorities, and of those behind a configured certificate."""
+        ends = {name: certificates.expires(text) for name, text in generated.items()}
+        security = self._security
+        if security.given and not has_stand_in((security.given, security.given_trust)):
+            ends[GIVEN_CERTIFICATE] = certificates.issuers_expire(security.given, security.given_trust)
+        return certificates.authority_metrics(ends)
 
     def _password(self, user: str) -> pulumi.Output[str]:
         password = Password(f"{self._prefix}{user}-password", {}, self._child)
@@ -175,6 +186,7 @@ class Certificates(pulumi.ComponentResource):
             files |= {OPERATORS_FILE: _passwords([operator]), USERS_FILE: _passwords(self.logins.values())}
         if blueprint.role == MONITORING:
             files[ENDS_FILE] = pulumi.Output.all(**self._expiring).apply(certificates.expiry_metrics)
+            files[AUTHORITY_ENDS_FILE] = pulumi.Output.all(**self._authorities).apply(self._authority_metrics)
         secrets = volume(
             f"{self._prefix}{name}-secrets{suffix}",
             blueprint.secrets_volume,

@@ -95,7 +95,7 @@ def _monitoring(name: str, args: ServiceArgs, base: Foundation) -> None:
     topics: pulumi.Input[Sequence[str]] = [topic.name for topic in base.plan.topics]
     if streams := base.final_streams:
         topics = program_end.value_at_end(lambda: [name for item in streams() for name in item.topic_names])
-    Monitoring(name, args, base.hosts.options, topics)
+    Monitoring(name, args, base.hosts.options, topics, base.plan.nodes)
 
 
 def _canary(name: str, args: ServiceArgs, base: Foundation) -> None:

@@ -29,6 +29,20 @@ tests:
         exp_samples:
           - labels: 'ALERTS{alertname="KafkaBrokerRestarts", alertstate="firing", severity="critical", job="kafka", instance="kafka-1"}'
             value: 1
+  - name: three updates restart one broker, and one update sends another into a crash loop
+    interval: 1m
+    input_series:
+      - {series: 'process_start_time_seconds{job="kafka", instance="kafka-1"}', values: "0 60x2 240x2 420x20"}
+      - {series: 'messaging_node_revision{job="host", instance="n", node="kafka-1"}', values: "7x2 3x2 9x2 4x20"}
+      - {series: 'process_start_time_seconds{job="kafka", instance="kafka-2"}', values: "0+60x20"}
+      - {series: 'messaging_node_revision{job="host", instance="n", node="kafka-2"}', values: "7x2 3x20"}
+    promql_expr_test:
+      - expr: count by (instance) (count_over_time(ALERTS{alertname="KafkaBrokerRestarts"}[20m]))
+        eval_time: 20m
+        exp_samples: [{labels: '{instance="kafka-2"}', value: 1}]
+      - expr: count by (instance) (ALERTS{alertname="KafkaBrokerRestarts"})
+        eval_time: 5m
+        exp_samples: [{labels: '{instance="kafka-2"}', value: 1}]
   - name: a topic is deleted, a new one comes a minute late, and then the exporter fails
     interval: 1m
     input_series:
@@ -198,6 +212,21 @@ tests:
               summary: The certificate kafka-1-clients expires in 21.0 days
               action: "`pulumi up` renews it. Replace a certificate of your own in its file first"
               runbook: docs/runbooks.md#a-certificate-expires-or-has-expired
+  - name: a certificate authority comes near its end, and two hosts report it
+    interval: 1m
+    input_series:
+      - {series: 'messaging_certificate_authority_end_seconds{authority="first", instance="a"}', values: "7776600x30"}
+      - {series: 'messaging_certificate_authority_end_seconds{authority="first", instance="b"}', values: "7776600x30"}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: CertificateAuthorityEnds}
+      - eval_time: 15m
+        alertname: CertificateAuthorityEnds
+        exp_alerts:
+          - exp_labels: {severity: warning, authority: first}
+            exp_annotations:
+              summary: The certificate authority first expires in 90 days
+              action: No update renews it. Replace it as the runbook says
+              runbook: docs/runbooks.md#a-certificate-authority-expires
   - name: a certificate has expired
     interval: 1m
     input_series:

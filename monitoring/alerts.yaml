@@ -1,5 +1,5 @@
-# Each alert has a summary, an action and a runbook; the program adds `runbook_url`. The `for` times are long enough
-# for a rolling restart. A stack's thresholds are the series that begin with `limit:`.
+# Each alert has a summary, an action and a runbook; the program adds `runbook_url` and `--stack`. The `for` times are
+# long enough for a rolling restart. A stack's thresholds are the series that begin with `limit:`.
 groups:
   - name: kafka
     rules:
@@ -12,8 +12,12 @@ groups:
           action: "`messaging health` says why; `messaging repair` starts a node that was stopped"
           runbook: docs/runbooks.md#a-broker-failed
       - alert: KafkaBrokerRestarts
-        # Each start may answer for a moment, so that KafkaBrokerDown never fires.
-        expr: changes(process_start_time_seconds{job="kafka"}[10m]) >= 3
+        # Each start may answer for a moment, so that KafkaBrokerDown never fires. A start by an update
+        # changes the node's revision, and does not count. Without the node exporter, every start counts.
+        expr: >-
+          (changes(process_start_time_seconds{job="kafka"}[10m]) - on (instance) group_left ()
+          label_replace(max by (node) (changes(messaging_node_revision[10m])), "instance", "$1", "node", "(.+)")
+          or changes(process_start_time_seconds{job="kafka"}[10m])) >= 3
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has restarted {{ $value }} times in 10 minutes"
@@ -298,6 +302,13 @@ groups:
           summary: 'The certificate {{ $labels.holder }} {{ if lt $value 0.0 }}has expired{{ else }}expires in {{ printf "%.1f" $value }} days{{ end }}'
           action: "`pulumi up` renews it. Replace a certificate of your own in its file first"
           runbook: docs/runbooks.md#a-certificate-expires-or-has-expired
+      - alert: CertificateAuthorityEnds
+        expr: (min by (authority) (messaging_certificate_authority_end_seconds) - time()) / 86400 < 90
+        labels: {severity: warning}
+        annotations:
+          summary: 'The certificate authority {{ $labels.authority }} {{ if lt $value 0.0 }}has expired{{ else }}expires in {{ printf "%.0f" $value }} days{{ end }}'
+          action: No update renews it. Replace it as the runbook says
+          runbook: docs/runbooks.md#a-certificate-authority-expires
       - alert: MonitoringBlind
         expr: up{job!="kafka"} == 0 or console_cluster_up == 0
         for: 5m

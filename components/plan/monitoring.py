@@ -10,7 +10,7 @@ from components.plan.pages import Page
 from components.plan.service import ServicePlan
 from components.plan.topology import Topology
 from messaging.config.hosts import Host
-from messaging.config.keys import CONSOLE
+from messaging.config.keys import CONSOLE, LOCAL
 from messaging.config.monitoring_settings import MonitoringSettings
 from messaging.config.security import SWITCHED
 from messaging.config.settings import Settings
@@ -148,9 +148,11 @@ def _prometheus(
             "/etc/prometheus/rules/limits.yaml": monitoring_files.limits(monitoring),
             "/etc/prometheus/rules/alerts.yaml": monitoring_files.alerts(
                 monitoring.manual_url or f"{page.url(settings)}/user",
+                settings.owner.stack,
                 are_own=settings.existing is None,
                 has_bridge=bool(settings.mqtt),
             ),
+            **(monitoring_files.classic_redirect() if settings.images.source == LOCAL else {}),
         },
         ports=pages.published(ports.PROMETHEUS, settings),
         data_volume=f"{page.container}-data",

@@ -1,11 +1,12 @@
 """Builds the configuration files of Prometheus, Alertmanager and Grafana.
 
 Scrape jobs, alerts and dashboards are in ``monitoring/``. A stack's settings are added as data, never as text
-in a query or template. The one exception is the manual's address, which cannot contain braces.
+in a query or template. The exceptions are the manual's address and the stack's name, which have no braces.
 """
 
 import json
 import re
+import zlib
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cache
 from types import MappingProxyType
@@ -18,6 +19,7 @@ from components.plan import manual
 from messaging.config.keys import ALL, CRITICAL, EMAIL, PAGERDUTY, SLACK, WATCHDOG, WEBHOOK
 from messaging.config.monitoring_settings import MonitoringSettings, Receiver
 from messaging.config.settings import Settings
+from messaging.kafka.findings import with_stack
 from messaging.security.credentials import FOLDER, OWN_FILE, OWN_TRUST_FILE
 
 DATA = messaging.DATA / "monitoring"
@@ -83,8 +85,8 @@ def dashboards(settings: Settings) -> dict[str, str]:
 
 
 @cache
-def alerts(manual_url: str, *, are_own: bool = True, has_bridge: bool = False) -> str:
-    """Returns the alert rules, with links to their runbooks in the manual at ``manual_url``.
+def alerts(manual_url: str, stack: str, *, are_own: bool = True, has_bridge: bool = False) -> str:
+    """Returns the alert rules, with commands for ``stack`` and links to the runbooks at ``manual_url``.
 
     For an existing cluster, the rules that need broker metrics are left out.
     """
@@ -94,6 +96,8 @@ def alerts(manual_url: str, *, are_own: bool = True, has_bridge: bool = False) -
             group["rules"] = [rule for rule in group["rules"] if not _OF_OWN_BROKERS.search(rule["expr"])]
         for rule in group["rules"]:
             annotations = rule.get("annotations", {})
+            if "action" in annotations:
+                annotations["action"] = with_stack(annotations["action"], stack)
             if (runbook := annotations.get("runbook", "")).startswith("docs/"):
                 annotations.setdefault("runbook_url", f"{manual_url}/{manual.html_path(runbook)}")
     return _dumped({"groups": [group for group in groups if group["rules"]]})
@@ -159,6 +163,20 @@ def declared_topics(topics: Iterable[str]) -> dict[str, str]:
     """Returns the file by which a node exporter tells Prometheus the stack's topics, by its path."""
     lines = [f'messaging_topic_declared{{topic="{topic}"}} 1' for topic in sorted(topics)]
     return {f"{TEXTFILES}/topics.prom": "\n".join(["# TYPE messaging_topic_declared gauge", *lines, ""])}
+
+
+def node_revisions(fingerprints: Mapping[str, str]) -> dict[str, str]:
+    """Returns the file with a number for each Kafka node that changes when an update replaces the node."""
+    lines = [
+        f'messaging_node_revision{{node="{node}"}} {zlib.crc32(fingerprint.encode())}'
+        for node, fingerprint in sorted(fingerprints.items())
+    ]
+    return {f"{TEXTFILES}/nodes.prom": "\n".join(["# TYPE messaging_node_revision gauge", *lines, ""])}
+
+
+def classic_redirect() -> dict[str, str]:
+    """Returns the page that leads the links of notifications to the pages of Debian's Prometheus, by path."""
+    return {"/usr/share/prometheus/web/no-ui/index.html": (DATA / "classic.html").read_text(encoding="utf-8")}
 
 
 def limits(monitoring: MonitoringSettings) -> str:

@@ -94,11 +94,11 @@ def with_stack(message: str, stack: str, platform: str = "") -> str:
     """
 
     def complete(match: re.Match[str]) -> str:
-        command = match[1]
+        command, dashes, passed_on = match[1].partition(" -- ")
         if "--stack" not in command:
             command += f" --stack {shlex.quote(stack)}"
         if platform and command.startswith("messaging ") and "--platform" not in command:
             command += f" --platform {shlex.quote(platform)}"
-        return f"`{command}`"
+        return f"`{command}{dashes}{passed_on}`"
 
     return _COMMAND.sub(complete, message) if stack else message

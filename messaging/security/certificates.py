@@ -104,6 +104,22 @@ def days_left(text: str) -> int:
     return (expires(text) - dt.datetime.now(dt.UTC)).days
 
 
+def issuers_expire(chain: str, trust: str) -> dt.datetime:
+    """Return when the first of the authorities expires that sign a chain. Others in ``trust`` do not count."""
+    links = x509.load_pem_x509_certificates(chain.encode())
+    known = [*links, *(x509.load_pem_x509_certificates(trust.encode()) if trust else ())]
+    # A renewed authority keeps its name, so its latest certificate counts.
+    ends = ([ca.not_valid_after_utc for ca in known if ca.subject == link.issuer] for link in links)
+    return min((max(dates) for dates in ends if dates), default=dt.datetime.max.replace(tzinfo=dt.UTC))
+
+
+def authority_metrics(ends: Mapping[str, dt.datetime]) -> str:
+    """Return the expiry of certificate authorities, by name, as Prometheus metrics."""
+    metric = "messaging_certificate_authority_end_seconds"
+    lines = [f'{metric}{{authority="{name}"}} {end.timestamp():.0f}' for name, end in sorted(ends.items())]
+    return "\n".join([f"# TYPE {metric} gauge", *lines, ""])
+
+
 def expiry_metrics(texts: Mapping[str, str]) -> str:
     """Return the expiry of certificates, by holder, as Prometheus metrics."""
     lines = [

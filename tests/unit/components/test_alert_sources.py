@@ -1,0 +1,69 @@
+"""What a stack gives its alerts: its name, the nodes' revisions, the authorities' dates, and links."""
+
+import datetime as dt
+import re
+from dataclasses import replace
+
+import yaml
+
+from components import KafkaPlatform
+from components.plan import platform
+from components.runtime import deployed
+from messaging.security import certificates
+from messaging.streams.model import Catalogue
+from tests.fakes.pulumi_stack import PulumiStack
+
+
+def prometheus_files(settings):
+    return platform.plan(settings, Catalogue(streams=())).containers_of("monitoring")[0].files
+
+
+def written_file(name, **args):
+    stack = PulumiStack()
+    stack.up(lambda: KafkaPlatform("shop", environment="dev", monitoring={"enabled": True}, **args))
+    written = (deployed.revealed(item["outputs"]).get("files", {}) for item in stack.state.values())
+    return next(files[name] for files in written if name in files)
+
+
+def test_each_command_in_an_alert_names_the_stack_before_a_tools_own_options(prod):
+    files = prometheus_files(replace(prod, owner=replace(prod.owner, stack="plant")))
+    groups = yaml.safe_load(files["/etc/prometheus/rules/alerts.yaml"])["groups"]
+    actions = " ".join(rule["annotations"]["action"] for group in groups for rule in group["rules"])
+
+    commands = re.findall(r"`((?:messaging|pulumi) [^`]+)`", actions)
+
+    assert any(" -- " in command for command in commands)
+    assert [line for line in commands if not line.partition(" -- ")[0].endswith(" --stack plant")] == []
+
+
+def test_only_the_built_prometheus_redirects_to_its_classic_pages(prod):
+    for source in ("local", "registry"):
+        files = prometheus_files(replace(prod, images=replace(prod.images, source=source)))
+        assert any("/classic" in text for text in files.values()) == (source == "local")
+
+
+def test_a_nodes_revision_changes_only_with_its_container(recording_engine, project):
+    before = written_file("/etc/nodes.prom")
+
+    assert 'messaging_node_revision{node="shop-kafka-dev"}' in before
+    assert written_file("/etc/nodes.prom", ui={"memory": "2g"}) == before
+    assert written_file("/etc/nodes.prom", cluster={"heap": "300m"}) != before
+
+
+def test_the_expiry_of_each_authority_is_exported(recording_engine, project):
+    metrics = written_file("authorities.prom", security={"profile": "tls", "authorities": ["a", "b"]})
+
+    assert re.findall(r'authority_end_seconds\{authority="(\w+)"\} \d+', metrics) == ["a", "b", "own"]
+
+
+def test_only_the_authority_that_signs_a_given_certificate_counts():
+    signer = certificates.authority("signer", 200)
+    unrelated = certificates.authority("unrelated", 5)
+    issued = certificates.issue(signer, "kafka", ["localhost"], 30)
+
+    end = certificates.issuers_expire(
+        issued.key + issued.certificate, unrelated.certificate + signer.certificate
+    )
+
+    assert end == certificates.expires(signer.certificate)
+    assert certificates.issuers_expire(issued.certificate, "").year == dt.MAXYEAR
