@@ -190,7 +190,7 @@ def _off_taken_ports(broker: Node, earlier: Sequence[Node], settings: Settings) 
     taken = {node.jmx_port for node in earlier if node.host.name == broker.host.name}
     if broker.jmx_port in taken and not address.is_jmx_port_chosen:
         broker = replace(broker, jmx_port=broker.jmx_port + ports.JMX_DETOUR)
-    if address.is_port_chosen or is_proxied(settings):
+    if address.is_port_chosen or address.port < ports.FIRST_JMX or is_proxied(settings):
         return broker
     bound = broker.host.bind_address
     is_beside_jmx = settings.security.step != DONE and (is_loopback(bound) or bound in _EVERYWHERE)

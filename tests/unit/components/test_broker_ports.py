@@ -1,5 +1,7 @@
 """Default ports never collide, and none moves where it works."""
 
+from dataclasses import replace
+
 import pytest
 
 from components import KafkaPlatform
@@ -49,3 +51,9 @@ def test_a_moved_port_stays_when_the_collision_ends(recording_engine, project):
         return run.of_type(":ClusterReady")[0].inputs["nodes"][8]["port"]
 
     assert ninth_port() == ninth_port(nodes={1: {"jmx_port": 7000}}) == 9501
+
+
+def test_a_lower_port_offset_is_not_taken_for_a_moved_port(prod):
+    settings = replace(prod, cluster=replace(prod.cluster, deployed_ports={"kafka-1": 9492}))
+
+    assert topology.plan(settings).brokers[0].external_port == 9092

@@ -16,7 +16,7 @@ EXISTING = {
         "brokers": "kafka.example.org:9092",
         "login": "scram-sha-512",
         "user": "platform",
-        "acls": True,
+        "rights": True,
     },
     "kafka_password": "secret",
 }

@@ -34,6 +34,40 @@ def test_repair_starts_a_stopped_container_without_pulumi(host, pulumi):
     assert (host.calls, pulumi.commands) == ([("start", "kafka-2")], [])
 
 
+@pytest.mark.parametrize(
+    ("error", "started"),
+    [
+        ("", ["kafka-2"]),
+        (
+            "failed to mount local volume: mount /mnt/k:/v: no such file or directory",
+            ["kafka-2", "node-exporter"],
+        ),
+    ],
+)
+def test_repair_restarts_the_node_exporter_only_if_a_node_has_lacked_its_disk(host, pulumi, error, started):
+    inspect = host.inspect_container
+
+    def with_disk(name):
+        details = inspect(name)
+        details["State"]["Error"] = error
+        mount = "/disks/mnt/.messaging-monitoring" if name == "node-exporter" else "/data"
+        return details | {"Mounts": [{"Destination": mount}]}
+
+    host.inspect_container = with_disk
+    host.have("node-exporter", "monitoring")
+    host.have("prometheus", "monitoring")
+    host.states["kafka-2"] = STOPPED
+    folder = {"volume": "kafka-2-data", "path": "/mnt/k", "clusterId": "id", "image": "kafka"}
+    pulumi.knows(
+        docker(CONTAINER, "kafka-2", "broker"),
+        resource(f"{DYNAMIC}:DataFolder", "folder") | {"inputs": folder},
+    )
+
+    repair(host)
+
+    assert [call[1] for call in host.calls if call[0] == "start"] == started
+
+
 def test_repair_refreshes_only_the_missing_container_and_recreates_it(host, pulumi):
     host.lose("schema-registry-dev")
 
