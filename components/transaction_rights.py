@@ -61,8 +61,8 @@ class TransactionRights:
             if (rule.user, other) not in self._warned and (advice := _advice(rule.user, other)):
                 self._warned.add((rule.user, other))
                 pulumi.log.warn(
-                    f"the service {rule.user} can abort the transactions of {other}, because it may use every "
-                    f"transactional id that begins with {rule.name!r}. {advice}"
+                    f"the service {rule.user} can abort the transactions of {other}, because it may use "
+                    f"every transactional id that begins with {rule.name!r}. {advice}"
                 )
 
 

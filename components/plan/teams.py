@@ -32,7 +32,7 @@ def faults(team: object, settings: Settings, users: Iterable[str]) -> Iterator[s
     elif team in own_users.RESERVED:
         yield f"the name {own_users.reserved(team)}"
     else:
-        # A producer that an earlier release deployed may use every transactional id that begins with its name.
+        # A producer from an earlier release may use every transactional id that begins with its name.
         yield from (
             f"the service {user} could take over the team's transactional ids. Choose a name that does not "
             f"begin with {user}"

@@ -105,7 +105,7 @@ def days_left(text: str) -> int:
 
 
 def issuers_expire(chain: str, trust: str) -> dt.datetime:
-    """Return when the first of the authorities expires that sign a chain. Others in ``trust`` do not count."""
+    """Return the earliest expiry of a chain's issuers. Other authorities in ``trust`` do not count."""
     links = x509.load_pem_x509_certificates(chain.encode())
     known = [*links, *(x509.load_pem_x509_certificates(trust.encode()) if trust else ())]
     # A renewed authority keeps its name, so its latest certificate counts.

@@ -268,8 +268,10 @@ def describe(*steps: RepairStep) -> Iterator[str]:  # noqa: C901 - one case for 
             case SetPasswords(users):
                 yield from (f"set the deployed password of {user} again" for user in users)
             case Recreate(items):
-                for item in items:
-                    yield f"make the {item.kind} {item.name} again{item.host and f' on host {item.host}'}"
+                yield from (
+                    f"make the {item.kind} {item.name} again{item.host and f' on host {item.host}'}"
+                    for item in items
+                )
             case ForgetAcls(urns):
                 yield f"create {counted(len(urns), 'ACL')} again, which may be lost"
             case ElectLeaders(_, during):
