@@ -153,9 +153,9 @@ MODULES_OF_TOPIC_LIST = """
     admin.topics cli.amounts cli.consent cli.context cli.main cli.output cli.topics conventions.naming
     conventions.tokens errors kafka.protocol kafka.versions operations.groups operations.topics
     report.redact report.retention security.credentials security.oauth security.oauth_logins
-    security.tls stack.connection stack.platforms stack.project stack.pulumi_cli stack.state_file
-    streams.dead_letters texts.documents texts.spellings texts.text waiting workspace.backends
-    workspace.stack_files
+    security.tls stack.connection stack.platforms stack.project stack.pulumi_cli stack.renaming
+    stack.state_file streams.dead_letters texts.documents texts.spellings texts.text waiting
+    workspace.backends workspace.stack_files
 """
 """Each costs every short command some milliseconds: import a further one where it is used."""
 
