@@ -104,7 +104,8 @@ def _addresses(clusters: dict[str, ConsoleCluster], context_path: str) -> Bluepr
 def _refuse_foreign_host(host_names: HostNames) -> Response | None:
     """Answers in plain text, because the error page names the clusters."""
     host = request.headers.get("Host", "")
-    if request.endpoint == "console.health" or host_names.allows(host):
+    # Neither shows a message, and somebody's monitoring may ask for them under any name.
+    if request.endpoint in {"console.health", "console.metrics"} or host_names.allows(host):
         return None
     advice = (
         f"The console does not answer under the name {host.partition(':')[0]!r}. To allow it, add it to "

@@ -28,7 +28,7 @@ def console(load, kafka):
     return create
 
 
-@pytest.mark.parametrize("path", [PAGE, "/", "/metrics", "/absent"])
+@pytest.mark.parametrize("path", [PAGE, "/", "/absent"])
 def test_a_foreign_name_gets_advice_and_nothing_of_the_cluster(console, path):
     get = console(**STACKS["dev"])
 
@@ -65,3 +65,7 @@ def test_behind_a_secured_load_balancer_only_direct_requests_are_checked(console
 def test_a_url_in_a_variable_is_refused_at_the_start(name):
     with pytest.raises(MessagingError, match=name):
         from_environment({name: "http://kafka.example.org"})
+
+
+def test_a_prometheus_of_ones_own_scrapes_under_any_name(console):
+    assert console(**STACKS["dev"])("monitored.example:8080", "/metrics").status_code == 200
