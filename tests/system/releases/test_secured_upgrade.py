@@ -5,6 +5,7 @@ import shutil
 from collections import Counter
 
 from messaging.conventions import tokens
+from messaging.security.own_users import ANCHOR
 from tests.support import backends, cluster, harness
 from tests.support.recovery_site import Application, Site, bucket
 from tests.support.releases import COMMITS, install
@@ -57,7 +58,12 @@ def test_an_upgrade_replaces_no_volume_topic_subject_or_credential_and_restarts_
 
             kept = [step for step in steps if step["type"] in KEPT]
             assert {step["type"] for step in kept} == KEPT
-            assert [(step["op"], step["urn"]) for step in kept if step["op"] not in {"same", "update"}] == []
+            changed = [step for step in kept if step["op"] not in {"same", "update"}]
+            assert [(step["op"], step["urn"].rpartition("::")[2]) for step in changed] == [
+                ("create", f"{ANCHOR}-password"),
+                ("create", f"{ANCHOR}-credential"),
+            ]
+            assert {step["op"] for step in steps if step["type"] == tokens.ACL} <= {"same", "create"}
             assert broker_starts(today) == starts
             assert site.run("schema", "list", "-o", "json").json() == schemas
             stored = Counter(site.sensors())

@@ -204,5 +204,5 @@ def test_a_new_password_replaces_its_credential_after_the_old_one_is_deleted(eng
 
     options = [credential.options for credential in engine.of_type("UserScramCredential")]
 
-    assert len(options) == 3
+    assert len(options) == 4
     assert all(each["replaceOnChanges"] == ["password"] and each["deleteBeforeReplace"] for each in options)
