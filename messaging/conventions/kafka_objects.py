@@ -1,5 +1,6 @@
 """Identifies a topic, subject, ACL, quota or login as its cluster does: by its content. Pure."""
 
+import re
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
@@ -45,6 +46,12 @@ def identify(type_: str, properties: Mapping[str, Any]) -> KafkaObject | None:
     """Returns the object that a resource manages; None for other types, and if a property is missing."""
     values = [properties.get(key) or default for key, default in IDENTIFYING.get(type_, {}).items()]
     return KafkaObject(type_, tuple(map(str, values))) if values and None not in values else None
+
+
+def addresses_in(*values: object) -> frozenset[str]:
+    """Returns each ``host:port`` in texts and lists. Two providers that share one lead to one cluster."""
+    text = str(values).lower().replace("localhost:", "127.0.0.1:")
+    return frozenset(re.findall(r"(?:[\w.-]+|\[[\da-f:]+\]):\d+", text))
 
 
 def topic(name: str) -> KafkaObject:

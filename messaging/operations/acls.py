@@ -13,7 +13,14 @@ from messaging.security.own_users import ANCHOR
 from messaging.stack.platforms import Resources
 
 _USER = "User:"
-_CREDENTIAL = "kafka:index/userScramCredential:UserScramCredential"
+_ID_PARTS = {
+    tokens.ACL: (
+        *("aclPrincipal", "aclHost", "aclOperation", "aclPermissionType"),
+        *("aclResourceType", "aclResourceName", "resourcePatternTypeFilter"),
+    ),
+    tokens.CREDENTIAL: ("username", "scramMechanism"),
+    tokens.QUOTA: ("entityName", "entityType"),
+}
 _SUPER_USERS = "KAFKA_SUPER_USERS="
 
 
@@ -44,7 +51,7 @@ def compare(
 ) -> list[Right]:
     """Compare the cluster's ACLs with the stack's. Also list passwords that are missing or have no ACL."""
     declared = {acl_of(inputs) for inputs in _inputs(resources, tokens.ACL)}
-    declared_users = {inputs["username"] for inputs in _inputs(resources, _CREDENTIAL)}
+    declared_users = {inputs["username"] for inputs in _inputs(resources, tokens.CREDENTIAL)}
 
     def status(item: object, actual: AbstractSet[object], wanted: AbstractSet[object]) -> RightStatus | None:
         if resources is None:
@@ -95,7 +102,15 @@ def user_of(principal: str) -> str:
 
 
 def _inputs(resources: Resources | None, type_: str) -> Iterator[Mapping[str, Any]]:
-    return (item["inputs"] for item in resources or () if item["type"] == type_ and not item.get("delete"))
+    current = (item for item in resources or () if item["type"] == type_ and not item.get("delete"))
+    return map(readable_inputs, current)
+
+
+def readable_inputs(resource: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a resource's inputs. A state encrypts secret ones, but the id has those that identify it."""
+    inputs = resource.get("inputs") or {}
+    in_id = zip(_ID_PARTS[resource["type"]], str(resource.get("id", "")).split("|"), strict=False)
+    return {**inputs, **{key: value for key, value in in_id if isinstance(inputs.get(key), dict)}}
 
 
 def acl_of(inputs: Mapping[str, Any]) -> Acl:

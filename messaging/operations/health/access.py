@@ -8,14 +8,16 @@ from typing import Any
 from messaging.admin import lookup
 from messaging.admin.acls import Acl, HiddenAclsError, read_acls
 from messaging.conventions import tokens
+from messaging.conventions.kafka_objects import addresses_in
 from messaging.kafka import cluster
 from messaging.kafka.findings import Finding, Severity
 from messaging.kafka.protocol import Address, UnknownRequestError, first_answer
-from messaging.operations.acls import acl_of, user_of
+from messaging.operations.acls import acl_of, readable_inputs, user_of
 from messaging.operations.health.answers import Answers, QuotaLimit
 from messaging.security.own_users import ANCHOR
 from messaging.stack.connection import ClusterConnection
 from messaging.stack.platforms import Resources
+from messaging.stack.state_file import outputs_in
 from messaging.texts.text import counted, short_list
 
 log = logging.getLogger(__name__)
@@ -53,15 +55,26 @@ def missing_quotas(connect: Callable[[], ClusterConnection], resources: Resource
 
 def missing_logins(broker: Address, resources: Resources) -> set[str]:
     """Asks one broker for the state's SCRAM users. Each broker can lose them by itself, at its start."""
-    credentials = (item for item in resources if item["type"] == tokens.CREDENTIAL and is_on_platform(item))
-    names = ((item.get("inputs") or {}).get("username") for item in credentials)
-    declared = {name for name in names if isinstance(name, str)}
+    declared = {readable_inputs(item)["username"] for item in resources if item["type"] == tokens.CREDENTIAL}
     return declared and declared - cluster.users_with_password(broker)
 
 
-def is_on_platform(resource: Mapping[str, Any]) -> bool:
-    """Whether a resource is in the platform's cluster. A provider of the user's own may point at another."""
-    return tokens.COMPONENT_PREFIX in resource.get("provider", "") and not resource.get("delete")
+def in_cluster(all_resources: Resources, platform: Resources) -> Resources:
+    """Returns the resources on a platform's Kafka provider, and on users' providers with its addresses."""
+    servers = {
+        item["urn"]: addresses_in((item.get("inputs") or {}).get("bootstrapServers"))
+        for item in all_resources
+        if item["type"] == tokens.KAFKA_PROVIDER
+    }
+    own = {
+        item["urn"] for item in platform if item["urn"] in servers and tokens.COMPONENT_PREFIX in item["urn"]
+    }
+    addresses = addresses_in(outputs_in(platform).get("bootstrapServers")).union(
+        *(servers[urn] for urn in own)
+    )
+    own |= {urn for urn in servers if servers[urn] & addresses}
+    current = (item for item in all_resources if not item.get("delete"))
+    return [item for item in current if item.get("provider", "").rpartition("::")[0] in own]
 
 
 def judge(answers: Answers) -> Iterator[Finding]:
@@ -98,8 +111,8 @@ def _described(acl: Acl) -> str:
 def _inputs(resources: Resources, kind: str) -> Iterator[Mapping[str, Any]]:
     """Yields the readable inputs of a type."""
     for resource in resources:
-        if resource["type"] == kind and is_on_platform(resource):
-            inputs = resource.get("inputs") or {}
+        if resource["type"] == kind:
+            inputs = readable_inputs(resource)
             if inputs and not any(map(_is_secret, inputs.values())):
                 yield inputs
 

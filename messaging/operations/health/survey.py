@@ -79,7 +79,7 @@ class Survey:
         lag = self._ask(checks.lag, self._connect)
         restores = self._ask(self._after_lag, checks.partly_restored, lag)
         blocked = self._ask(self._after_lag, checks.blocked, lag)
-        resources = stack.resources if state.there else ()
+        resources = access.in_cluster(stack.all_resources, stack.resources) if state.there else ()
         connect = stack.connect if answers.is_own else self._connect  # the options may name another cluster
         acls = self._ask(self._after_lag, lambda _: access.missing_acls(connect, resources), lag)
         quotas = self._ask(self._after_lag, lambda _: access.missing_quotas(connect, resources), lag)
@@ -196,7 +196,7 @@ class Survey:
         brokers = {node.name: (node.id, addresses[node.name]) for node in nodes if node.name in addresses}
         details = {name: self._ask(_settings_and_features, *broker) for name, broker in brokers.items()}
         moves = {name: self._ask(cluster.reassignments, address) for name, address in addresses.items()}
-        resources = stack.resources if state.there else ()
+        resources = access.in_cluster(stack.all_resources, stack.resources) if state.there else ()
         logins = {name: self._ask(access.missing_logins, addresses[name], resources) for name in brokers}
         facts = self._after_election(nodes, self._facts(nodes, addresses))
         serving = [name for name in brokers if facts[name].answers]

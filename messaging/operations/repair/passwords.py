@@ -13,7 +13,7 @@ from messaging.conventions import tokens
 from messaging.errors import CommandError
 from messaging.kafka import cluster
 from messaging.kafka.protocol import Address, NodeError
-from messaging.operations.health.access import is_on_platform
+from messaging.operations.health.access import in_cluster
 from messaging.security.own_users import ANCHOR
 from messaging.stack import Stack, platforms, pulumi_cli, state_file
 from messaging.stack.containers import StackContainers
@@ -23,11 +23,11 @@ from messaging.waiting import until
 def set_again(users: Collection[str], stack: Stack, containers: StackContainers) -> None:
     """Gives users the passwords that the state has, and waits until each broker that answers has them."""
     exported = json.loads(pulumi_cli.ask("stack", "export", "--show-secrets", "--stack", stack.name))
-    resources = platforms.part(exported["deployment"]["resources"], stack.component)
+    resources = exported["deployment"]["resources"]
     credentials = [
         state_file.revealed(item["inputs"])
-        for item in resources
-        if item["type"] == tokens.CREDENTIAL and is_on_platform(item)
+        for item in in_cluster(resources, platforms.part(resources, stack.component))
+        if item["type"] == tokens.CREDENTIAL
     ]
     admin = kafka.AdminClient({**stack.connect().cluster.client})
     for credential in sorted(credentials, key=lambda inputs: inputs["username"] != ANCHOR):

@@ -188,7 +188,7 @@ def cures(diagnosis: Diagnosis) -> list[RepairStep]:
 
 
 def _is_partly_lost_login(finding: Finding) -> bool:
-    return finding.kind == "missing-login" and finding.cure.startswith("messaging repair")
+    return finding.kind == "missing-login" and finding.cure.startswith("messaging")
 
 
 def leaves(finding: Finding, *, accept_loss: bool) -> bool:

@@ -33,19 +33,16 @@ def test_a_missing_acl_degrades_the_platform(monkeypatch):
 
 
 @pytest.mark.parametrize(
-    ("answer", "changed"),
+    "answer",
     [
-        pytest.param(None, {}, id="no authorizer"),
-        pytest.param(HiddenAclsError("denied"), {}, id="not shown to this login"),
-        pytest.param(set(), {"provider": tokens.KAFKA_PROVIDER}, id="perhaps of another cluster"),
-        pytest.param(set(), {"delete": True}, id="replaced"),
-        pytest.param(set(), {"inputs": INPUTS | {"aclPrincipal": {"ciphertext": "x"}}}, id="secret"),
+        pytest.param(None, id="no authorizer"),
+        pytest.param(HiddenAclsError("denied"), id="not shown to this login"),
     ],
 )
-def test_an_acl_that_cannot_be_compared_is_not_reported(monkeypatch, answer, changed):
+def test_an_acl_that_cannot_be_compared_is_not_reported(monkeypatch, answer):
     monkeypatch.setattr(access, "read_acls", Mock(side_effect=[answer]))
 
-    assert access.missing_acls(Mock(), [ACL | changed]) == []
+    assert access.missing_acls(Mock(), [ACL]) == []
 
 
 @pytest.mark.parametrize(
@@ -63,3 +60,19 @@ def test_a_lost_login_is_critical_and_a_repair_sets_only_one_that_a_broker_still
     (finding,) = (finding for finding in result.findings if finding.kind == "missing-login")
     assert (finding.status, finding.cure) == (Severity.CRITICAL, cure)
     assert plan.cures(result) == [plan.SetPasswords(["checkout"])] * ("repair" in cure)
+
+
+def test_acls_count_on_each_provider_with_the_platforms_address_and_with_a_secret_principal(monkeypatch):
+    monkeypatch.setattr(access, "read_acls", lambda _: set())
+    servers = {tokens.KAFKA_CLUSTER: "localhost:9392", "mine": "127.0.0.1:9392", "foreign": "other:9392"}
+    providers = [
+        {"urn": urn, "type": tokens.KAFKA_PROVIDER, "inputs": {"bootstrapServers": f'["{address}"]'}}
+        for urn, address in servers.items()
+    ]
+    secret = ACL | {"inputs": INPUTS | {"aclPrincipal": {"ciphertext": "v1:"}}}
+    acls = [secret | {"provider": f"{urn}::1", "id": f"User:{urn}|*|Write"} for urn in servers]
+    replaced = ACL | {"provider": "mine::1", "delete": True}
+
+    missing = access.missing_acls(Mock(), access.in_cluster([*providers, *acls, replaced], providers[:1]))
+
+    assert {acl.principal for acl in missing} == {f"User:{tokens.KAFKA_CLUSTER}", "User:mine"}
