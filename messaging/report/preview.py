@@ -50,6 +50,8 @@ class Step:
     """The engine's names of changed properties."""
     gone: bool = False
     """Whether a refresh did not find the resource."""
+    former_urn: str = field(default="", compare=False)
+    """Its URN in the state, which differs after a move; empty for a creation."""
 
     @property
     def name(self) -> str:
@@ -193,6 +195,7 @@ def _step(metadata: Mapping[str, Any]) -> Step:
         new=after if operation != DELETE else {},
         changed=changed,
         gone=operation == REFRESH and not new,
+        former_urn=old.get("urn", ""),
     )
 
 

@@ -61,9 +61,19 @@ def _check_update(run: Invocation) -> list[str]:
         _refuse(update.refusals(run.whole_preview))
     # Last, so that the cluster's answer is fresh.
     selected = graph.among(graph.updated(flags))
-    replaced = [item for item in selected if item.is_tainted or matches(item.urn, flags.replaces)]
-    _check_replacement(run, graph, replaced)
+    replaced = {item.urn for item in selected if item.is_tainted or matches(item.urn, flags.replaces)}
+    _check_replacement(run, graph, graph.among(replaced | _replaced_after_a_move(run, graph)))
     return added
+
+
+def _replaced_after_a_move(run: Invocation, graph: Graph) -> set[str]:
+    """Returns the state's URNs of resources whose new URN is to be replaced. Only a preview knows these."""
+    # A pattern that names a resource of the state, by its URN or its logical name, means that one.
+    known = {pattern for item in graph.resources for pattern in (item.urn, f"**::{item.name}")}
+    if not (patterns := {*run.flags.replaces} - known) or not any(item.is_ours for item in graph.resources):
+        return set()
+    moved = (step for step in run.whole_preview.steps if step.former_urn != step.urn)
+    return {step.former_urn for step in moved if matches(step.urn, patterns)}
 
 
 def _check_replacement(run: Invocation, graph: Graph, replaced: Sequence[Resource]) -> None:

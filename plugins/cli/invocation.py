@@ -46,14 +46,17 @@ class Invocation:
         export = self._ask("stack", "export")
         if export.returncode:
             raise PulumiError(("stack", "export"), export.returncode, export.stderr)
-        return (json.loads(export.stdout).get("deployment") or {}).get("resources") or ()
+        try:
+            return (json.loads(export.stdout).get("deployment") or {}).get("resources") or ()
+        except ValueError:
+            raise PulumiError(("stack", "export"), export.returncode, "it printed no state") from None
 
     @cached_property
     def whole_preview(self) -> Preview:
         """The preview of an update of all resources; raises a PulumiError if it cannot start."""
         from messaging.report import preview as events  # loaded late: few commands need it
 
-        sys.stderr.write("note: previewing the whole stack first, to check what this command leaves out\n")
+        sys.stderr.write("note: previewing the whole stack first, to check this command's flags\n")
         words = ("preview", "--json", *self.flags.for_program)
         preview = self._ask(*words)
         if preview.returncode and "passphrase must be set" in preview.stderr and self._may_prompt():

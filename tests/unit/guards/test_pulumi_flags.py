@@ -152,7 +152,6 @@ def test_a_users_own_topic_is_not_judged(cli):
     [
         "up",
         "up --target-replace **::kafka-ui-container",
-        "up --replace *::kafka-1-data",
         "up --replace ** --target **::kafka-ui-container --help",
         "up -m --replace=**",
         "up --exclude **:Topic::** --exclude **:Subject::** --exclude **:KafkaUI$** --exclude-dependents",
@@ -164,6 +163,12 @@ def test_a_users_own_topic_is_not_judged(cli):
 )
 def test_harmless_commands_pass_without_a_preview(cli, line):
     cli.added(line)
+
+
+def test_a_pattern_that_names_neither_an_old_nor_a_new_urn_passes(cli):
+    cli.plan()
+
+    assert cli.added("up --replace *::kafka-1-data") == []
 
 
 @pytest.mark.parametrize("guard", ["streams-check", "kafka-identity", "docker-preflight", "kafka-settings"])
