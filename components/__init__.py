@@ -64,6 +64,16 @@ _MODULES = {
     "StreamArgs": "stream",
 }
 
+__all__ = [
+    "Client",
+    "ClientArgs",
+    "KafkaPlatform",
+    "KafkaPlatformArgs",
+    "SharedPlatform",
+    "Stream",
+    "StreamArgs",
+]
+
 if not TYPE_CHECKING:  # a type checker would accept every name
 
     def __getattr__(name: str) -> object:

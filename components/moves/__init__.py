@@ -5,6 +5,6 @@ create the object under the new URN, and then delete the same object under the o
 has moved gets an alias to its former URN, on its way to Pulumi's engine.
 
 ``inventory`` reads the state, ``platforms`` recognizes a renamed platform in it, ``matching`` finds each
-resource's former URN, and ``shrinking`` compares a topic with its former size. These are pure; ``tracker``
-applies their decisions to a running program.
+resource's former URN, also among its ``aliases``, and ``shrinking`` compares a topic with its former size.
+These are pure; ``tracker`` applies their decisions to a running program.
 """

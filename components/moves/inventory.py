@@ -8,7 +8,7 @@ from itertools import takewhile
 from typing import Any
 
 from messaging.conventions import kafka_objects, tokens
-from messaging.conventions.kafka_objects import KafkaObject
+from messaging.conventions.kafka_objects import KafkaObject, addresses_in
 
 PLATFORM_TYPES = (tokens.KAFKA_PLATFORM, tokens.SHARED_PLATFORM)
 PROVIDER_NAMES = {
@@ -82,12 +82,6 @@ class Cluster:
         if self.id and other.id:
             return self.id == other.id
         return self.provider == other.provider or not self.addresses.isdisjoint(other.addresses)
-
-
-def addresses_in(*values: object) -> frozenset[str]:
-    """Returns each ``host:port`` in texts, lists and URLs."""
-    text = str(values).lower().replace("localhost:", "127.0.0.1:")
-    return frozenset(re.findall(r"(?:[\w.-]+|\[[\da-f:]+\]):\d+", text))
 
 
 def cluster_behind(provider: Urn, properties: Mapping[str, Any]) -> Cluster:

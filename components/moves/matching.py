@@ -2,7 +2,7 @@
 
 import re
 from collections import defaultdict
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import count
 from typing import Any
@@ -28,8 +28,8 @@ class Declared:
     object: KafkaObject | None = None
     """What it manages on a platform, if that is known."""
     cluster: Cluster | None = None
-    aliases: frozenset[str] = frozenset()
-    """The URNs and logical names in its own option ``aliases``."""
+    aliases: Sequence[Urn] = ()
+    """The former URNs that Pulumi tries by itself."""
     is_imported: bool = False
     is_final: bool = True
     """False if a transform or ``ignore_changes`` may yet turn it into another object."""
@@ -55,6 +55,8 @@ class Matching:
         self._taken: dict[Urn, Urn] = {}
         """Maps each URN that is in use to the declared resource that uses it."""
         self._declared: dict[KafkaObject, list[Declared]] = defaultdict(list)
+        self._unidentified: list[Declared] = []
+        self._new: set[Urn] = set()
 
     def match(self, resource: Declared) -> Match:
         """Finds a resource in the state. Raises if it is declared twice, or if its move is in doubt."""
@@ -68,11 +70,31 @@ class Matching:
             match = Match(urn, urn)
         else:
             former = self._former_object(resource) if resource.object else self._former_part(resource)
+            former = former or next((old for old in resource.aliases if old in self.state.outputs), None)
             match = Match(urn if is_free and not holds_another else self._spare(urn, former), former)
         self._take(match, urn)
+        if not match.former:
+            self._new.add(urn)
+        return match
+
+    def declare(self, resource: Declared) -> None:
+        """Records what a registered resource manages. Without an object, its inputs are the known ones."""
         if resource.object:
             self._declared[resource.object].append(resource)
-        return match
+        else:
+            self._unidentified.append(resource)
+
+    def may_declare(self, urn: Urn) -> Declared | None:
+        """Returns a resource that may declare a leaving object, because some of its values are not known."""
+        values = dict(zip(kafka_objects.IDENTIFYING[urn.type], self.state.objects[urn].values, strict=True))
+        candidates = (
+            resource
+            for resource in self._unidentified
+            if resource.urn.type == urn.type
+            if all(resource.inputs.get(key, value) == value for key, value in values.items())
+            if resource.cluster is None or self.state.is_in(urn, resource.cluster) is not False
+        )
+        return min(candidates, key=lambda resource: resource.urn, default=None)
 
     def leaving(self) -> list[Urn]:
         """Returns the objects of the state that no resource has taken so far. Pulumi would delete them."""
@@ -87,6 +109,8 @@ class Matching:
         verdicts = [(resource, self._is_same(urn, resource)) for resource in self._declared[object_]]
         if holders := [resource for resource, is_same in verdicts if is_same]:
             holder = min(holders, key=lambda resource: resource.urn)
+            if urn.type == tokens.TOPIC and holder.urn in self._new and not holder.is_imported:
+                raise MessagingError(_doubtful_topic(urn, holder))
             match = Match(self._spare(holder.urn, urn), urn)
             self._take(match, holder.urn)
             return holder, match
@@ -148,6 +172,8 @@ class Matching:
         same = (
             [old for old in self.state.by_object[object_] if self._is_same(old, resource)] if object_ else []
         )
+        if not (resource.is_final or resource.urn.is_ours):
+            same = [old for old in same if _is_named(old, resource)]
         if not same:
             return None
         free = [old for old in same if old not in self._taken]
@@ -189,17 +215,8 @@ class Matching:
         keys = ("partitions", "replicationFactor", "config")
         is_unchanged = all((outputs.get(key) or None) == (resource.inputs.get(key) or None) for key in keys)
         is_stream = is_of_stream(resource.urn)
-        if is_unchanged or _is_named(old, resource) or (is_stream and is_of_stream(old)):
-            return
-        mend = (
-            f"run `pulumi state rename '{old}' {resource.urn.name}`"
-            if is_stream
-            else f'give it the option aliases=["{old}"]'
-        )
-        raise MessagingError(
-            f"{resource.urn.name} declares the {resource.object}, which this stack has as {old.name}, with "
-            f"other settings. If it replaces that declaration, {mend}. Otherwise give its topic another name"
-        )
+        if not (is_unchanged or _is_named(old, resource) or (is_stream and is_of_stream(old))):
+            raise MessagingError(_doubtful_topic(old, resource))
 
     def _is_same(self, old: Urn, resource: Declared) -> bool | None:
         """Whether two resources with the same content manage one object; None if that is not known."""
@@ -232,6 +249,18 @@ class Matching:
         raise MessagingError(removal_refusal(stream, owners[0].label))
 
 
+def _doubtful_topic(old: Urn, resource: Declared) -> str:
+    mend = (
+        f"run `pulumi state rename '{old}' {resource.urn.name}`"
+        if is_of_stream(resource.urn)
+        else f'give it the option aliases=["{old}"]'
+    )
+    return (
+        f"{resource.urn.name} declares the {resource.object}, which this stack has as {old.name}. If it "
+        f"replaces that declaration, {mend}. Otherwise give its topic another name"
+    )
+
+
 def is_of_stream(urn: Urn) -> bool:
     """Whether a stream has declared a topic or quota. A user's resource may have a stream as its parent."""
     return urn.parent_type == tokens.EVENT_STREAM and _plain_name(urn).endswith(("-topic", "-quota"))
@@ -243,4 +272,4 @@ def _plain_name(urn: Urn) -> str:
 
 def _is_named(old: Urn, resource: Declared) -> bool:
     """Whether a resource has an old one's logical name, or an alias to it."""
-    return _plain_name(old) == resource.urn.name or not resource.aliases.isdisjoint({old, old.name})
+    return _plain_name(old) == resource.urn.name or old in resource.aliases

@@ -8,23 +8,23 @@ import copy
 import sys
 import threading
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
-from contextlib import suppress
+from dataclasses import replace
 from functools import cache, partial
 from typing import Any, NoReturn
 
 import grpc
 import pulumi
 from pulumi.runtime import rpc, settings
-from pulumi.runtime.proto import alias_pb2, resource_pb2
+from pulumi.runtime.proto import alias_pb2
 
 from components.dynamic import provider
-from components.moves import inventory, platforms, shrinking
+from components.moves import aliases, inventory, platforms, shrinking
 from components.moves.inventory import Cluster, Inventory, Urn
 from components.moves.matching import Declared, Match, Matching, is_of_stream
 from components.moves.platforms import Platform
 from components.runtime import deployed, program_end, sdk
 from messaging.conventions import kafka_objects, tokens
-from messaging.conventions.kafka_objects import KafkaObject
+from messaging.conventions.kafka_objects import KafkaObject, addresses_in
 from messaging.errors import MessagingError
 from messaging.kafka.findings import with_stack
 from messaging.stack import renaming
@@ -63,13 +63,15 @@ class Tracker:
         self._urn_start = f"urn:pulumi:{self._stack}::{pulumi.get_project()}::"
         self._is_inline = sdk.is_inline()
         self._lock = threading.Lock()
+        self._is_preview = pulumi.runtime.is_dry_run()
         self._refusal = ""
+        self._moved: dict[str, Urn] = {}
         self._requests: dict[Urn, tuple[Any, str]] = {}
         """The request that has registered each object, and the URN that it got."""
-        servers = inventory.addresses_in(pulumi.runtime.get_config("kafka:bootstrapServers"))
+        servers = addresses_in(pulumi.runtime.get_config("kafka:bootstrapServers"))
         self._clusters = {"": self._state.completed(Cluster(provider=("", "default"), addresses=servers))}
         """By the provider's URN, which is empty for the default provider."""
-        self._invoke = monitor.Invoke
+        self._registered = partial(deployed.registered, monitor)
         self._send, monitor.RegisterResource = monitor.RegisterResource, self._register
         self._shut_down, monitor.SignalAndWaitForShutdown = monitor.SignalAndWaitForShutdown, self._finish
         program_end.at_end(self._end_program)
@@ -94,7 +96,7 @@ class Tracker:
         cluster = Cluster(
             provider=(kind, prefix + inventory.PROVIDER_NAMES[kind]),
             id="" if provider.has_stand_in(cluster_id) else cluster_id,
-            addresses=inventory.addresses_in("" if provider.has_stand_in(servers) else servers),
+            addresses=addresses_in("" if provider.has_stand_in(servers) else servers),
         )
         platform = Platform(
             name=name,
@@ -141,16 +143,23 @@ class Tracker:
             # Pulumi's own order would create the replacement, and then delete the same object.
             request.deleteBeforeReplace = request.deleteBeforeReplaceDefined = True
         response = self._send(request)
-        if resource.object:
+        if match.former and match.former != response.urn:
+            self._moved[response.urn] = match.former
+        if request.type in kafka_objects.IDENTIFYING:
             self._requests[resource.urn] = request, response.urn
+            self._declare(resource, request, response)
         elif request.type == tokens.KAFKA_PROVIDER:
-            self._clusters[response.urn] = self._cluster(resource.urn, resource.inputs)
+            self._clusters[response.urn] = self._cluster(
+                resource.urn, {**resource.inputs, **deployed.plain(response.object)}
+            )
         return response
 
     def _guard_size(self, resource: Declared, match: Match, ignored: Collection[str]) -> list[str]:
         """Guards a plain topic, which has no check as a stream's has. Returns properties for it to ignore."""
         is_plain = resource.urn.type == tokens.TOPIC and not is_of_stream(resource.urn)
         if not (is_plain and resource.is_final and resource.cluster and match.former):
+            return []
+        if self._state.objects.get(match.former) != resource.object:
             return []
         overrides = [key for owner in self._matching.on_cluster(resource.cluster) for key in owner.overrides]
         return shrinking.guard_plain_topic(
@@ -166,14 +175,28 @@ class Tracker:
         refusals = []
         for urn in () if self._refusal else self._matching.leaving():
             try:
-                if self._registered(urn) is None and (kept := self._matching.keep(urn)):
-                    self._retain(*kept)
+                if not self._registered(urn):
+                    self._check_deletion(urn)
             except MessagingError as error:
                 refusals.append(str(error))
             except grpc.RpcError as error:  # the SDK would ignore it here
                 refusals.append(f"{urn.name} cannot be kept, so nothing was deleted: {error.details()}")
         if refusals:
             self._stop("\n".join(dict.fromkeys(refusals)))
+
+    def _check_deletion(self, urn: Urn) -> None:
+        if kept := self._matching.keep(urn):
+            self._retain(*kept)
+        elif other := self._matching.may_declare(urn):
+            doubt = (
+                f"{other.urn.name} may declare the {self._state.objects[urn]}, but its values are not known"
+            )
+            if not self._is_preview:
+                raise MessagingError(
+                    f"nothing was deleted: {doubt}. It has failed or was left out, or depends on such a "
+                    "resource. Preview the whole stack, correct what fails, and update it again"
+                )
+            pulumi.log.warn(f"{doubt} yet. If it does, the update does not delete {urn.name}")
 
     def _retain(self, holder: Declared, match: Match) -> None:
         """Keeps an object's second resource, which would take the object with it, as a copy of the first.
@@ -190,33 +213,49 @@ class Tracker:
         self._send(request)
 
     def _read(self, request: Any) -> Declared:
-        ancestors = [] if not request.parent else Urn(request.parent).types
-        types = [type_ for type_ in ancestors if type_ != tokens.STACK] + [request.type]
-        urn = Urn(f"{self._urn_start}{'$'.join(types)}::{request.name}")
-        inputs = deployed.plain(request.object) if request.type in _WITH_INPUTS else {}
-        object_ = kafka_objects.identify(request.type, inputs)
-        if not object_ or rpc.UNKNOWN in object_.values:
-            return Declared(urn=urn, inputs=inputs)
-        cluster = None
-        if request.type != tokens.SUBJECT:
-            cluster = self._platforms_cluster(Urn(request.provider.rpartition("::")[0]))
-            if cluster is None:
-                return Declared(urn=urn, inputs=inputs)
-        is_ignored = not {"*", *kafka_objects.IDENTIFYING[request.type]}.isdisjoint(request.ignoreChanges)
-        return Declared(
-            urn=urn,
-            inputs=inputs,
-            object=object_,
-            cluster=cluster,
-            aliases=frozenset(alias.urn or alias.spec.name for alias in request.aliases),
+        resource = Declared(
+            urn=aliases.child_urn(self._urn_start, request.parent, request.type, request.name),
+            inputs=deployed.plain(request.object) if request.type in _WITH_INPUTS else {},
+            aliases=[*aliases.former_urns(self._urn_start, request, self._moved)],
             is_imported=bool(request.importId),
-            is_final=not (is_ignored or sdk.has_transforms()),
         )
+        if request.type not in kafka_objects.IDENTIFYING:
+            return resource
+        is_ignored = not {"*", *kafka_objects.IDENTIFYING[request.type]}.isdisjoint(request.ignoreChanges)
+        resource = replace(resource, is_final=not (is_ignored or sdk.has_transforms()))
+        return self._identified(resource, request.provider) or resource
+
+    def _identified(self, resource: Declared, provider_reference: str) -> Declared | None:
+        """Adds a resource's cluster, and its object if that is known. Returns None for another cluster."""
+        cluster = None
+        if resource.urn.type != tokens.SUBJECT:
+            cluster = self._platforms_cluster(Urn(provider_reference.rpartition("::")[0]))
+            if cluster is None:
+                return None
+        object_ = kafka_objects.identify(resource.urn.type, resource.inputs)
+        is_known = object_ and rpc.UNKNOWN not in object_.values
+        return replace(resource, cluster=cluster, object=object_ if is_known else None)
+
+    def _declare(self, resource: Declared, request: Any, response: Any) -> None:
+        """Records a resource's object. A transform may have changed that, or its provider."""
+        if resource.is_final and resource.object:
+            self._matching.declare(resource)
+            return
+        if response.result and not (resource.is_final or resource.urn.is_ours):
+            # It has failed or was skipped, so nobody knows its final values.
+            self._matching.declare(Declared(urn=resource.urn, inputs={}))
+            return
+        outputs = {} if response.result else deployed.plain(response.object)
+        reference = "" if resource.is_final else self._registered(response.urn).get("provider")
+        answered = replace(resource, inputs={**resource.inputs, **outputs})
+        if final := self._identified(answered, reference or request.provider):
+            known = {key: value for key, value in final.inputs.items() if value != rpc.UNKNOWN}
+            self._matching.declare(replace(final, inputs=known))
 
     def _platforms_cluster(self, urn: Urn) -> Cluster | None:
         """Returns a provider's cluster; None unless a platform uses it. Other clusters are left to Pulumi."""
         if urn not in self._clusters:
-            self._clusters[urn] = self._cluster(urn, self._registered(urn) or {})
+            self._clusters[urn] = self._cluster(urn, self._registered(urn).get("state", {}))
         cluster = self._clusters[urn]
         declared = [platform.cluster for platform in [*self._matching.platforms.values()]]
         known = (cluster, *declared, *self._state.clusters.values())
@@ -226,14 +265,6 @@ class Tracker:
         cluster = inventory.cluster_behind(urn, inputs)
         platform = None if cluster.prefix is None else self._matching.platforms.get(cluster.prefix)
         return platform.cluster if platform else self._state.completed(cluster)
-
-    def _registered(self, urn: str) -> dict[str, Any] | None:
-        """Returns the outputs of a resource that this run has registered, even before the tracker began."""
-        request = resource_pb2.ResourceInvokeRequest(tok="pulumi:pulumi:getResource")
-        request.args["urn"] = urn
-        with suppress(grpc.RpcError):
-            return deployed.plain(getattr(self._invoke(request), "return")).get("state")
-        return None
 
     def _end_program(self) -> None:
         if isinstance(sys.exception(), SystemExit) and not self._is_inline:

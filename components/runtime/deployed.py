@@ -63,6 +63,15 @@ def providers(stack: str) -> dict[str, str]:
     return {}
 
 
+def registered(monitor: Any, urn: str) -> dict[str, Any]:
+    """Returns ``state`` and ``provider`` of a resource after all transforms; empty unless this run has it."""
+    request = resource_pb2.ResourceInvokeRequest(tok="pulumi:pulumi:getResource")
+    request.args["urn"] = urn
+    with suppress(grpc.RpcError):
+        return plain(getattr(monitor.Invoke(request), "return"))
+    return {}
+
+
 def uploaded_file(container: str, path: str) -> str:
     """Returns the text of a file that the stack has put into a container; empty if there is none."""
     stored = next((item for item in all_of(tokens.CONTAINER) if item.get("name") == container), {})

@@ -4,6 +4,7 @@ A resource keeps the monitor from the moment of its declaration, which may be be
 module hooks into that monitor, and remembers the topics that belong to no platform yet.
 """
 
+import copy
 import json
 import threading
 from collections.abc import Callable
@@ -14,7 +15,7 @@ import pulumi
 from pulumi.runtime import settings
 
 from components.runtime import sdk
-from components.runtime.deployed import plain
+from components.runtime.deployed import plain, registered
 from components.runtime.platform_addresses import Brokers, Server, parse
 from messaging.conventions import tokens
 
@@ -52,8 +53,9 @@ class WatchedPlatform:
 class OwnTopics:
     """Sees each registration of one run."""
 
-    def __init__(self, send: Send) -> None:
-        self._send = send
+    def __init__(self, monitor: Any) -> None:
+        self._monitor = monitor
+        self._send: Send = monitor.RegisterResource
         self._lock = threading.Lock()
         default = _servers(pulumi.Config("kafka").get(_SERVERS))
         self._providers = {_DEFAULT_PROVIDER: _Provider(default)}
@@ -79,9 +81,21 @@ class OwnTopics:
         response = self._send(request)
         if request.type == tokens.KAFKA_PROVIDER and not _is_of_component(request):
             sources = request.propertyDependencies.get(_SERVERS)
-            servers = _servers(plain(request.object).get(_SERVERS))
+            servers = _servers((plain(request.object) | plain(response.object)).get(_SERVERS))
             self._providers[response.urn] = _Provider(servers, tuple(sources.urns if sources else ()))
+        elif request.type == tokens.TOPIC and sdk.has_transforms():
+            self._check_final_provider(request, response)
         return response
+
+    def _check_final_provider(self, request: Any, response: Any) -> None:
+        """Judges a topic that a transform has put on a platform's provider. Only the engine knows that."""
+        final = copy.deepcopy(request)
+        final.provider = registered(self._monitor, response.urn).get("provider") or request.provider
+        if final.provider == request.provider:
+            return
+        owners = (known for known in self._platforms if known.owns(final.provider.rpartition("::")[0]))
+        if platform := self._platform_of(final) or next(owners, None):
+            platform.check(final, lambda _: response)
 
     def _platform_of(self, topic: Any) -> WatchedPlatform | None:
         provider = self._providers.get(topic.provider.rpartition("::")[0])
@@ -94,7 +108,7 @@ def watch() -> OwnTopics | None:
     if monitor is None or sdk.is_mocked():
         return None
     if not hasattr(monitor, "own_topics"):
-        monitor.own_topics = OwnTopics(monitor.RegisterResource)
+        monitor.own_topics = OwnTopics(monitor)
         monitor.RegisterResource = monitor.own_topics.register
     watcher: OwnTopics = monitor.own_topics
     return watcher

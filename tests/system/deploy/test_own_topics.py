@@ -62,6 +62,11 @@ topic("secret", pulumi.Output.secret("LOCALHOST:{shop.port(9094)}"))
 topic("default", None)
 topic("ignoring", prod.bootstrap_servers, ignore_changes=[ISR])
 topic("transformed", prod.bootstrap_servers, isr=2, transforms=[weaken])
+def with_provider(args):
+    options = args.opts.merge(pulumi.ResourceOptions(provider=prod.kafka_provider))
+    return pulumi.ResourceTransformResult(args.props, options)
+
+topic("redirected", dev.bootstrap_servers, transforms=[with_provider])
 topic("good", prod.bootstrap_servers, isr=2)
 topic("wide", prod.bootstrap_servers, isr=2, replicas=4)
 topic("on-dev", dev.bootstrap_servers)
@@ -70,9 +75,15 @@ topic("elsewhere", prod.cluster_id.apply(lambda _: "127.0.0.1:{CLOSED_PORT}"))
 
     result = run(shop, program, "preview")
 
-    assert refused(result) == {"before", "output", "secret", "default", "ignoring", "transformed"}, (
-        result.text
-    )
+    assert refused(result) == {
+        "before",
+        "output",
+        "secret",
+        "default",
+        "ignoring",
+        "transformed",
+        "redirected",
+    }, result.text
     assert refused(result, "replication-fits-brokers") == {"wide"}
 
 

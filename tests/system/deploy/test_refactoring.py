@@ -258,6 +258,58 @@ def test_a_plain_topic_becomes_a_stream_as_the_refusal_says(own, kafka):
     kafka.assert_has(layout)
 
 
+LATE_VALUES = """
+def prefixed(args):
+    key = "name" if "name" in args.props else "aclResourceName"
+    return pulumi.ResourceTransformResult(args.props | {{key: "guest." + args.props[key]}}, args.opts)
+
+on_platform = pulumi.ResourceOptions(provider=platform.kafka_provider)
+def topic(label, name, replicas=1, opts=on_platform):
+    return pulumi_kafka.Topic(label, opts, name=name, partitions=1, replication_factor=replicas)
+
+name = {name}
+opts = on_platform.merge(pulumi.ResourceOptions(transforms={transforms}))
+topic("{label}", name, opts=opts.merge(pulumi.ResourceOptions(aliases={aliases})))
+pulumi_kafka.Acl(
+    "{label}", opts, acl_principal="User:mailer", acl_host="*", acl_operation="Write",
+    acl_permission_type="Allow", acl_resource_type="Topic", acl_resource_name=name,
+    resource_pattern_type_filter="Prefixed",
+)
+"""
+
+
+def test_a_rename_deletes_nothing_whose_name_comes_from_a_failed_resource_or_a_transform(existing, kafka):
+    file = existing.workspace.root / "__main__.py"
+    source = file.read_text()
+    layout = existing.edited()
+    more = existing.edited(
+        topics=[*layout["topics"], "guest.late"], acls=[*layout["acls"], ["mailer", "guest.late*"]]
+    )
+
+    def update(label, name, transforms="None", aliases="None"):
+        file.write_text(
+            source + LATE_VALUES.format(label=label, name=name, transforms=transforms, aliases=aliases)
+        )
+        run = existing.up(layout, "--continue-on-error", check=False)
+        kafka.assert_has(more)
+        return run
+
+    update("first", '"guest.late"')
+    assert update("second", 'topic("bad", "guest.bad", replicas=3).name.apply(lambda _: "guest.late")').code
+    assert update("third", '"late"', "[prefixed]").code
+    advice = re.search(r"aliases=(\[.*?\])", existing.workspace.pulumi("preview", check=False).text)[1]
+    assert not update("third", '"late"', "[prefixed]", advice).code
+
+
+def test_replacing_a_volume_is_refused_under_its_new_urn_too(own):
+    own.write(all_moved(own, "Infra"))
+
+    refused = own.workspace.pulumi("preview", "--replace", "**Infra**::*kafka-1-data", check=False)
+
+    own.write(own.layout)
+    assert "cannot replace shop-kafka-1-data" in refused.text
+
+
 def test_the_first_passwords_and_certificate_authority_still_work(own, kafka):
     before = kafka.outputs["platform"]
     login = before["logins"]["checkout"]

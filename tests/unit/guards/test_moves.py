@@ -154,6 +154,16 @@ def test_a_plain_topic_that_moves_and_changes_needs_an_alias(stack):
     assert stack.operations == []
 
 
+def test_a_topic_is_not_deleted_while_the_name_of_a_declared_one_is_unknown(stack):
+    def renamed():
+        opts = pulumi.ResourceOptions(provider=platform().kafka_provider)
+        pulumi_kafka.Topic("new", opts, name=pulumi.UNKNOWN, partitions=1, replication_factor=1)
+
+    stack.up(lambda: topic(platform().kafka_provider, "old"))
+
+    assert "new may declare the topic orders" in refusal(stack, renamed)
+
+
 def test_a_plain_topic_cannot_take_a_streams_topic(stack):
     def both():
         kafka = platform()
