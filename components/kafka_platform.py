@@ -18,7 +18,7 @@ from components.event_stream import StreamTarget
 from components.kafka_cluster import KafkaCluster
 from components.moves.platforms import prefix_outputs
 from components.plan import client, existing_cluster, platform
-from components.runtime import calls, platform_addresses, policy_check, unknown
+from components.runtime import calls, platform_addresses, policy_check, sdk, unknown
 from components.runtime.options import component_options, is_protected
 from components.wiring.parts import Scope
 from messaging.config.argument_types import KafkaPlatformArgs
@@ -105,6 +105,7 @@ class KafkaPlatform(pulumi.ComponentResource):
         self.declarations = self._declarations(f"KafkaPlatform {name!r}", catalogue, streams)
         """Internal: each ``Stream`` and ``Client`` of the platform registers itself here."""
         self.declarations.guard_removals()
+        sdk.wait_for_calls_first()
         names = {"instance": settings.owner.instance, "environment": settings.environment}
         self.register_outputs(parts.once_accepted(self._exports | names | prefix_outputs(name, prefix)))
 

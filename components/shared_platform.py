@@ -131,6 +131,7 @@ class SharedPlatform(pulumi.ComponentResource):
             deleted=tuple(deleted),
         )
         self.declarations.guard_removals()
+        sdk.wait_for_calls_first()
         outputs = {
             key: unknown.hide(values[key]) for key in ("bootstrapServers", "schemaRegistryUrl", "clusterId")
         }

@@ -53,9 +53,16 @@ def tune() -> None:
         return register(request)
 
     monitor.RegisterResource = without_position
-    # After the program, the SDK waits for pending calls, and then for outputs. No registration has begun by
-    # then, so it finds no call, and looks at all outputs again whenever one of them resolves: the time is
-    # quadratic. With one pending call it lets the registrations begin, and waits for those.
+    wait_for_calls_first()
+
+
+def wait_for_calls_first() -> None:
+    """Keeps the SDK's wait at the end of a program from taking quadratic time.
+
+    It waits for pending calls, and then for outputs. No registration has begun by then, so it finds no call,
+    and looks at all outputs again whenever one of them resolves. With one pending call it lets the
+    registrations begin, and waits for those.
+    """
     with suppress(*_GONE):
         settings._get_rpc_manager().rpcs.append(asyncio.ensure_future(asyncio.sleep(0)))
 
