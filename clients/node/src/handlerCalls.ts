@@ -1,7 +1,7 @@
 /** Tells whether code runs as part of a handler, so that `stop` does not wait for its own caller. */
 
 import { AsyncLocalStorage } from "node:async_hooks";
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { setTimeout as delay } from "node:timers/promises";
 
 import { finished } from "./results";
 
@@ -12,6 +12,8 @@ interface Call {
   isPending: boolean;
 }
 
+/** Nothing shows whether a handler awaits `stop`. One that does not, as with `void stop().then(…)`, gets this long to end. */
+const HANDLER_MS = 5000;
 const calls = new AsyncLocalStorage<Call>();
 
 /** Wraps a handler, so that `isInStoppingHandler` knows its calls. */
@@ -32,7 +34,6 @@ export function tracked<Given>(handle: (given: Given) => unknown, stopped: Abort
 export async function isInStoppingHandler(): Promise<boolean> {
   const call = calls.getStore();
   if (!call) return false;
-  // A handler that ends with `void stop().then(…)` has returned by then.
-  await nextTurn();
+  await delay(HANDLER_MS, undefined, { ref: false });
   return call.isPending && call.stopped.aborted;
 }

@@ -125,7 +125,7 @@ export class ErrorHandlingService {
     }
   }
 
-  /** Lets `consume` end after the messages at hand, and waits for that. In a handler it does not wait. */
+  /** Lets `consume` end after the messages at hand, and waits for that. It waits 5 s at most for a handler that has called it. */
   async stop(): Promise<void> {
     this.#stopped.abort();
     const ended = Promise.all([...this.#readers].map((reader) => reader.stop()));

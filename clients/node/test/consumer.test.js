@@ -266,6 +266,7 @@ describe("stop", { concurrency: true }, () => {
     await service.consume("later", "later", async () => {
       if (events.push("began") === 2) {
         stopped = service.stop().then(() => events.push("stopped"));
+        await until("the other handler has ended", () => events.includes("handled"));
         return;
       }
       await until("the other handler has called stop", () => stopped !== undefined);
