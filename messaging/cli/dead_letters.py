@@ -23,7 +23,7 @@ Class = Annotated[str, typer.Option("--class", help=f"One of: {', '.join(dead_le
 Where = Annotated[str, typer.Option(help="Only messages whose error contains this.")]
 Key = Annotated[str, typer.Option(help="Only messages whose key contains this.")]
 ExactKey = Annotated[
-    str | None, typer.Option(help="Only messages with this whole key, as in `topic consume --key`.")
+    str | None, typer.Option(help="Only messages with this whole key; * stands for any text.")
 ]
 
 
@@ -114,7 +114,9 @@ def replay(
         {"queue": queue, "messages": count, "what": fate.value.format(replays=replays), "group": group}
         for (queue, fate, group, replays), count in outcomes.most_common()
     ]
-    if work.keys:
+    if work.keys and not key:
+        output.note(f"--exact-key {exact_key} selects {keys_text(work.keys)}")
+    elif work.keys:
         advice = ". To select one key, use --exact-key" if len(work.keys) > 1 else ""
         output.note(f"--key {key} selects {keys_text(work.keys)}{advice}")
     consent.show_steps(rows, none="there are no dead letters to replay")

@@ -144,7 +144,7 @@ class Replay:
     def _count(self, decision: Decision) -> ReplayOutcome:
         """Count a dead letter's key, and return its outcome."""
         record, fate, _ = decision
-        if self._filter.key and fate is Fate.REPLAYED:
+        if (self._filter.key or "*" in (self._filter.exact_key or "")) and fate is Fate.REPLAYED:
             decoded = self._decode(record)
             self.keys[json_line(name_of(decoded.get("key", decoded.get("keyBase64"))))] += 1
         group = (messages.group_of(record, self._readers) or "all") if fate is Fate.REPLAYED else ""
