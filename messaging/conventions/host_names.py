@@ -9,8 +9,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Self
 
-ALWAYS_ALLOWED = r"^(\[.*\]|[0-9.]+|[^.]+|.*\.localhost)(:[0-9]+)?$"
-"""What no other site can own: an IP address, a name without a domain, or a name below localhost."""
+ALWAYS_ALLOWED = r"^(\[.*\]|[0-9.]+|[^.]+|.*\.localhost|host\.docker\.internal)(:[0-9]+)?$"
+"""What no other site can own: an IP address, a name without a domain or below localhost, Docker's host."""
 NAMES_VARIABLE = "CONSOLE_HOST_NAMES"
 _PORT_VARIABLE = "CONSOLE_DIRECT_PORT"
 
