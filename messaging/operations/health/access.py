@@ -23,6 +23,10 @@ from messaging.texts.text import counted, short_list
 log = logging.getLogger(__name__)
 
 KINDS = ("missing-acl", "missing-quota", "missing-login")
+_UNTIL_A_SNAPSHOT = (
+    "Once the passwords are back, restart no Kafka node for an hour: each then saves them for good"
+)
+"""An anchor that is newer than other users may come after them, until a snapshot of the metadata has it."""
 
 
 def missing_acls(connect: Callable[[], ClusterConnection], resources: Resources) -> list[Acl]:
@@ -92,6 +96,7 @@ def judge(answers: Answers) -> Iterator[Finding]:
             status=Severity.DEGRADED if user == ANCHOR else Severity.CRITICAL,
             # If no broker has it, somebody may have revoked it: a repair must not bring it back unasked.
             cure=cure if len(brokers) == len(answers.missing_logins) else answers.command("repair"),
+            advice=_UNTIL_A_SNAPSHOT if user == ANCHOR else "",
         )
     for user, acls in groupby(answers.missing_acls, lambda acl: user_of(acl.principal)):
         rights = [*map(_described, acls)]
