@@ -109,7 +109,7 @@ def _inputs(resources: Resources | None, type_: str) -> Iterator[Mapping[str, An
 def readable_inputs(resource: Mapping[str, Any]) -> dict[str, Any]:
     """Return a resource's inputs. A state encrypts secret ones, but the id has those that identify it."""
     inputs = resource.get("inputs") or {}
-    in_id = zip(_ID_PARTS[resource["type"]], str(resource.get("id", "")).split("|"), strict=False)
+    in_id = zip(_ID_PARTS.get(resource["type"], ()), str(resource.get("id", "")).split("|"), strict=False)
     return {**inputs, **{key: value for key, value in in_id if isinstance(inputs.get(key), dict)}}
 
 
