@@ -61,17 +61,17 @@ class Matching:
     def match(self, resource: Declared) -> Match:
         """Finds a resource in the state. Raises if it is declared twice, or if its move is in doubt."""
         urn = resource.urn
-        is_free = self._taken.get(urn, urn) == urn
-        # With names such as acl-0 and acl-1, one more entry in a list gives each URN its neighbour's object.
-        # Pulumi would replace them all, and delete objects that are still declared.
-        held = self.state.objects.get(urn)
-        holds_another = resource.is_final and held and resource.object and held != resource.object
-        if urn in self.state.outputs and is_free and not holds_another:
+        is_usable = self._may_use(urn, resource)
+        if urn in self.state.outputs and is_usable:
             match = Match(urn, urn)
         else:
             former = self._former_object(resource) if resource.object else self._former_part(resource)
-            former = former or next((old for old in resource.aliases if old in self.state.outputs), None)
-            match = Match(urn if is_free and not holds_another else self._spare(urn, former), former)
+            alias = next((old for old in resource.aliases if old in self.state.outputs), None)
+            if alias and not former:
+                # Under a spare name, a resource does not inherit that alias from its moved parent.
+                former = alias if self._may_use(alias, resource) else None
+                is_usable = is_usable and former is not None
+            match = Match(urn if is_usable else self._spare(urn, former), former)
         self._take(match, urn)
         if not match.former:
             self._new.add(urn)
@@ -134,10 +134,20 @@ class Matching:
         if match.former:
             self._taken[match.former] = declared
 
+    def _may_use(self, urn: Urn, resource: Declared) -> bool:
+        """Whether a URN is neither another resource's, nor holds another object in the state.
+
+        With names such as acl-0 and acl-1, one more entry in a list gives each URN its neighbour's object.
+        Pulumi would replace them all, and delete objects that are still declared.
+        """
+        held = self.state.objects.get(urn)
+        holds_another = resource.is_final and held and resource.object and held != resource.object
+        return self._taken.get(urn, resource.urn) == resource.urn and not holds_another
+
     def _spare(self, urn: Urn, former: Urn | None) -> Urn:
+        names = {old.name for old in self.state.by_type[urn.type] if old != former}
         spares = (Urn(f"{urn}~{number}") for number in count(2))
-        unused = (spare for spare in spares if spare not in self._taken)
-        return next(spare for spare in unused if spare == former or spare not in self.state.outputs)
+        return next(spare for spare in spares if spare not in self._taken and spare.name not in names)
 
     def _former_part(self, resource: Declared) -> Urn | None:
         """Finds a component, or a part of a platform: a container, a volume, a key, a check."""

@@ -1,6 +1,6 @@
 """A stack in memory: Pulumi's state from run to run, and the objects that its runs leave in Kafka.
 
-As in Pulumi, a resource is found by its URN or an alias, and all that no run has registered is deleted last.
+As in Pulumi, a resource is found by its URN, an alias or its parent's, and the rest is deleted last.
 No provider's check runs, as with `--target`. `tests/system/deploy/test_refactoring.py` has the real engine.
 """
 
@@ -105,7 +105,8 @@ class _Run(PulumiEngine):
         super().__init__()
         self._stack = pulumi_stack
         self._lock = threading.Lock()
-        self._urns = set()
+        self._urns = {}
+        """The former URN of each registered resource, or None."""
         self.olds = dict(pulumi_stack.state)
         self.found = set()
         self.replaced = []
@@ -141,10 +142,14 @@ class _Run(PulumiEngine):
 
     def _record(self, request, response):
         urn = response.urn
-        former = next((old for old in (urn, *(a.urn for a in request.aliases)) if old in self.olds), None)
+        inherited = self.make_urn(
+            self._urns.get(request.parent) or request.parent, request.type, request.name
+        )
+        tried = (urn, *(alias.urn for alias in request.aliases), inherited)
+        former = next((old for old in tried if old in self.olds), None)
         assert urn not in self._urns, f"two resources are {urn}"
         assert former not in self.found, f"two resources were {former}"
-        self._urns.add(urn)
+        self._urns[urn] = former
         old = self._stack.state.pop(former, None)
         kind = request.type.rpartition(":")[2]
         if old and (kind in _GENERATED or not request.custom):
