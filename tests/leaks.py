@@ -29,6 +29,7 @@ from _pytest.unraisableexception import collect_unraisable
 RUN_VARIABLE = "TEST_RUN"
 """Processes inherit it, so an orphan still shows which run of pytest it came from."""
 _ADVICE = "End these in the test. If a shared fixture ends them later, give the test the marker hands_over."
+_LONGEST_EXEC_SECONDS = 10
 _OF_PYTHON = ("multiprocessing.resource_tracker", "multiprocessing.forkserver")
 """Processes that Python starts on first use, and ends at its exit."""
 
@@ -146,7 +147,7 @@ class Leaks:
 
     def _is_descendant(self, pid: int) -> bool:
         while pid > 1:
-            if pid == os.getpid() or f"{RUN_VARIABLE}={self._run}" in _words(pid, "environ"):
+            if pid == os.getpid() or f"{RUN_VARIABLE}={self._run}" in _environment(pid):
                 return True
             pid = _status(pid).parent
         return False
@@ -255,18 +256,37 @@ class _Status(NamedTuple):
     state: str
     parent: int
     started: int
+    is_loading: bool = False
+    """Whether it is in the middle of an exec: it has memory, but no code yet."""
 
 
 def _status(pid: int) -> _Status:
     try:
         fields = Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2].split()
-        return _Status(state=fields[0].decode(), parent=int(fields[1]), started=int(fields[19]))
+        return _Status(
+            state=fields[0].decode(),
+            parent=int(fields[1]),
+            started=int(fields[19]),
+            is_loading=int(fields[20]) > 0 and int(fields[23]) == 0,
+        )
     except (OSError, IndexError):
         return _Status(state="X", parent=0, started=0)
 
 
+def _environment(pid: int) -> list[str]:
+    """The variables of a process. Linux shows none during an exec, so this waits for its end."""
+    if any(variables := _words(pid, "environ")):
+        return variables
+    deadline = time.monotonic() + _LONGEST_EXEC_SECONDS
+    while _status(pid).is_loading and time.monotonic() < deadline:
+        time.sleep(0.001)
+    return _words(pid, "environ")
+
+
 def _words(pid: int, file: str) -> list[str]:
     try:
-        return Path(f"/proc/{pid}/{file}").read_text(errors="replace").split("\0")
+        with Path(f"/proc/{pid}/{file}").open("rb", buffering=0) as opened:
+            # One read: an exec between two would cut the text short.
+            return opened.read(1 << 20).decode(errors="replace").split("\0")
     except OSError:
         return []
