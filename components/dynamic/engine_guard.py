@@ -11,7 +11,6 @@ from collections.abc import Mapping
 from typing import Any
 
 from pulumi.dynamic import ReadResult
-from pulumi.runtime.rpc import UNKNOWN
 
 from components.dynamic import preflight_facts
 from components.dynamic.provider import DynamicResource, EmptyProvider, Refusal, without_traceback
@@ -71,7 +70,8 @@ def _namesakes(props: Mapping[str, Any]) -> list[str]:
     engines = [
         engine
         for engine in _engines(props)
-        if engine.network_id != UNKNOWN and not stack_engine.is_remote(engine.address)
+        if isinstance(engine.network_id, str)  # a preview does not know the id of a new network
+        and not stack_engine.is_remote(engine.address)
     ]
     return stack_engine.refusals(
         {engine: EngineMatch.NAMESAKE for engine in engines if engine.look() is EngineMatch.NAMESAKE}

@@ -4,6 +4,7 @@ from contextlib import nullcontext
 from dataclasses import replace
 from types import SimpleNamespace
 
+import pulumi
 import pytest
 
 from components.dynamic.engine_guard import EngineGuardProvider
@@ -97,3 +98,21 @@ def test_an_empty_clone_with_the_same_id_is_another_engine(monkeypatch):
     assert [engine.look() for engine in engines_in(state)] == [EngineMatch.EMPTY]
     with pytest.raises(Refusal, match="another Docker engine"):
         EngineGuardProvider().delete("id", guard)
+
+
+def test_a_network_that_a_preview_would_replace_is_no_sign_of_another_stack(monkeypatch):
+    client = SimpleNamespace(
+        info=lambda: {"ID": "one"},
+        networks=lambda **_: [{"Id": "net"}],
+        containers=lambda **_: [],
+        volumes=lambda _: {"Volumes": []},
+    )
+    monkeypatch.setattr("messaging.engine.stack_engine.connected", lambda _: nullcontext(client))
+    owner = {"project": "messaging", "stack": "prod", "instance": ""}
+
+    def refusals(network):
+        hosts = [{"host": "", "dockerHost": "", "network": network}]
+        return EngineGuardProvider().check(owner, owner | {"hosts": hosts}).failures
+
+    assert refusals("another")
+    assert not refusals(pulumi.UNKNOWN)
