@@ -2,14 +2,16 @@
 
 import os
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 
 import pulumi
 
 from components.runtime import deployed, sdk
 from messaging.config.settings import Settings
-from messaging.conventions import tokens
+from messaging.conventions import recovered, tokens
 from messaging.conventions.naming import RECOVERING
+from messaging.conventions.recovered import Recovered
 from messaging.engine.docker_engine import address_of
 from messaging.engine.stack_engine import is_remote
 from messaging.errors import CommandError, MessagingError
@@ -28,6 +30,26 @@ def guard() -> None:
             "docs/restore.md#when-a-recovery-stops"
         )
     pulumi.ComponentResource(tokens.RECOVERY, recovery.NAME).register_outputs(outputs)
+
+
+def applied_to(settings: Settings) -> Settings:
+    """Returns the settings with the cluster id and the backup's location that the last recovery chose."""
+    try:
+        last = Recovered.find(pulumi.Config(recovered.NAMESPACE).get_object(recovered.KEY), settings.owner)
+    except ValueError as error:
+        raise MessagingError(str(error)) from None
+    owner = replace(settings.owner, recovered_id=last.cluster_id if last else "")
+    for identity in deployed.all_of(tokens.CLUSTER_IDENTITY):
+        if owner.has_had(actual := str(identity.get("clusterId"))) and actual != owner.cluster_id():
+            raise MessagingError(f"nothing was changed: {recovered.mismatch(owner, actual)}")
+    backup = settings.backup
+    if last and backup and last.new_store and backup.store.to == last.instead_of:
+        pulumi.log.warn(
+            f"since its recovery, the platform's backup goes to {last.new_store}. Write that into the "
+            f"program, in place of {last.instead_of}"
+        )
+        backup = replace(backup, store=replace(backup.store, to=last.new_store))
+    return replace(settings, owner=owner, backup=backup)
 
 
 def keeps_applications_out() -> bool:

@@ -83,6 +83,7 @@ def claim(plan: PlatformPlan, host: Host | None = None) -> dict[str, Any]:
         "project": owner.project,
         "stack": owner.stack,
         "instance": owner.instance,
+        **({"recoveredId": owner.recovered_id} if owner.recovered_id else {}),
         "dockerHost": host.engine,
         "containers": [container.name for container in containers],
         "networks": [plan.topology.network],
@@ -265,7 +266,12 @@ def unreached(claims: Iterable[Claim], filtered: Mapping[str, Iterable[tuple[str
 
 
 def _owner(wanted: Claim) -> Owner:
-    return Owner(project=wanted["project"], stack=wanted["stack"], instance=wanted["instance"])
+    return Owner(
+        project=wanted["project"],
+        stack=wanted["stack"],
+        instance=wanted["instance"],
+        recovered_id=wanted.get("recoveredId", ""),
+    )
 
 
 def _named(wanted: Claim, facts: HostFacts) -> Iterator[tuple[str, str, Mapping[str, str]]]:

@@ -15,6 +15,7 @@ from messaging.streams.model import Catalogue
 
 def declare(settings: Settings, catalogue: Catalogue, scope: Scope = WHOLE_STACK) -> Parts:
     """Declares a platform with its own cluster, or on the existing one that the settings name."""
+    settings = recovery.applied_to(settings)
     _track(settings, catalogue, scope)
     settings = deployed_comparison.with_bridge_routes(deployed_comparison.with_brokers(settings))
     settings = deployed_comparison.with_broker_ports(settings)

@@ -45,6 +45,7 @@ from messaging.config.mqtt_settings import Mqtt, read_mqtt
 from messaging.config.security import DONE, OPEN, PLAIN, SWITCHED, Security, read_security
 from messaging.config.site import ADVERTISED_HOST, IMAGE_SOURCE, warning
 from messaging.config.sources import SITE_FILE, SITE_KEYS, Sources
+from messaging.conventions import recovered
 from messaging.conventions.naming import LABEL_PREFIX, Owner
 from messaging.security.credentials import Login, TokenAccount
 from messaging.security.oauth_logins import Bearer
@@ -194,7 +195,7 @@ def _configuration(config: pulumi.Config) -> dict[str, object]:
     # pulumi.Config reads keys that it is asked for; unknown ones can only be found by looking at all.
     for full_name in sorted({**get_config_env(), **CONFIG.get()}):
         namespace, _, name = full_name.partition(":")
-        text = config.get(name) if namespace == config.name else None
+        text = config.get(name) if namespace == config.name and name != recovered.KEY else None
         if text or (name == "environment" and text is not None):
             values[name] = text
             if name in keys.SECTIONS:

@@ -4,11 +4,11 @@ Names are determined before resources exist, and never taken from a resource, so
 does not replace others.
 """
 
-import base64
-import hashlib
 import re
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
+
+from messaging.conventions import cluster_ids
 
 LABEL_PREFIX = "com.iotplatform.messaging"
 PROJECT_LABEL = f"{LABEL_PREFIX}.project"
@@ -17,6 +17,8 @@ INSTANCE_LABEL = f"{LABEL_PREFIX}.instance"
 ROLE_LABEL = f"{LABEL_PREFIX}.role"
 HOST_LABEL = f"{LABEL_PREFIX}.host"
 """The name of the container's host, if the stack has several hosts."""
+CLUSTER_LABEL = f"{LABEL_PREFIX}.cluster"
+"""The cluster id on the data volumes of a recovered platform."""
 BUILT_FROM_LABEL = f"{LABEL_PREFIX}.built-from"
 """Hash of everything that determines a container, to compare a running one with the declared one."""
 
@@ -94,6 +96,8 @@ class Owner:
     """Prefix of every name; empty for a host's first instance."""
     container_labels: Mapping[str, str] = field(default_factory=dict, compare=False)
     """The user's own labels for all containers."""
+    recovered_id: str = field(default="", compare=False)
+    """The cluster id that the last recovery has chosen; empty if there was none."""
 
     def name(self, base: str) -> str:
         """The name of this owner's container, network or volume."""
@@ -106,6 +110,8 @@ class Owner:
     def labels(self, role: str | None = None) -> dict[str, str]:
         """The labels of an object with a role; without a role, those of all the owner's objects."""
         labels = {PROJECT_LABEL: self.project, STACK_LABEL: self.stack, INSTANCE_LABEL: self.instance}
+        if role == DATA and self.recovered_id:
+            labels[CLUSTER_LABEL] = self.recovered_id
         return labels | ({ROLE_LABEL: role} if role else {})
 
     def owns(self, labels: Mapping[str, str] | None) -> bool:
@@ -114,16 +120,12 @@ class Owner:
         return labels is not None and all(labels.get(name) == value for name, value in wanted.items())
 
     def cluster_id(self) -> str:
-        """The Kafka cluster's id, 22 characters. It is deterministic, so it matches existing volumes."""
-        # Kafka's tools would take an id that begins with a dash for an option.
-        attempt = 0
-        identifier = "-"
-        while identifier.startswith("-"):
-            origin = "\0".join((self.project, self.stack, self.instance, str(attempt)))
-            digest = hashlib.sha256(origin.encode()).digest()[:16]
-            identifier = base64.urlsafe_b64encode(digest).decode().rstrip("=")
-            attempt += 1
-        return identifier
+        """The Kafka cluster's id, 22 characters."""
+        return self.recovered_id or cluster_ids.first(self.project, self.stack, self.instance)
+
+    def has_had(self, cluster_id: str) -> bool:
+        """Whether an id is that of this owner's cluster, before or after any recovery."""
+        return cluster_ids.are_of_one_platform(cluster_id, self.cluster_id())
 
 
 def data_volume(node: str) -> str:

@@ -190,6 +190,7 @@ def folder_of(volume: Mapping[str, Any]) -> NodeFolder | None:
         project=labels[naming.PROJECT_LABEL],
         stack=labels[naming.STACK_LABEL],
         instance=labels[naming.INSTANCE_LABEL],
+        recovered_id=labels.get(naming.CLUSTER_LABEL, ""),
     )
     return NodeFolder(path=path, cluster_id=owner.cluster_id(), image=labels[IMAGE_LABEL])
 

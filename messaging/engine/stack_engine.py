@@ -49,7 +49,12 @@ class StackEngine:
     def of(cls, inputs: Mapping[str, Any]) -> Self:
         """Read the engine from a resource's inputs."""
         return cls(
-            owner=Owner(project=inputs["project"], stack=inputs["stack"], instance=inputs["instance"]),
+            owner=Owner(
+                project=inputs["project"],
+                stack=inputs["stack"],
+                instance=inputs["instance"],
+                recovered_id=inputs.get("recoveredId", ""),
+            ),
             host=inputs.get("host", ""),
             address=inputs.get("dockerHost", ""),
             id=inputs.get("engine", ""),

@@ -10,7 +10,9 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any
 
+from messaging.conventions import recovered
 from messaging.conventions.naming import Owner
+from messaging.conventions.recovered import Recovered
 from messaging.errors import CommandError
 from messaging.stack import pulumi_cli
 from messaging.texts.documents import DocumentError, read_yaml_file
@@ -96,6 +98,14 @@ class StackFiles:
         if not isinstance(instance, str | None):
             raise CommandError(f"{project}:instance is {instance!r}: a text is needed, such as team-a")
         return Owner(project=project, stack=short_name(self.name), instance=instance or "")
+
+    @property
+    def recovered(self) -> Recovered | None:
+        """What the stack's file says of the platform's last recovery; None if there was none."""
+        try:
+            return Recovered.find(self._file_config.get(recovered.KEY), self.owner)
+        except ValueError as error:
+            raise CommandError(str(error)) from None
 
     @property
     def docker_host(self) -> str:

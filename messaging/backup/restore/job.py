@@ -23,6 +23,7 @@ from messaging.backup.restore.selection import PARTS, choice
 from messaging.backup.restore.settings_check import SettingsCheck
 from messaging.backup.restore.source import SavedTopic, Source
 from messaging.backup.restore.target import TargetTopic
+from messaging.conventions.cluster_ids import are_of_one_platform
 from messaging.errors import MessagingError
 from messaging.kafka.availability import has_internal_prefix
 from messaging.registry.client import RegistryClient
@@ -188,7 +189,9 @@ class RestoreJob:
     def _new_ids(self, name: str, side: int) -> Mapping[int, int]:
         """Map old schema ids to new ones, for the keys (0) or values (1) of a topic."""
         ids = self.schemas.ids if self.schemas else {}
-        is_same = self.source.cluster_id == self.cluster.metadata(deadline()).cluster_id
+        is_same = are_of_one_platform(
+            self.source.cluster_id, self.cluster.metadata(deadline()).cluster_id or ""
+        )
         keeps_ids = all(old == new for old, new in ids.items())
         if not self.schemas or (is_same and keeps_ids):
             return {}

@@ -64,10 +64,7 @@ def refuse_production_host(cluster_id: str) -> None:
     for labels in (broker["Labels"] for broker in brokers):
         names = (naming.PROJECT_LABEL, naming.STACK_LABEL, naming.INSTANCE_LABEL)
         project, stack, instance = (labels.get(name, "") for name in names)
-        if (
-            stack != "dev"
-            and Owner(project=project, stack=stack, instance=instance).cluster_id() == cluster_id
-        ):
+        if stack != "dev" and Owner(project=project, stack=stack, instance=instance).has_had(cluster_id):
             raise CommandError(
                 f"this Docker engine runs the stack {stack}, whose disk and memory a drill would use up. Run "
                 "it on another machine, or check DOCKER_HOST. If this one has room, add --beside-production"

@@ -10,6 +10,7 @@ from pathlib import Path
 from messaging.admin import formats
 from messaging.backup.store import AwayError, Point, Store, StoreError
 from messaging.backup.store.location import S3
+from messaging.conventions.cluster_ids import are_of_one_platform
 from messaging.errors import CommandError
 from messaging.stack import Stack
 
@@ -61,7 +62,11 @@ def refuse_outdated(stack: Stack, old: Store, newest: Point) -> None:
     for to in candidates:
         with suppress(StoreError):
             point = _open(old, to).newest()
-            if point and point.cluster_id == newest.cluster_id and point.time > newest.time:
+            if (
+                point
+                and are_of_one_platform(point.cluster_id, newest.cluster_id)
+                and point.time > newest.time
+            ):
                 later[point.time] = to
     if later:
         raise CommandError(

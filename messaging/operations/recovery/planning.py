@@ -40,7 +40,7 @@ def make(
     newest = next(store.readable(numbers[::-1]), None) or store.point_at()
     if not options.at:
         locations.refuse_outdated(stack, store, newest)
-    if newest.cluster_id == stack.owner.cluster_id():
+    if stack.owner.has_had(newest.cluster_id):
         remains.refuse_running_backup(store, numbers)
     point = points.choose(store, moment, ())
     if moment is None:

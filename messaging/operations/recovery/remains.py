@@ -72,8 +72,8 @@ def _answering(stack: Stack, state: StackState) -> Iterator[str]:
     """Yield the state's brokers that serve its cluster, as on an engine that this command does not see."""
     for name, address in state.declared.addresses.items():
         with suppress(NodeError, CommandError):
-            cluster.check_cluster_id(address, stack.owner.cluster_id())
-            yield f"{name}, which answers at {address}"
+            if stack.owner.has_had(cluster.read_view(address).cluster_id):
+                yield f"{name}, which answers at {address}"
 
 
 def refuse_running_backup(store: Store, numbers: Sequence[int]) -> None:
