@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import shutil
 import signal
 import uuid
 from contextlib import contextmanager, suppress
@@ -46,8 +47,8 @@ SMALL = {
 """`messaging:cluster` of the tests' production stacks."""
 
 
-def make(folder: Path) -> Workspace:
-    """A copy of the project for three small brokers."""
+def make(folder: Path, *, lean: bool = False) -> Workspace:
+    """A copy of the project for three small brokers. A lean one has only sensor-data, and no monitoring."""
     workspace = harness.new_workspace(
         folder,
         f"p{uuid.uuid4().hex[:6]}",
@@ -56,13 +57,28 @@ def make(folder: Path) -> Workspace:
     )
     change(workspace, "cluster", SMALL)
     change(workspace, "docker", {"freeDisk": "2g"})
+    if lean:
+        change(workspace, "monitoring", {"enabled": False})
+        keep_one_stream(workspace)
     return workspace
 
 
+def keep_one_stream(workspace: Workspace) -> None:
+    """Removes all streams but sensor-data from the catalogue, with their schemas."""
+    folder = workspace.root / "schemas"
+    catalogue = yaml.safe_load((folder / "streams.yaml").read_text())
+    for name in catalogue["streams"].keys() - {"sensor-data"}:
+        stream = catalogue["streams"].pop(name)
+        for part in ("key", "value"):
+            (folder / stream[part]).unlink()
+            shutil.rmtree(folder / "history" / f"{name}-{part}")
+    (folder / "streams.yaml").write_text(yaml.safe_dump(catalogue))
+
+
 @contextmanager
-def deployed(folder: Path) -> Iterator[Workspace]:
+def deployed(folder: Path, *, lean: bool = False) -> Iterator[Workspace]:
     """Deploys the project that `make` returns, and removes the platform afterwards."""
-    workspace = make(folder)
+    workspace = make(folder, lean=lean)
     try:
         workspace.up(timeout=UP_SECONDS)
         yield workspace

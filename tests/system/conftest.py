@@ -100,9 +100,10 @@ def elsewhere(tmp_path):
 
 
 @pytest.fixture(scope="module")
-def production(tmp_path_factory):
-    """A production platform that the tests of one file share."""
-    with cluster.deployed(tmp_path_factory.mktemp("production")) as workspace:
+def production(tmp_path_factory, request):
+    """A production platform that the tests of one file share. It is lean if the file sets `IS_LEAN`."""
+    is_lean = getattr(request.module, "IS_LEAN", False)
+    with cluster.deployed(tmp_path_factory.mktemp("production"), lean=is_lean) as workspace:
         yield workspace
 
 

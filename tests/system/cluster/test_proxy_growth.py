@@ -31,13 +31,12 @@ def write_as_application(workspace, count):
 
 
 def test_adding_and_removing_a_broker_in_proxy_mode_keeps_all_messages(tmp_path):
-    workspace = cluster.make(tmp_path)
+    workspace = cluster.make(tmp_path, lean=True)
     workspace.environment["PULUMI_STACK"] = "prod"
     small = {"controllers": "dedicated", "controllerNodes": {"heap": "256m", "memory": "512m"}}
     change(workspace, "cluster", small)
     change(workspace, "loadBalancer", {"mode": "proxy"})
     change(workspace, "security", {"profile": "tls+scram"})
-    change(workspace, "monitoring", {"enabled": False})
     try:
         for turn, brokers in enumerate((3, 4, 3), 1):
             change(workspace, "cluster", {"brokers": brokers})

@@ -15,7 +15,7 @@ pytestmark = pytest.mark.timeout(1500)
 
 @pytest.fixture(scope="module")
 def production(tmp_path_factory):
-    with cluster.deployed(tmp_path_factory.mktemp("restart")) as workspace:
+    with cluster.deployed(tmp_path_factory.mktemp("restart"), lean=True) as workspace:
         yield workspace
 
 

@@ -36,7 +36,7 @@ CONTROLLERS = ("kafka-controller-1", "kafka-controller-2", "kafka-controller-3")
 
 @pytest.fixture(scope="module")
 def production(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Workspace]:
-    workspace = cluster.make(tmp_path_factory.mktemp("variant"))
+    workspace = cluster.make(tmp_path_factory.mktemp("variant"), lean=True)
     change(
         workspace,
         "cluster",

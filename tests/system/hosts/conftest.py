@@ -65,6 +65,7 @@ def on_hosts(
     cluster.change(workspace, "cluster", heap)
     cluster.change(workspace, "security", {"profile": "tls+scram"})
     cluster.change(workspace, "monitoring", {"enabled": False})
+    cluster.keep_one_stream(workspace)
     cluster.change(workspace, "docker", {"freeDisk": "2g"})
     if not any(item.name in ON_ONE_HOST for item in request.session.items):
         step(workspace, hosts, "")

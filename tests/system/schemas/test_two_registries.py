@@ -23,10 +23,9 @@ def write_with_new_version(workspace, version):
 
 
 def test_a_schema_is_registered_and_used_right_after_either_registry_is_killed(tmp_path):
-    workspace = cluster.make(tmp_path)
+    workspace = cluster.make(tmp_path, lean=True)
     workspace.environment["PULUMI_STACK"] = "prod"
     change(workspace, "security", {"profile": "tls+scram"})
-    change(workspace, "monitoring", {"enabled": False})
     try:
         workspace.up("--skip-preview", timeout=UP_SECONDS)
         workspace.command("messaging", "topic", "create", TOPIC)
