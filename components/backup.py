@@ -14,7 +14,7 @@ from components.dynamic.provider import PREVIEWING
 from components.dynamic.saved_secrets import SavedSecrets
 from components.plan import service_settings
 from components.plan.backup import store_settings
-from components.runtime import deployed
+from components.runtime import deployed, program_end
 from components.runtime.options import component_options
 from messaging.config.backup_settings import StoreAccess
 from messaging.conventions import tokens
@@ -69,7 +69,8 @@ class Backup(pulumi.ComponentResource):
             # The folder's owner can then read and remove the service's files.
             run_as=checked.owner.apply(lambda owner: owner or None) if store.is_folder else None,
         )
-        if secrets:
+
+        def save_secrets() -> None:
             copy = {
                 **blueprint.reference,
                 "containerId": container.id,
@@ -80,6 +81,9 @@ class Backup(pulumi.ComponentResource):
                 MAY_WAIT: True,
             }
             SavedSecrets(f"{name}-secrets-copy", copy, pulumi.ResourceOptions(parent=self))
+
+        if secrets:
+            program_end.at_end(save_secrets)  # a user's program adds those of its teams
         self.register_outputs({})
 
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Unpack, overload
 
 import pulumi
 
-from components import deployed_changes, platform_arguments, wiring
+from components import deployed_changes, outline, platform_arguments, recovery, wiring
 from components.declarations import Applications, Declarations, watch_program
 from components.dynamic.existing import login_inputs
 from components.dynamic.haproxy import LoadBalancerConfig
@@ -73,6 +73,8 @@ class KafkaPlatform(pulumi.ComponentResource):
         args, opts = calls.arguments(f"KafkaPlatform {name!r}", args, opts, keywords)
         platform_arguments.check_mapping(name, args)
         moves = watch_program()
+        with platform_arguments.errors_of(name):
+            recovery.guard()
         given = unknown.resolve(args)
         checked = platform_arguments.read(name, given.values, given.faults)
         settings = checked.settings
@@ -105,6 +107,9 @@ class KafkaPlatform(pulumi.ComponentResource):
         self.declarations = self._declarations(f"KafkaPlatform {name!r}", catalogue, streams)
         """Internal: each ``Stream`` and ``Client`` of the platform registers itself here."""
         self.declarations.guard_removals()
+        outline.write_if_asked(
+            name, self.settings, self.declarations, declared=settings, unknown=given.unknown
+        )
         sdk.wait_for_calls_first()
         names = {"instance": settings.owner.instance, "environment": settings.environment}
         self.register_outputs(parts.once_accepted(self._exports | names | prefix_outputs(name, prefix)))

@@ -58,25 +58,22 @@ def keeps_applications_out() -> bool:
     return unfinished is not None and unfinished.restored is None
 
 
-def warn_of_state(settings: Settings, *, is_recoverable: bool) -> None:
-    """Warns if one machine has a production's brokers, its state, and all that could stand in for that.
-
-    ``is_recoverable`` says whether `messaging recover` can bring the stack back from its backup.
-    """
+def warn_of_state(settings: Settings) -> None:
+    """Warns if one machine has a production's brokers, its state, and all that could stand in for that."""
     is_here = any(not is_remote(address_of(host.engine)) for host in settings.hosts)
     if not (settings.deployment.durable and is_here) or settings.existing or sdk.is_mocked():
         return
     with suppress(CommandError, OSError):
         if not (file := state_file.find_file(state_file.find_project(), pulumi.get_stack())):
             return
-        store = settings.backup.store if settings.backup and is_recoverable else None
+        store = settings.backup.store if settings.backup else None
         if store and not (store.is_folder and _disk(Path(store.to)) == _disk(file)):
             return
         loss = ", and with it the applications' passwords and certificates" if settings.security.is_on else ""
-        backup = ", or keep a backup elsewhere: docs/backup.md#continuous-backup" if is_recoverable else ""
         pulumi.log.warn(
             f"the state of this production stack is on the machine that runs its brokers. If that is lost, "
-            f"so is the state{loss}. Move it: docs/teams.md#move-the-state{backup}"
+            f"so is the state{loss}. Move it: docs/teams.md#move-the-state, or keep a backup elsewhere: "
+            "docs/backup.md#continuous-backup"
         )
 
 

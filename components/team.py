@@ -79,7 +79,9 @@ class Team(pulumi.ComponentResource):
         self.register_outputs({"prefix": teams.prefix(team)})
 
     def _login(self, role: str, user: str) -> dict[str, Any]:
-        password = Password(f"{self._name}.{role}-password", {}, pulumi.ResourceOptions(parent=self)).value
+        generated = Password(f"{self._name}.{role}-password", {}, pulumi.ResourceOptions(parent=self))
+        password = generated.value
+        self._certificates.generated.append((generated, password))
         login = {"username": user, "password": password}
         if self._certificates.profile != SCRAM:
             issued = self._certificates.client_certificate(user)

@@ -15,6 +15,7 @@ from components.dynamic import kafka_drift
 from components.dynamic.provider import DynamicResource, EmptyProvider, notify
 from components.dynamic.topics import RECORDED, stale_state_refusals
 from messaging.config.broker_settings import same
+from messaging.conventions.cluster_ids import are_of_one_platform
 from messaging.kafka import cluster, wanted_topics
 from messaging.kafka.protocol import Address, NodeError, first_accessible
 from messaging.kafka.wanted_topics import ExistingTopics, WantedTopic
@@ -69,6 +70,8 @@ class ExistingIdentityProvider(EmptyProvider):
             live = find(news["brokers"], login, {*wanted, *adopted, *changes.get("deleted", ())})
             # The state's id comes first: its topics are in that cluster, whatever the stack's file says.
             expected = list(filter(None, (olds.get("clusterId"), news["clusterId"])))
+            if news["clusterId"] and are_of_one_platform(expected[0], news["clusterId"]):
+                expected = [news["clusterId"]]  # a recovery has brought the topics there
             if wrong := _wrong_cluster(live, expected, news["brokers"], must_be_named=must_be_named):
                 return [wrong]
             news["clusterId"] = live.cluster_id
@@ -186,6 +189,15 @@ def _wrong_cluster(live: ExistingTopics, expected: list[str], brokers: str, *, m
     """Why this is not the cluster that the stack may change; empty if it is."""
     actual = f"{brokers} belongs to the Kafka cluster {live.cluster_id}"
     if others := [cluster_id for cluster_id in expected if cluster_id != live.cluster_id]:
+        if are_of_one_platform(others[0], live.cluster_id):
+            return phrase(
+                f"{actual}, and this stack works on {others[0]}: a recovery has replaced one with the other. "
+                "The platform's stack has the right addresses and id in its outputs. Take them from there, "
+                "for a SharedPlatform or for ",
+                stack_key("kafka.brokers"),
+                " and ",
+                stack_key("kafka.clusterId"),
+            )
         return phrase(
             f"{actual}, and this stack works on {others[0]}. Correct ",
             stack_key("kafka.brokers"),

@@ -8,6 +8,7 @@ from itertools import takewhile
 from typing import Any
 
 from messaging.conventions import kafka_objects, tokens
+from messaging.conventions.cluster_ids import are_of_one_platform
 from messaging.conventions.kafka_objects import KafkaObject, addresses_in
 
 PLATFORM_TYPES = (tokens.KAFKA_PLATFORM, tokens.SHARED_PLATFORM)
@@ -80,7 +81,7 @@ class Cluster:
     def is_same(self, other: "Cluster") -> bool:
         """Whether both providers lead to one cluster."""
         if self.id and other.id:
-            return self.id == other.id
+            return are_of_one_platform(self.id, other.id)
         return self.provider == other.provider or not self.addresses.isdisjoint(other.addresses)
 
 

@@ -47,6 +47,8 @@ def find_prefix(state: Inventory, name: str, *, instance: str | None, former_nam
     for prefix, deployed_instance in _instances(state).items():
         if deployed_instance == instance:
             return prefix
+    if instance is not None and (kept := _prefix_after_loss(state, instance)) is not None:
+        return kept
     recorded = {urn.name: prefix_of(state, urn) for type_ in PLATFORM_TYPES for urn in state.by_type[type_]}
     in_use = {cluster.prefix for cluster in state.clusters.values()} | _instances(state).keys()
     prefixes = (recorded.get(known, f"{known}-") for known in (name, *former_names))
@@ -73,6 +75,17 @@ def replacement_refusals(state: Inventory, declared: Collection[Platform]) -> It
             f"would be deleted with its messages. If it is the same platform, {mend}. If it is another one, "
             "add it in one update, and remove the old one in the next"
         )
+
+
+def _prefix_after_loss(state: Inventory, instance: str) -> str | None:
+    """Returns the prefix of a platform of which the state has kept only the components and the secrets."""
+    if state.by_type[tokens.RECOVERY]:  # it has one platform, whose outputs the backup's copy may lack
+        for urn in state.by_type[tokens.CERTIFICATES]:
+            return urn.name.removesuffix("certificates")
+    for urn in state.by_type[tokens.KAFKA_PLATFORM]:
+        if state.outputs[urn].get("instance") == instance:
+            return prefix_of(state, urn)
+    return None
 
 
 def _instances(state: Inventory) -> dict[str, str]:

@@ -5,7 +5,7 @@ the new claim, ``held`` the one in the state. :mod:`components.dynamic.preflight
 """
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from itertools import product
 from typing import Any, NamedTuple
 
@@ -13,7 +13,15 @@ from components.plan.platform import PlatformPlan
 from messaging.config.hosts import Host
 from messaging.config.keys import LOCAL
 from messaging.conventions import ports as numbers
-from messaging.conventions.naming import LOAD_BALANCER, PROJECT_LABEL, STACK_LABEL, Owner, data_volume
+from messaging.conventions import recovered
+from messaging.conventions.naming import (
+    CLUSTER_LABEL,
+    LOAD_BALANCER,
+    PROJECT_LABEL,
+    STACK_LABEL,
+    Owner,
+    data_volume,
+)
 from messaging.engine.stack_engine import EngineMatch, StackEngine, is_given_up, is_remote
 from messaging.texts.phrases import phrase, stack_key
 
@@ -293,6 +301,7 @@ def _names(wanted: Claim, held: Claim | None, facts: HostFacts) -> Iterator[str]
     if held and not (is_at_home(held, facts) or was_replaced(wanted, held, facts) or is_given_up(stack)):
         # The caller names the host.
         yield StackEngine(owner=_owner(wanted), address=wanted["dockerHost"]).refusal(EngineMatch.EMPTY)
+    yield from _other_clusters(wanted, facts)
     ours = []
     for kind, name, labels in _named(wanted, facts):
         if _owner(wanted).owns(labels):
@@ -317,6 +326,17 @@ def _names(wanted: Claim, held: Claim | None, facts: HostFacts) -> Iterator[str]
             stack_key("instance"),
             f" NAME`. Or restore the state, or remove them: `messaging reclaim --stack {stack}{data}",
         )
+
+
+def _other_clusters(wanted: Claim, facts: HostFacts) -> Iterator[str]:
+    """Yields a message if a node's volume is from before or after the recovery in the stack's file."""
+    owner = _owner(wanted)
+    for name in map(data_volume, wanted.get("nodes", ())):
+        labels = facts.labels.get(("volume", name)) or {}
+        if owner.owns(labels) and (actual := labels.get(CLUSTER_LABEL, "")) != owner.recovered_id:
+            problem = recovered.mismatch(owner, replace(owner, recovered_id=actual).cluster_id())
+            yield f"the volume {name} cannot be used: {problem}"
+            return
 
 
 def _old_copies(

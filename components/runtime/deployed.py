@@ -1,5 +1,6 @@
 """Reads the stack's state from before this run, for decisions that no resource's check can make."""
 
+import os
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
@@ -13,6 +14,7 @@ from pulumi.runtime.proto import resource_pb2
 
 from components.runtime.sdk import is_mocked
 from messaging.conventions import tokens
+from messaging.conventions.naming import OUTLINE_FILE
 from messaging.errors import CommandError
 from messaging.stack import pulumi_cli, state_file
 from messaging.waiting import until
@@ -108,7 +110,7 @@ def is_known() -> bool:
 def _state() -> _State:
     """Reads the state once for each run. Inline programs may share a process, but never a monitor."""
     monitor = settings.get_monitor()
-    if monitor is None or is_mocked():
+    if monitor is None or is_mocked() or (os.environ.get(OUTLINE_FILE) and pulumi.runtime.is_dry_run()):
         return _State({}, {})
     if not hasattr(monitor, _ATTRIBUTE):
         listed = _read(monitor).items()

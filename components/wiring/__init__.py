@@ -20,7 +20,7 @@ def declare(settings: Settings, catalogue: Catalogue, scope: Scope = WHOLE_STACK
     settings = deployed_comparison.with_bridge_routes(deployed_comparison.with_brokers(settings))
     settings = deployed_comparison.with_broker_ports(settings)
     settings = deployed_changes.for_this_run(settings)
-    recovery.warn_of_state(settings, is_recoverable=not scope.is_user_program)
+    recovery.warn_of_state(settings)
     passphrase.warn_if_empty()
     if warning := release_warning(settings.images, settings.owner.stack, are_arguments=scope.is_user_program):
         pulumi.log.warn(warning)

@@ -100,7 +100,8 @@ def declare(settings: Settings, catalogue: Catalogue, scope: Scope) -> Parts:
             prefix=prefix,
             parent=parent,
         )
-        cover_later_streams(accounts, users, rules, catalogue, scope, wide=transactions.wide)
+        if not recovery.keeps_applications_out():
+            cover_later_streams(accounts, users, rules, catalogue, scope, wide=transactions.wide)
         logins = [*files, *accounts.service_acls]
     registry_args = hosts.service(SCHEMA_REGISTRY, *logins, *cluster.started)
     registry = SchemaRegistry(f"{prefix}schema-registry", registry_args, hosts.options, [cluster.ready])
@@ -115,7 +116,7 @@ def declare(settings: Settings, catalogue: Catalogue, scope: Scope) -> Parts:
             registries=registries,
             logins=logins,
             users=accounts,
-            secrets=certificates.generated if certificates and not parent else (),
+            secrets=certificates.generated if certificates else (),
             final_streams=scope.final_streams(catalogue),
         )
     )

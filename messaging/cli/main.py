@@ -42,6 +42,7 @@ class _All(Commands):
         "backup": "backup",
         "restore": "restore",
         "recover": "recover",
+        "prepare-restore": "prepare_restore",
         "hold": "holds",
         "resume": "holds",
         "health": "health",

@@ -11,7 +11,7 @@ import typer
 
 from messaging.backup.restore.source import Source
 from messaging.backup.store import DamagedError, Store
-from messaging.cli import context, output
+from messaging.cli import context, output, recover_by_hand
 from messaging.cli.backup import INCOMPLETE
 from messaging.cli.consent import Consent, DryRun, Yes
 from messaging.cli.interrupts import advice_if_interrupted
@@ -19,11 +19,23 @@ from messaging.cli.output import Form, options
 from messaging.cli.restore_options import AcceptLoss, At, KeepOld, SkipDamaged, moment_of
 from messaging.cli.store_options import Authority, Endpoint, Region, Where, open_store
 from messaging.errors import CommandError
-from messaging.operations.recovery import killed_runs, locations, plan, planning, remains, restoring, run
+from messaging.operations.recovery import (
+    addresses,
+    backend,
+    killed_runs,
+    locations,
+    own_program,
+    plan,
+    planning,
+    rehearsal,
+    remains,
+    restoring,
+    run,
+)
+from messaging.operations.recovery.own_program import Program
 from messaging.operations.recovery.plan import RecoveryPlan
-from messaging.stack import Stack, pulumi_cli
+from messaging.stack import Stack
 from messaging.stack.containers import StackContainers
-from messaging.stack.project import declares_platform
 from messaging.stack.recovery import Recovery, RecoveryOptions
 
 app = typer.Typer(add_completion=False)
@@ -49,6 +61,10 @@ def recover(
     give_up: Annotated[
         bool, typer.Option("--give-up", help="End an unfinished recovery, to do the rest by hand.")
     ] = False,
+    by_hand: Annotated[
+        bool,
+        typer.Option("--by-hand", help="Only forget the lost platform: you deploy and restore by yourself."),
+    ] = False,
     endpoint: Endpoint = "",
     region: Region = "",
     authority: Authority = "",
@@ -61,7 +77,6 @@ def recover(
     """
     consent = Consent(dry_run=dry_run, yes=yes)
     stack = context.stack(ctx)
-    _refuse_unsupported(stack)
     moment = moment_of(at)
     given = RecoveryOptions(
         at=at or "",
@@ -77,12 +92,20 @@ def recover(
     with killed_runs.alone(
         f"{stack.folder} {stack.name}", f"another recovery of {stack.name} is running here"
     ):
-        if consent.acts:
-            killed_runs.unlock(stack)
-        exported = pulumi_cli.export_if_exists(stack.name)
+        exported = backend.export(stack)
+        if consent.acts and killed_runs.unlock(stack):
+            exported = backend.export(stack)
         recorded = Recovery.in_state(((exported or {}).get("deployment") or {}).get("resources") or ())
         if give_up:
             _give_up(stack, recorded, consent)
+            return
+        program = own_program.read(stack, exported and (exported.get("deployment") or {}))
+        stack = _choose_platform(ctx, program, is_by_hand=by_hand)
+        if by_hand:
+            has_store = location or locations.configured(stack)
+            old = open_store(ctx, location, endpoint, region, authority) if has_store else None
+            with _damage_explained():
+                recover_by_hand.begin(program, stack, old, given, exported=exported, consent=consent)
             return
         same = recorded if recorded and recorded.is_meant(location, given.at) else None
         chosen = given.over(same.options) if same else given
@@ -100,14 +123,22 @@ def recover(
                 moment = store.point(same.point).time if same else moment
                 with output.working(f"reading {store.location}"):
                     planned = planning.make(
-                        stack, containers, store, chosen, exported=exported or {}, moment=moment
+                        stack,
+                        containers,
+                        store,
+                        chosen,
+                        exported=exported or {},
+                        moment=moment,
+                        program=program,
                     )
+                with output.working("previewing the update"):
+                    rehearsal.check(stack, planned.recovery, planned.state)
                 start = _begin(stack, containers, planned, exported, consent)
         if start:
             with advice_if_interrupted(
                 f"the recovery is not finished. To continue it, run `{start.recovery.command}`"
             ):
-                outcome = run.finish(stack, start.recovery, start.source)
+                outcome = run.finish(program, start.recovery, start.source)
             _show(
                 stack, store, outcome, consent, start.facts | {"seconds": round(time.monotonic() - start.at)}
             )
@@ -133,14 +164,13 @@ def _begin(
     """Show the plan, ask, and replace the state. Return None in a dry run."""
     text = "\n".join(f"{heading:<12}{line}" for heading, line in planned.lines())
     if not consent.acts:
-        planning.check_passphrase(stack, planned)
         consent.show_result(f"{text}\nnothing was changed: leave out --dry-run to recover", **planned.facts())
         return None
     output.say(text, err=options.output is Form.JSON)
     consent.require(stack.name, f"This deploys the stack {stack.name} anew, and replaces its state")
     start = _Start(planned.recovery, planned.source, planned.facts(), time.monotonic())
     with advice_if_interrupted("the recovery has not begun. Run the same command again"):
-        run.begin(stack, containers, planned, exported)
+        run.begin(stack, containers, planned.state, exported)
     return start
 
 
@@ -178,18 +208,26 @@ def _damage_explained() -> Iterator[None]:
         raise CommandError(run.with_damage_advice(error)) from None
 
 
-def _refuse_unsupported(stack: Stack) -> None:
-    if declares_platform(stack.folder):
+def _choose_platform(ctx: typer.Context, program: Program, *, is_by_hand: bool) -> Stack:
+    """Return the stack with the platform to recover, and let the rest of the command use that."""
+    target = context.target(ctx)
+    by_name = {each.outline.component if each.outline else "": each for each in program.platforms}
+    if len(by_name) > 1 and not (is_by_hand and target.platform):
         raise CommandError(
-            "a program of your own decides hosts and store in its code, which this command cannot change. "
-            "Follow docs/restore.md#recovery-by-hand"
+            f"nothing was changed: the program has the platforms {', '.join(by_name)}, and an update deploys "
+            "them together. Recover each lost one with `--by-hand --platform NAME`: "
+            "docs/restore.md#recovery-by-hand"
         )
-    stack.require_file()
+    if target.platform not in {"", *by_name}:
+        known = f"It has: {', '.join(by_name)}" if any(by_name) else "Leave out --platform"
+        raise CommandError(f"the program has no KafkaPlatform named {target.platform}. {known}")
+    stack = target.opened_stack = by_name.get(target.platform, program.platforms[0])
     if stack.uses_existing_cluster:
         raise CommandError(
             f"somebody else runs the brokers of the stack {stack.name}. Once they are back, restore into "
             "them: docs/restore.md#recovery-by-hand"
         )
+    return stack
 
 
 def _give_up(stack: Stack, unfinished: Recovery | None, consent: Consent) -> None:
@@ -215,9 +253,8 @@ def _show(stack: Stack, store: Store, outcome: run.Outcome, consent: Consent, fa
         *(f"not healthy: {text}" for text in outcome.findings),
     ]
     if outcome.new_point:
-        lines.append(
-            f"the new backup has a complete point in {done.to}. Commit {stack.file.name}, which names it"
-        )
+        lines.append(f"the new backup has a complete point in {done.to}")
+    lines.append(f"commit {stack.file.name}: every later update needs what the recovery has written there")
     if may_go and done.to.startswith(f"{done.location.rstrip('/')}/"):
         folders = f"only the folders points, records and documents of {done.location}"
         lines.append(f"you may delete {folders}, once you need none of its earlier points")
@@ -226,8 +263,15 @@ def _show(stack: Stack, store: Store, outcome: run.Outcome, consent: Consent, fa
     else:
         reason = "it has later points" if has_later else "no other backup has all that it has"
         lines.append(f"keep {done.location}: {reason}")
-    lines.append("start the applications, and restart those that were running")
-    result = {"restored": done.restored, "missing": done.missing, "findings": outcome.findings}
+    deployed = stack.reloaded()
+    lines += addresses.last_lines(done.former_addresses, deployed.outputs, stack.name)
+    result = {
+        "restored": done.restored,
+        "missing": done.missing,
+        "findings": outcome.findings,
+        "clusterId": deployed.outputs["clusterId"],
+        "newAddresses": addresses.are_new(done.former_addresses, deployed.outputs),
+    }
     consent.show_result("\n".join(lines), **facts, **result, newPoint=outcome.new_point, oldStoreMayGo=may_go)
     if done.missing or outcome.findings:
         raise typer.Exit(INCOMPLETE)

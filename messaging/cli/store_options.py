@@ -11,7 +11,7 @@ from messaging.backup.store import Location, Store
 from messaging.cli import context
 from messaging.errors import CommandError
 from messaging.stack import Stack, backup
-from messaging.stack.project import text_in
+from messaging.stack.project import StackFiles, declares_platform, text_in
 from messaging.stack.state_file import find_project
 
 Where = Annotated[
@@ -63,6 +63,21 @@ def _of_stack(stack: Stack) -> Location | None:
     return Location(**asdict(access)) if access else None
 
 
+def _may_be_own(stack: Stack, location: Location) -> bool:
+    """Whether the stack has keys for this bucket, as far as its files tell without decrypting them."""
+    to = StackFiles(stack.folder, stack.name).section("backup").get("to")
+    if isinstance(to, str):
+        return Location(to).is_s3 and Location(to).bucket == location.bucket
+    return bool(to) or declares_platform(stack.folder)
+
+
+def _former_bucket(ctx: typer.Context) -> str:
+    """The bucket that the stack's file named before an unfinished recovery chose another one."""
+    unfinished = context.unfinished_recovery(ctx)
+    former = Location(unfinished.former_to if unfinished else "")
+    return former.bucket if former.is_s3 else ""
+
+
 def _with_keys(ctx: typer.Context, location: Location) -> Location:
     variables = os.environ
     given = replace(
@@ -82,11 +97,15 @@ def _with_keys(ctx: typer.Context, location: Location) -> Location:
         try:
             own = _of_stack(context.stack(ctx))
         except CommandError:
-            if not has_keys:
+            if not has_keys or _may_be_own(context.stack(ctx), location):
                 raise
             own = None
     # The variables may be those of Pulumi's backend, which can be another account or server.
-    if own and own.is_s3 and (own.bucket == location.bucket or not has_keys):
+    if (
+        own
+        and own.is_s3
+        and (own.bucket == location.bucket or not has_keys or _former_bucket(ctx) == location.bucket)
+    ):
         return replace(own, to=location.to)
     if not has_keys:
         raise CommandError(

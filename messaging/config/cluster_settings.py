@@ -213,7 +213,8 @@ def _check_hosts(config: Fields, voters: Sequence[Host]) -> None:
         if 2 * count > len(voters):
             problem = (
                 f"has {count} of the {len(voters)} controllers on host {host}, whose failure would stop all "
-                "writers. Use three hosts or more, and spread cluster.nodes over them"
+                "writers. Use three hosts or more, and spread cluster.nodes over them. With only two "
+                "machines, run a new platform on one: docs/production.md#on-another-machine"
             )
             config.fault("hosts", problem)
 

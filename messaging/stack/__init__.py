@@ -21,6 +21,7 @@ from messaging.stack.project import StackFiles, declares_platform
 if TYPE_CHECKING:
     from messaging.stack.connection import ClusterAccess, ClusterConnection
     from messaging.stack.containers import StackContainers
+    from messaging.stack.outline import Outline
     from messaging.stack.state import StackState
 
 
@@ -31,6 +32,19 @@ class Stack(StackFiles):
         super().__init__(folder, name)
         self._wanted = platform
         self._given_brokers = ""
+        self.outline: Outline | None = None
+        """What a user's program declares now, if a command has asked it. It counts instead of the state."""
+
+    def outlined(self, outline: Outline) -> Stack:
+        """Return the stack with this platform of its program."""
+        stack = Stack(self.folder, self.name, outline.component)
+        stack.outline = outline
+        deployed = platforms.names(self.all_resources)
+        # The state may have it under a former name.
+        is_renamed = len(deployed) == 1 and outline.component not in deployed
+        is_renamed = is_renamed and Stack(self.folder, self.name).owner.instance == outline.config["instance"]
+        stack.component = deployed[0] if is_renamed else outline.component
+        return stack
 
     @cached_property
     def _state_file(self) -> platforms.Resources | None:
@@ -65,6 +79,8 @@ class Stack(StackFiles):
     @property
     def config(self) -> Mapping[str, Any]:
         """The platform's settings; for a `KafkaPlatform`, those that can be derived from the state."""
+        if self.outline:
+            return self.outline.config
         return self._state_config if self.component else self._file_config
 
     @property

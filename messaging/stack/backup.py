@@ -20,6 +20,8 @@ def store_of(stack: Stack) -> StoreAccess | None:
 
     A stack's file has them before the first update. Those of a `KafkaPlatform` come from the state.
     """
+    if stack.outline:
+        return stack.outline.store
     if stack.component:
         return _deployed_store(stack)
     values: object = stack.config.get("backup")
@@ -51,7 +53,9 @@ def _decrypted(stack: Stack, key: str) -> str:
     try:
         return stack.secrets.get(key, "")
     except PulumiError as error:
-        raise CommandError(f"messaging:{key} cannot be read: {error}") from None
+        raise CommandError(
+            f"messaging:{key} cannot be read: {pulumi_cli.with_passphrase_advice(error)}"
+        ) from None
 
 
 def _deployed_store(stack: Stack) -> StoreAccess | None:

@@ -36,6 +36,11 @@ class StackFiles:
         return read_mapping(self.folder / PROJECT_FILE)
 
     @property
+    def project(self) -> str:
+        """The project's name."""
+        return str(self._project.get("name"))
+
+    @property
     def config(self) -> Mapping[str, Any]:
         """The platform's settings."""
         return self._file_config
@@ -55,11 +60,17 @@ class StackFiles:
         try:
             return pulumi_cli.configuration(self.name, self.owner.project)
         except pulumi_cli.PulumiError as error:
-            if error.code != pulumi_cli.NO_SUCH_STACK:
+            if error.code != pulumi_cli.NO_SUCH_STACK and not self._has_own_key():
                 raise
-        # The state is lost or elsewhere, but the keys for the backup are in the stack's file.
+        # The state or its backend is lost, but the keys for the backup are in the stack's file.
         with self.scratch() as name:
             return pulumi_cli.configuration(name, self.owner.project)
+
+    def _has_own_key(self) -> bool:
+        """Whether the file's secrets can be decrypted without the backend."""
+        return self.file.exists() and bool(
+            read_mapping(self.file).keys() & {"encryptionsalt", "encryptedkey"}
+        )
 
     def create(self, name: str = "") -> None:
         """Create the stack's empty state. Unless it is told, Pulumi takes a key service out of the file."""
@@ -93,7 +104,7 @@ class StackFiles:
     def owner(self) -> Owner:
         """The owner of the stack's Docker objects, as their labels name it."""
         self.require_file()
-        project = str(self._project.get("name"))
+        project = self.project
         instance = self.config.get("instance")
         if not isinstance(instance, str | None):
             raise CommandError(f"{project}:instance is {instance!r}: a text is needed, such as team-a")

@@ -164,8 +164,21 @@ def preview(stack: str, *options: str, **variables: str) -> Preview:
         return events.read(process.stdout.splitlines(), "what `pulumi preview` printed")
     text = process.stderr
     with suppress(events.EventsError):
-        text = "\n".join(error.text for error in events.read(process.stdout.splitlines(), "").errors) or text
+        failed = events.read(process.stdout.splitlines(), "")
+        reasons = [error.text for error in failed.errors]
+        reasons += [f"{each.policy}: {each.message}" for each in failed.violations if each.mandatory]
+        text = "\n".join(reasons) or text
     raise PulumiError(("preview",), process.returncode, text)
+
+
+def with_passphrase_advice(error: PulumiError) -> str:
+    """Return an error's text. If the stack's passphrase is wrong or missing, it says what to do."""
+    if not any(words in str(error) for words in ("incorrect passphrase", "passphrase must be set")):
+        return str(error)
+    return (
+        f"{error}\nSet PULUMI_CONFIG_PASSPHRASE to the stack's passphrase. If that is lost, see "
+        "docs/restore.md#when-a-recovery-stops"
+    )
 
 
 def public(text: str) -> str:

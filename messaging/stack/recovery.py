@@ -61,6 +61,10 @@ class Recovery:
     """The numbers of topics, messages, schemas and groups that are back; None until all are."""
     missing: Sequence[str] = ()
     """A sentence for each part of the point that has not come back as it was."""
+    cluster_id: str = ""
+    """The id of the new cluster; empty if a release has begun the recovery that kept the id."""
+    former_addresses: Sequence[str] = ()
+    """Where applications reached the lost platform, as far as that is known."""
 
     @classmethod
     def of_outputs(cls, outputs: Mapping[str, Any]) -> Self | None:

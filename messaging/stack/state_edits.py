@@ -4,11 +4,14 @@ from collections.abc import Collection, Iterable, Mapping
 from typing import Any
 
 from messaging.conventions import tokens
+from messaging.conventions.naming import Owner
+from messaging.stack import platforms
 
 Deployment = Mapping[str, Any]
 
 SECRET_TYPES = (tokens.AUTHORITY, tokens.CERTIFICATE, tokens.PASSWORD)
 """The resources whose values only the state has."""
+_OPEN_TO_USERS = (tokens.KAFKA_PLATFORM, tokens.EVENT_STREAM, tokens.CLIENT)
 _SECRET_NAMES = ("key", "signerKey", "value")
 
 
@@ -30,22 +33,50 @@ def without(deployment: Deployment, urns: Collection[str]) -> dict[str, Any]:
     return {**deployment, "resources": [*map(detached, kept)]}
 
 
-def without_platform(deployment: Deployment) -> dict[str, Any]:
-    """Return the state without all that was on the platform's hosts. Its generated secrets stay."""
+def is_ours(urn: str) -> bool:
+    """Whether this package declares a resource. Users may put theirs below a platform, stream or client."""
+    *ancestors, kind = urn.split("::")[2].split("$")
+    parent = "".join(ancestors[-1:])
+    if kind.startswith((tokens.COMPONENT_PREFIX, tokens.DYNAMIC_PREFIX)):
+        return True
+    if parent in {tokens.EVENT_STREAM, tokens.CLIENT}:
+        return kind.startswith(tokens.KAFKA_PREFIX)
+    return parent.startswith(tokens.COMPONENT_PREFIX) and parent != tokens.KAFKA_PLATFORM
+
+
+def lost_with(deployment: Deployment, platform: str = "", owner: Owner | None = None) -> set[str]:
+    """Return the URNs of all that was on a platform's hosts, and of what Pulumi cannot keep without that."""
     resources = deployment.get("resources") or ()
     types = {resource["urn"]: resource["type"] for resource in resources}
+    inside = {resource["urn"] for resource in platforms.part(resources, platform)}
     lost: set[str] = set()
     for resource in resources:  # a state lists each resource after those that it refers to
         kind = resource["type"]
-        is_own = types.get(resource.get("parent"), "").startswith(tokens.COMPONENT_PREFIX)
+        parent = types.get(resource.get("parent"), "")
+        is_inner = parent.startswith(tokens.COMPONENT_PREFIX) and parent not in _OPEN_TO_USERS
+        cluster_id = str((resource.get("inputs") or {}).get("clusterId"))
+        is_meant = resource["urn"] in inside or (owner is not None and owner.has_had(cluster_id))
         if (
-            (kind.startswith(tokens.DYNAMIC_PREFIX) and kind not in SECRET_TYPES)
-            or (kind.startswith(tokens.PROVIDER_PREFIX) and is_own)
+            (is_meant and kind.startswith(tokens.DYNAMIC_PREFIX) and kind not in SECRET_TYPES)
+            or (is_meant and kind.startswith(tokens.PROVIDER_PREFIX) and is_inner)
             or kind == tokens.RECOVERY
-            or not lost.isdisjoint((resource.get("parent"), _provider(resource)))
+            or not lost.isdisjoint((resource.get("parent"), provider_of(resource)))
         ):
             lost.add(resource["urn"])
-    return _settled(without(deployment, lost))
+    return lost
+
+
+def without_platform(
+    deployment: Deployment, platform: str = "", owner: Owner | None = None
+) -> dict[str, Any]:
+    """Return the state without all that was on a platform's hosts. Its generated secrets stay."""
+    lost = lost_with(deployment, platform, owner)
+    pending = [
+        operation
+        for operation in (deployment.get("pending_operations") or () if platform else ())
+        if not is_ours(operation["resource"]["urn"]) and provider_of(operation["resource"]) not in lost
+    ]
+    return _settled(without(deployment, lost)) | {"pending_operations": pending}
 
 
 def only_secrets(deployment: Deployment, urns: Collection[str]) -> dict[str, Any]:
@@ -59,7 +90,7 @@ def only_secrets(deployment: Deployment, urns: Collection[str]) -> dict[str, Any
         raise ValueError(f"the state does not have {absent[0].rpartition('::')[2]} yet")
     needed = [*urns]
     for urn in needed:
-        needed += {resources[urn].get("parent"), _provider(resources[urn])} - {None, "", *needed}
+        needed += {resources[urn].get("parent"), provider_of(resources[urn])} - {None, "", *needed}
     for values in (resources[urn].get(side) or {} for urn in urns for side in ("inputs", "outputs")):
         if any(isinstance(values.get(name), str) for name in _SECRET_NAMES):
             raise ValueError("the state has a secret that is not encrypted")
@@ -86,5 +117,6 @@ def _settled(deployment: Deployment) -> dict[str, Any]:
     return {**deployment, "resources": resources, "pending_operations": []}
 
 
-def _provider(resource: Mapping[str, Any]) -> str:
+def provider_of(resource: Mapping[str, Any]) -> str:
+    """Return the URN of a resource's provider."""
     return str(resource.get("provider", "")).rpartition("::")[0]

@@ -63,6 +63,7 @@ CHANGING = {
     "stop": Change(names="kafka-dev"),
     "start": Change(names="kafka-dev"),
     "recover": Change(names="no continuous backup", is_idle=True),
+    "prepare-restore": Change(names="changed", is_idle=True),
     "backup drill": Change(names="no continuous backup", is_idle=True),
     "ready": Change(names="Docker", is_idle=True),
     "new": Change("another", "checkout", is_idle=True),

@@ -6,6 +6,7 @@ import json
 import os
 import re
 import shutil
+import signal
 import subprocess
 import sys
 import threading
@@ -28,12 +29,42 @@ _RESTART_SECONDS = 10
 
 
 @contextmanager
-def bucket():
+def bucket(address=""):
     """An S3 server. Yields its keys, and in `url` the address at which containers reach it, too."""
     with backends.s3() as variables:
         direct = variables["PULUMI_BACKEND_URL"].partition("endpoint=")[2].partition("&")[0]
-        with Relay(urlsplit(direct).port) as relay:
+        with Relay(urlsplit(direct).port, address) as relay:
             yield variables | {"url": relay.url}
+
+
+def killed_at(site, words, line, *, once=lambda: True, alone=False):
+    """Kills a command once it has printed a line and `once` is true: `alone`, or with its Pulumi."""
+    run = site.workspace.start(*site.words(*words))
+    said = []
+    reader = threading.Thread(target=lambda: said.extend(run.stderr))
+    reader.start()
+
+    def is_due():
+        return run.poll() is not None or (any(re.match(line, each) for each in said) and once())
+
+    try:
+        harness.wait_for(is_due, line, cluster.UP_SECONDS, pause=0.01)
+    finally:
+        run.kill()
+        for process in () if alone else harness.processes():
+            with suppress(ProcessLookupError, PermissionError):
+                if os.getsid(process) == run.pid:
+                    os.kill(process, signal.SIGKILL)
+        run.wait()
+        reader.join()
+        run.stderr.close()
+        run.stdout.close()
+    assert run.returncode == -signal.SIGKILL, "".join(said)
+
+
+def store_at(location, s3):
+    keys = {"access_key": s3["AWS_ACCESS_KEY_ID"], "secret": s3["AWS_SECRET_ACCESS_KEY"]}
+    return Store.open(Location(location, endpoint=s3["url"], **keys))
 
 
 class Site:
@@ -70,8 +101,7 @@ class Site:
         self.file.write_text(yaml.safe_dump(content, sort_keys=False))
 
     def store(self, location):
-        keys = {"access_key": self._s3["AWS_ACCESS_KEY_ID"], "secret": self._s3["AWS_SECRET_ACCESS_KEY"]}
-        return Store.open(Location(location, endpoint=self._s3["url"], **keys))
+        return store_at(location, self._s3)
 
     def words(self, *words):
         return "messaging", *words, "--stack", self.workspace.stack

@@ -58,6 +58,7 @@ class Site:
             "--stack prod": "--stack dev",
             "--create prod": "--create dev",
             "pulumi up": "pulumi up --yes",
+            "--by-hand": "--by-hand --yes",
             " orders": f" {STREAM}",
         }
         for example, own in names.items():

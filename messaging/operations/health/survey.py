@@ -74,7 +74,7 @@ class Survey:
             platform=stack.component if is_shared else "",
             is_own=not stack.uses_existing_cluster,
             declared=state.declared,
-            recovery=Recovery.in_state(stack.resources) if state.there else None,
+            recovery=Recovery.in_state(stack.all_resources) if state.there else None,
         )
         lag = self._ask(checks.lag, self._connect)
         restores = self._ask(self._after_lag, checks.partly_restored, lag)

@@ -1,17 +1,26 @@
 """Makes the state with which a recovered stack begins: nothing but the secrets that applications have."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from datetime import UTC, datetime
 from typing import Any
 
 from messaging.backup.store import DamagedError, Point, Store
 from messaging.backup.store.layout import SECRETS
+from messaging.conventions import tokens
 from messaging.conventions.naming import Owner
 from messaging.errors import CommandError
-from messaging.stack import recovery, state_edits
+from messaging.stack import platforms, recovery, state_edits
 from messaging.stack.pulumi_cli import PulumiError
 from messaging.stack.state_edits import Deployment
+
+_Resource = Mapping[str, Any]
+_EXPORT_VERSION = 3
+
+
+def export_of(former: Mapping[str, Any], deployment: Deployment) -> dict[str, Any]:
+    """Return a state for `pulumi stack import`, in the format of the `former` export if there was one."""
+    return {"version": _EXPORT_VERSION, **former, "deployment": deployment}
 
 
 def saved_copy(owner: Owner, store: Store, newest: Point) -> Deployment:
@@ -34,28 +43,50 @@ def saved_copy(owner: Owner, store: Store, newest: Point) -> Deployment:
     )
 
 
-def merged(deployment: Deployment, copy: Deployment) -> tuple[str, Deployment]:
+def merged(
+    deployment: Deployment, copy: Deployment, platform: str = "", owner: Owner | None = None
+) -> tuple[str, Deployment]:
     """Return where the secrets come from, and the state with them. Pure.
 
     A state that shares no authority with the copy was deployed after the loss: nobody has its secrets. One
     that does may have been put back from a backup, so the later version of each secret counts.
     """
-    kept = state_edits.without_platform(deployment)
-    own = state_edits.secrets_in(kept)
+    kept = state_edits.without_platform(deployment, platform, owner)
+    own = state_edits.secrets_in({"resources": platforms.part(kept["resources"], platform)})
     if not copy:
         return "state" if own else "new", kept
     if not state_edits.authorities_in(kept) & state_edits.authorities_in(copy):
-        saved = {resource["urn"] for resource in copy["resources"]}
-        others = (item for item in state_edits.without(kept, own)["resources"] if item["urn"] not in saved)
-        return "backup", {**copy, "resources": [*copy["resources"], *others]}
+        others = state_edits.without(kept, own)
+        return "backup", {**copy, "resources": _joined(others, copy, _is_component)}
     if kept.get("secrets_providers") != copy.get("secrets_providers"):
         return "state", kept
-    resources = {resource["urn"]: resource for resource in kept["resources"]}
-    for item in copy["resources"]:
-        is_later = item["urn"] not in resources or _modified(item) > _modified(resources[item["urn"]])
-        if item["type"] in state_edits.SECRET_TYPES and is_later:
-            resources[item["urn"]] = {**item, "dependencies": [], "propertyDependencies": {}}
-    return "state", {**kept, "resources": [*resources.values()]}
+    return "state", {**kept, "resources": _joined(kept, copy, _is_later_secret)}
+
+
+def _joined(
+    state: Deployment, copy: Deployment, prefers_copy: Callable[[_Resource, _Resource], bool]
+) -> list[_Resource]:
+    """Return the resources of both. One that both have keeps its place, so it follows what it refers to."""
+    resources: list[_Resource] = [*state["resources"]]
+    places = {item["urn"]: index for index, item in enumerate(resources) if not item.get("delete")}
+    for saved in copy["resources"]:
+        item = {**saved, "dependencies": [], "propertyDependencies": {}}
+        if (provider := state_edits.provider_of(item)) in places:  # a new state has given it another id
+            item["provider"] = f"{provider}::{resources[places[provider]]['id']}"
+        if item["urn"] not in places:
+            resources.append(item)
+        elif prefers_copy(item, resources[places[item["urn"]]]):
+            resources[places[item["urn"]]] = item
+    return resources
+
+
+def _is_component(saved: _Resource, _kept: _Resource) -> bool:
+    """The outputs of our components belong to their secrets. A user's resources stay as they are."""
+    return bool(saved["type"].startswith(tokens.COMPONENT_PREFIX))
+
+
+def _is_later_secret(saved: _Resource, kept: _Resource) -> bool:
+    return saved["type"] in state_edits.SECRET_TYPES and _modified(saved) > _modified(kept)
 
 
 def _modified(resource: Mapping[str, Any]) -> datetime:

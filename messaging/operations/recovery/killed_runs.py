@@ -43,10 +43,13 @@ def alone(name: str, refusal: str) -> Iterator[None]:
         os.close(descriptor)
 
 
-def unlock(stack: Stack) -> None:
-    """Wait for a Pulumi of this machine that holds the stack's lock, and remove the lock of a dead one."""
+def unlock(stack: Stack) -> bool:
+    """Wait for a Pulumi of this machine that holds the stack's lock, and remove the lock of a dead one.
+
+    Return whether there was a lock.
+    """
     try:
-        states.refuse_locked(stack.name, stack.owner.project)
+        states.refuse_locked(stack.name, stack.project)
     except LockedError as error:
         processes = [*map(_local_process, error.holders)]
         if not all(processes):
@@ -55,17 +58,19 @@ def unlock(stack: Stack) -> None:
             log.info("waiting for the pulumi that holds the stack's lock: process %s", processes[0])
             until(lambda: not any(map(_runs, processes)))
         try:
-            states.refuse_locked(stack.name, stack.owner.project)
+            states.refuse_locked(stack.name, stack.project)
         except LockedError as still:
             if still.holders != error.holders:
                 raise
             log.info("removing the lock of a pulumi that was killed")
             pulumi_cli.ask("cancel", "--yes", "--stack", stack.name)
+        return True
+    return False
 
 
 def tidy(stack: Stack, containers: StackContainers) -> None:
     """Bring Docker and the state together again, as `messaging repair` does, and deploy nothing."""
-    state = states.read(stack.name)
+    state = states.read(stack.name, stack.component)
     known = {item.name for item in state.objects if item.id}
     if stopped := [
         name for name, status in containers.states().items() if status in run.STOPPED and name in known

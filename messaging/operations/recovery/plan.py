@@ -10,8 +10,6 @@ from messaging.backup.restore.source import Source
 from messaging.backup.store import Point
 from messaging.stack.recovery import Recovery
 from messaging.stack.state import DockerObject
-from messaging.streams import model
-from messaging.streams.model import Catalogue
 from messaging.texts.text import counted, short_list
 
 _SECRETS = {
@@ -39,6 +37,8 @@ class RecoveryPlan:
     """What does not come back, besides the messages after the point."""
     precautions: Sequence[str]
     """What the operator must see to meanwhile."""
+    others: Sequence[str] = ()
+    """What becomes of the other resources of a user's program."""
 
     def facts(self) -> dict[str, Any]:
         """Return the plan for JSON."""
@@ -59,6 +59,7 @@ class RecoveryPlan:
             "removed": [f"{item.kind} {item.name}" for item in self.leftovers],
             "newStore": self.recovery.to or None,
             "precautions": list(self.precautions),
+            "otherResources": list(self.others),
         }
 
     def lines(self) -> Iterator[tuple[str, str]]:
@@ -73,6 +74,8 @@ class RecoveryPlan:
         yield "hosts", ", ".join(self.hosts)
         if self.leftovers:
             yield "removed", f"what is left of the lost platform: {short_list(facts['removed'])}"
+        yield from (("program", text) for text in self.others)
+        yield "cluster", "gets another id, so that no node of the old site can join it"
         yield "new backup", self.recovery.to or "none: the stack has no backup.to"
         yield from (("meanwhile", text) for text in self.precautions)
 
@@ -84,16 +87,15 @@ def amounts(counts: Mapping[str, int]) -> str:
     return f"{messages} in {counted(counts['topics'], 'topic')}, {others}"
 
 
-def other_partitions(source: Source, catalogue: Catalogue, environment: str) -> Iterator[str]:
-    """Yield a fault for each topic that the catalogue would create so that the restore cannot fill it."""
+def other_partitions(source: Source, declared: Mapping[str, int], where: str) -> Iterator[str]:
+    """Yield a fault for each topic that the update would create so that the restore cannot fill it."""
     saved = {topic["name"]: topic["partitions"] for topic in source.topics}
-    for entry in catalogue.entries:
-        for topic in model.topics(entry, environment, min_insync_replicas=1, replication_factor=1):
-            if saved.get(topic.name, topic.partitions) != topic.partitions:
-                yield (
-                    f"{topic.name} has {saved[topic.name]} partitions in the point, and {topic.partitions} "
-                    f"in schemas/streams.yaml. Declare {saved[topic.name]}; you can add more afterwards"
-                )
+    for topic, partitions in declared.items():
+        if saved.get(topic, partitions) != partitions:
+            yield (
+                f"{topic} has {saved[topic]} partitions in the point, and {partitions} in {where}. Declare "
+                f"{saved[topic]}; you can add more afterwards"
+            )
 
 
 def expired(source: Source, now: int) -> Iterator[str]:

@@ -10,17 +10,26 @@ from typing import Any
 from messaging.admin import formats
 from messaging.backup.restore import points
 from messaging.backup.store import Point, Store, restores
+from messaging.config.environments import ENVIRONMENT_DEFAULTS
+from messaging.conventions import cluster_ids
 from messaging.engine.stack_engine import is_remote
 from messaging.errors import CommandError
-from messaging.operations.recovery import first_state, locations, plan, remains, restoring
+from messaging.operations.recovery import (
+    addresses,
+    first_state,
+    locations,
+    own_program,
+    plan,
+    remains,
+    restoring,
+)
+from messaging.operations.recovery.own_program import Program
 from messaging.operations.recovery.plan import RecoveryPlan
-from messaging.stack import Stack, pulumi_cli, recovery
+from messaging.stack import Stack, platforms, recovery
 from messaging.stack import state as states
 from messaging.stack.containers import StackContainers
 from messaging.stack.recovery import Recovery, RecoveryOptions
-from messaging.streams import catalogue
-
-_EXPORT_VERSION = 3
+from messaging.streams import catalogue, model
 
 
 def make(
@@ -31,11 +40,15 @@ def make(
     *,
     exported: Mapping[str, Any],
     moment: int | None,
+    program: Program,
 ) -> RecoveryPlan:
     """Return the plan. `exported` is the stack's state, empty if it was lost. `moment` chooses the point."""
     deployment = exported.get("deployment") or {}
-    state = states.of(deployment.get("resources") or ())
+    resources = platforms.part(deployment.get("resources") or (), stack.component)
+    state = states.of(resources)
     remains.refuse_data(stack, containers, state)
+    own_program.refuse_harm(program, stack, containers, deployment)
+    others = [*own_program.other_resources(program, stack, deployment)]
     numbers = store.numbers()
     newest = next(store.readable(numbers[::-1]), None) or store.point_at()
     if not options.at:
@@ -46,11 +59,10 @@ def make(
     if moment is None:
         _refuse_setting_back(point, newest)
     source = restoring.read(store, point, options)
-    streams = catalogue.load(stack.folder / "schemas")
-    if faults := [*plan.other_partitions(source, streams, str(stack.config.get("environment")))]:
+    if faults := [*plan.other_partitions(source, *_partitions(stack))]:
         raise CommandError("\n  ".join(("nothing was changed:", *faults)))
     copy = {} if options.new_secrets else first_state.saved_copy(stack.owner, store, newest)
-    secrets, deployment = first_state.merged(deployment, copy)
+    secrets, deployment = first_state.merged(deployment, copy, stack.component, stack.owner)
     decided = Recovery(
         stack=stack.name,
         location=store.location.to,
@@ -59,6 +71,8 @@ def make(
         to=locations.choose(stack, store, options.to),
         former_to=locations.configured(stack),
         machine=socket.gethostname(),
+        cluster_id=cluster_ids.successor(stack.owner.cluster_id()),
+        former_addresses=addresses.former(resources, deployment["resources"]),
     )
     _refuse_missing_parent(decided.to, containers)
     later = [f"what the later points have, up to {formats.iso(newest.time)}"] if point != newest else []
@@ -69,22 +83,27 @@ def make(
         point=point,
         source=source,
         hosts=[*_hosts(containers, state)],
-        leftovers=[item for item in containers.items() if item.kind != "volume"],
-        state={
-            "version": exported.get("version", _EXPORT_VERSION),
-            "deployment": recovery.recorded(deployment, stack.owner, decided),
-        },
+        leftovers=remains.leftovers(containers),
+        state=first_state.export_of(exported, recovery.recorded(deployment, stack.owner, decided)),
         secrets="" if profile == "none" else secrets,
         losses=[*restoring.lacks(source), *later, *old, *plan.damaged(source)],
         precautions=[*_precautions(stack, has_users=profile in {"tls+scram", "mtls"})],
+        others=others,
     )
 
 
-def check_passphrase(stack: Stack, planned: RecoveryPlan) -> None:
-    """Raise an error unless Pulumi can decrypt the secrets of the plan. The stack stays as it is."""
-    if planned.secrets == "backup":
-        with first_state.undecryptable_explained(), stack.scratch() as name:
-            pulumi_cli.import_state(name, planned.state)
+def _partitions(stack: Stack) -> tuple[Mapping[str, int], str]:
+    """Return the partitions of each declared topic, and where they are declared."""
+    if stack.outline:
+        return stack.outline.partitions, "the program"
+    environment = str(stack.config.get("environment"))
+    if environment not in ENVIRONMENT_DEFAULTS:
+        return {}, ""  # the preview names that fault
+    return {
+        topic.name: topic.partitions
+        for entry in catalogue.load(stack.folder / "schemas").entries
+        for topic in model.topics(entry, environment, min_insync_replicas=1, replication_factor=1)
+    }, "schemas/streams.yaml"
 
 
 def _refuse_setting_back(complete: Point, newest: Point) -> None:
@@ -117,7 +136,7 @@ def _hosts(containers: StackContainers, state: states.StackState) -> Iterator[st
         host = " ".join(filter(None, (name, engine.address or f"this machine ({information.get('Name')})")))
         known = state.hosts[name].engine if name in state.hosts else ""
         is_other = known not in {"", information.get("ID")}
-        yield f"{host}, which is NOT the Docker engine that the stack was on" if is_other else host
+        yield f"{host} (a new Docker engine)" if is_other else host
 
 
 def _precautions(stack: Stack, *, has_users: bool) -> Iterator[str]:

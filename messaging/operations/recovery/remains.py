@@ -34,7 +34,7 @@ def hosts_of(stack: Stack) -> Iterator[StackContainers]:
         if silent:
             raise CommandError(
                 f"nothing was changed: {'; '.join(unanswered(silent))}. Set up a machine with Docker at that "
-                f"address, or write another one into {stack.file.name}"
+                f"address, or write another one into {'the program' if stack.outline else stack.file.name}"
             )
         yield StackContainers(connected, stack.owner, stack=stack.name)
 
@@ -42,6 +42,11 @@ def hosts_of(stack: Stack) -> Iterator[StackContainers]:
 def kafka_volumes(stack: Stack, items: Sequence[DockerObject]) -> list[str]:
     """Return the data volumes of Kafka's nodes among a stack's objects."""
     return [item.name for item in items if item.kind == "volume" and is_node_volume(stack.owner, item.name)]
+
+
+def leftovers(containers: StackContainers) -> list[DockerObject]:
+    """Return the containers and networks that remain of a lost platform. The volumes of services stay."""
+    return [item for item in containers.items() if item.kind != "volume"]
 
 
 def refuse_data(stack: Stack, containers: StackContainers, state: StackState) -> None:

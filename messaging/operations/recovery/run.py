@@ -24,9 +24,16 @@ from messaging.kafka.findings import Severity
 from messaging.operations.health import backup
 from messaging.operations.health.diagnosis import diagnose
 from messaging.operations.holding import writers_of
-from messaging.operations.recovery import first_state, killed_runs, restoring
-from messaging.operations.recovery.plan import RecoveryPlan
-from messaging.operations.recovery.restoring import SUBJECTS, TOPICS, step
+from messaging.operations.recovery import (
+    empty_platform,
+    first_state,
+    killed_runs,
+    remains,
+    restoring,
+    stack_file,
+)
+from messaging.operations.recovery.own_program import Program
+from messaging.operations.recovery.restoring import step
 from messaging.stack import Stack, pulumi_cli, recovery, state_edits
 from messaging.stack import state as states
 from messaging.stack.containers import StackContainers
@@ -37,8 +44,6 @@ from messaging.waiting import until
 
 log = logging.getLogger(__name__)
 
-_LATER = (SUBJECTS, "**:Backup$docker:**", "**:Monitoring::**", "**:Monitoring$**")
-"""Schemas keep their ids only if the restore registers them. An empty platform needs no backup or alerts."""
 _FAILING_SECONDS = 90.0
 """How long the new backup may report a fault."""
 _HEALTH_SECONDS = 90.0
@@ -56,7 +61,7 @@ class Outcome:
 
 
 def begin(
-    stack: Stack, containers: StackContainers, planned: RecoveryPlan, exported: Mapping[str, Any] | None
+    stack: Stack, containers: StackContainers, state: Mapping[str, Any], exported: Mapping[str, Any] | None
 ) -> None:
     """Replace the `exported` state with one that has only the secrets and the recovery's record."""
     with step("preparing the stack's state"):
@@ -69,19 +74,17 @@ def begin(
             file.write_text(json.dumps(exported), encoding="utf-8")
             log.info("  the former state is in %s", file)
         with first_state.undecryptable_explained():
-            pulumi_cli.import_state(stack.name, planned.state)
-        containers.remove(planned.leftovers)
+            pulumi_cli.import_state(stack.name, state)
+        containers.remove(remains.leftovers(containers))
 
 
-def finish(stack: Stack, unfinished: Recovery, source: Source | None) -> Outcome:
+def finish(program: Program, unfinished: Recovery, source: Source | None) -> Outcome:
     """Do what is left of a recovery. Without a `source`, the messages must be back already."""
+    (stack,) = program.platforms
     with _as_recovery(unfinished):
-        if unfinished.to and stack.section("backup").get("to") != unfinished.to:
-            pulumi_cli.ask(
-                "config", "set", "--path", "messaging:backup.to", unfinished.to, "--stack", stack.name
-            )
+        stack_file.write(stack, unfinished)
         if source:
-            counts, missing = _restore(stack, source, unfinished.options)
+            counts, missing = _restore(program, source, unfinished.options)
             unfinished = replace(unfinished, restored=counts, missing=missing)
             record(stack, unfinished)
         with step("letting the applications in, and starting the backup: pulumi up"):
@@ -130,24 +133,16 @@ def with_damage_advice(error: MessagingError) -> str:
     return f"{error}. To recover all other messages, add --skip-damaged" if is_of_messages else str(error)
 
 
-def _restore(stack: Stack, source: Source, options: RecoveryOptions) -> tuple[dict[str, int], list[str]]:
+def _restore(program: Program, source: Source, options: RecoveryOptions) -> tuple[dict[str, int], list[str]]:
     """Deploy the empty platform and fill it. Return what is back, and what differs from the point."""
+    (stack,) = program.platforms
     with step("creating the empty platform: pulumi up"):
-        if stack.section("schemaRegistry").get("url") and stack.section("mqtt"):
-            # That registry may have survived, so the bridge would write as soon as the topics exist.
-            restoring.deploy(stack.name, TOPICS, *_LATER)
-            _hold(stack.reloaded())
-        restoring.deploy(stack.name, *_LATER)
-        _hold(stack.reloaded())
+        empty_platform.deploy(program)
+        empty_platform.hold(stack)
     result = restoring.fill(stack.reloaded(), source, options)
     if result.wrong_messages:
         raise CommandError("\n  ".join(("the platform differs from the point:", *result.wrong_messages)))
     return result.counts, [*result.differences]
-
-
-def _hold(stack: Stack) -> None:
-    with writers_of(stack) as writers:
-        writers.hold(writers.topics, "a recovery has not restored the messages yet")
 
 
 def _end_restore(stack: Stack) -> None:

@@ -6,7 +6,6 @@ Takes 20 minutes; the hosts take root.
 """
 
 import json
-import shlex
 import shutil
 import time
 import uuid
@@ -18,7 +17,6 @@ import yaml
 from tests.support import cluster, dashboards, harness, machines, programs
 from tests.support.applications import settings, written
 from tests.support.elsewhere import ADOPTED
-from tests.support.restore_site import printed
 
 EXAMPLE = harness.ROOT / "examples" / "pulumi"
 READINGS = [
@@ -34,7 +32,7 @@ def folder(tmp_path):
 
 
 def production(folder):
-    workspace = cluster.make(folder)
+    workspace = cluster.make(folder, lean=True)
     workspace.environment["PULUMI_STACK"] = "prod"
     return workspace
 
@@ -105,7 +103,7 @@ def test_backup_and_restore_work_with_tls_and_with_mtls(tmp_path, folder):
 
 @pytest.mark.parametrize("stack", ["dev", "prod"])
 def test_restore_works_after_everything_but_the_state_was_lost(tmp_path, folder, stack):
-    """The runbook "Recovery by hand", for somebody who still has Pulumi's state."""
+    """A repair creates the empty platform on the same hosts, and a restore fills it."""
     workspace = (
         production(tmp_path)
         if stack == "prod"
@@ -126,8 +124,7 @@ def test_restore_works_after_everything_but_the_state_was_lost(tmp_path, folder,
         service = workspace.container("kafka-backup" if stack == "prod" else "kafka-backup-dev")
         harness.wait_for(lambda: b"another" in service.logs(), "the service's refusal")
         workspace.configure("backup.to", str(tmp_path / "backup-2"))
-        (deploy,) = (line for line in printed("restore.md", "Recovery by hand") if "--exclude" in line)
-        workspace.up("--skip-preview", *shlex.split(deploy.removeprefix("pulumi up --stack prod")))
+        workspace.command("messaging", "prepare-restore", timeout=cluster.UP_SECONDS)
         assert sorted(folder.glob("points/*")) == objects
         workspace.command("messaging", "restore", str(folder), "--execute")
         assert not list(tmp_path.glob("backup-2/points/*")), "the new backup started too early"

@@ -114,6 +114,7 @@ class Site:
                 self.wait_for_point()
             own = line.replace("s3://acme-kafka/prod-2", self.to).replace("s3://acme-kafka/prod", old.to)
             own = own.replace(" prod", f" {stack}").replace("pulumi up", "pulumi up --yes")
+            own = own.replace("--by-hand", "--by-hand --yes")
             with timed(line):
                 done = self.workspace.shell(own, timeout=1200)
             report(done.text if "restore" in line else "")

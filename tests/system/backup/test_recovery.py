@@ -5,17 +5,14 @@ keeps the state, and reads the backup that the first recovery has begun. `-s` sh
 """
 
 import os
-import re
-import signal
-import threading
 import time
 from collections import Counter
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack
 
 import pytest
 
 from tests.support import backends, cluster, devices, harness
-from tests.support.recovery_site import STREAM, Application, Site, bucket
+from tests.support.recovery_site import STREAM, Application, Site, bucket, killed_at
 
 pytestmark = [backends.NEEDS_S3, pytest.mark.timeout(2400)]
 STACK = os.environ.get("MESSAGING_TEST_STACK", "prod")
@@ -87,31 +84,6 @@ def scene(tmp_path_factory):
         scene = Scene(site, applications)
         scene.work()
         yield scene
-
-
-def killed_at(site, words, line, *, once=lambda: True, alone=False):
-    """Kills a command once it has printed a line and `once` is true: `alone`, or with its Pulumi."""
-    run = site.workspace.start(*site.words(*words))
-    said = []
-    reader = threading.Thread(target=lambda: said.extend(run.stderr))
-    reader.start()
-
-    def is_due():
-        return run.poll() is not None or (any(re.match(line, each) for each in said) and once())
-
-    try:
-        harness.wait_for(is_due, line, cluster.UP_SECONDS, pause=0.01)
-    finally:
-        run.kill()
-        for process in () if alone else harness.processes():
-            with suppress(ProcessLookupError, PermissionError):
-                if os.getsid(process) == run.pid:
-                    os.kill(process, signal.SIGKILL)
-        run.wait()
-        reader.join()
-        run.stderr.close()
-        run.stdout.close()
-    assert run.returncode == -signal.SIGKILL, "".join(said)
 
 
 def test_a_platform_that_has_its_data_is_not_recovered(scene):

@@ -125,12 +125,10 @@ def test_the_runbook_of_a_lost_platform_loses_nothing(site, has_state):
 
     with ExitStack() as afterwards:
         for line in printed("restore.md", "Recovery by hand"):
-            if has_state and line.startswith("pulumi config"):
-                site.run("messaging repair --accept-loss --without-schemas --stack prod")
             if line == CHECK_OF_NEW_BACKUP:
                 site.wait_for_point()
             site.run(line)
-            if "--exclude" in line:
+            if "prepare-restore" in line:
                 harness.wait_for(lambda: site.health()["bridge"]["connected"], "the subscription")
                 afterwards.enter_context(site.publishing())
             if "--execute" in line:
@@ -147,7 +145,10 @@ def test_a_bridge_that_outlives_kafkas_volume_keeps_its_open_writes_out_of_the_n
         site.run("messaging repair --accept-loss --without-schemas")
         assert site.stored(STREAM) == []
         site.choose_new_store()
+        site.workspace.configure("backup.to", site.store)
         for line in printed("restore.md", "Recovery by hand"):
+            if "--by-hand" in line:
+                continue  # the repair has created the empty platform
             if line == CHECK_OF_NEW_BACKUP:
                 site.wait_for_point()
             site.run(line)
@@ -209,8 +210,7 @@ def guest(deployed, tmp_path):
 
 def test_the_bridge_of_an_existing_cluster_is_held_with_and_without_its_stack(guest):
     site, cluster = guest
-    for line in printed("restore.md", "Restore while devices publish"):
-        site.run(line)
+    site.run("messaging prepare-restore")
     devices.wait_until_connected(site.workspace)
     with site.publishing():
         site.run("pulumi up --skip-preview")

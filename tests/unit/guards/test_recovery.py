@@ -38,7 +38,7 @@ def state(authority="first", key=CIPHER):
     return {
         "resources": [
             resource(tokens.STACK, "root", None, outputs={"bootstrapServers": "gone"}),
-            resource("pulumi:providers:pulumi-python", "dynamic", None),
+            resource("pulumi:providers:pulumi-python", "dynamic", None, id="id"),
             resource(tokens.DOCKER_HOST, "host"),
             resource(tokens.PREFLIGHT, "preflight", "host", provider="dynamic"),
             resource(tokens.DOCKER_PROVIDER, "docker", "host"),
@@ -177,7 +177,8 @@ def test_a_state_from_last_week_gets_the_backups_later_secrets():
         with_password({"n": 2}, "2026-01-08T00:00:00Z"),
     )
 
-    for deployment, copy in ((old, new), (new, old), (state(), new)):
+    for deployment, saved in ((old, new), (new, old), (state(), new)):
+        copy = state_edits.only_secrets(saved, state_edits.secrets_in(saved))
         assert first_state.merged(deployment, copy)[1]["resources"][-1]["outputs"] == {"n": 2}
 
 

@@ -13,12 +13,21 @@ from typer.testing import CliRunner
 from components import program
 from messaging.backup.store import Location, Notes, Store
 from messaging.backup.store.restores import TopicRestore
-from messaging.cli import context, recover
+from messaging.cli import context
 from messaging.cli.main import app
 from messaging.conventions.naming import BROKER, RECOVERING, Owner
 from messaging.errors import MessagingError
-from messaging.operations.recovery import killed_runs, planning, remains, restoring, run
-from messaging.stack import engines, pulumi_cli, recovery
+from messaging.operations.recovery import (
+    empty_platform,
+    killed_runs,
+    planning,
+    rehearsal,
+    remains,
+    restoring,
+    run,
+)
+from messaging.operations.recovery.own_program import Program
+from messaging.stack import Stack, engines, pulumi_cli, recovery
 from messaging.stack.recovery import Recovery, RecoveryOptions
 from messaging.stack.state import DockerObject
 from tests.fakes.pulumi_stack import PulumiStack
@@ -51,10 +60,9 @@ def stack(project, store):
     (project.folder / "schemas" / "streams.yaml").write_text(CATALOGUE)
     (project.folder / "schemas" / "orders.avsc").write_text('{"type":"record","name":"Order","fields":[]}')
     config = {"environment": "dev", "backup": {"to": store.location.to}}
-    stack = SimpleNamespace(name="dev", owner=OWNER, folder=project.folder, config=config)
-    stack.section = lambda name: config.get(name, {})
-    stack.reloaded = lambda: stack
-    return stack
+    (project.folder / "Pulumi.yaml").write_text("name: shop")
+    (project.folder / "Pulumi.dev.yaml").write_text(json.dumps({"config": config}))
+    return Stack(project.folder, "dev")
 
 
 class TestPlan:
@@ -62,7 +70,15 @@ class TestPlan:
     def make(self, stack, store):
         def make(*objects, **options):
             hosts = SimpleNamespace(items=lambda: objects, engines={})
-            return planning.make(stack, hosts, store, RecoveryOptions(**options), exported={}, moment=None)
+            return planning.make(
+                stack,
+                hosts,
+                store,
+                RecoveryOptions(**options),
+                exported={},
+                moment=None,
+                program=Program(platforms=[stack]),
+            )
 
         save(store, cluster_id=OWNER.cluster_id())
         return make
@@ -114,10 +130,8 @@ class TestPlan:
 
 def test_a_recovery_replaces_no_state_without_consent(stack, store, monkeypatch):
     save(store)
-    stack.require_file = lambda: None
-    stack.uses_existing_cluster = False
     monkeypatch.setattr(context, "stack", lambda _: stack)
-    monkeypatch.setattr(recover, "declares_platform", lambda _: False)
+    monkeypatch.setattr(rehearsal, "check", lambda *_: None)
     monkeypatch.setattr(killed_runs, "alone", lambda *_: nullcontext())
     monkeypatch.setattr(killed_runs, "unlock", lambda _: None)
     monkeypatch.setattr(pulumi_cli, "export_if_exists", lambda _: None)
@@ -140,13 +154,13 @@ def test_a_drill_is_refused_on_the_host_of_its_production(project, store, monkey
 
 def test_wrong_messages_stop_a_recovery_while_the_bridge_is_held(stack, bridge, monkeypatch):
     compared = SimpleNamespace(wrong_messages=["orders-0 lacks a message"], counts={}, differences=[])
-    monkeypatch.setattr(run, "writers_of", bridge.writers_of)
+    monkeypatch.setattr(empty_platform, "writers_of", bridge.writers_of)
     monkeypatch.setattr(run, "record", lambda *_: pytest.fail("the messages count as restored"))
     monkeypatch.setattr(restoring, "deploy", lambda *_: None)
     monkeypatch.setattr(restoring, "fill", lambda *_: compared)
 
     with pytest.raises(MessagingError, match="orders-0 lacks a message"):
-        run.finish(stack, UNFINISHED, source=object())
+        run.finish(Program(platforms=[stack]), UNFINISHED, source=object())
     assert bridge.held() == {"orders", "readings"}
 
 

@@ -1,0 +1,51 @@
+"""``messaging recover --by-hand``: only the steps that no other command does."""
+
+import shlex
+from collections.abc import Mapping
+from typing import Any
+
+from messaging.backup.store import Store
+from messaging.cli import output
+from messaging.cli.consent import Consent
+from messaging.cli.restore_options import moment_of
+from messaging.operations.recovery import by_hand, planning, rehearsal, remains
+from messaging.operations.recovery.own_program import Program
+from messaging.stack import Stack
+from messaging.stack.recovery import RecoveryOptions
+
+
+def begin(
+    program: Program,
+    stack: Stack,
+    store: Store | None,
+    options: RecoveryOptions,
+    *,
+    exported: Mapping[str, Any] | None,
+    consent: Consent,
+) -> None:
+    """Check as a recovery does, ask, and let the stack begin again. Without a `store`, an archive follows."""
+    with remains.hosts_of(stack) as containers:
+        state: Mapping[str, Any]
+        if store:
+            moment = moment_of(options.at or None)
+            planned = planning.make(
+                stack, containers, store, options, exported=exported or {}, moment=moment, program=program
+            )
+            decided, state = planned.recovery, planned.state
+            for heading, line in planned.lines():
+                if heading in {"logins", "hosts", "removed", "program", "new backup"}:
+                    output.note(f"{heading:<12}{line}")
+        else:
+            decided, state = by_hand.without_store(program, stack, containers, exported or {})
+        rehearsal.check(stack, decided, state)
+        consent.require(stack.name, f"This takes the lost platform out of the state of {stack.name}")
+        if consent.acts:
+            by_hand.begin(stack, containers, decided, state, exported)
+    following = shlex.join(("messaging", "prepare-restore", "--stack", stack.name))
+    consent.show_result(
+        f"the stack is ready for a new cluster, with another id. Commit {stack.file.name}. Keep all "
+        f"applications stopped, and go on with `{following}`: docs/restore.md#recovery-by-hand",
+        "nothing was changed: leave out --dry-run to begin",
+        store=decided.location or None,
+        newStore=decided.to or None,
+    )
