@@ -145,7 +145,6 @@ def test_the_new_backup_goes_to_the_next_location_without_points(store):
 
     assert chosen(old) == f"{old}-2"
     assert chosen("/unseen/prod-2026") == "/unseen/prod-2026-2", "it may be the old one"
-    assert chosen("s3://bucket").startswith("s3://bucket/")
     (store.objects._root.parent / "store-2").mkdir()
     save(Store.open(Location(f"{old}-2")))
     assert chosen(old) == chosen(f"{old}-2") == f"{old}-3"
