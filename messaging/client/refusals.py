@@ -16,6 +16,10 @@ from messaging.streams import dead_letters
 
 CATALOGUE = "schemas/streams.yaml"
 _IF_DELETED = "If it was deleted, `messaging health` says how to get it back"
+_UNLESS_RECOVERING = (
+    "If `messaging health` shows a recovery or restore, change nothing, and wait for its end. Otherwise"
+)
+"""A recovery withholds rights, topics and schemas. Kafka answers as if they had never been declared."""
 OF_BATCH = (
     KafkaError.MSG_SIZE_TOO_LARGE,
     KafkaError.INVALID_RECORD,
@@ -104,7 +108,8 @@ def of_consumer(error: Any, topics: Iterable[str], settings: Mapping[str, Any]) 
     names = f"{user} or begin with {user}-" if user else "like its user, or begin with the user's name and -"
     messages = {
         KafkaError.GROUP_AUTHORIZATION_FAILED: f"Kafka refuses the group {group} to "
-        f"{f'the user {user}' if user else 'this client'}: its consumer groups must be called {names}. "
+        f"{f'the user {user}' if user else 'this client'}. {_UNLESS_RECOVERING} "
+        f"its consumer groups must be called {names}. "
         f"Or add the group to the service's `groups`, under `services` in {CATALOGUE}, and run `pulumi up`",
         KafkaError.TOPIC_AUTHORIZATION_FAILED: topic_refused(" and ".join(topics), "read", settings),
         **dict.fromkeys(
@@ -151,11 +156,12 @@ def topics_missing(names: Iterable[str]) -> str:
     queues = [name for name in missing if dead_letters.stream_of(name)]
     if len(queues) == len(missing):
         return (
-            f"there is no dead letter queue {', '.join(queues)}: set deadLetters.queues of the stream in "
+            f"there is no dead letter queue {', '.join(queues)}. {_UNLESS_RECOVERING} "
+            "set deadLetters.queues of the stream in "
             f"{CATALOGUE} and run `pulumi up`, or consume with dead_letters=False. {_IF_DELETED}"
         )
     return (
-        f"there is no topic {', '.join(missing)}: "
+        f"there is no topic {', '.join(missing)}. {_UNLESS_RECOVERING} "
         f"correct the name, or add its stream to {CATALOGUE} and run `pulumi up`. "
         "If the topic was deleted, restore it before anything creates it again: "
         "see docs/restore.md#a-topic-was-deleted"
@@ -165,7 +171,7 @@ def topics_missing(names: Iterable[str]) -> str:
 def schema_missing(subject: str) -> str:
     """The message for a stream without a schema."""
     return (
-        f"there is no schema {subject}: "
+        f"there is no schema {subject}. {_UNLESS_RECOVERING} "
         f"correct the name, or add its stream to {CATALOGUE} and run `pulumi up`. {_IF_DELETED}"
     )
 
@@ -187,6 +193,6 @@ def login_refused(error: Any, settings: Mapping[str, Any]) -> str:
 def topic_refused(name: str, action: str, settings: Mapping[str, Any]) -> str:
     """The message for a topic that this client may not use."""
     return (
-        f"Kafka does not let {settings.get('sasl.username') or 'this client'} {action} {name}: "
-        f"give it access to the stream in {CATALOGUE} and run `pulumi up`"
+        f"Kafka does not let {settings.get('sasl.username') or 'this client'} {action} {name}. "
+        f"{_UNLESS_RECOVERING} give it access to the stream in {CATALOGUE} and run `pulumi up`"
     )

@@ -22,6 +22,8 @@ const TOPIC_REFUSED = 29;
 const GROUP_REFUSED = 30;
 
 const CATALOGUE = "schemas/streams.yaml";
+/** A recovery withholds rights, topics and schemas. Kafka answers as if they had never been declared. */
+export const UNLESS_RECOVERING = "If `messaging health` shows a recovery or restore, change nothing, and wait for its end. Otherwise";
 export const IF_DELETED = "If it was deleted, `messaging health` says how to get it back";
 
 /** Who logs in; empty where Kafka asks nobody. */
@@ -99,15 +101,15 @@ function missingPartition(topic: string, partition: number): string {
 
 function missingTopic(name: string): string {
   if (name.split(", ").every((one) => streamOf(one) !== one)) {
-    return `there is no dead letter queue ${name}: set deadLetters.queues of the stream in ${CATALOGUE} and run \`pulumi up\`, or consume with enableDLQ: false. ${IF_DELETED}`;
+    return `there is no dead letter queue ${name}. ${UNLESS_RECOVERING} set deadLetters.queues of the stream in ${CATALOGUE} and run \`pulumi up\`, or consume with enableDLQ: false. ${IF_DELETED}`;
   }
   const deleted = "If the topic was deleted, restore it before anything creates it again: see docs/restore.md#a-topic-was-deleted";
-  return `there is no topic ${name}: correct the name, or add its stream to ${CATALOGUE} and run \`pulumi up\`. ${deleted}`;
+  return `there is no topic ${name}. ${UNLESS_RECOVERING} correct the name, or add its stream to ${CATALOGUE} and run \`pulumi up\`. ${deleted}`;
 }
 
 function refusedTopic(name: string, action: "read" | "write to" | "use", settings: Settings): string {
   const user = userOf(settings) || "this client";
-  return `Kafka does not let ${user} ${action} ${name}: give it access to the stream in ${CATALOGUE} and run \`pulumi up\``;
+  return `Kafka does not let ${user} ${action} ${name}. ${UNLESS_RECOVERING} give it access to the stream in ${CATALOGUE} and run \`pulumi up\``;
 }
 
 /** An error that ends a consumer, for only a person can remove its cause; undefined for one that may pass. */
@@ -123,8 +125,8 @@ export function refusedConsumer(
     case GROUP_REFUSED:
       return new SettingsError(
         user
-          ? `Kafka refuses the group ${group} to the user ${user}: its consumer groups must be called ${user} or begin with ${user}-. ${advice}`
-          : `Kafka refuses the group ${group} to this client: its consumer groups must be called like its user, or begin with the user's name and -. ${advice}`,
+          ? `Kafka refuses the group ${group} to the user ${user}. ${UNLESS_RECOVERING} its consumer groups must be called ${user} or begin with ${user}-. ${advice}`
+          : `Kafka refuses the group ${group} to this client. ${UNLESS_RECOVERING} its consumer groups must be called like its user, or begin with the user's name and -. ${advice}`,
       );
     case TOPIC_REFUSED:
       return new SettingsError(refusedTopic(topics.join(" and "), "read", settings));

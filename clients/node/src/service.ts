@@ -13,7 +13,7 @@ import { notLike, notOptions, notText, tooMany } from "./mistakes";
 import { type BatchHandler, type Handler, type Handling, Processor } from "./processor";
 import { LibrdkafkaReader } from "./reader";
 import { Reading } from "./reading";
-import { IF_DELETED } from "./refusals";
+import { IF_DELETED, UNLESS_RECOVERING } from "./refusals";
 import type { RegistrySettings } from "./registry";
 import { notCallback } from "./results";
 import { BATCH_DEFAULTS, batchFaults, type BatchOptions, boundsOf, notRules, RULE_OPTIONS, ruleFaults, type RuleOptions, rulesOf } from "./rules";
@@ -162,7 +162,7 @@ export class ErrorHandlingService {
     for (const stream of streams) {
       try {
         if (await reading.lacksSchema(stream)) {
-          wrong.push(`there is no schema ${stream}-value: run \`pulumi up\`. ${IF_DELETED}. To read a plain topic as bytes, pass plain: true`);
+          wrong.push(`there is no schema ${stream}-value. ${UNLESS_RECOVERING} run \`pulumi up\`. ${IF_DELETED}. To read a plain topic as bytes, pass plain: true`);
         }
       } catch (error) {
         // One that is away is waited for later.
