@@ -14,7 +14,7 @@ from components.dynamic.provider import PREVIEWING
 from components.dynamic.saved_secrets import SavedSecrets
 from components.plan import service_settings
 from components.plan.backup import store_settings
-from components.runtime import deployed, program_end
+from components.runtime import deployed, program_end, secrets_copy
 from components.runtime.options import component_options
 from messaging.config.backup_settings import StoreAccess
 from messaging.conventions import tokens
@@ -79,6 +79,7 @@ class Backup(pulumi.ComponentResource):
                 "urns": [resource.urn for resource, _ in secrets],
                 "digest": pulumi.Output.all(_encryption(), *(value for _, value in secrets)).apply(_digest),
                 MAY_WAIT: True,
+                **secrets_copy.checked_encryption(),
             }
             SavedSecrets(f"{name}-secrets-copy", copy, pulumi.ResourceOptions(parent=self))
 

@@ -65,6 +65,7 @@ LOAD_BALANCER_CONFIG = "pulumi-python:dynamic/messaging:LoadBalancerConfig"
 PASSWORD = "pulumi-python:dynamic/messaging:Password"  # noqa: S105
 PREFLIGHT = "pulumi-python:dynamic/messaging:Preflight"
 REBALANCE = "pulumi-python:dynamic/messaging:Rebalance"
+SAVED_SECRETS = "pulumi-python:dynamic/messaging:SavedSecrets"
 SECRET_FILES = "pulumi-python:dynamic/messaging:SecretFiles"  # noqa: S105
 STREAM_CHECK = "pulumi-python:dynamic/messaging:StreamCheck"
 SUBJECT = "pulumi-python:dynamic/messaging:Subject"
