@@ -315,6 +315,17 @@ tests:
       - expr: count by (alertname) (ALERTS{alertname=~"Backup.+", alertstate="firing"})
         eval_time: 55m
         exp_samples: [{labels: '{alertname="BackupDamaged"}', value: 1}]
+  - name: a retired site stops calling the dead man's switch, also when its backup service ends
+    interval: 1m
+    input_series:
+      - {series: 'messaging_backup_retired{job="backup", instance="b"}', values: "0x4 1x4 stale"}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertname=~"SiteRetired|Watchdog", alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{labels: '{alertname="Watchdog"}', value: 1}]
+      - expr: count by (alertname) (ALERTS{alertname=~"SiteRetired|Watchdog", alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="SiteRetired"}', value: 1}]
 
   - name: a bridge that connects again at once is no alert, but one that stays away or falls behind is
     interval: 1m

@@ -232,6 +232,14 @@ groups:
           summary: "The backup is damaged: a restore may fail"
           action: "`messaging backup verify --deep` names the missing and changed objects"
           runbook: docs/monitoring.md#the-backup-is-damaged
+      - alert: SiteRetired
+        # The last value of a day: it still counts while the service is down.
+        expr: last_over_time(messaging_backup_retired[1d]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The old site is back: a recovery has replaced it, and the new site lacks what it accepts"
+          action: Keep applications away from the old hosts, shut these off, and get the messages that only they have
+          runbook: docs/runbooks.md#the-old-site-is-back
 
   - name: bridge
     rules:
@@ -318,7 +326,8 @@ groups:
           action: "`messaging health` says whether that container runs"
           runbook: docs/monitoring.md#monitoring-is-blind
       - alert: Watchdog
-        expr: vector(1)
+        # A dead man's switch counts calls, whatever their labels: a retired site would hide the new one's death.
+        expr: vector(1) unless on () last_over_time(messaging_backup_retired[1d]) > 0
         labels: {severity: none}
         annotations:
           summary: Always fires. If it stops, monitoring itself has failed

@@ -101,6 +101,7 @@ def service(
         elsewhere=elsewhere,
         is_secure=is_secure,
         has_folders=any(exporter.read_only_folders for exporter in exporters),
+        recovered_id=settings.owner.recovered_id,
     )
     prometheus = replace(
         _prometheus(monitoring, config, page, cluster, settings),

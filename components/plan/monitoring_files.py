@@ -111,14 +111,18 @@ def prometheus(
     elsewhere: Mapping[str, str] = MappingProxyType({}),
     is_secure: bool = False,
     has_folders: bool = False,
+    recovered_id: str = "",
 ) -> str:
     """Returns Prometheus' configuration. ``targets`` are addresses by job name.
 
     ``topics`` limits offsets and lag to these topics. ``elsewhere`` maps containers on other hosts to the
-    address of that host's load balancer, through which they are scraped.
+    address of that host's load balancer, through which they are scraped. ``recovered_id`` tells the alerts
+    of a recovered platform from those of its old site.
     """
     config = _read("prometheus.yaml")
     config["global"]["external_labels"] = {"platform": platform}
+    if recovered_id:
+        config["global"]["external_labels"]["cluster_id"] = recovered_id
     config["alerting"]["alertmanagers"] = [{"static_configs": [{"targets": targets["alertmanager"]}]}]
     known = {job["job_name"]: job for job in config["scrape_configs"]}
     if topics:

@@ -10,6 +10,7 @@ from messaging.security.http import session
 
 PORT, PATH = 8080, "/status"
 """Where the service answers, inside its Docker network."""
+OLD_SITE_RUNBOOK = "docs/runbooks.md#the-old-site-is-back"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -32,6 +33,8 @@ class BackupStatus:
     gaps: tuple[str, ...] = ()
     """The gaps that were noticed in the last 24 hours."""
     damage: tuple[str, ...] = ()
+    retired: str = ""
+    """Describes the recovery that has replaced this platform."""
     error: str = ""
     """Why the last round failed, or left something out."""
 
@@ -52,6 +55,7 @@ class BackupStatus:
                 has_secrets=members.get("hasSecrets", False),
                 gaps=tuple(members["gaps"]),
                 damage=tuple(members["damage"]),
+                retired=members.get("retired") or "",
                 error=members["error"] or "",
             )
         except (ValueError, KeyError, TypeError):
@@ -84,5 +88,6 @@ def from_prometheus(prometheus: Prometheus, deadline: Deadline) -> BackupStatus:
         complete_at=int(complete * 1000) or None,
         is_behind=bool(complete) and now - complete > values["behind_limit_seconds"],
         gaps=("`messaging backup status` lists the missing offsets",) if values["gaps"] else (),
+        retired="`messaging backup status` names the recovery" if values.get("retired") else "",
         damage=("`messaging backup verify` lists the faults",) if values["damaged"] else (),
     )

@@ -18,6 +18,7 @@ app = output.verbs(
     status="backup_store",
     verify="backup_store",
     drill="backup_drill",
+    stranded="backup_stranded",
 )
 
 INCOMPLETE = 3

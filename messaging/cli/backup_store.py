@@ -10,7 +10,7 @@ from messaging.admin import formats
 from messaging.backup import missing_types
 from messaging.backup import store as stores
 from messaging.backup.rounds import seen_restores
-from messaging.backup.store import DamagedError, Notes, Point, Store, restores
+from messaging.backup.store import DamagedError, Notes, Point, Store, marks, restores
 from messaging.backup.store.restores import TopicRestore
 from messaging.cli import context, output
 from messaging.cli.output import Form, options
@@ -54,6 +54,7 @@ def status(
     lacks_restore = complete_point != newest or any(not restore.is_copy for restore in later)
     limit = _age_limit(ctx, location, newest)
     is_behind = asked_at - (newest.saved_at or newest.time) / 1000 > limit if limit else None
+    mark = marks.of_point(store, newest)
     if options.output is Form.JSON:
         gaps = [
             {"topic": gap.topic, "partition": gap.partition, "from": gap.first, "to": gap.next - 1}
@@ -63,6 +64,7 @@ def status(
         output.show_json(
             {
                 "store": store.location.to,
+                "retired": mark and mark.facts(),
                 "newest": _facts(newest),
                 "oldest": _facts(oldest),
                 "newestComplete": complete_point and _facts(complete_point),
@@ -84,6 +86,7 @@ def status(
         behind = f"the backup is older than backup.behind ({limit}s): `messaging health` says why"
         lines = [
             ("store", str(store.location)),
+            *(("recovery", text) for text in (marks.remarks(store) if mark else ())),
             ("newest point", f"{_when(newest.time)} (number {newest.number})"),
             *([("complete up to", _when(complete))] if 0 < complete < newest.time else []),
             *(("restore", text) for text in incomplete),

@@ -9,6 +9,7 @@ from contextlib import suppress
 from functools import partial
 from typing import Any, TypeVar
 
+from messaging.admin.backup_status import OLD_SITE_RUNBOOK
 from messaging.admin.cluster import KafkaReader
 from messaging.backup import quotas
 from messaging.backup import store as stores
@@ -125,6 +126,8 @@ class BackupProgram:
             state.losses = losses
             state.problems = _reported([_sentence(error)], state.problems)
             return min(self._settings.every, RETRY_SECONDS)
+        finally:
+            self._note_retirement()
         state.seconds = time.monotonic() - began
         state.records += outcome.records
         state.bytes += outcome.bytes
@@ -136,6 +139,12 @@ class BackupProgram:
         state.losses = _reported(self._rounds.losses, state.losses)
         self._is_writing = True
         return self._settings.every - state.seconds
+
+    def _note_retirement(self) -> None:
+        retired = str(self._rounds.retired or "")
+        if retired and retired != self.state.retired:
+            log.error("this site is retired: %s. See %s", retired, OLD_SITE_RUNBOOK)
+        self.state.retired = retired
 
     def upkeep(self) -> float:
         """Expire old points, join small pieces and verify the store. Return the seconds to wait."""

@@ -41,6 +41,8 @@ class BackupState(Collector):
     damage: list[Damage] | None = None
     """None until the store was verified."""
     losses: list[Damage] = field(default_factory=list)
+    retired: str = ""
+    """Describes the recovery that has replaced this platform."""
     records: int = 0
     bytes: int = 0
     seconds: float = 0.0
@@ -76,6 +78,7 @@ class BackupState(Collector):
             "behind": is_behind,
             "gaps": self._gaps(point)[-_LISTED:],
             "damage": self._damage(point)[:_LISTED],
+            "retired": self.retired or None,
             "error": errors[0] if errors else None,
         }
 
@@ -91,6 +94,7 @@ class BackupState(Collector):
             "behind_limit_seconds": ("Age from which the backup is behind.", self.limit),
             "gaps": ("Gaps that were noticed in the last 24 hours.", len(self._gaps(point))),
             "damaged": ("Faults of the store that the service knows of.", len(self._damage(point))),
+            "retired": ("1 if a recovery has replaced this platform.", int(bool(self.retired))),
             "round_seconds": ("Duration of the last round that wrote a point.", self.seconds),
         }
         if self.has_registry:

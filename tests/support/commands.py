@@ -65,6 +65,7 @@ CHANGING = {
     "recover": Change(names="no continuous backup", is_idle=True),
     "prepare-restore": Change(names="changed", is_idle=True),
     "backup drill": Change(names="no continuous backup", is_idle=True),
+    "backup stranded": Change("old-store stranded.backup", "old-store", is_idle=True),
     "ready": Change(names="Docker", is_idle=True),
     "new": Change("another", "checkout", is_idle=True),
     "schema record": Change(names="2.avsc", before=f"{_NEW_FIELD} quality"),

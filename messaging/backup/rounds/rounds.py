@@ -7,6 +7,7 @@ a failure or a kill, the next round starts from the newest point and the pieces 
 import logging
 import time
 from collections.abc import Collection, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import asdict, dataclass, replace
 from typing import Any
 
@@ -15,11 +16,12 @@ from messaging.admin.alter import topic_setting
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.model import PartitionId
 from messaging.backup import contents, quotas
-from messaging.backup.log.brokers import Brokers, Ends, Layout, TopicSettings
+from messaging.backup.log.brokers import Ends, Layout, TopicSettings
 from messaging.backup.rounds import history, progress, seen_restores
+from messaging.backup.rounds.own_brokers import OwnBrokers
 from messaging.backup.rounds.records import Records
 from messaging.backup.rounds.schema_reader import SchemaReader
-from messaging.backup.store import Damage, Notes, Point, Store, StoreError, restores
+from messaging.backup.store import Damage, Notes, Point, Store, StoreError, marks, restores
 from messaging.backup.store.layout import SECRETS, point_name, topic_id
 from messaging.conventions.naming import SETTING_GROUP_PREFIX
 from messaging.errors import MessagingError
@@ -65,7 +67,7 @@ class Rounds:
         behind: float | None = None,
     ) -> None:
         """Does not connect yet. Of the topics that begin with ``_``, only the `declared` ones are saved."""
-        self._brokers = Brokers(cluster)
+        self._brokers = OwnBrokers(cluster)
         self._store = store
         self._declared = declared
         self._schemas = SchemaReader(registry) if registry else None
@@ -83,6 +85,10 @@ class Rounds:
         """The points that have vanished from the store while this ran."""
         self.newest: Point | None = None
         """The store's newest point as last seen; None if it has none, or one of another cluster."""
+        self.retired: marks.Mark | None = None
+        """The mark of the recovery that has replaced this cluster."""
+        self._own_id = ""
+        """The cluster's id, once the store has turned out to be its own."""
 
     def close(self) -> None:
         """Close the connections."""
@@ -101,15 +107,20 @@ class Rounds:
         if not was_current:
             self._records.forget()
             self._find_newest(now)
+        self._brokers.preferred_id = self._own_id or (self.newest.cluster_id if self.newest else "")
+        # Before Kafka is asked: an old site may come back without its quorum.
+        self._read_mark(self._brokers.preferred_id)
         layout = self._brokers.layout()
         if self.newest and history.is_foreign(self.newest, layout):
             self.newest = None
+            self.retired = self.retired if self._own_id else None
             raise ForeignHistoryError(
                 f"the backup store {self._store.location} holds the backup of another platform, so nothing "
                 f"is written to it: set messaging:backup.to to a new location, and run `pulumi up`. If you "
                 f"have not restored from it yet, first run `messaging restore {self._store.location.to}`"
             )
         self.is_ours = True
+        self._own_id = layout.cluster_id
         if not was_current:
             self._store.check()
         if damage is None:
@@ -118,6 +129,11 @@ class Rounds:
         self.newest = outcome.point
         self._is_current = True
         return outcome
+
+    def _read_mark(self, cluster_id: str) -> None:
+        with suppress(StoreError):  # saving matters more, and the last answer stays
+            own = (mark for mark in marks.read(self._store) if mark.old_cluster_id == cluster_id)
+            self.retired = next(own, None)
 
     def _find_newest(self, now: int) -> None:
         known = self.newest if self.is_ours else None

@@ -30,6 +30,13 @@ class ServiceAnswer(NamedTuple):
     """The result of its check's ``ask``, or a `NoAnswer`."""
 
 
+class OldSite(NamedTuple):
+    """The store of a site that has run again after its recovery, and the time of its last point."""
+
+    store: str
+    point_at: int
+
+
 class QuotaLimit(NamedTuple):
     """One limit of a quota."""
 
@@ -73,6 +80,9 @@ class Answers:
     """The state's users whose password a broker lacks, for each broker that has answered."""
     recovery: Recovery | None = None
     """The unfinished recovery that the state records."""
+    old_site: OldSite | NoAnswer | None = None
+    has_outdated_secrets: bool = False
+    """Whether the backup's copy of the secrets needs a former passphrase or key."""
     defaults: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
     """The dynamic settings of all brokers, by the broker that reports them."""
     settings: Mapping[str, Mapping[str, str]] = field(default_factory=dict)

@@ -10,8 +10,8 @@ from functools import partial
 from typing import Any
 
 from messaging.admin import formats
-from messaging.admin.backup_status import PATH, BackupStatus
-from messaging.kafka.findings import Finding
+from messaging.admin.backup_status import OLD_SITE_RUNBOOK, PATH, BackupStatus
+from messaging.kafka.findings import Finding, Severity
 from messaging.operations.health.answers import Answers
 from messaging.operations.health.questions import NoAnswer
 from messaging.operations.health.service_pages import page
@@ -74,6 +74,13 @@ def judge(
             cause = f"cannot ask {name}, so nothing may be backed up: {status.reason}"
             yield finding(kind="backup-failing", cause=cause, advice=f"{logs} shows why")
         return
+    if status.retired:
+        yield finding(
+            kind="backup-retired",
+            status=Severity.CRITICAL,
+            cause=f"this site is retired: {status.retired}",
+            advice=f"Shut it off, and get the messages that only it has: {OLD_SITE_RUNBOOK}",
+        )
     if status.is_behind:
         saved = "it has made no complete point since it started"
         if status.complete_at:

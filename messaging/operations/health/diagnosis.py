@@ -10,7 +10,7 @@ from messaging.kafka.availability import Quorum
 from messaging.kafka.cluster import METADATA_VERSION, View
 from messaging.kafka.findings import Finding, Severity, worst
 from messaging.kafka.node_findings import judge_nodes, newest
-from messaging.operations.health import access, by_hand, cluster, services
+from messaging.operations.health import access, by_hand, cluster, old_site, secrets_copy, services
 from messaging.operations.health.answers import Answers
 from messaging.operations.health.questions import NoAnswer
 from messaging.operations.health.service_checks import check_of, judge_services
@@ -59,6 +59,11 @@ class Diagnosis:
                 yield f"certificates: the next to expire is that of {holder}, in {days} days"
         for role, service in answers.services.items():
             yield check_of(role).summary(service.status)
+        if isinstance(answers.old_site, NoAnswer):
+            why = (
+                "did not answer in time" if answers.old_site.is_late else "is deleted, or cannot be read here"
+            )
+            yield f"old site: not checked, because its store {why}"
         for node in self._nodes():
             state = node["container"] or ("answers" if node["answers"] else "does not answer")
             active = ", active controller" if self.quorum and node["broker"] == self.quorum.leader_id else ""
@@ -205,5 +210,7 @@ def _findings(answers: Answers, view: View | None, quorum: Quorum | None) -> lis
         *services.judge_registry(answers, view),
         *services.judge_surroundings(answers, at_fault),
         *judge_services(answers, at_fault),
+        *old_site.judge(answers),
+        *secrets_copy.judge(answers),
         *(services.unknown(what, reason) for what, reason in answers.unknown.items()),
     ]

@@ -13,7 +13,7 @@ from messaging.kafka import cluster, observe, protocol
 from messaging.kafka.node_findings import newest
 from messaging.kafka.protocol import Address, NotListeningError, SlowError
 from messaging.kafka.roll import MISSING, NodeContainer, NodeFacts
-from messaging.operations.health import access, checks, hosts
+from messaging.operations.health import access, checks, hosts, old_site, secrets_copy
 from messaging.operations.health.answers import Answers, ServiceAnswer, SurveyedNode
 from messaging.operations.health.hosts import InspectedContainer
 from messaging.operations.health.questions import DiagnosisDeadline, NoAnswer, Question
@@ -75,8 +75,10 @@ class Survey:
             is_own=not stack.uses_existing_cluster,
             declared=state.declared,
             recovery=Recovery.in_state(stack.all_resources) if state.there else None,
+            has_outdated_secrets=state.there and secrets_copy.is_outdated(stack),
         )
         lag = self._ask(checks.lag, self._connect)
+        returned = self._ask(old_site.ask, stack, lag.answer) if state.there else None
         restores = self._ask(self._after_lag, checks.partly_restored, lag)
         blocked = self._ask(self._after_lag, checks.blocked, lag)
         resources = access.in_cluster(stack.all_resources, stack.resources) if state.there else ()
@@ -100,6 +102,7 @@ class Survey:
             lag=lag.answer(share),
             partly_restored=restores.answer_or((), share),
             blocked=blocked.answer_or((), share),
+            old_site=returned.answer(share) if returned else None,
             unknown=self._unknown,
             is_late=self._is_late,
         )

@@ -21,7 +21,7 @@ from tests.support import devices, harness, letters
 from tests.support.commands import CHANGING, JSON_LINES, READING
 from tests.support.restore_site import BRIDGE
 
-WITHOUT_STORE = {"backup status", "backup verify", "backup drill", "recover"}
+WITHOUT_STORE = {"backup status", "backup verify", "backup drill", "backup stranded", "recover"}
 """This platform has no continuous backup, so their JSON is an error."""
 
 

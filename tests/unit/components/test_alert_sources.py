@@ -36,6 +36,13 @@ def test_each_command_in_an_alert_names_the_stack_before_a_tools_own_options(pro
     assert [line for line in commands if not line.partition(" -- ")[0].endswith(" --stack plant")] == []
 
 
+def test_only_the_alerts_of_a_recovered_platform_name_its_cluster(prod):
+    for recovered_id in ("", "new"):
+        files = prometheus_files(replace(prod, owner=replace(prod.owner, recovered_id=recovered_id)))
+        labels = yaml.safe_load(files["/etc/prometheus/prometheus.yml"])["global"]["external_labels"]
+        assert labels.get("cluster_id") == (recovered_id or None)
+
+
 def test_only_the_built_prometheus_redirects_to_its_classic_pages(prod):
     for source in ("local", "registry"):
         files = prometheus_files(replace(prod, images=replace(prod.images, source=source)))

@@ -146,6 +146,7 @@ ALERTS_WITHOUT_BROKER_METRICS = {
     "LagUnknown",
     "DeadLetters",
     "MonitoringBlind",
+    "SiteRetired",
     "Watchdog",
 }
 
