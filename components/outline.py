@@ -39,18 +39,12 @@ def _config(settings: Settings) -> dict[str, Any]:
     def folder(path: str) -> dict[str, str]:
         return {"dataFolder": path} if path else {}
 
-    named_hosts = settings.hosts if settings.other_hosts else ()
-    deployment = settings.deployment
     return {
         "environment": settings.environment,
         "instance": settings.owner.instance,
         "docker": {"host": settings.host.engine},
-        "hosts": {host.name: {"docker": host.engine} | folder(host.data_folder) for host in named_hosts},
-        "cluster": {
-            "brokers": deployment.brokers,
-            "replicationFactor": deployment.replication_factor,
-            **folder(settings.cluster.data_folder),
-        },
+        "hosts": {host.name: {"docker": host.engine} | folder(host.data_folder) for host in settings.hosts},
+        "cluster": folder(settings.cluster.data_folder),
         "kafka": {"brokers": settings.existing.brokers if settings.existing else ""},
         "security": {"profile": settings.security.profile},
         "schemaRegistry": {"url": settings.registry_access.url if settings.registry_access else ""},

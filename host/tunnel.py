@@ -124,6 +124,15 @@ class Tunnel:
         """Ends the SSH connection, even if other processes use it."""
         self._ssh("-Oexit")
 
+    def output_of(self, command: str) -> bytes:
+        """Runs a shell command on the host, and returns its output; empty if it fails or hangs."""
+        self.open()
+        try:
+            done = self._ssh(command=command, seconds=_CONNECT_SECONDS)
+        except subprocess.TimeoutExpired:
+            return b""
+        return b"" if done.returncode else done.stdout
+
     def _is_open(self) -> bool:
         return self._is_connected() and self.local.exists()
 
@@ -198,7 +207,7 @@ class Tunnel:
         if Daemon(socket=self.local).answers():
             return
         checks = f"test -e {self.remote} || exit {_NO_SOCKET}; test -w {self.remote} || exit {_NO_RIGHTS}"
-        code = self._ssh(command=checks)
+        code = self._ssh(command=checks).returncode
         if code == _NO_RIGHTS:
             raise HostError(
                 f"{self.user or 'your user'} may not use the Docker engine on {self.host}. Add that user to "
@@ -218,14 +227,16 @@ class Tunnel:
         port = ["-p", self.port] if self.port else []
         return [*port, f"{self.user}@{self.host}" if self.user else self.host]
 
-    def _ssh(self, *options: str, command: str = "") -> int:
-        """Runs ``ssh`` on the open connection and returns its exit code."""
+    def _ssh(
+        self, *options: str, command: str = "", seconds: float | None = None
+    ) -> subprocess.CompletedProcess[bytes]:
+        """Runs ``ssh`` on the open connection."""
         # Without the user's settings, which would add forwardings, and never by a connection of its own.
         words = ["ssh", "-Fnone", "-oProxyCommand=false", f"-S{self.control}", *options, self.host]
-        done = subprocess.run(
+        return subprocess.run(
             [*words, command] if command else words,
             stdin=subprocess.DEVNULL,
             capture_output=True,
             check=False,
+            timeout=seconds,
         )
-        return done.returncode

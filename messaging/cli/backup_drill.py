@@ -15,11 +15,11 @@ from messaging.cli.backup import INCOMPLETE, Topics
 from messaging.cli.consent import Consent, DryRun, Yes
 from messaging.cli.interrupts import advice_if_interrupted
 from messaging.cli.output import Form, options
-from messaging.cli.restore_options import At, moment_of
+from messaging.cli.restore_options import At, Recent, Whole, moment_of
 from messaging.cli.store_options import Authority, Endpoint, Region, Where, open_store
 from messaging.errors import CommandError
 from messaging.operations.recovery import drill as drills
-from messaging.operations.recovery import plan, restoring
+from messaging.operations.recovery import extent, plan, restoring
 from messaging.stack import Stack
 from messaging.stack.recovery import RecoveryOptions
 
@@ -32,6 +32,8 @@ def drill(
     location: Where = None,
     at: At = None,
     topic: Topics = None,
+    recent: Recent = None,
+    whole: Whole = None,
     beside_production: Annotated[
         bool, typer.Option("--beside-production", help="Allow a Docker engine that runs the saved platform.")
     ] = False,
@@ -50,7 +52,9 @@ def drill(
     moment = moment_of(at)
     store = open_store(ctx, location, endpoint, region, authority)
     point = points.choose(store, moment, topics)
-    source = restoring.read(store, point, RecoveryOptions())
+    given = RecoveryOptions(recent=recent or "", whole=whole or ())
+    planned = extent.decide(store, point, given, {}, replicas=1, topics=topics)
+    source = restoring.read(store, point, given, planned.starts)
     if unknown := sorted({*topics} - {entry["name"] for entry in source.topics}):
         raise CommandError(f"point {point.number} has no topic {', '.join(unknown)}")
     age = max(0, round(time.time() - point.time / 1000))
@@ -68,11 +72,14 @@ def drill(
         "store": store.location.to,
         "point": {"number": point.number, "time": formats.iso(point.time), "ageSeconds": age},
         "hasSecrets": SECRETS in point.documents,
+        **planned.facts(),
     }
+    account = "\n".join(f"{heading:<12}{line}" for heading, line in planned.lines())
     chosen = f"point {point.number} of {formats.iso(point.time)}, which is {age:,} s old"
     if not consent.acts:
-        consent.show_result(f"would restore {chosen}, into a temporary platform", **facts)
+        consent.show_result(f"would restore {chosen}, into a temporary platform\n{account}", **facts)
         return
+    output.note(account)
     try:
         with advice_if_interrupted("the drill was interrupted"):
             result = drills.run(source, store.location.to, topics, stack=stack)

@@ -16,12 +16,13 @@ from messaging.cli.backup import INCOMPLETE
 from messaging.cli.consent import Consent, DryRun, Yes
 from messaging.cli.interrupts import advice_if_interrupted
 from messaging.cli.output import Form, options
-from messaging.cli.restore_options import AcceptLoss, At, KeepOld, SkipDamaged, moment_of
+from messaging.cli.restore_options import AcceptLoss, At, KeepOld, Recent, SkipDamaged, Whole, moment_of
 from messaging.cli.store_options import Authority, Endpoint, Region, Where, open_store
 from messaging.errors import CommandError
 from messaging.operations.recovery import (
     addresses,
     backend,
+    extent,
     killed_runs,
     locations,
     own_program,
@@ -51,6 +52,8 @@ def recover(
     to: Annotated[
         str, typer.Option(metavar="LOCATION", help="Where the new backup goes. Default: beside the old one.")
     ] = "",
+    recent: Recent = None,
+    whole: Whole = None,
     keep_old: KeepOld = False,
     accept_loss: AcceptLoss = False,
     skip_damaged: SkipDamaged = False,
@@ -88,6 +91,8 @@ def recover(
         endpoint=endpoint,
         region=region,
         authority=authority,
+        recent=recent or "",
+        whole=whole or (),
     )
     with killed_runs.alone(
         f"{stack.folder} {stack.name}", f"another recovery of {stack.name} is running here"
@@ -118,6 +123,7 @@ def recover(
                     raise CommandError(
                         f"nothing was changed: {recorded.refusal}. For another store or point, see {_HELP}"
                     )
+                extent.refuse_change(same, chosen)
                 start = _continue(stack, containers, store, replace(same, options=chosen), consent)
             else:
                 moment = store.point(same.point).time if same else moment
@@ -195,9 +201,8 @@ def _continue(
     run.resume(stack, containers, unfinished)
     if unfinished.restored is not None:
         return _Start(unfinished, None, facts, began)
-    return _Start(
-        unfinished, restoring.read(store, store.point(unfinished.point), unfinished.options), facts, began
-    )
+    source = restoring.read(store, store.point(unfinished.point), unfinished.options, unfinished.starts)
+    return _Start(unfinished, source, facts, began)
 
 
 @contextmanager
@@ -246,7 +251,7 @@ def _give_up(stack: Stack, unfinished: Recovery | None, consent: Consent) -> Non
 def _show(stack: Stack, store: Store, outcome: run.Outcome, consent: Consent, facts: dict[str, Any]) -> None:
     done = outcome.recovery
     has_later = bool(store.numbers(done.point))
-    may_go = bool(outcome.new_point and not done.missing and not has_later)
+    may_go = bool(outcome.new_point and not done.missing and not has_later and not done.starts)
     lines = [
         f"recovered {plan.amounts(done.restored or {})} from point {done.point}, in {facts['seconds']} s",
         *(f"incomplete: {text}" for text in done.missing),
@@ -260,6 +265,8 @@ def _show(stack: Stack, store: Store, outcome: run.Outcome, consent: Consent, fa
         lines.append(f"you may delete {folders}, once you need none of its earlier points")
     elif may_go:
         lines.append(f"you may delete {done.location} once you need none of its earlier points")
+    elif done.starts:
+        lines.append(extent.history_advice(store, done))
     else:
         reason = "it has later points" if has_later else "no other backup has all that it has"
         lines.append(f"keep {done.location}: {reason}")

@@ -7,6 +7,8 @@ import typer
 
 from messaging.admin import positions
 from messaging.cli import output
+from messaging.texts import spellings
+from messaging.texts.text import shown
 
 At = Annotated[
     str | None,
@@ -27,6 +29,28 @@ AcceptLoss = Annotated[
 ]
 SkipDamaged = Annotated[
     bool, typer.Option("--skip-damaged", help="Leave out damaged or missing records, and name them.")
+]
+
+
+def _duration(text: str | None) -> str | None:
+    if text is not None and not spellings.seconds(text):
+        example = spellings.suggest_duration(text) or "1h"
+        raise typer.BadParameter(f"{shown(text)} is not a duration of 1s or more, such as {example}")
+    return text
+
+
+Recent = Annotated[
+    str | None,
+    typer.Option(
+        metavar="DURATION",
+        callback=_duration,
+        help="Only this time before the point, such as 1h, and all that a group has not read. Compacted "
+        "topics, topics kept for ever and dead letter queues come back whole.",
+    ),
+]
+Whole = Annotated[
+    list[str] | None,
+    typer.Option(metavar="TOPIC", help="With --recent: bring all of this topic back. Can be repeated."),
 ]
 
 

@@ -47,16 +47,38 @@ class PulumiError(CommandError):
 
 def run(*arguments: str, shown: bool = False, **variables: str) -> CompletedProcess[str]:
     """Run Pulumi without prompts. If `shown`, its output goes to standard error."""
-    start = partial(
-        subprocess.Popen,
+    return retry_while_saved(partial(_run_once, partial(_start, arguments, variables, shown=shown)))
+
+
+def follow(listener: Callable[[str], object], *arguments: str, **variables: str) -> None:
+    """Run Pulumi, and pass on each line of its output as it comes; raise an error if it fails."""
+
+    def once() -> CompletedProcess[str]:
+        lines = []
+        errors: list[str] = []
+        with _signals_postponed(partial(_start, arguments, variables)) as process, process:
+            reader = threading.Thread(target=errors.extend, args=[process.stderr], daemon=True)
+            reader.start()
+            for line in process.stdout or ():
+                lines.append(line)
+                listener(line)
+            reader.join()
+        return CompletedProcess(process.args, process.returncode, "".join(lines), "".join(errors))
+
+    _output(arguments, retry_while_saved(once))
+
+
+def _start(
+    arguments: tuple[str, ...], variables: Mapping[str, str], *, shown: bool = False
+) -> subprocess.Popen[str]:
+    return subprocess.Popen(
         [Path(sys.executable).with_name("pulumi"), *arguments],
         stdin=subprocess.DEVNULL,
         stdout=sys.stderr if shown else subprocess.PIPE,
         stderr=None if shown else subprocess.PIPE,
         text=True,
-        env=os.environ | variables,
+        env={**os.environ, **variables},
     )
-    return retry_while_saved(partial(_run_once, start))
 
 
 def retry_while_saved(command: Callable[[], CompletedProcess[str]]) -> CompletedProcess[str]:
@@ -109,12 +131,13 @@ def _signals_postponed(start: Callable[[], subprocess.Popen[str]]) -> Iterator[s
 
 def ask(*arguments: str, shown: bool = False, **variables: str) -> str:
     """Run Pulumi and return its output, unless it is `shown`; raise an error if it fails."""
-    process = run(*arguments, shown=shown, **variables)
+    return _output(arguments, run(*arguments, shown=shown, **variables))
+
+
+def _output(arguments: tuple[str, ...], process: CompletedProcess[str]) -> str:
     if process.returncode:
         # An update reports errors at the end of its progress, other commands on standard error.
-        in_run = (
-            "" if shown else process.stdout.partition("\nDiagnostics:\n")[2].partition("\nResources:\n")[0]
-        )
+        in_run = (process.stdout or "").partition("\nDiagnostics:\n")[2].partition("\nResources:\n")[0]
         raise PulumiError(arguments, process.returncode, f"{in_run}{process.stderr or ''}")
     return process.stdout
 

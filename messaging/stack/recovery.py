@@ -31,6 +31,8 @@ class RecoveryOptions:
     endpoint: str = ""
     region: str = ""
     authority: str = ""
+    recent: str = ""
+    whole: Sequence[str] = ()
 
     def over(self, earlier: Self) -> Self:
         """Return these options, and the earlier ones where none is given."""
@@ -39,8 +41,8 @@ class RecoveryOptions:
     def words(self) -> Iterator[str]:
         """Yield the options as a command line has them."""
         for name, value in asdict(self).items():
-            if value:
-                yield from (f"--{name.replace('_', '-')}", *([] if value is True else [value]))
+            for item in filter(None, value if isinstance(value, list | tuple) else [value]):
+                yield from (f"--{name.replace('_', '-')}", *([] if item is True else [item]))
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -65,6 +67,8 @@ class Recovery:
     """The id of the new cluster; empty if a release has begun the recovery that kept the id."""
     former_addresses: Sequence[str] = ()
     """Where applications reached the lost platform, as far as that is known."""
+    starts: Sequence[Sequence[Any]] = ()
+    """Topic, partition and first offset, wherever ``--recent`` leaves older messages in the old store."""
 
     @classmethod
     def of_outputs(cls, outputs: Mapping[str, Any]) -> Self | None:

@@ -3,9 +3,13 @@
 Large batches are copied with a new header. Small ones are joined, because a broker takes one batch at a time.
 A batch is also taken apart if it begins before the log does, has gaps after compaction, has timestamps set by
 its topic, or is above the topic's limit. Kafka-python reads the headers of batches, cramjam compresses.
+
+Slow producers write one message a batch, and an object for each costs more than all other work. So the
+functions that a restore calls for every batch take the bytes of many, and read the headers in place.
 """
 
 import gzip
+import math
 import struct
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -22,6 +26,13 @@ from messaging.backup.log.raw_records import ID_HEADERS, SCHEMA_HEADERS, Content
 Headers = Sequence[tuple[str, bytes | None]]
 
 _HEAD = DefaultRecordBatch.HEADER_STRUCT
+_BRIEF = struct.Struct(">qI9xhiqq14xi")
+"""Of a header: base offset, length, attributes, last offset delta, first and highest timestamp, count."""
+_EXTENT = struct.Struct(">qI11xi")
+"""Of a header: base offset, length and last offset delta."""
+_BEFORE_LENGTH = DefaultRecordBatch.AFTER_LEN_OFFSET
+_CODEC = DefaultRecordBatch.CODEC_MASK
+_APPEND_TIME = DefaultRecordBatch.TIMESTAMP_TYPE_MASK
 _CODEC_AT = DefaultRecordBatch.ATTRIBUTES_OFFSET + 1
 _LENGTH_AT = 8
 _PRODUCER_AT = 43
@@ -133,8 +144,71 @@ def cut(batch: Batch, start: int, end: int) -> Iterator[Batch]:
     return split(_with_checksum(content) if kept else b"")
 
 
+def _heads(data: bytes) -> Iterator[tuple[int, int, tuple[int, ...]]]:
+    """Yield where each complete batch begins and ends, and the fields of `_BRIEF`."""
+    at = 0
+    size = len(data)
+    last = size - _BRIEF.size
+    unpack = _BRIEF.unpack_from
+    while at <= last:
+        head = unpack(data, at)
+        if (end := at + _BEFORE_LENGTH + head[1]) > size:
+            return
+        yield at, end, head
+        at = end
+
+
+def within(data: bytes, start: int, end: int) -> bytes:
+    """Return a piece of a log with only its records from `start` to before `end`."""
+    kept = []
+    at = copied = 0
+    last = len(data) - _HEAD.size
+    unpack = _EXTENT.unpack_from
+    while at <= last:
+        base, length, last_delta = unpack(data, at)
+        following = at + _BEFORE_LENGTH + length
+        if base < start or base + last_delta >= end:
+            kept.append(data[copied:at])
+            copied = following
+            if start <= base + last_delta and base < end:
+                kept += [part.data for batch in split(data[at:following]) for part in cut(batch, start, end)]
+        at = following
+    return b"".join((*kept, data[copied:]))
+
+
+def beginning(data: bytes, size: int) -> bytes:
+    """Return the fewest batches from the start of a piece that have `size` bytes, or else all."""
+    return data[: next((end for _, end, _ in _heads(data) if end >= size), None)]
+
+
+def count_in(data: bytes, older_than: float = math.inf) -> int:
+    """Count the records of a piece of a log, or only those of batches that are older than a timestamp."""
+    return sum(count for _, _, (_, _, _, _, _, newest, count) in _heads(data) if newest < older_than)
+
+
+def last_before(data: bytes, offset: int) -> Batch | None:
+    """Return the last batch of a piece that begins before an offset."""
+    at = max((at for at, _, head in _heads(data) if head[0] < offset), default=len(data))
+    return next(split(data[at:]), None)
+
+
+def pooled(data: bytes) -> Iterator[Batch]:
+    """Yield a piece's records in a few large batches, for a search. Offsets and timestamps are lost."""
+    content = bytearray()
+    total = 0
+    for at, end, (_, _, attributes, _, _, _, count) in _heads(data):
+        content += _UNPACK[attributes & _CODEC](data[at + _HEAD.size : end])
+        total += count
+        if len(content) >= _LARGE:
+            yield from split(_built(0, bytes(content), total, 0, 0))
+            content.clear()
+            total = 0
+    if total:
+        yield from split(_built(0, bytes(content), total, 0, 0))
+
+
 def pieces(
-    batches: Iterable[Batch],
+    stored: Iterable[bytes],
     start: int,
     keys: Mapping[int, int],
     values: Mapping[int, int],
@@ -142,22 +216,30 @@ def pieces(
 ) -> Iterator[tuple[bytes, int]]:
     """Yield batches ready to produce, from offset `start` on, each with its number of records.
 
-    `keys` and `values` map old schema ids to new ones. Only a batch of one record may exceed `limit`.
+    Each item of `stored` has whole batches. `keys` and `values` map old schema ids to new ones. Only a batch
+    of one record may exceed `limit`.
     """
     # The broker may compress a batch, which makes random data a little larger.
-    joined = _Joined(min(_MOST, limit - limit // 16 - _FRAME))
-    for batch in batches:
-        head = batch.head
-        if head.next_offset <= start:
-            continue
-        is_large = len(batch.data) >= _LARGE or head.records_count >= _MANY
-        if is_large and not (batch.has_gaps or head.timestamp_type or head.base_offset < start):
-            whole = _whole(batch, keys, values)
-            if len(whole) <= limit:
-                yield from joined.flush()
-                yield whole, head.records_count
+    joined = _Joined(min(_MOST, limit - limit // 16 - _FRAME), keys, values)
+    for data in stored:
+        for at, end, (base, _, attributes, last_delta, first, newest, count) in _heads(data):
+            if base + last_delta < start:
                 continue
-        yield from joined.add(head, raw_records.with_new_ids(batch.content(), keys, values), start)
+            stamp = attributes & _APPEND_TIME and newest
+            is_large = end - at >= _LARGE or count >= _MANY
+            if is_large and count == last_delta + 1 and not stamp and base >= start:
+                whole = _whole(next(split(data[at:end])), keys, values)
+                if len(whole) <= limit:
+                    yield from joined.flush()
+                    yield whole, count
+                    continue
+            content = data[at + _HEAD.size : end]
+            if codec := attributes & _CODEC:
+                content = bytes(_UNPACK[codec](content))
+            records = raw_records.only_body(content) if count == 1 else raw_records.bodies(content)
+            for offset, delta, body in records:
+                if base + offset >= start and (full := joined.add(stamp or first + delta, body, codec)):
+                    yield from full
     yield from joined.flush()
 
 
@@ -176,42 +258,39 @@ def _whole(batch: Batch, keys: Mapping[int, int], values: Mapping[int, int]) -> 
 class _Joined:
     """Collects records into batches of at most `most` bytes."""
 
-    def __init__(self, most: int) -> None:
+    def __init__(self, most: int, keys: Mapping[int, int], values: Mapping[int, int]) -> None:
         self._most = most
+        self._ids = keys, values
         self._records: list[bytes] = []
         self._size = _HEAD.size
         self._codec = self._first = self._newest = 0
 
-    def add(self, head: Any, content: Content, start: int) -> Iterator[tuple[bytes, int]]:
-        """Take the records of a batch from `start` on, and yield the batches that become full."""
-        skipped = start - head.base_offset
+    def add(self, timestamp: int, body: Content, codec: int) -> Sequence[tuple[bytes, int]]:
+        """Take a record. Return the batch before it, if that is full."""
         records = self._records
-        base = head.first_timestamp
-        stamp = head.timestamp_type and head.max_timestamp
-        codec = head.compression_type
-        for offset, delta, body in raw_records.bodies(content):
-            if offset < skipped:
-                continue
-            timestamp = stamp or base + delta
-            record = raw_records.framed(len(records), timestamp - self._first, body)
-            if not records or self._size + len(record) > self._most:
-                yield from self.flush()
-                self._first = self._newest = timestamp
-                record = raw_records.framed(0, 0, body)
-            records.append(record)
-            self._size += len(record)
-            self._codec = codec or self._codec
-            if timestamp > self._newest:  # noqa: PLR1730 - faster than max
-                self._newest = timestamp
+        full: Sequence[tuple[bytes, int]] = ()
+        record = raw_records.framed(len(records), timestamp - self._first, body)
+        if not records or self._size + len(record) > self._most:
+            full = self.flush()
+            self._first = self._newest = timestamp
+            record = raw_records.framed(0, 0, body)
+        records.append(record)
+        self._size += len(record)
+        self._codec = codec or self._codec
+        if timestamp > self._newest:  # noqa: PLR1730 - faster than max
+            self._newest = timestamp
+        return full
 
-    def flush(self) -> Iterator[tuple[bytes, int]]:
-        """Yield the batch that is not full yet, if it has records."""
-        if count := len(self._records):
-            codec, packed = _packed(b"".join(self._records), self._codec, self._most - _HEAD.size)
-            self._records.clear()
-            self._size = _HEAD.size
-            self._codec = 0
-            yield _built(codec, packed, count, self._first, self._newest), count
+    def flush(self) -> Sequence[tuple[bytes, int]]:
+        """Return the batch that is not full yet, if it has records."""
+        if not (count := len(self._records)):
+            return ()
+        content = raw_records.with_new_ids(b"".join(self._records), *self._ids)
+        codec, packed = _packed(content, self._codec, self._most - _HEAD.size)
+        self._records.clear()
+        self._size = _HEAD.size
+        self._codec = 0
+        return [(_built(codec, packed, count, self._first, self._newest), count)]
 
 
 def _packed(content: Content, old_codec: int, most: int) -> tuple[int, bytes]:

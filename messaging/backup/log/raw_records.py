@@ -5,7 +5,7 @@ headers. A restore changes only the deltas and schema ids, which is several time
 building each record with kafka-python.
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from functools import lru_cache
 
 Content = bytes | bytearray
@@ -32,6 +32,14 @@ def bodies(content: Content) -> Iterator[tuple[int, int, Content]]:
         offset, at = _varint(content, at)
         yield offset, timestamp, content[at:end]
         at = end
+
+
+def only_body(content: Content) -> Iterable[tuple[int, int, Content]]:
+    """Return what `bodies` yields for one record. Both deltas are usually 0, and need no decoding."""
+    at = 0
+    while content[at] & _MORE:
+        at += 1
+    return bodies(content) if content[at + 2] or content[at + 3] else ((0, 0, content[at + 4 :]),)
 
 
 def framed(offset: int, timestamp: int, body: Content) -> bytes:

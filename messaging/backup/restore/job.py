@@ -13,6 +13,7 @@ from confluent_kafka.admin import AdminClient
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline
 from messaging.backup import checkpoints, missing_types
+from messaging.backup.log import batches
 from messaging.backup.restore import moving, retention
 from messaging.backup.restore.held_topics import Scope
 from messaging.backup.restore.needed_schemas import needed
@@ -88,7 +89,8 @@ class RestoreJob:
         return saved if name == self.names[name] else replace(saved, groups={}, ledgers={})
 
     def _used_by(self, name: str) -> tuple[set[int], set[int], set[int]]:
-        stored = (batch for saved in self.saved(name).logs.values() for batch in saved.batches())
+        contents = (data for saved in self.saved(name).logs.values() for data in saved.contents())
+        stored = (batch for data in contents for batch in batches.pooled(data))
         return self._ids.used(self.names[name], stored)
 
     @cached_property

@@ -1,11 +1,13 @@
 """Chooses the point of a continuous backup that a restore reads, and says what that point lacks."""
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import replace
 from datetime import timedelta
 from functools import partial
 from typing import Any
 
 from messaging.admin import formats
+from messaging.admin.model import PartitionId
 from messaging.backup.restore.source import Chunk, SavedLog, Source
 from messaging.backup.store import DamagedError, Gap, Notes, Point, Span, Store, restores
 from messaging.backup.store.layout import topic_id
@@ -70,10 +72,20 @@ def distance(store: Store, point: Point, moment: int) -> str:
 
 
 def source(
-    store: Store, point: Point, chosen: Collection[str] = (), *, skips_damaged: bool = False
+    store: Store,
+    point: Point,
+    chosen: Collection[str] = (),
+    *,
+    skips_damaged: bool = False,
+    starts: Mapping[PartitionId, int] | None = None,
 ) -> Source:
-    """Return the content of a point. For the `chosen` topics, it also warns if they were created again."""
+    """Return the content of a point. For the `chosen` topics, it also warns if they were created again.
+
+    The partitions in `starts` begin at these offsets, and their earlier pieces are never read.
+    """
+    starts = starts or {}
     spans = {(span.topic, span.partition): span for span in point.spans}
+    spans |= {partition: replace(spans[partition], start=start) for partition, start in starts.items()}
     ids = {span.topic_id for span in point.spans}
 
     newest = next(store.readable(store.numbers(point.number)[::-1]), point)
@@ -96,6 +108,7 @@ def source(
         groups=point.groups,
         replays=point.replays,
         partitions=list(spans),
+        starts=starts,
         log=lambda partition: _log(store, spans[partition], skips_damaged=skips_damaged),
         replaced={
             span.topic for _, span in point.former_spans if span.topic_id not in ids and span.end > span.start

@@ -14,6 +14,7 @@ from messaging.backup import checkpoints, quotas
 from messaging.backup.restore import new_topics, occupied
 from messaging.backup.restore.job import RestoreJob
 from messaging.backup.restore.planning import RestorePlanner
+from messaging.backup.restore.progress import Progress, reported
 from messaging.backup.restore.source import Source
 from messaging.errors import MessagingError
 from messaging.registry.client import RegistryClient
@@ -82,9 +83,11 @@ class Restore:
                 lacks.append(
                     f"the deleted schema {number} cannot be restored: {reason}. Its messages {effect}"
                 )
-        for name in job.names if {"records", "offsets"} & {*job.parts} else ():
-            lacks += self._restore_topic(name, is_backed_up=is_backed_up)
-            write_blocks.unblock(job.cluster, job.admin, blocked & {name})
+        progress = Progress(sum(saved.total for name in waiting for saved in job.saved(name).logs.values()))
+        with reported(progress.report):
+            for name in job.names if {"records", "offsets"} & {*job.parts} else ():
+                lacks += self._restore_topic(name, progress, is_backed_up=is_backed_up)
+                write_blocks.unblock(job.cluster, job.admin, blocked & {name})
         if "quotas" in job.parts:  # last, or they would slow down the restore itself
             quotas.write(job.cluster, job.source.quotas)
         # A later run that restores only the offsets needs the checkpoints.
@@ -117,7 +120,7 @@ class Restore:
         }
         checkpoints.write(self._job.cluster, announcements)
 
-    def _restore_topic(self, name: str, *, is_backed_up: bool) -> list[str]:
+    def _restore_topic(self, name: str, progress: Progress, *, is_backed_up: bool) -> list[str]:
         job = self._job
         has_records = "records" in job.parts
         with job.target(name, is_sorted=has_records or name in job.notes) as (target, content):
@@ -144,7 +147,7 @@ class Restore:
                         "%s keeps its records for ever: set its retention.ms again when they are not needed",
                         name,
                     )
-                target.fill()
+                target.fill(progress)
             if "offsets" in job.parts:
                 target.set_groups()
             if has_records and is_backed_up:

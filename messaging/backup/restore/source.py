@@ -1,10 +1,11 @@
 """What a restore reads: an archive or a point of a continuous backup, in the same form."""
 
 import threading
+import zlib
 from collections import deque
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cached_property, partial
 from itertools import groupby
 from operator import itemgetter
@@ -17,6 +18,8 @@ from messaging.backup.log import batches
 from messaging.backup.log.batches import Batch
 from messaging.messages.replay.ledger import Ledger
 
+CUT = " from:"
+"""Marks the origin of a topic that is restored without its older messages."""
 _AHEAD = 4
 """Chunks of a partition that are read at the same time, as a store may be far away."""
 _AHEAD_BYTES = 32 * 1024 * 1024
@@ -66,12 +69,17 @@ class SavedLog:
         return [
             chunk.count
             if chunk.count is not None and self.start <= chunk.first and chunk.next <= self.end
-            else self._count(self._batches(chunk, chunk.read()), self._first(chunk), self.end)
+            else batches.count_in(self._read(chunk))
             for chunk in self._chunks
         ]
 
     def batches(self, offset: int = 0, *, ahead: int = _AHEAD) -> Iterator[Batch]:
         """Yield the batches, starting with the chunk that holds `offset`. Prefetches `ahead` chunks."""
+        for data in self.contents(offset, ahead=ahead):
+            yield from batches.split(data)
+
+    def contents(self, offset: int = 0, *, ahead: int = _AHEAD) -> Iterator[bytes]:
+        """Yield the same batches as the bytes of each chunk."""
         waiting: deque[tuple[Chunk, Future[bytes]]] = deque()
         with ThreadPoolExecutor(_AHEAD) as pool:
             for chunk in self._chunks:
@@ -81,16 +89,15 @@ class SavedLog:
                     len(waiting) > 1 and sum(queued.size for queued, _ in waiting) > _AHEAD_BYTES
                 ):
                     oldest, data = waiting.popleft()
-                    yield from self._batches(oldest, data.result())
+                    yield self._trimmed(oldest, data.result())
             for chunk, data in waiting:
-                yield from self._batches(chunk, data.result())
+                yield self._trimmed(chunk, data.result())
 
     def last_batch(self, offset: int) -> Batch | None:
         """Return the last batch that begins before an offset, or else the first one."""
         for chunk, count in reversed([*zip(self._chunks, self._counts, strict=True)]):
-            stored = self._batches(chunk, chunk.read()) if count and chunk.first < offset else ()
-            if before := [batch for batch in stored if batch.head.base_offset < offset]:
-                return before[-1]
+            if count and chunk.first < offset and (batch := batches.last_before(self._read(chunk), offset)):
+                return batch
         return next(self.batches(ahead=0), None)
 
     def offsets(self) -> Iterator[int]:
@@ -105,16 +112,19 @@ class SavedLog:
             first = self._first(chunk)
             end = min(chunk.next, self.end)
             is_cut = any(first < offset < end for offset in counts)
-            stored = [*self._batches(chunk, chunk.read())] if is_cut else []
+            data = chunk.read() if is_cut else b""
             for offset in counts:
-                counts[offset] += count if offset >= end else self._count(stored, first, offset)
+                if offset >= end:
+                    counts[offset] += count
+                elif offset > first:
+                    counts[offset] += batches.count_in(batches.within(data, first, offset))
         return counts
 
     def offset_after(self, count: int) -> int:
         """Return the offset after the first `count` records."""
         for chunk, within in zip(self._chunks, self._counts, strict=True):
             if 0 < count <= within:
-                return batches.offset_after(self._batches(chunk, chunk.read()), self._first(chunk), count)
+                return batches.offset_after(batches.split(self._read(chunk)), self._first(chunk), count)
             count -= within
         return self.start
 
@@ -125,9 +135,7 @@ class SavedLog:
             if not within or (chunk.latest is not None and chunk.latest < timestamp):
                 total += within
                 continue
-            stored = self._batches(chunk, chunk.read())
-            old = (batch for batch in stored if batch.head.max_timestamp < timestamp)
-            if not (count := self._count(old, self._first(chunk), self.end)):
+            if not (count := batches.count_in(self._read(chunk), older_than=timestamp)):
                 break
             total += count
         return total
@@ -135,19 +143,12 @@ class SavedLog:
     def _first(self, chunk: Chunk) -> int:
         return max(self.start, chunk.first)
 
-    def _batches(self, chunk: Chunk, data: bytes) -> Iterator[Batch]:
-        """Yield a chunk's batches, without records that belong to its neighbours or are outside the range."""
-        first = self._first(chunk)
-        end = min(chunk.next, self.end)
-        for batch in batches.split(data):
-            if first <= batch.head.base_offset and batch.head.next_offset <= end:
-                yield batch
-            elif first < batch.head.next_offset and batch.head.base_offset < end:
-                yield from batches.cut(batch, first, end)
+    def _read(self, chunk: Chunk) -> bytes:
+        return self._trimmed(chunk, chunk.read())
 
-    @staticmethod
-    def _count(stored: Iterable[Batch], start: int, end: int) -> int:
-        return sum(batches.count_before(batch, start, end) for batch in stored)
+    def _trimmed(self, chunk: Chunk, data: bytes) -> bytes:
+        """Return a chunk's batches, without records of its neighbours or outside the range."""
+        return batches.within(data, self._first(chunk), min(chunk.next, self.end))
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -194,6 +195,8 @@ class Source:
     """Whether it was made of chosen topics. It has all schemas anyway, since their records may use any."""
     moment: int | None = None
     """The time of a point in ms; None for an archive."""
+    starts: Mapping[PartitionId, int] = field(default_factory=dict)
+    """The first offset of each partition whose older messages are left out."""
 
     @cached_property
     def _numbers(self) -> dict[str, list[int]]:
@@ -208,11 +211,13 @@ class Source:
             group: {number: at for topic, number, at in rows if topic == name}
             for group, rows in self.groups.items()
         }
+        starts = sorted((number, start) for (topic, number), start in self.starts.items() if topic == name)
+        cut = f"{CUT}{zlib.crc32(repr(starts).encode())}" if starts else ""
         return SavedTopic(
             logs={number: self.log((name, number)) for number in self._numbers.get(name, ())},
             groups={group: offsets for group, offsets in groups.items() if offsets},
             ledgers={number: Ledger(*summary) for topic, number, *summary in self.replays if topic == name},
-            origin=f"{name} {self.made_at}",
+            origin=f"{name} {self.made_at}{cut}",
             moment=self.moment,
             has_records=self.has_records,
         )

@@ -29,7 +29,8 @@ from messaging.backup.restore import overlaps, retention
 from messaging.backup.restore.filling import Filling
 from messaging.backup.restore.occupied import OccupiedError
 from messaging.backup.restore.overlaps import Overlap
-from messaging.backup.restore.source import SavedLog, SavedTopic
+from messaging.backup.restore.progress import Progress
+from messaging.backup.restore.source import CUT, SavedLog, SavedTopic
 from messaging.errors import MessagingError
 
 log = logging.getLogger(__name__)
@@ -81,6 +82,7 @@ class TargetTopic:
                 count = self._marks[number].count
                 if note and not self._is_own(number):
                     other = "a file" if note.moment is None else f"the point --at @{formats.iso(note.moment)}"
+                    other += " with --recent" if CUT in note.origin else ""
                     yield (
                         f"{self._name} is partly restored from {other}, which differs from this restore: "
                         "only that one can continue in this topic"
@@ -141,7 +143,7 @@ class TargetTopic:
                     )
         return found
 
-    def fill(self) -> None:
+    def fill(self, progress: Progress) -> None:
         """Write the records that the topic lacks, then mark the replayed ones in the replay ledger."""
         logs = {number: saved for number, saved in self._saved.logs.items() if saved.total}
         waiting = [
@@ -149,6 +151,7 @@ class TargetTopic:
         ]
         if not waiting:
             return
+        progress.skip(sum(map(self.done, logs)))
         with closing(LogWriter(self._cluster)) as target:
             producer = target.new_producer()
         for number in waiting:
@@ -159,7 +162,7 @@ class TargetTopic:
             self._notes[number] = replace(note, origin=self._saved.origin, skipped=_skipped(logs[number]))
         self._write_notes()
         try:
-            self._fill_all(waiting)
+            self._fill_all(waiting, progress)
         except OccupiedError as error:
             raise OccupiedError(str(error), error.topics, self.overlaps()) from None
         replayed = {
@@ -172,11 +175,11 @@ class TargetTopic:
         self._write_notes(is_filled=True)
         self._read_marks()
 
-    def _fill_all(self, numbers: Sequence[int]) -> None:
+    def _fill_all(self, numbers: Sequence[int], progress: Progress) -> None:
         stop = threading.Event()
         with Filling(self._cluster, self._name) as filling, ThreadPoolExecutor(_WRITERS) as pool:
             try:
-                running = [pool.submit(self._fill, filling, number, stop) for number in numbers]
+                running = [pool.submit(self._fill, filling, number, stop, progress) for number in numbers]
                 for future in as_completed(running):
                     future.result()
             finally:
@@ -190,7 +193,7 @@ class TargetTopic:
         self._notes = {number: replace(note, **changes) for number, note in self._notes.items()}
         checkpoints.write(self._cluster, {(self._name, number): note for number, note in self._notes.items()})
 
-    def _fill(self, filling: Filling, number: int, stop: threading.Event) -> None:
+    def _fill(self, filling: Filling, number: int, stop: threading.Event, progress: Progress) -> None:
         """Writes the records that a partition lacks.
 
         An earlier run may have been killed while sending a batch. Kafka stores that batch once, as this run
@@ -205,7 +208,7 @@ class TargetTopic:
             f"{self._name}-{number} was written to by others during its restore", [self._name]
         )
         with closing(LogWriter(self._cluster)) as target:
-            for data, count in batches.pieces(saved.batches(start), start, *self._saved.ids, filling.limit):
+            for data, count in batches.pieces(saved.contents(start), start, *self._saved.ids, filling.limit):
                 if stop.is_set():
                     return
                 try:
@@ -217,6 +220,7 @@ class TargetTopic:
                 except RefusedError as error:
                     raise disturbed if error.code == writer.OUT_OF_ORDER else error from None
                 done += count
+                progress.add(count)
         if done == saved.total:
             log.info("%s-%s: %s records", self._name, number, f"{done:,}")
         elif not stop.is_set():

@@ -8,6 +8,7 @@ from typing import Any
 from messaging.admin import formats
 from messaging.backup.restore.source import Source
 from messaging.backup.store import Point
+from messaging.operations.recovery.extent import Extent
 from messaging.stack.recovery import Recovery
 from messaging.stack.state import DockerObject
 from messaging.texts.text import counted, short_list
@@ -26,6 +27,7 @@ class RecoveryPlan:
     recovery: Recovery
     point: Point
     source: Source
+    extent: Extent
     hosts: Sequence[str]
     leftovers: Sequence[DockerObject]
     """The containers and networks that remain of the lost platform."""
@@ -60,6 +62,7 @@ class RecoveryPlan:
             "newStore": self.recovery.to or None,
             "precautions": list(self.precautions),
             "otherResources": list(self.others),
+            **self.extent.facts(),
         }
 
     def lines(self) -> Iterator[tuple[str, str]]:
@@ -67,7 +70,8 @@ class RecoveryPlan:
         facts = self.facts()
         age = formats.ago(self.point.time, time.time()) or "just now"
         yield "point", f"number {self.point.number} of {facts['point']['time']} ({age}) in {facts['store']}"
-        yield "comes back", f"{amounts(facts['saved'])}; {formats.size(facts['saved']['bytes'])} a replica"
+        yield "comes back", f"{amounts(facts['saved'])}; {formats.size(facts['saved']['bytes'])} in the store"
+        yield from self.extent.lines()
         yield from (("lost", text) for text in facts["lost"])
         if self.secrets:
             yield "logins", _SECRETS[self.secrets]

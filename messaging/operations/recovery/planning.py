@@ -16,6 +16,7 @@ from messaging.engine.stack_engine import is_remote
 from messaging.errors import CommandError
 from messaging.operations.recovery import (
     addresses,
+    extent,
     first_state,
     locations,
     own_program,
@@ -28,6 +29,7 @@ from messaging.operations.recovery.plan import RecoveryPlan
 from messaging.stack import Stack, platforms, recovery
 from messaging.stack import state as states
 from messaging.stack.containers import StackContainers
+from messaging.stack.project import mapping
 from messaging.stack.recovery import Recovery, RecoveryOptions
 from messaging.streams import catalogue, model
 
@@ -58,7 +60,10 @@ def make(
     point = points.choose(store, moment, ())
     if moment is None:
         _refuse_setting_back(point, newest)
-    source = restoring.read(store, point, options)
+    chosen = extent.decide(
+        store, point, options, containers.engines, folders=_data_folders(stack, containers)
+    )
+    source = restoring.read(store, point, options, chosen.starts)
     if faults := [*plan.other_partitions(source, *_partitions(stack))]:
         raise CommandError("\n  ".join(("nothing was changed:", *faults)))
     copy = {} if options.new_secrets else first_state.saved_copy(stack.owner, store, newest)
@@ -73,6 +78,7 @@ def make(
         machine=socket.gethostname(),
         cluster_id=cluster_ids.successor(stack.owner.cluster_id()),
         former_addresses=addresses.former(resources, deployment["resources"]),
+        starts=chosen.starts,
     )
     _refuse_missing_parent(decided.to, containers)
     later = [f"what the later points have, up to {formats.iso(newest.time)}"] if point != newest else []
@@ -82,6 +88,7 @@ def make(
         recovery=decided,
         point=point,
         source=source,
+        extent=chosen,
         hosts=[*_hosts(containers, state)],
         leftovers=remains.leftovers(containers),
         state=first_state.export_of(exported, recovery.recorded(deployment, stack.owner, decided)),
@@ -90,6 +97,16 @@ def make(
         precautions=[*_precautions(stack, has_users=profile in {"tls+scram", "mtls"})],
         others=others,
     )
+
+
+def _data_folders(stack: Stack, containers: StackContainers) -> dict[str, list[str]]:
+    """Return where each host keeps Kafka's data; empty for plain volumes. All hosts get the same share."""
+    hosts = stack.section("hosts")
+    common = stack.section("cluster").get("dataFolder") or ""
+    only = next(iter(hosts.values()), {})  # the engine of a single host has no name
+    return {
+        name: [str(mapping(hosts.get(name, only)).get("dataFolder") or common)] for name in containers.engines
+    }
 
 
 def _partitions(stack: Stack) -> tuple[Mapping[str, int], str]:

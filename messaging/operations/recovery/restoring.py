@@ -6,13 +6,16 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import cache
+from typing import Any
 
 from messaging.backup import missing_types
 from messaging.backup.restore import points
+from messaging.backup.restore.progress import reported
 from messaging.backup.restore.restoring import Restore
 from messaging.backup.restore.source import Source
 from messaging.backup.store import Point, Store
 from messaging.operations.recovery.comparison import Comparison, compare
+from messaging.operations.recovery.update_progress import UpdateProgress
 from messaging.registry.transport import OUTAGE_SECONDS
 from messaging.stack import Stack, pulumi_cli
 from messaging.stack.recovery import RecoveryOptions
@@ -32,9 +35,10 @@ def step(what: str) -> Iterator[None]:
     log.info("  done after %.0f s", time.monotonic() - began)
 
 
-def read(store: Store, point: Point, options: RecoveryOptions) -> Source:
-    """Return a point's content, whose pieces are listed only once."""
-    source = points.source(store, point, skips_damaged=options.skip_damaged)
+def read(store: Store, point: Point, options: RecoveryOptions, starts: Sequence[Sequence[Any]]) -> Source:
+    """Return a point's content from a recovery's `starts` on. Its pieces are listed only once."""
+    offsets = {(topic, number): start for topic, number, start in starts}
+    source = points.source(store, point, skips_damaged=options.skip_damaged, starts=offsets)
     return replace(source, log=cache(source.log))
 
 
@@ -48,7 +52,11 @@ def deploy(stack: str, *excluded: str) -> None:
     """Run `pulumi up` without the resources that match these patterns, and without all that needs them."""
     options = [word for pattern in excluded for word in ("--exclude", pattern)]
     options += ["--exclude-dependents"] if excluded else []
-    pulumi_cli.ask("up", "--yes", "--skip-preview", "--suppress-outputs", *options, "--stack", stack)
+    progress = UpdateProgress()
+    with reported(progress.report):
+        pulumi_cli.follow(
+            progress.read, "up", "--yes", "--skip-preview", "--suppress-outputs", *options, "--stack", stack
+        )
 
 
 def fill(stack: Stack, source: Source, options: RecoveryOptions, chosen: Sequence[str] = ()) -> Comparison:

@@ -23,6 +23,11 @@ def stored(first, records, codec=0, attributes=0, producer=-1):
     return next(batches.split(bytes(data)))
 
 
+def prepared(log, *arguments):
+    """The batches that a restore sends for these stored ones."""
+    return batches.pieces([b"".join(batch.data for batch in log)], *arguments)
+
+
 def read(pieces):
     records = []
     for data, _ in pieces:

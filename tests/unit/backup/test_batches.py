@@ -5,7 +5,7 @@ from kafka.record import MemoryRecords
 
 from messaging.backup.log import batches
 from messaging.backup.restore.schema_ids import NewIds
-from tests.unit.backup.log_batches import read, stored
+from tests.unit.backup.log_batches import prepared, read, stored
 
 SCHEMA_7 = b"\0\0\0\0\7data"
 
@@ -14,7 +14,7 @@ SCHEMA_7 = b"\0\0\0\0\7data"
 def test_small_batches_are_joined_and_keep_their_timestamps(codec):
     log = [stored(10, [(b"a", b"1"), (b"b", None)], codec), stored(12, [(None, b"3")], codec)]
 
-    sent = list(batches.pieces(log, 0, {}, {}))
+    sent = list(prepared(log, 0, {}, {}))
 
     assert [count for _, count in sent] == [3]
     assert [record[:4] for record in read(sent)] == [
@@ -27,7 +27,7 @@ def test_small_batches_are_joined_and_keep_their_timestamps(codec):
 def test_large_batch_is_copied_unchanged():
     log = [stored(5, [(b"k", bytes(100_000))])]
 
-    ((data, count),) = batches.pieces(log, 5, {}, {})
+    ((data, count),) = prepared(log, 5, {}, {})
 
     assert (count, data[61:]) == (1, log[0].data[61:])
     assert read([(data, count)])[0][3] == bytes(100_000)
@@ -36,14 +36,14 @@ def test_large_batch_is_copied_unchanged():
 def test_records_before_the_start_offset_are_left_out():
     log = [stored(10, [(b"a", b"1"), (b"b", b"2"), (b"c", b"3")])]
 
-    assert [record[2] for record in read(batches.pieces(log, 11, {}, {}))] == [b"b", b"c"]
+    assert [record[2] for record in read(prepared(log, 11, {}, {}))] == [b"b", b"c"]
     assert batches.count_before(log[0], 11, 13) == 2
 
 
 def test_schemas_get_their_new_ids_and_other_bytes_stay():
     log = [stored(0, [(b"\0\0\0\0\7", SCHEMA_7), (b"plain", b"plain"), (b"text", b"\0text")])]
 
-    sent = read(batches.pieces(log, 0, {}, NewIds({7: 300})))
+    sent = read(prepared(log, 0, {}, NewIds({7: 300})))
 
     assert [record[3] for record in sent] == [b"\0\0\0\1\x2cdata", b"plain", b"\0text"]
     assert sent[0][2] == b"\0\0\0\0\7", "the key's ids are not the value's"
@@ -63,7 +63,7 @@ def test_aborted_batches_and_transaction_markers_are_left_out():
 def test_schema_id_that_the_backup_lacks_is_mapped_to_an_unused_id():
     log = [stored(0, [(b"k", SCHEMA_7), (b"k", b"\0\0\0\0\1data")])]
 
-    sent = read(batches.pieces(log, 0, {}, NewIds({7: 1})))
+    sent = read(prepared(log, 0, {}, NewIds({7: 1})))
 
     ids = [int.from_bytes(record[3][1:5], "big") for record in sent]
     assert ids[0] == 1
@@ -73,7 +73,7 @@ def test_schema_id_that_the_backup_lacks_is_mapped_to_an_unused_id():
 def test_large_record_with_a_new_schema_id_is_compressed():
     value = b"\0\0\0\0\7" + bytes(20_000_000)
 
-    ((data, count),) = batches.pieces([stored(0, [(b"k", value)])], 0, {}, NewIds({7: 8}))
+    ((data, count),) = prepared([stored(0, [(b"k", value)])], 0, {}, NewIds({7: 8}))
 
     assert (count, len(data) < 1_000_000) == (1, True)
     (batch,) = batches.split(data)
@@ -84,11 +84,11 @@ def test_records_with_log_append_time_keep_the_brokers_timestamp():
     log_append_time = 0x08  # Kafka's mark for a batch that has the time of its arrival
     log = [stored(5, [(b"k", bytes(100_000)), (b"k", b"")], attributes=log_append_time)]
 
-    assert [record[1] for record in read(batches.pieces(log, 5, {}, {}))] == [1001, 1001]
+    assert [record[1] for record in read(prepared(log, 5, {}, {}))] == [1001, 1001]
 
 
 def test_signed_batch_has_producer_id_sequence_and_a_valid_checksum():
-    ((data, _),) = batches.pieces([stored(5, [(b"k", b"v")])], 0, {}, {})
+    ((data, _),) = prepared([stored(5, [(b"k", b"v")])], 0, {}, {})
 
     batch = MemoryRecords(batches.signed(data, 4000, 17)).next_batch()
 

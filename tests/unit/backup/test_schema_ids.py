@@ -7,7 +7,7 @@ from kafka.record.default_records import DefaultRecordBatchBuilder
 
 from messaging.backup.log import batches
 from messaging.backup.restore.schema_ids import NewIds, SchemaIds, subjects_of
-from tests.unit.backup.log_batches import read
+from tests.unit.backup.log_batches import prepared, read
 
 ORDER = json.dumps({"type": "record", "name": "Order", "fields": [{"name": "n", "type": "long"}]})
 SEVEN = b"\0\0\0\0\7"
@@ -78,7 +78,7 @@ def test_a_value_whose_schema_is_in_a_header_stays_as_it_is(name, before, after)
     ids = NewIds({7: 9})
     values = [b"\0\x0cabcdef", SEVEN]
 
-    sent = read(batches.pieces(log(*((SEVEN, value, [(name, before)]) for value in values)), 0, ids, ids))
+    sent = read(prepared(log(*((SEVEN, value, [(name, before)]) for value in values)), 0, ids, ids))
 
     assert [record[2:] for record in sent] == [(b"\0\0\0\0\x09", value, [(name, after)]) for value in values]
 

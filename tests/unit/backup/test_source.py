@@ -25,7 +25,12 @@ def generated(chance, reads):
         before = len(records)
         for _ in range(chance.randint(0, 3)):
             builder = DefaultRecordBatchBuilder(2, chance.choice([0, 1]), False, -1, -1, -1, 1 << 24)
-            deltas = sorted(chance.sample(range(12), 5)) if chance.random() < 0.3 else range(70)
+            deltas = (
+                sorted(chance.sample(range(12), 5))
+                if chance.random() < 0.3
+                else range(chance.choice([1, 70]))
+            )
+            deltas = deltas[-1:] if chance.random() < 0.15 else deltas
             for delta in deltas:
                 value = chance.choice(
                     [None, b"", OLD_ID, OLD_ID + chance.randbytes(chance.choice([1, 6000]))]
@@ -62,7 +67,7 @@ def test_saved_log_is_counted_correctly_and_can_be_resumed_at_any_record(seed):
     done = chance.randint(0, len(kept))
     following = saved.offset_after(done)
     limit = chance.choice([20_000, 1_000_000])
-    sent = [*batches.pieces(saved.batches(following), following, {}, {7: 256}, limit)]
+    sent = [*batches.pieces(saved.contents(following), following, {}, {7: 256}, limit)]
     assert [record[1:] for record in read(sent)] == [
         (timestamp, key, value and NEW_ID + value[5:], headers)
         for timestamp, key, value, headers in map(records.get, kept[done:])

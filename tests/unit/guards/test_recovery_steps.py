@@ -11,7 +11,7 @@ import pytest
 from typer.testing import CliRunner
 
 from components import program
-from messaging.backup.store import Location, Notes, Store
+from messaging.backup.store import Location, Notes, Store, expire
 from messaging.backup.store.restores import TopicRestore
 from messaging.cli import context
 from messaging.cli.main import app
@@ -31,6 +31,7 @@ from messaging.stack import Stack, engines, pulumi_cli, recovery
 from messaging.stack.recovery import Recovery, RecoveryOptions
 from messaging.stack.state import DockerObject
 from tests.fakes.pulumi_stack import PulumiStack
+from tests.support import device_history
 from tests.support.default_settings import IMAGES
 from tests.support.harness import ROOT
 from tests.support.stores import MINUTE, batch
@@ -140,6 +141,45 @@ def test_a_recovery_replaces_no_state_without_consent(stack, store, monkeypatch)
 
     with pytest.raises(MessagingError, match="replaces its state"):
         CliRunner().invoke(app, ["recover", store.location.to], catch_exceptions=False)
+
+
+def test_a_recent_recovery_continues_only_with_its_cut_and_keeps_the_old_store(stack, store, monkeypatch):
+    device_history.write(store, 3, 2, partitions=1)
+    stack.require_file = lambda: None
+    stack.uses_existing_cluster = False
+    stack.file = Path("Pulumi.dev.yaml")
+    state = {}
+    volumes = []
+    totals = []
+
+    def finish(_, unfinished, source):
+        totals.append(source.log((device_history.TOPIC, 0)).total)
+        counts = dict.fromkeys(("messages", "topics", "schemas", "groups"), 1)
+        return run.Outcome(recovery=replace(unfinished, restored=counts), new_point=1, findings=[])
+
+    def command(*words):
+        return CliRunner().invoke(
+            app, ["recover", store.location.to, "--yes", *words], catch_exceptions=False
+        )
+
+    hosts = SimpleNamespace(items=lambda: volumes, engines={})
+    monkeypatch.setattr(context, "stack", lambda _: stack)
+    monkeypatch.setattr(recover, "declares_platform", lambda _: False)
+    monkeypatch.setattr(killed_runs, "unlock", lambda _: None)
+    monkeypatch.setattr(pulumi_cli, "export_if_exists", lambda _: state)
+    monkeypatch.setattr(remains, "hosts_of", lambda _: nullcontext(hosts))
+    monkeypatch.setattr(run, "begin", lambda _, __, planned, ___: state.update(planned.state))
+    monkeypatch.setattr(run, "resume", lambda *_: None)
+    monkeypatch.setattr(run, "finish", finish)
+    command("--recent", "1h")
+    volumes.append(DockerObject(kind="volume", name="kafka-1-data", role="data", id=""))
+    expire(store, keep=0)
+
+    for other in (("--recent", "2h"), ("--whole", device_history.TOPIC)):
+        with pytest.raises(MessagingError, match=r"cannot change.*--recent 1h"):
+            command(*other)
+    assert f"keep {store.location.to}: only it has the older messages" in command().output
+    assert totals == [2, 2]
 
 
 def test_a_drill_is_refused_on_the_host_of_its_production(project, store, monkeypatch):
