@@ -1,7 +1,7 @@
 """How long `messaging recover` takes, against a first `pulumi up` and a restore alone.
 
 A secured platform with a bridge saves its messages in SeaweedFS, and is lost with its state. Each round
-brings it back in both ways, on empty hosts.
+brings it back in both ways, on empty hosts. With --devices, it measures a history of one message a batch.
 """
 
 import argparse
@@ -13,6 +13,7 @@ from pathlib import Path
 from confluent_kafka import Producer
 from rich.console import Console
 
+from benchmarks import recovery_devices
 from benchmarks.figures import Figures
 from benchmarks.production import RECORD_BYTES
 from messaging.stack import Stack
@@ -59,8 +60,18 @@ def main() -> int:
     parser.add_argument("--records", type=int, default=2_000_000, help="messages in the backup")
     parser.add_argument("--rounds", type=int, default=1)
     parser.add_argument("--stack", choices=("dev", "prod"), default="prod")
+    parser.add_argument("--devices", action="store_true", help="one message a batch, and `recover --recent`")
+    parser.add_argument("--against", default="", metavar="COMMIT", help="with --devices: compare the restore")
     options = parser.parse_args()
     figures = Figures()
+    if options.devices:
+        chosen = {name: getattr(options, name) for name in ("records", "stack", "rounds", "against")}
+        with tempfile.TemporaryDirectory() as folder:
+            try:
+                recovery_devices.measure(Path(folder), figures, **chosen)
+            finally:
+                Console(width=140).print(figures.table())
+        return 0
     with tempfile.TemporaryDirectory() as folder, bucket() as s3:
         site = Site(Path(folder), options.stack, s3)
         try:
