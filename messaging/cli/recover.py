@@ -11,8 +11,7 @@ import typer
 
 from messaging.backup.restore.source import Source
 from messaging.backup.store import DamagedError, Store
-from messaging.cli import context, output, recover_by_hand
-from messaging.cli.backup import INCOMPLETE
+from messaging.cli import context, output, recover_by_hand, recover_result
 from messaging.cli.consent import Consent, DryRun, Yes
 from messaging.cli.interrupts import advice_if_interrupted
 from messaging.cli.output import Form, options
@@ -20,17 +19,16 @@ from messaging.cli.restore_options import AcceptLoss, At, KeepOld, Recent, SkipD
 from messaging.cli.store_options import Authority, Endpoint, Region, Where, open_store
 from messaging.errors import CommandError
 from messaging.operations.recovery import (
-    addresses,
     backend,
     extent,
     killed_runs,
     locations,
     own_program,
-    plan,
     planning,
     rehearsal,
     remains,
     restoring,
+    retirement,
     run,
 )
 from messaging.operations.recovery.own_program import Program
@@ -144,10 +142,10 @@ def recover(
             with advice_if_interrupted(
                 f"the recovery is not finished. To continue it, run `{start.recovery.command}`"
             ):
+                not_retired = retirement.retire(store, start.recovery)
                 outcome = run.finish(program, start.recovery, start.source)
-            _show(
-                stack, store, outcome, consent, start.facts | {"seconds": round(time.monotonic() - start.at)}
-            )
+            more = {"seconds": round(time.monotonic() - start.at), "notRetired": not_retired or None}
+            recover_result.show(stack, store, outcome, consent, start.facts | more)
 
 
 class _Start(NamedTuple):
@@ -246,39 +244,3 @@ def _give_up(stack: Stack, unfinished: Recovery | None, consent: Consent) -> Non
         run.record(stack, None)
     rest = "Go on with docs/restore.md#recovery-by-hand"
     consent.show_result(f"the recovery is given up. {rest}", "would give the recovery up", givenUp=True)
-
-
-def _show(stack: Stack, store: Store, outcome: run.Outcome, consent: Consent, facts: dict[str, Any]) -> None:
-    done = outcome.recovery
-    has_later = bool(store.numbers(done.point))
-    may_go = bool(outcome.new_point and not done.missing and not has_later and not done.starts)
-    lines = [
-        f"recovered {plan.amounts(done.restored or {})} from point {done.point}, in {facts['seconds']} s",
-        *(f"incomplete: {text}" for text in done.missing),
-        *(f"not healthy: {text}" for text in outcome.findings),
-    ]
-    if outcome.new_point:
-        lines.append(f"the new backup has a complete point in {done.to}")
-    lines.append(f"commit {stack.file.name}: every later update needs what the recovery has written there")
-    if may_go and done.to.startswith(f"{done.location.rstrip('/')}/"):
-        folders = f"only the folders points, records and documents of {done.location}"
-        lines.append(f"you may delete {folders}, once you need none of its earlier points")
-    elif may_go:
-        lines.append(f"you may delete {done.location} once you need none of its earlier points")
-    elif done.starts:
-        lines.append(extent.history_advice(store, done))
-    else:
-        reason = "it has later points" if has_later else "no other backup has all that it has"
-        lines.append(f"keep {done.location}: {reason}")
-    deployed = stack.reloaded()
-    lines += addresses.last_lines(done.former_addresses, deployed.outputs, stack.name)
-    result = {
-        "restored": done.restored,
-        "missing": done.missing,
-        "findings": outcome.findings,
-        "clusterId": deployed.outputs["clusterId"],
-        "newAddresses": addresses.are_new(done.former_addresses, deployed.outputs),
-    }
-    consent.show_result("\n".join(lines), **facts, **result, newPoint=outcome.new_point, oldStoreMayGo=may_go)
-    if done.missing or outcome.findings:
-        raise typer.Exit(INCOMPLETE)

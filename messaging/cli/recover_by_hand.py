@@ -8,7 +8,8 @@ from messaging.backup.store import Store
 from messaging.cli import output
 from messaging.cli.consent import Consent
 from messaging.cli.restore_options import moment_of
-from messaging.operations.recovery import by_hand, planning, rehearsal, remains
+from messaging.errors import CommandError
+from messaging.operations.recovery import by_hand, planning, rehearsal, remains, retirement
 from messaging.operations.recovery.own_program import Program
 from messaging.stack import Stack
 from messaging.stack.recovery import RecoveryOptions
@@ -24,6 +25,10 @@ def begin(
     consent: Consent,
 ) -> None:
     """Check as a recovery does, ask, and let the stack begin again. Without a `store`, an archive follows."""
+    if options.recent or options.whole:
+        raise CommandError("--by-hand restores nothing, so it takes neither --recent nor --whole")
+    if not store and (options.to or options.at):
+        raise CommandError("--to and --at need a continuous backup, and the stack has none. Leave them out")
     with remains.hosts_of(stack) as containers:
         state: Mapping[str, Any]
         if store:
@@ -41,6 +46,8 @@ def begin(
         consent.require(stack.name, f"This takes the lost platform out of the state of {stack.name}")
         if consent.acts:
             by_hand.begin(stack, containers, decided, state, exported)
+            if store and (failure := retirement.retire(store, decided)):
+                output.note(failure)
     following = shlex.join(("messaging", "prepare-restore", "--stack", stack.name))
     consent.show_result(
         f"the stack is ready for a new cluster, with another id. Commit {stack.file.name}. Keep all "

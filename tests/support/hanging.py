@@ -4,9 +4,11 @@ Each application prints a line `EVENT NUMBER SECONDS` when a message is `sent`, 
 `read`. It stops writing at the end of its input.
 """
 
+import io
 import json
 import subprocess
 import sys
+import tarfile
 import threading
 import uuid
 from collections import defaultdict
@@ -44,9 +46,16 @@ def prepare(workspace, folder):
     for language in ("python", "java"):
         printed = workspace.command("messaging", *brokers, "client-config", "--for", language)
         (folder / f"{language}.config").write_text(printed.out)
+    build_java(workspace.container(BROKERS[1]), folder)
+
+
+def build_java(broker, folder):
+    """Builds the Java application with the libraries of a broker's container."""
     libraries = "/opt/kafka/libs" if site_images.are_built() else "/usr/share/java/kafka"
-    for jar in workspace.execute(BROKERS[1], "bash", "-c", f"cd {libraries} && realpath {_JARS}").split():
-        subprocess.run(["docker", "cp", f"{workspace.name(BROKERS[1])}:{jar}", folder], check=True)
+    for jar in broker.exec_run(["bash", "-c", f"cd {libraries} && realpath {_JARS}"]).output.decode().split():
+        with tarfile.open(fileobj=io.BytesIO(b"".join(broker.get_archive(jar)[0]))) as archive:
+            for file in archive:
+                (folder / file.name).write_bytes(archive.extractfile(file).read())
     subprocess.run(["javac", "-cp", f"{folder}/*", "-d", folder, APPLICATIONS / "Timed.java"], check=True)
 
 

@@ -70,9 +70,9 @@ def store_at(location, s3):
 class Site:
     """A project with one stream, a bridge and a backup. Its platform has logins."""
 
-    def __init__(self, folder, stack, s3):
+    def __init__(self, folder, stack, s3, *, lean=False):
         if stack == "prod":
-            self.workspace = cluster.make(folder)
+            self.workspace = cluster.make(folder, lean=lean)
         else:
             self.workspace = harness.new_workspace(folder, f"t{uuid.uuid4().hex[:6]}")
         self._s3 = s3

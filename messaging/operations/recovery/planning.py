@@ -23,6 +23,7 @@ from messaging.operations.recovery import (
     plan,
     remains,
     restoring,
+    retirement,
 )
 from messaging.operations.recovery.own_program import Program
 from messaging.operations.recovery.plan import RecoveryPlan
@@ -68,6 +69,12 @@ def make(
         raise CommandError("\n  ".join(("nothing was changed:", *faults)))
     copy = {} if options.new_secrets else first_state.saved_copy(stack.owner, store, newest)
     secrets, deployment = first_state.merged(deployment, copy, stack.component, stack.owner)
+    # An attempt that has not created its nodes yet may have named its id in the old store.
+    earlier = Recovery.in_state((exported.get("deployment") or {}).get("resources") or ())
+    is_unused = earlier and earlier.cluster_id and not state.objects
+    cluster_id = (
+        earlier.cluster_id if earlier and is_unused else cluster_ids.successor(stack.owner.cluster_id())
+    )
     decided = Recovery(
         stack=stack.name,
         location=store.location.to,
@@ -76,7 +83,7 @@ def make(
         to=locations.choose(stack, store, options.to),
         former_to=locations.configured(stack),
         machine=socket.gethostname(),
-        cluster_id=cluster_ids.successor(stack.owner.cluster_id()),
+        cluster_id=cluster_id,
         former_addresses=addresses.former(resources, deployment["resources"]),
         starts=chosen.starts,
     )
@@ -94,7 +101,10 @@ def make(
         state=first_state.export_of(exported, recovery.recorded(deployment, stack.owner, decided)),
         secrets="" if profile == "none" else secrets,
         losses=[*restoring.lacks(source), *later, *old, *plan.damaged(source)],
-        precautions=[*_precautions(stack, has_users=profile in {"tls+scram", "mtls"})],
+        precautions=[
+            *retirement.warnings(store, cluster_id),
+            *_precautions(stack, has_users=profile in {"tls+scram", "mtls"}),
+        ],
         others=others,
     )
 

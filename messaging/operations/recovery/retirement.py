@@ -7,6 +7,16 @@ from messaging.admin.backup_status import OLD_SITE_RUNBOOK
 from messaging.backup.store import Point, Store, StoreError, marks
 from messaging.backup.store.marks import Mark, Stamp
 from messaging.conventions.cluster_ids import are_of_one_platform
+from messaging.stack.recovery import Recovery
+
+
+def retire(store: Store, decided: Recovery) -> str:
+    """Mark the store from which a recovery reads. Return a sentence if that fails, else nothing."""
+    try:
+        point = store.point(decided.point)
+    except StoreError as error:  # its messages may be back already, so the recovery goes on
+        return f"{store.location.to} could not be marked as retired: {error}"
+    return mark(store, point, cluster_id=decided.cluster_id, to=decided.to)
 
 
 def mark(store: Store, point: Point, *, cluster_id: str, to: str) -> str:

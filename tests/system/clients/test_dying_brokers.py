@@ -18,6 +18,7 @@ if TYPE_CHECKING:
 
     from tests.support.harness import Workspace
 
+IS_LEAN = True
 READINGS = 100_000
 TROUBLES = 8
 """The number of faults. Each group reads a tenth of the readings between two of them."""

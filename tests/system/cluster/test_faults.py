@@ -46,6 +46,7 @@ if TYPE_CHECKING:
     from tests.support.harness import Workspace
     from tests.support.traffic import Traffic
 
+IS_LEAN = True
 UP = ("pulumi", "up", "--yes", "--skip-preview", "--stack", "prod")
 KILLS = 6
 ROLL_SECONDS = 60
