@@ -23,10 +23,8 @@ if TYPE_CHECKING:
     from confluent_kafka.admin import PartitionMetadata
 
 TOPIC = "sensor-data"
-RATE = 100
-"""Messages a second that each application writes. More would take the processors from the update."""
-RATE_FOR_KILLS = 500
-"""A kill should find many messages on their way."""
+RATE = 500
+"""Messages a second that each application writes."""
 WIRE_HEADER = 5
 SENDERS = {
     "python": [sys.executable, "tests/applications/sender.py"],
@@ -92,7 +90,7 @@ class Load:
             return list(consumer.list_topics(TOPIC, timeout=30).topics[TOPIC].partitions.values())
 
     @contextmanager
-    def running(self, rate: int = RATE) -> Iterator[Report]:
+    def running(self) -> Iterator[Report]:
         """Produces until the block ends, and then fills in the report."""
         report = Report()
         with (
@@ -105,7 +103,7 @@ class Load:
             senders = {}
             for language, command in SENDERS.items():
                 senders[language] = subprocess.Popen(
-                    [*inside, *command, TOPIC, "", "", str(rate)],
+                    [*inside, *command, TOPIC, "", "", str(RATE)],
                     cwd=harness.ROOT,
                     env=os.environ | self._environment(),
                     stdout=subprocess.PIPE,

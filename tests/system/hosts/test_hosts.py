@@ -10,7 +10,6 @@ import docker
 import pytest
 
 from tests.support import cluster, harness
-from tests.system.hosts.load import RATE_FOR_KILLS
 from tests.system.hosts.moving import name_hosts, step
 
 if TYPE_CHECKING:
@@ -101,7 +100,7 @@ def test_killing_a_host_under_load_loses_nothing_and_health_names_it(
 ) -> None:
     health = json.loads(on_hosts.command("messaging", "health", "--stack", "prod", "-o", "json").out)
     host = hosts[health["quorumLeader"] - 1 if leads else 0]
-    with load.running(RATE_FOR_KILLS) as report:
+    with load.running() as report:
         host.lose_host()
         sick = on_hosts.command("messaging", "health", "--stack", "prod", check=False)
         for kind in ("topic", "schema"):
@@ -118,7 +117,7 @@ def test_repair_of_a_host_that_lost_its_disk_loses_nothing(
     on_hosts: Workspace, hosts: list[Machine], load: Load
 ) -> None:
     lost = hosts[2]
-    with load.running(RATE_FOR_KILLS) as report:
+    with load.running() as report:
         lost.lose_host()
         shutil.rmtree(lost.data_root, ignore_errors=True)
         lost.data_root.mkdir()
