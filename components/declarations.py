@@ -17,7 +17,7 @@ from components.event_stream import StreamTarget, has_fewer_queues, queue_classe
 from components.moves import tracker
 from components.plan import teams as team_plan
 from components.plan.client import ClientAddresses
-from components.runtime import own_topics, program_end, sdk
+from components.runtime import own_topics, program_end, sdk, withholding
 from components.transaction_rights import TransactionRights
 from messaging.errors import MessagingError
 from messaging.registry.check import subject_to_inputs
@@ -30,6 +30,7 @@ from messaging.texts.phrases import for_stream
 
 def watch_program() -> tracker.Tracker:
     """Starts to follow the program's registrations, for policies and moves. Call it before any wait."""
+    withholding.start_if_asked()
     own_topics.watch()
     return tracker.current()
 

@@ -10,7 +10,7 @@ import pulumi
 
 from components import docker_hosts, recovery, wiring
 from components.moves import tracker
-from components.runtime import policy_check, sdk
+from components.runtime import policy_check, sdk, withholding
 from messaging.config.settings import load as load_settings
 from messaging.errors import MessagingError
 from messaging.streams.catalogue import load as load_catalogue
@@ -26,6 +26,7 @@ def deploy(project: Path) -> None:
     sdk.tune()
     docker_hosts.guard_whole_stack()
     try:
+        withholding.start_if_asked()
         tracker.current()
         recovery.guard()
         settings = load_settings(project)

@@ -27,8 +27,7 @@ def prepare_restore(ctx: typer.Context, dry_run: DryRun = False, yes: Yes = Fals
         )
     program = own_program.read(stack, exported.get("deployment") or {})
     steps = empty_platform.preview(program).steps
-    later = own_program.applications(program, steps)
-    changes = [change for change in steps if change.operation != SAME and change.urn not in later]
+    changes = [change for change in steps if change.operation != SAME]
     if removed := [change.name for change in changes if change.operation in {DELETE, REPLACE}]:
         consent.require(stack.name, f"This update also replaces or deletes {short_list(removed)}")
     if consent.acts:

@@ -1,7 +1,7 @@
 """Deploys a platform without all that must wait for a restore."""
 
 from messaging.operations.holding import writers_of
-from messaging.operations.recovery import own_program, restoring
+from messaging.operations.recovery import restoring
 from messaging.operations.recovery.own_program import Program
 from messaging.operations.recovery.restoring import SUBJECTS, TOPICS
 from messaging.report.preview import Preview
@@ -13,17 +13,15 @@ _ACLS_OF_PROGRAM = ("**:Client$kafka:**", "**:Team$kafka:index/acl:**")
 
 
 def preview(program: Program) -> Preview:
-    """Return what :func:`deploy` would do, and the user's resources that it leaves for later."""
-    options = [f"--exclude={pattern}" for pattern in (*_LATER, *_ACLS_OF_PROGRAM)]
+    """Return what :func:`deploy` would do."""
+    options = [f"--exclude={pattern}" for pattern in _later(program)]
     return pulumi_cli.preview(program.platforms[0].name, *options, "--exclude-dependents")
 
 
 def deploy(program: Program) -> None:
     """Create the platform with empty topics. A second call deploys what has been corrected since."""
     stack = program.platforms[0]
-    later = [*_LATER]
-    if stack.outline:
-        later += [*_ACLS_OF_PROGRAM, *own_program.applications(program, preview(program).steps)]
+    later = _later(program)
     if with_registry := [*filter(_may_keep_schemas, program.platforms)]:
         restoring.deploy(stack.name, TOPICS, *later)
         for platform in with_registry:
@@ -35,6 +33,10 @@ def hold(stack: Stack) -> None:
     """Keep the bridge from writing until its topics are restored."""
     with writers_of(stack.reloaded()) as writers:
         writers.hold(writers.topics, "a recovery has not restored the messages yet")
+
+
+def _later(program: Program) -> list[str]:
+    return [*_LATER, *_ACLS_OF_PROGRAM, *program.applications]
 
 
 def _may_keep_schemas(stack: Stack) -> bool:

@@ -1,23 +1,21 @@
 """Asks a user's program for its platforms, and keeps a recovery away from the program's other resources."""
 
 import shlex
-import tempfile
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass
-from pathlib import Path
 
 from messaging.conventions import tokens
+from messaging.conventions.naming import WITHOUT_PLATFORM
 from messaging.engine.data_folders import find_volume
 from messaging.engine.stack_engine import LOST
 from messaging.errors import CommandError
 from messaging.operations.recovery import rehearsal
-from messaging.report.preview import CREATE, DELETE, REPLACE, SAME, UPDATE, Step
+from messaging.report.preview import CREATE, DELETE, REPLACE, UPDATE, Step
 from messaging.stack import Stack, platforms, pulumi_cli, state_edits
 from messaging.stack.containers import StackContainers
-from messaging.stack.outline import Outline
 from messaging.stack.project import StackFiles, declares_platform
-from messaging.stack.state_edits import Deployment
+from messaging.stack.state_edits import Deployment, is_ours
 from messaging.texts.text import short_list
 
 
@@ -29,6 +27,8 @@ class Program:
     """The stack, once for each platform."""
     changes: Sequence[Step] = ()
     """What an update would do to those of the user's resources that need no platform."""
+    applications: Sequence[str] = ()
+    """The URNs of the user's resources that need a platform. They wait until its messages are back."""
 
 
 def read(stack: Stack, deployment: Deployment | None) -> Program:
@@ -40,28 +40,31 @@ def read(stack: Stack, deployment: Deployment | None) -> Program:
         files.require_file()
     if not is_own and "environment" in files.config:
         return Program(platforms=[stack])
-    with (
-        _empty_state(stack) if deployment is None else nullcontext(),
-        tempfile.TemporaryDirectory() as folder,  # only its owner can read it, for the store's keys
-    ):
-        file = Path(folder, "platforms")
-        file.touch()
-        steps = rehearsal.without_platforms(stack.name, file).steps
-        outlines = [*map(Outline.of_line, file.read_text(encoding="utf-8").splitlines())]
+    with _empty_state(stack) if deployment is None else nullcontext():
+        outlines, steps, withheld = rehearsal.without_platforms(stack.name)
     if not outlines:
         raise CommandError(
             f"the program of the stack {stack.name} has no KafkaPlatform. Run this command in the project "
             "that has the platform"
         )
     changes = [step for step in steps if step.operation in {CREATE, UPDATE, REPLACE, DELETE}]
+    # The preview plans nothing for a resource that needed the platform, also if the program has dropped it.
+    declared = {*withheld, *(step.former_urn for step in steps)}
+    lost = state_edits.lost_with(deployment or {})
+    changes += (
+        Step(operation=DELETE, urn=item["urn"], type=item["type"])
+        for item in _theirs(deployment or {})
+        if item["urn"] not in declared | lost
+    )
     program = Program(
         platforms=[*map(stack.outlined, outlines)],
-        changes=[step for step in changes if not state_edits.is_ours(step.urn)],
+        changes=[step for step in changes if _is_worth_naming(step.type) and not is_ours(step.urn)],
+        applications=_applications(withheld),
     )
     if unknown := [name for outline in outlines for name in outline.unknown]:
         raise CommandError(
             f"nothing was changed: the program does not know {short_list(unknown)} yet. "
-            f"{_deploy_first(stack, program, has_state=deployment is not None)}"
+            f"{_deploy_first(stack, program, deployment or {})}"
         )
     return program
 
@@ -71,7 +74,7 @@ def refuse_harm(program: Program, stack: Stack, containers: StackContainers, dep
     if harmed := _names(step for step in program.changes if step.operation in {REPLACE, DELETE}):
         raise CommandError(
             f"nothing was changed: the program would replace or delete {short_list(harmed)}, and a recovery "
-            f"shows no preview. {_deploy_first(stack, program, has_state=True)}"
+            f"shows no preview. {_deploy_first(stack, program, deployment)}"
         )
     lost = state_edits.lost_with(deployment, stack.component, stack.owner)
     left = [item for item in deployment.get("resources") or () if item["urn"] not in lost]
@@ -108,36 +111,32 @@ def other_resources(program: Program, stack: Stack, deployment: Deployment) -> I
         )
     if again := [_name(urn) for urn in theirs if urn in lost]:
         yield f"lost with the platform, and created again: {short_list(again)}"
+    known = {item["urn"] for item in deployment.get("resources") or ()}
+    if new := [_name(urn) for urn in program.applications if urn not in known]:
+        yield f"not in the state, and created once the messages are back: {short_list(new)}"
     for operation in (CREATE, UPDATE):
         if names := _names(step for step in program.changes if step.operation == operation):
             yield f"the program {operation}s {short_list(names)}, too"
 
 
-def applications(program: Program, steps: Sequence[Step]) -> list[str]:
-    """Return the URNs of the user's resources that wait for the messages: all that need the platform.
-
-    Topics are created before, and so are the providers and parents that they or the platform need.
-    """
-    independent = {step.urn for step in program.changes}
-    early = [step.urn for step in steps if state_edits.is_ours(step.urn) or step.type == tokens.TOPIC]
-    parents = {kind for urn in early for kind in urn.split("::")[2].split("$")[:-1]}
-    return [
-        step.urn
-        for step in steps
-        if step.operation != SAME and step.urn not in {*independent, *early}
-        if step.type not in {*parents, tokens.STACK} and not step.type.startswith(tokens.PROVIDER_PREFIX)
-    ]
+def _applications(withheld: Collection[str]) -> list[str]:
+    """Topics are created before the restore, and so are the providers and parents that they need."""
+    types = {urn: urn.split("::")[2].split("$") for urn in withheld}
+    early = {urn for urn in withheld if is_ours(urn) or types[urn][-1] == tokens.TOPIC}
+    parents = {kind for urn in early for kind in types[urn][:-1]}
+    later = (urn for urn in withheld if urn not in early and types[urn][-1] not in parents)
+    return sorted(urn for urn in later if _is_worth_naming(types[urn][-1]))
 
 
-def _deploy_first(stack: Stack, program: Program, *, has_state: bool) -> str:
-    urns = [step.urn for step in program.changes if step.type != tokens.STACK and "::default" not in step.urn]
-    if not urns:
+def _deploy_first(stack: Stack, program: Program, deployment: Deployment) -> str:
+    if not program.changes:
         return "Deploy the stack that this comes from, and recover then"
-    targets = shlex.join(word for urn in urns for word in ("--target", urn))
-    first = f"{LOST}={stack.name}" if has_state else f"pulumi stack select --create {stack.name} &&"
-    return (
-        f"Deploy these resources alone, and recover then: `{first} pulumi up {targets} --stack {stack.name}`"
-    )
+    if any(is_ours(item["urn"]) for item in deployment.get("resources") or ()):
+        targets = shlex.join(word for step in program.changes for word in ("--target", step.urn))
+        command = f"{LOST}={stack.name} pulumi up {targets}"
+    else:
+        command = f"pulumi stack select --create {stack.name} && {WITHOUT_PLATFORM}=yes pulumi up"
+    return f"Deploy your resources without the platform, and recover then: `{command} --stack {stack.name}`"
 
 
 @contextmanager
@@ -157,7 +156,10 @@ def _theirs(deployment: Deployment) -> list[Deployment]:
     return [
         item
         for item in deployment.get("resources") or ()
-        if item.get("custom") and _is_worth_naming(item["type"]) and not state_edits.is_ours(item["urn"])
+        if item.get("custom")
+        and _is_worth_naming(item["type"])
+        and not is_ours(item["urn"])
+        and not item.get("external")
     ]
 
 
@@ -176,7 +178,7 @@ def _is_worth_naming(kind: str) -> bool:
 
 
 def _names(steps: Iterable[Step]) -> list[str]:
-    return [step.name for step in steps if _is_worth_naming(step.type)]
+    return [step.name for step in steps]
 
 
 def _name(urn: str) -> str:

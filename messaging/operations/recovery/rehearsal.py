@@ -1,17 +1,18 @@
 """Previews a recovery's update before the state is replaced, so that the plan finds what would stop it."""
 
-import os
+import tempfile
 from collections.abc import Iterator, Mapping
 from contextlib import chdir, contextmanager
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from messaging.conventions import tokens
 from messaging.conventions.naming import OUTLINE_FILE, RECOVERING
 from messaging.errors import CommandError
 from messaging.operations.recovery import first_state, stack_file
-from messaging.report.preview import Preview
+from messaging.report.preview import Preview, Step
 from messaging.stack import Stack, pulumi_cli
+from messaging.stack.outline import Outline
 from messaging.stack.pulumi_cli import PulumiError
 from messaging.stack.recovery import Recovery
 
@@ -26,7 +27,7 @@ def check(stack: Stack, planned: Recovery, state: Mapping[str, Any]) -> None:
     """
     if (state["deployment"].get("secrets_providers") or {}).get("type") == _CLOUD_KEY:
         if not stack.component:
-            without_platforms(stack.name, Path(os.devnull))
+            without_platforms(stack.name)
         return
     with refusal_explained(), stack.scratch() as name:
         with first_state.undecryptable_explained():
@@ -38,11 +39,44 @@ def check(stack: Stack, planned: Recovery, state: Mapping[str, Any]) -> None:
                 pulumi_cli.preview(name, "--config-file", str(copy), **{RECOVERING: "yes"})
 
 
-def without_platforms(stack: str, outlines: Path) -> Preview:
-    """Run the program as for a new stack. Pulumi checks none of the platform's resources: they are lost."""
-    options = ("--exclude", f"**{tokens.COMPONENT_PREFIX}**", "--exclude-dependents")
-    with refusal_explained():
-        return pulumi_cli.preview(stack, *options, **{OUTLINE_FILE: str(outlines)})
+class ProgramRun(NamedTuple):
+    """What a program has declared in a preview."""
+
+    outlines: list[Outline]
+    steps: list[Step]
+    """Those of the resources that need no platform."""
+    withheld: set[str]
+    """The URNs of all other resources."""
+
+
+def without_platforms(stack: str) -> ProgramRun:
+    """Run the program as for a new stack. Pulumi sees none of the platforms' resources: they are lost."""
+    # Only its owner can read this folder, which gets the store's keys.
+    with refusal_explained(), tempfile.TemporaryDirectory() as folder:
+        outlines = Path(folder, "platforms")
+        listing = Path(f"{outlines}.withheld")
+
+        def preview(*urns: str) -> Preview:
+            for file in (outlines, listing):
+                file.write_bytes(b"")
+            patterns = (f"**{tokens.COMPONENT_PREFIX}**", f"**{tokens.DYNAMIC_PREFIX}**", *urns)
+            options = [*(f"--exclude={pattern}" for pattern in patterns), "--exclude-dependents"]
+            return pulumi_cli.preview(stack, *options, **{OUTLINE_FILE: str(outlines)})
+
+        try:
+            previewed = preview()
+        except PulumiError as error:
+            # Pulumi takes a withheld resource for a deleted one, and refuses that if it is protected.
+            if not (protected := [urn for urn in _lines(listing) if urn in str(error)]):
+                raise
+            previewed = preview(*protected)
+        withheld = {*_lines(listing)}
+        steps = [step for step in previewed.steps if step.urn not in withheld]
+        return ProgramRun([*map(Outline.of_line, _lines(outlines))], steps, withheld)
+
+
+def _lines(file: Path) -> list[str]:
+    return file.read_text(encoding="utf-8").splitlines()
 
 
 @contextmanager

@@ -38,8 +38,12 @@ class NotedProvider(dynamic.ResourceProvider):
         return dynamic.DiffResult(changes=False)
 
 
+class Own(dynamic.Resource):
+    """A resource of this program."""
+
+
 config = pulumi.Config()
-machine = dynamic.Resource(MachineProvider(), "machine", config.require_object("machine") | {"engine": None})
+machine = Own(MachineProvider(), "machine", config.require_object("machine") | {"engine": None})
 kafka = KafkaPlatform(
     "shop",
     environment="dev",
@@ -51,12 +55,17 @@ kafka = KafkaPlatform(
     backup=config.require_object("store"),
     backup_secret=config.require_secret("storeSecret"),
 )
-dynamic.Resource(NotedProvider(), "database", {"name": "database"}, pulumi.ResourceOptions(parent=kafka))
-order = {"type": "record", "name": "Order", "fields": [{"name": "id", "type": "int"}]}
+Own(NotedProvider(), "database", {"name": "database"}, pulumi.ResourceOptions(parent=kafka))
+order = '{"type": "record", "name": "Order", "fields": [{"name": "id", "type": "int"}]}'
 described = {"owner": "shop", "purpose": "Orders.", "dead_letters": {"queues": "general"}}
 orders = Stream("orders", platform=kafka, value=order, **described)
 checkout = Client("checkout", platform=kafka, produce=[orders])
-dynamic.Resource(NotedProvider(), "application", {"name": "application", "servers": kafka.bootstrap_servers})
+Own(
+    NotedProvider(),
+    "application",
+    {"name": "application", "servers": kafka.bootstrap_servers},
+    pulumi.ResourceOptions(protect=True),
+)
 pulumi_kafka.Acl(
     "audit-writes",
     acl_principal="User:audit",

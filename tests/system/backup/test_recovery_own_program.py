@@ -21,7 +21,7 @@ import pulumi
 from messaging.components import SharedPlatform, Stream
 
 kafka = SharedPlatform("kafka", pulumi.StackReference("organization/shop/dev").require_output("lab"))
-sample = {"type": "record", "name": "Sample", "fields": [{"name": "id", "type": "int"}]}
+sample = '{"type": "record", "name": "Sample", "fields": [{"name": "id", "type": "int"}]}'
 for name in pulumi.Config().get("streams", "lab.samples").split():
     described = {"owner": "lab", "purpose": "Samples.", "dead_letters": {"queues": "none"}}
     Stream(name, platform=kafka, value=sample, **described)
@@ -113,11 +113,13 @@ def test_a_surviving_state_keeps_the_programs_other_resources(shop):
     shop.change("machine", generation=2)
     shop.follow(shop.run("recover", "--yes", check=False))
 
+    plan = shop.run("recover", "--dry-run", "-o", "json").json()
+    killed_at(shop, ("recover", "--yes"), "restoring the schemas")
     done = shop.run("recover", "--yes", "-o", "json").json()
 
     assert shop.messages() == [[{"id": 7}]] * len(TOPICS)
     assert not shop.created.read_text()
-    assert "database" in str(done["otherResources"])
+    assert "database" in str(plan["otherResources"])
     assert (done["newStore"], done["newAddresses"]) == (f"{shop.first}-2", False)
     assert shop.outputs()["clusterId"] == done["clusterId"] != shop.at_first["clusterId"]
     shop.workspace.pulumi("preview", "--expect-no-changes")
@@ -160,6 +162,17 @@ def test_without_the_state_all_passwords_come_back_and_applications_wait_for_the
     assert "application" in shop.created.read_text()
     assert done["clusterId"] not in {second_id, shop.at_first["clusterId"]}
     assert shop.outputs()["lab"] == shop.at_first["lab"] | {"clusterId": done["clusterId"]}
+
+
+def test_a_variable_that_was_left_set_deletes_no_platform(shop):
+    before = sorted(shop.workspace.remains())
+
+    refused = shop.workspace.up(
+        "--skip-preview", environment={"MESSAGING_WITHOUT_PLATFORM": "yes"}, check=False
+    )
+
+    assert refused.code
+    assert sorted(shop.workspace.remains()) == before
 
 
 def test_repair_brings_a_broker_of_the_recovered_cluster_back(shop):

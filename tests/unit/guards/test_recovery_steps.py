@@ -145,8 +145,6 @@ def test_a_recovery_replaces_no_state_without_consent(stack, store, monkeypatch)
 
 def test_a_recent_recovery_continues_only_with_its_cut_and_keeps_the_old_store(stack, store, monkeypatch):
     device_history.write(store, 3, 2, partitions=1)
-    stack.require_file = lambda: None
-    stack.uses_existing_cluster = False
     stack.file = Path("Pulumi.dev.yaml")
     state = {}
     volumes = []
@@ -164,11 +162,13 @@ def test_a_recent_recovery_continues_only_with_its_cut_and_keeps_the_old_store(s
 
     hosts = SimpleNamespace(items=lambda: volumes, engines={})
     monkeypatch.setattr(context, "stack", lambda _: stack)
-    monkeypatch.setattr(recover, "declares_platform", lambda _: False)
+    monkeypatch.setattr(rehearsal, "check", lambda *_: None)
     monkeypatch.setattr(killed_runs, "unlock", lambda _: None)
     monkeypatch.setattr(pulumi_cli, "export_if_exists", lambda _: state)
     monkeypatch.setattr(remains, "hosts_of", lambda _: nullcontext(hosts))
-    monkeypatch.setattr(run, "begin", lambda _, __, planned, ___: state.update(planned.state))
+    monkeypatch.setattr(run, "begin", lambda _, __, first, ___: state.update(first))
+    outputs = {"clusterId": "new", "bootstrapServers": "localhost:9092"}
+    monkeypatch.setattr(stack, "reloaded", lambda: SimpleNamespace(outputs=outputs))
     monkeypatch.setattr(run, "resume", lambda *_: None)
     monkeypatch.setattr(run, "finish", finish)
     command("--recent", "1h")
