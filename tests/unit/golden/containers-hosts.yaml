@@ -1,5 +1,5 @@
 alertmanager:
-  built-from: 3cc3fb7f3c528598
+  built-from: 9b8210faf85c9395
   command: --config.file=/etc/alertmanager/alertmanager.yml --storage.path=/alertmanager --cluster.listen-address= --web.external-url=https://10.0.0.1:9190/alerts --web.route-prefix=/
   image: i/monitoring:1
   ports: ''
@@ -247,7 +247,7 @@ node-exporter-c:
   image: i/monitoring:1
   ports: ''
 prometheus:
-  built-from: 23b551faa97e0318
+  built-from: ae5a5e70dc636c4c
   command: --config.file=/etc/prometheus/prometheus.yml --storage.tsdb.path=/prometheus --storage.tsdb.retention.time=1296000s --storage.tsdb.retention.size=2048MB --web.external-url=https://10.0.0.1:9190 --web.user-assets=/etc/prometheus/manual
   image: i/monitoring:1
   ports: ''

@@ -1,5 +1,5 @@
 alertmanager:
-  built-from: c0908cfc4a73c7c2
+  built-from: 724bca803fc54741
   command: --config.file=/etc/alertmanager/alertmanager.yml --storage.path=/alertmanager --cluster.listen-address= --web.external-url=http://localhost:9090/alerts --web.route-prefix=/
   image: i/monitoring:1
   ports: ''
@@ -155,7 +155,7 @@ node-exporter:
   image: i/monitoring:1
   ports: ''
 prometheus:
-  built-from: 55c70eaf1430f88b
+  built-from: 68e1a4c7311fae87
   command: --config.file=/etc/prometheus/prometheus.yml --storage.tsdb.path=/prometheus --storage.tsdb.retention.time=1296000s --storage.tsdb.retention.size=2048MB --web.external-url=http://localhost:9090 --web.user-assets=/etc/prometheus/manual
   image: i/monitoring:1
   ports: 9090:9090
