@@ -20,7 +20,7 @@ from messaging.backup.archive.archive import ArchiveReader
 from messaging.backup.contents import SKIP_DAMAGED
 from messaging.backup.restore import occupied, overlaps, points, restoring, selection, source, unfilled
 from messaging.backup.restore.held_topics import Scope
-from messaging.backup.store import DamagedError, Point, Store
+from messaging.backup.store import DamagedError, Point, Store, marks
 from messaging.cli import context, output
 from messaging.cli.backup import INCOMPLETE
 from messaging.cli.consent import Consent, DryRun, Execute, Yes
@@ -163,6 +163,8 @@ def _note_point(store: Store, point: Point, moment: int | None) -> None:
         if moment is None
         else points.distance(store, point, moment)
     ):
+        output.note(remark)
+    for remark in marks.remarks(store):
         output.note(remark)
 
 
