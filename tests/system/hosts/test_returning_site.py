@@ -55,6 +55,7 @@ def scene(node_client, tmp_path_factory):
         ExitStack() as running,
     ):
         site = Site(folder, "prod", s3, lean=True)
+        site.workspace.environment["PULUMI_STACK"] = "prod"
         deploy(site, [a, b, reused])
         with closing(docker.DockerClient(a.engine)) as engine:
             hanging.build_java(engine.containers.get(site.workspace.name("kafka-1")), folder)
