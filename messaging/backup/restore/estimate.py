@@ -19,8 +19,10 @@ _JOINED_BYTES = 1024 * 1024
 """How much of each sampled piece is prepared for Kafka."""
 _HOST_BYTES_A_SECOND = 40e6
 """What the brokers of one host are assumed to store. They do not exist yet, so they cannot be measured."""
-_START_SECONDS = 3.0
-"""A new cluster creates its topic of offsets, and a new registry compiles its code."""
+_REPLICATED_BYTES_A_SECOND = 20e6
+"""The same if each batch waits for other replicas. Both are rounded from the benchmarks."""
+_START_SECONDS = 1.0
+"""A new cluster creates its topic of offsets first."""
 _TOPIC_SECONDS = 0.3
 
 
@@ -32,7 +34,7 @@ class Estimate(NamedTuple):
     """Bytes of one replica in Kafka. Joined batches are smaller than the saved ones."""
 
 
-def of(store: Store, shares: Sequence[Share], replicas_a_host: float = 1) -> Estimate:
+def of(store: Store, shares: Sequence[Share], replicas: float, hosts: int) -> Estimate:
     """Read and prepare a sample as the restore will, and extrapolate. Damage is left to the restore."""
 
     def read(piece: Piece) -> bytes:
@@ -54,7 +56,8 @@ def of(store: Store, shares: Sequence[Share], replicas_a_host: float = 1) -> Est
         preparing, growth = map(fmean, zip(*rates, strict=True))
         seconds += total * (preparing + waited / sum(map(len, contents.values())))
         size = round(total * growth)
-    return Estimate(seconds + size * replicas_a_host / _HOST_BYTES_A_SECOND, size)
+    speed = hosts * (_REPLICATED_BYTES_A_SECOND if replicas > 1 else _HOST_BYTES_A_SECOND)
+    return Estimate(seconds + size * replicas / speed, size)
 
 
 def _evenly(shares: Sequence[Share]) -> list[Piece]:

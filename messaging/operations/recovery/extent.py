@@ -129,8 +129,8 @@ def decide(
 
     whole = history.shares({})
     kept = history.shares(cut.starts)
-    everything = estimate.of(store, whole, factor(whole) / hosts)
-    recent = estimate.of(store, kept, factor(kept) / hosts) if cut.starts else everything
+    everything = estimate.of(store, whole, factor(whole), hosts)
+    recent = estimate.of(store, kept, factor(kept), hosts) if cut.starts else everything
     size = recent.size * factor(kept) if options.recent else everything.size * factor(whole)
     return Extent(
         given=options.recent,

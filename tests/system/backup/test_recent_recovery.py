@@ -81,7 +81,6 @@ def test_a_killed_recovery_keeps_its_cut_and_its_advice_reads_the_history(site, 
     expire(store, keep=0)  # the point at which it has cut is gone
     assert "cannot change" in run("recover --recent 9h --yes", check=False).err
     done = run("recover --yes")
-    print(killed.text, done.text)  # noqa: T201
 
     expected = {"read": NEW, "unread": OLD[12:] + NEW, "quiet": [], "named": OLD + NEW, "table": OLD + NEW}
     assert {topic: values(topic) for topic in TOPICS} == expected

@@ -8,6 +8,8 @@ import docker
 import pytest
 
 from host.tunnel import Tunnel
+from messaging.operations.recovery import disks
+from messaging.stack.engines import DockerEngine
 from tests.support import harness, machines, site_images
 
 pytestmark = [
@@ -59,6 +61,14 @@ def test_a_test_machine_keeps_its_volumes_after_a_crash_and_cannot_damage_local_
     if shared := harness.client().images.get(image).attrs.get("GraphDriver", {}).get("Data"):
         assert all(Path(layer).is_dir() for layer in shared["LowerDir"].split(":"))
     assert harness.run_once(image, ["-c", "echo whole"], entrypoint="sh") == "whole\n"
+
+
+def test_a_recovery_measures_free_space_over_ssh(machine, engine):
+    hosts = {"a": DockerEngine(client=engine.api, address=f"ssh://ops@{machine.address}")}
+
+    present, absent = disks.measure(hosts, {"a": ["/run", "/not mounted"]}, 1000)
+
+    assert (present.fits, absent.fits) == (True, None)
 
 
 def running(engine):
