@@ -4,6 +4,7 @@
 So these registrations are answered here like failed ones, and the program goes on with unknown outputs.
 """
 
+import json
 import os
 from collections.abc import Callable
 from pathlib import Path
@@ -59,7 +60,8 @@ class _Withholding:
         self._urns.add(urn)
         if self._listing:
             with self._listing.open("a", encoding="utf-8") as file:
-                file.write(f"{urn}\n")
+                name = "" if request.importId else deployed.plain(request.object).get("name")
+                file.write(json.dumps([urn, name if isinstance(name, str) else ""]) + "\n")
         return resource_pb2.RegisterResourceResponse(urn=urn, result=resource_pb2.FAIL)
 
     def _register_outputs(self, request: Any) -> Any:

@@ -2,6 +2,8 @@
 
 import io
 import shlex
+from collections.abc import Iterator
+from contextlib import contextmanager
 from functools import partial
 from typing import Annotated
 
@@ -11,6 +13,8 @@ from messaging.cli import context, output
 from messaging.cli.consent import Consent, DryRun, Yes
 from messaging.errors import CommandError
 from messaging.operations import kafka_tools
+from messaging.stack import Stack, engines
+from messaging.stack.containers import StackContainers
 from messaging.texts.text import visible
 
 app = typer.Typer(add_completion=False)
@@ -23,6 +27,12 @@ def run_tool(
     arguments: Annotated[
         list[str] | None, typer.Argument(help="After `--`: the tool's arguments, without address and login.")
     ] = None,
+    engine: Annotated[
+        str,
+        typer.Option(
+            metavar="ADDRESS", help="Use the stack's broker on this Docker engine, as of an old site."
+        ),
+    ] = "",
     dry_run: DryRun = False,
     yes: Yes = False,
 ) -> None:
@@ -41,7 +51,7 @@ def run_tool(
     stack = context.stack(ctx)
     is_json = output.options.output is output.Form.JSON
     printed = io.StringIO()
-    with stack.containers(partly=True) as containers:
+    with _on_engine(stack, engine) if engine else stack.containers(partly=True) as containers:
         call = kafka_tools.plan(containers, tool, arguments)
         if not kafka_tools.only_reads(tool, arguments):
             consent.ask(
@@ -57,6 +67,12 @@ def run_tool(
     if is_json:
         consent.show_result("", **facts, exitCode=code, output=printed.getvalue())
     raise typer.Exit(code)
+
+
+@contextmanager
+def _on_engine(stack: Stack, address: str) -> Iterator[StackContainers]:
+    with engines.connected_to({"": address}) as (connected, _):
+        yield StackContainers(connected, stack.owner, stack=stack.name)
 
 
 def _print(text: str, *, err: bool = False) -> None:

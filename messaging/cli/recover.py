@@ -5,6 +5,7 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace
+from pathlib import Path
 from typing import Annotated, Any, NamedTuple
 
 import typer
@@ -105,7 +106,7 @@ def recover(
         program = own_program.read(stack, exported and (exported.get("deployment") or {}))
         stack = _choose_platform(ctx, program, is_by_hand=by_hand)
         if by_hand:
-            has_store = location or locations.configured(stack)
+            has_store = not Path(location).is_file() if location else locations.configured(stack)
             old = open_store(ctx, location, endpoint, region, authority) if has_store else None
             with _damage_explained():
                 recover_by_hand.begin(program, stack, old, given, exported=exported, consent=consent)

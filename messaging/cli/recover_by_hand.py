@@ -4,7 +4,7 @@ import shlex
 from collections.abc import Mapping
 from typing import Any
 
-from messaging.backup.store import Store
+from messaging.backup.store import Store, StoreError
 from messaging.cli import output
 from messaging.cli.consent import Consent
 from messaging.cli.restore_options import moment_of
@@ -28,7 +28,9 @@ def begin(
     if options.recent or options.whole:
         raise CommandError("--by-hand restores nothing, so it takes neither --recent nor --whole")
     if not store and (options.to or options.at):
-        raise CommandError("--to and --at need a continuous backup, and the stack has none. Leave them out")
+        raise CommandError("--to and --at are for a recovery from a store. Set backup.to by yourself")
+    if store:
+        _require_point(store)
     with remains.hosts_of(stack) as containers:
         state: Mapping[str, Any]
         if store:
@@ -56,3 +58,11 @@ def begin(
         store=decided.location or None,
         newStore=decided.to or None,
     )
+
+
+def _require_point(store: Store) -> None:
+    try:
+        if not store.numbers():
+            store.point_at()  # says that there is none
+    except StoreError as error:
+        raise CommandError(f"{error}. If that store is lost, name your backup's file in its place") from None

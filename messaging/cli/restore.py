@@ -31,6 +31,7 @@ from messaging.conventions.naming import BACKUP
 from messaging.engine.docker_engine import DockerEngineError
 from messaging.errors import CommandError, MessagingError
 from messaging.operations.holding import writers_of
+from messaging.operations.recovery import retirement
 from messaging.registry.transport import OUTAGE_SECONDS
 from messaging.stack import state as states
 from messaging.stack.connection import ClusterConnection
@@ -85,10 +86,8 @@ def restore(
     Exit code 3: all else is restored, but not the messages and schemas that it names.
     """
     consent = Consent(dry_run=dry_run, yes=yes, execute=execute)
-    parts = {part.strip() for part in only.split(",") if part.strip()}
+    parts = _parts(only)
     chosen = topic or []
-    if unknown := sorted(parts - set(selection.PARTS)):
-        raise CommandError(f"there is no part {', '.join(unknown)}. There are: {', '.join(selection.PARTS)}")
     if location is not None and not location.strip():
         raise CommandError("the location is empty: name a backup's file, s3://BUCKET/PREFIX or a folder")
     names = selection.choice(chosen)
@@ -103,6 +102,7 @@ def restore(
     with ExitStack() as opened:
         if store:
             moment = selection.interrupted(cluster, names) if moment is None else moment
+            moment = retirement.moment_for(store, cluster) if moment is None else moment
             point = points.choose(store, moment, names.values())
             _note_point(store, point, moment)
             content = points.source(store, point, names.values(), skips_damaged=skip_damaged)
@@ -134,6 +134,8 @@ def restore(
                     _services_held(ctx, work.scope, content, cluster),
                 ):
                     lacks = work.execute(blocks=platform.is_super_user, is_backed_up=_is_backed_up(ctx))
+                if store and not (chosen or exclude) and (not parts or "records" in parts):
+                    retirement.correct(store, point, cluster)
         except occupied.OccupiedError as error:
             if consent.acts:
                 _give_back(error, connection)
@@ -153,6 +155,13 @@ def restore(
     if lacks:
         output.say("\n".join(f"incomplete: {text}" for text in lacks), err=True)
         raise typer.Exit(INCOMPLETE)
+
+
+def _parts(only: str) -> set[str]:
+    parts = {part.strip() for part in only.split(",") if part.strip()}
+    if unknown := sorted(parts - set(selection.PARTS)):
+        raise CommandError(f"there is no part {', '.join(unknown)}. There are: {', '.join(selection.PARTS)}")
+    return parts
 
 
 def _note_point(store: Store, point: Point, moment: int | None) -> None:

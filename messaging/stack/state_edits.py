@@ -67,10 +67,10 @@ def lost_with(deployment: Deployment, platform: str = "", owner: Owner | None = 
 
 
 def without_platform(
-    deployment: Deployment, platform: str = "", owner: Owner | None = None
+    deployment: Deployment, platform: str = "", lost: Collection[str] | None = None
 ) -> dict[str, Any]:
     """Return the state without all that was on a platform's hosts. Its generated secrets stay."""
-    lost = lost_with(deployment, platform, owner)
+    lost = lost_with(deployment, platform) if lost is None else lost
     pending = [
         operation
         for operation in (deployment.get("pending_operations") or () if platform else ())

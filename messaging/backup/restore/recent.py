@@ -3,6 +3,7 @@
 It reads points and the names of pieces, but no message. So a long or damaged history does not hold it up.
 """
 
+import re
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -16,6 +17,11 @@ from messaging.streams.dead_letters import stream_of
 
 _LISTINGS = 8
 """Folders that are listed at the same time."""
+
+_AS_GOOD_AS_FOR_EVER_MS = 2**62
+"""Some tools write the largest number in place of -1."""
+_DEAD_LETTERS = re.compile(r"(?i)(^|[._-])(dlq|dlt|dead[._-]?letters?)($|[._-])")
+"""How other libraries name their queues."""
 
 
 class Share(NamedTuple):
@@ -118,8 +124,9 @@ def is_always_whole(topic: Mapping[str, Any]) -> bool:
     settings = topic.get("inherited", {}) | topic["config"]
     return (
         settings.get("cleanup.policy", "delete").strip() != "delete"
-        or int(settings.get("retention.ms", -1)) < 0
+        or not 0 <= int(settings.get("retention.ms", -1)) < _AS_GOOD_AS_FOR_EVER_MS
         or stream_of(topic["name"]) is not None
+        or _DEAD_LETTERS.search(topic["name"]) is not None
     )
 
 

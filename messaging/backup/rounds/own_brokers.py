@@ -3,33 +3,50 @@
 An old site meets that if the recovered platform has taken over the address of one of its hosts.
 """
 
-from typing import Any
+from contextlib import suppress
 
-from messaging.backup.log.brokers import Brokers, Layout
+from messaging.admin.cluster import KafkaReader
+from messaging.backup.log.brokers import SECONDS, Brokers, Layout
+from messaging.conventions.cluster_ids import are_of_one_platform
+from messaging.kafka.cluster import read_view
 from messaging.kafka.protocol import Address, NodeError
 
 
 class OwnBrokers(Brokers):
-    """Takes the layout from a broker of the cluster `preferred_id`, if one answers."""
+    """Reads from the cluster `preferred_id`, if one of its brokers answers."""
 
     preferred_id = ""
-    _has_met_other = False
+
+    def __init__(self, cluster: KafkaReader) -> None:
+        super().__init__(cluster)
+        self._bootstrap: list[str] = cluster.client["bootstrap.servers"].split(",")
 
     def layout(self) -> Layout:
-        """Return the topics of the preferred cluster, or else of the one that answers."""
-        self._has_met_other = False
-        try:
-            return super().layout()
-        except NodeError:
-            if not self._has_met_other:
-                raise
-        self.preferred_id = ""
-        return super().layout()
+        """Return the topics of the preferred cluster, or else of the one that has most of its addresses."""
+        layout = super().layout()
+        if layout.cluster_id == self.preferred_id or not are_of_one_platform(
+            layout.cluster_id, self.preferred_id
+        ):
+            return layout
+        ids = {server: self._id_at(server) for server in self._bootstrap}
+        own = [server for server in ids if ids[server] == self.preferred_id]
+        if not own and 2 * [*ids.values()].count(layout.cluster_id) > len(ids):
+            return layout
+        if own:
+            # A client that has reached the other cluster has learnt its brokers, and never comes back.
+            self.cluster = KafkaReader(",".join(own), self.cluster.login, call_seconds=SECONDS)
+            layout = super().layout()
+        if layout.cluster_id != self.preferred_id:
+            raise NodeError(
+                f"waiting for the brokers of the cluster {self.preferred_id}: the cluster "
+                f"{layout.cluster_id} answers at one of their addresses"
+            )
+        return layout
 
-    def ask(self, broker: Address, request: Any, response: Any) -> Any:
-        """Return a broker's answer, unless it names another cluster."""
-        answer = super().ask(broker, request, response)
-        if self.preferred_id and getattr(answer, "cluster_id", None) not in {None, self.preferred_id}:
-            self._has_met_other = True
-            raise NodeError(f"{broker} belongs to the cluster {answer.cluster_id}")
-        return answer
+    def _id_at(self, server: str) -> str:
+        host, _, port = server.strip().rpartition(":")
+        with suppress(NodeError):
+            return read_view(
+                Address(host=host.strip("[]"), port=int(port), login=self.cluster.login)
+            ).cluster_id
+        return ""

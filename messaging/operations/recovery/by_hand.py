@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from messaging.conventions import cluster_ids
-from messaging.operations.recovery import first_state, own_program, remains, run, stack_file
+from messaging.operations.recovery import first_state, other_resources, remains, run, stack_file
 from messaging.operations.recovery.own_program import Program
 from messaging.stack import Stack, platforms, recovery, state_edits
 from messaging.stack import state as states
@@ -20,7 +20,7 @@ def without_store(
     deployment = exported.get("deployment") or {}
     resources = platforms.part(deployment.get("resources") or (), stack.component)
     remains.refuse_data(stack, containers, states.of(resources))
-    own_program.refuse_harm(program, stack, containers, deployment)
+    lost = other_resources.lost(program, stack, containers, deployment)
     decided = Recovery(
         stack=stack.name,
         location="",
@@ -31,7 +31,7 @@ def without_store(
         machine=socket.gethostname(),
         cluster_id=cluster_ids.successor(stack.owner.cluster_id()),
     )
-    kept = state_edits.without_platform(deployment, stack.component, stack.owner)
+    kept = state_edits.without_platform(deployment, stack.component, lost)
     return decided, first_state.export_of(exported, kept)
 
 

@@ -1,6 +1,6 @@
 """Makes the state with which a recovered stack begins: nothing but the secrets that applications have."""
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager
 from datetime import UTC, datetime
 from typing import Any
@@ -44,14 +44,14 @@ def saved_copy(owner: Owner, store: Store, newest: Point) -> Deployment:
 
 
 def merged(
-    deployment: Deployment, copy: Deployment, platform: str = "", owner: Owner | None = None
+    deployment: Deployment, copy: Deployment, platform: str = "", lost: Collection[str] | None = None
 ) -> tuple[str, Deployment]:
     """Return where the secrets come from, and the state with them. Pure.
 
     A state that shares no authority with the copy was deployed after the loss: nobody has its secrets. One
     that does may have been put back from a backup, so the later version of each secret counts.
     """
-    kept = state_edits.without_platform(deployment, platform, owner)
+    kept = state_edits.without_platform(deployment, platform, lost)
     own = state_edits.secrets_in({"resources": platforms.part(kept["resources"], platform)})
     if not copy:
         return "state" if own else "new", kept

@@ -9,7 +9,7 @@ from itertools import count, takewhile
 from pathlib import Path
 
 from messaging.admin import formats
-from messaging.backup.store import AwayError, Location, Point, Store, StoreError
+from messaging.backup.store import AwayError, Location, Point, Store, StoreError, marks
 from messaging.backup.store.location import S3
 from messaging.conventions.cluster_ids import are_of_one_platform
 from messaging.errors import CommandError
@@ -68,6 +68,8 @@ def refuse_outdated(stack: Stack, old: Store, newest: Point) -> None:
     ]
     later = {}
     for to in candidates:
+        with suppress(StoreError):
+            candidates += {mark.to for mark in marks.read(_open(old.location, to))} - {"", *candidates}
         with suppress(StoreError):
             point = _open(old.location, to).newest()
             if (

@@ -19,7 +19,7 @@ from messaging.operations.recovery import (
     extent,
     first_state,
     locations,
-    own_program,
+    other_resources,
     plan,
     remains,
     restoring,
@@ -50,8 +50,8 @@ def make(
     resources = platforms.part(deployment.get("resources") or (), stack.component)
     state = states.of(resources)
     remains.refuse_data(stack, containers, state)
-    own_program.refuse_harm(program, stack, containers, deployment)
-    others = [*own_program.other_resources(program, stack, deployment)]
+    lost = other_resources.lost(program, stack, containers, deployment)
+    others = [*other_resources.describe(program, stack, deployment, lost)]
     numbers = store.numbers()
     newest = next(store.readable(numbers[::-1]), None) or store.point_at()
     if not options.at:
@@ -68,7 +68,7 @@ def make(
     if faults := [*plan.other_partitions(source, *_partitions(stack))]:
         raise CommandError("\n  ".join(("nothing was changed:", *faults)))
     copy = {} if options.new_secrets else first_state.saved_copy(stack.owner, store, newest)
-    secrets, deployment = first_state.merged(deployment, copy, stack.component, stack.owner)
+    secrets, deployment = first_state.merged(deployment, copy, stack.component, lost)
     # An attempt that has not created its nodes yet may have named its id in the old store.
     earlier = Recovery.in_state((exported.get("deployment") or {}).get("resources") or ())
     is_unused = earlier and earlier.cluster_id and not state.objects

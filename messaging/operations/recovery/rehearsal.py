@@ -1,5 +1,6 @@
 """Previews a recovery's update before the state is replaced, so that the plan finds what would stop it."""
 
+import json
 import tempfile
 from collections.abc import Iterator, Mapping
 from contextlib import chdir, contextmanager
@@ -45,8 +46,8 @@ class ProgramRun(NamedTuple):
     outlines: list[Outline]
     steps: list[Step]
     """Those of the resources that need no platform."""
-    withheld: set[str]
-    """The URNs of all other resources."""
+    withheld: dict[str, str]
+    """The URNs of all other resources, each with the ``name`` under which it would be created."""
 
 
 def without_platforms(stack: str) -> ProgramRun:
@@ -67,10 +68,10 @@ def without_platforms(stack: str) -> ProgramRun:
             previewed = preview()
         except PulumiError as error:
             # Pulumi takes a withheld resource for a deleted one, and refuses that if it is protected.
-            if not (protected := [urn for urn in _lines(listing) if urn in str(error)]):
+            if not (protected := [urn for urn, _ in map(json.loads, _lines(listing)) if urn in str(error)]):
                 raise
             previewed = preview(*protected)
-        withheld = {*_lines(listing)}
+        withheld = dict(map(json.loads, _lines(listing)))
         steps = [step for step in previewed.steps if step.urn not in withheld]
         return ProgramRun([*map(Outline.of_line, _lines(outlines))], steps, withheld)
 

@@ -1,13 +1,19 @@
 """Marks the store of a lost platform as retired, so that its site is noticed if it comes back."""
 
+import logging
 import time
+from contextlib import suppress
 
 from messaging.admin import formats
 from messaging.admin.backup_status import OLD_SITE_RUNBOOK
+from messaging.admin.cluster import KafkaReader
+from messaging.admin.lookup import deadline
 from messaging.backup.store import Point, Store, StoreError, marks
 from messaging.backup.store.marks import Mark, Stamp
 from messaging.conventions.cluster_ids import are_of_one_platform
 from messaging.stack.recovery import Recovery
+
+log = logging.getLogger(__name__)
 
 
 def retire(store: Store, decided: Recovery) -> str:
@@ -48,6 +54,27 @@ def mark(store: Store, point: Point, *, cluster_id: str, to: str) -> str:
             f"The cause: {error}"
         )
     return ""
+
+
+def moment_for(store: Store, cluster: KafkaReader) -> int | None:
+    """Return the time of the point that a recovery has chosen for a cluster. All later ones are stranded."""
+    own = _into(store, cluster)
+    return own.point.time if own and own.point.number in store.numbers() else None
+
+
+def correct(store: Store, restored: Point, cluster: KafkaReader) -> None:
+    """Let the mark of a recovery by hand name the point that was really restored."""
+    own = _into(store, cluster)
+    if own and (failure := mark(store, restored, cluster_id=own.cluster_id, to=own.to)):
+        log.warning(failure)
+
+
+def _into(store: Store, cluster: KafkaReader) -> Mark | None:
+    with suppress(StoreError):
+        for known in marks.read(store):
+            if known.cluster_id == cluster.metadata(deadline()).cluster_id:
+                return known
+    return None
 
 
 def warnings(store: Store, cluster_id: str = "") -> list[str]:

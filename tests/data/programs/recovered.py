@@ -4,6 +4,7 @@ import uuid
 from pathlib import Path
 
 import pulumi
+import pulumi_docker
 import pulumi_kafka
 from pulumi import dynamic
 
@@ -76,5 +77,7 @@ pulumi_kafka.Acl(
     acl_resource_name="orders",
     opts=pulumi.ResourceOptions(provider=kafka.kafka_provider),
 )
+if volume := config.get("volume"):
+    pulumi_docker.Volume("files", name=volume, opts=pulumi.ResourceOptions(provider=kafka.docker_provider))
 pulumi.export("clusterId", kafka.cluster_id)
 pulumi.export("lab", kafka.team("lab"))

@@ -69,6 +69,8 @@ def test_the_runbook_appends_the_later_messages_and_ends_the_finding(site):
         "orders": STREAM,
     }
     for line in printed("runbooks.md", "The old site is back")[:-1]:
+        if "OLD-HOST" in line:
+            continue  # only after a power failure
         command = line
         for example, name in names.items():
             command = command.replace(example, name)

@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 import yaml
 
+from messaging.admin import formats
 from messaging.engine.docker_engine import address_of
 from tests.support import applications, backends, harness, programs
 from tests.support.recovery_site import bucket, killed_at, store_at
@@ -69,10 +70,14 @@ class Shop:
         command = re.findall(r"`([^`]*pulumi [^`]+--stack dev)`", refused.text)[-1]
         self.workspace.shell(f"export PATH={harness.BIN}:$PATH; {command.replace(' up ', ' up --yes ')}")
 
-    def lose(self, location):
+    def wait_for_point(self, location):
         now = time.time() * 1000
         store = store_at(location, self._s3)
         harness.wait_for(lambda: store.newest().saved_at > now, "a new point", 120, pause=1)
+        return store.newest()
+
+    def lose(self, location):
+        self.wait_for_point(location)
         self.workspace.remove()
         for link in self._links.iterdir():
             link.unlink()
@@ -182,3 +187,26 @@ def test_repair_brings_a_broker_of_the_recovered_cluster_back(shop):
 
     assert shop.refused() == []
     assert shop.run("topic", "consume", "lab.samples", "-o", "json").json()["value"] == {"id": 7}
+
+
+def test_by_hand_keeps_a_surviving_volume_and_restores_the_point_that_it_has_marked(shop, request):
+    workspace = shop.workspace
+    name = f"files-of-{workspace.instance}"
+    workspace.pulumi("config", "set", "volume", name)
+    workspace.up("--skip-preview")
+    volume = harness.client().volumes.get(name)
+    request.addfinalizer(volume.remove)
+    store = shop.run("backup", "status", "-o", "json", check=False).json()["store"].split()[0]
+    chosen = shop.wait_for_point(store)
+    shop.run("topic", "produce", "lab.samples", "-v", '{"id": 8}')
+    shop.wait_for_point(store)
+    workspace.remove()
+
+    shop.run("recover", "--by-hand", "--at", f"@{formats.iso(chosen.time)}", "--yes")
+    shop.run("prepare-restore")
+    shop.run("restore", store, "--execute")
+    workspace.up("--skip-preview")
+
+    assert shop.run("topic", "consume", "lab.samples", "-o", "json").json()["value"] == {"id": 7}
+    assert harness.client().volumes.get(name).attrs["CreatedAt"] == volume.attrs["CreatedAt"]
+    assert shop.refused() == []

@@ -29,6 +29,7 @@ pytestmark = [
 ]
 PLAIN = "orders"
 """A topic without a schema, for Java and for a writer that knows only the old site."""
+RUNBOOK = ("runbooks.md", "The old site is back")
 RECENT_SECONDS = 15
 STRANDED = [f"stranded-{number}" for number in range(200)]
 
@@ -89,6 +90,13 @@ def values(site, topic):
     return [json.loads(line)["value"] for line in lines]
 
 
+def has_fenced_the_third(scene, host):
+    """Until then, an old broker would send its clients to the reused address."""
+    server = next(each for each in scene.outputs["brokers"].split(",") if host.address in each)
+    client = Producer(scene.old_settings | {"bootstrap.servers": server, **cluster.QUIET})
+    return client.list_topics(timeout=5).brokers.keys() == {1, 2}
+
+
 def health(site):
     return site.run("health", "-o", "json", check=False)
 
@@ -124,15 +132,29 @@ def test_the_old_nodes_stay_out_of_the_new_quorum_and_health_names_their_site(sc
     site = scene.site
     for host in scene.old:
         host.start()
+    for host in scene.old:
+        harness.wait_for(lambda host=host: has_fenced_the_third(scene, host), "the old quorum", 400, pause=5)
+    # After the power failure, only the missing third broker may lead.
+    (election,) = (line for line in printed(*RUNBOOK) if "election" in line)
+    election = election.replace("OLD-HOST", scene.old[0].address)
     errors = []
     servers = scene.outputs["brokers"].rpartition(",")[0]
-    settings = {"bootstrap.servers": servers, "message.timeout.ms": 400_000, **cluster.QUIET}
+    settings = {"bootstrap.servers": servers, "message.timeout.ms": 120_000, **cluster.QUIET}
     writer = Producer(
         {key: value for key, value in scene.old_settings.items() if "timeout" not in key} | settings
     )
+
+    def has_leaders():
+        topics = writer.list_topics(timeout=10).topics
+        if all(each.leader in {1, 2} for each in topics[PLAIN].partitions.values()):
+            return True
+        site.workspace.shell(election)
+        return False
+
+    harness.wait_for(has_leaders, "leaders at the old site", 200, pause=5)
     for text in STRANDED:
-        writer.produce(PLAIN, text, on_delivery=lambda error, _: errors.append(error))
-    writer.flush(400)
+        writer.produce(PLAIN, text, on_delivery=lambda error, _: errors.append(error and str(error)))
+    writer.flush(130)
 
     assert errors == [None] * len(STRANDED)
     site.wait_for_point(site.first)
@@ -148,7 +170,9 @@ def test_the_old_nodes_stay_out_of_the_new_quorum_and_health_names_their_site(sc
 
 def test_the_runbook_shuts_the_old_site_off_and_fetches_its_messages(scene):
     site = scene.site
-    for line in printed("runbooks.md", "The old site is back"):
+    for line in printed(*RUNBOOK):
+        if "election" in line:
+            continue
         own = line.replace("s3://acme-kafka/prod", site.first)
         if line.startswith("docker"):
             for host in scene.old:

@@ -25,7 +25,7 @@ from messaging.conventions import cluster_ids, tokens
 from messaging.conventions.naming import Owner
 from messaging.conventions.recovered import Recovered
 from messaging.errors import MessagingError
-from messaging.kafka.protocol import Address
+from messaging.kafka.protocol import Address, NodeError
 from messaging.operations.health import backup, diagnosis, old_site
 from messaging.operations.health.answers import Answers
 from messaging.operations.health.questions import DiagnosisDeadline
@@ -70,7 +70,9 @@ def run(verb, store, *words):
 def letters_in(file):
     with closing(ArchiveReader(file)) as archive:
         log = source.of_archive(archive).log(("orders", 0))
-        values = [row[3] for row in read(batches.pieces(log.batches(), log.start, {}, {}))]
+        values = [
+            row[3] for row in read(batches.pieces([batch.data for batch in log.batches()], log.start, {}, {}))
+        ]
         assert log.total == len(values)
         return b"".join(values).decode()
 
@@ -189,16 +191,32 @@ def test_only_the_platforms_own_recovery_leaves_a_mark_which_status_and_plan_nam
     assert json.loads(run("status", store, "-o", "json").stdout)["retired"]["newStore"] == "/new"
 
 
-@pytest.mark.parametrize("answering", [[OLD], [NEW, OLD], [NEW]], ids=["old", "reused address", "new"])
-def test_only_the_old_service_reports_the_mark_and_it_goes_on_saving(store, monkeypatch, answering):
+@pytest.mark.parametrize(
+    ("answering", "is_retired"),
+    [([OLD], True), ([NEW, OLD], True), ([NEW, "silent", "silent-too"], True), ([NEW], False)],
+    ids=["old", "reused address", "old without its quorum", "new"],
+)
+def test_only_the_old_service_reports_the_mark_and_it_goes_on_saving(
+    store, monkeypatch, answering, is_retired
+):
+    def addresses(reader, _):
+        """As librdkafka does, it stays with the cluster that has answered first."""
+        return [Address(host=reader.client["bootstrap.servers"].partition(":")[0], port=1)]
+
+    def read_view(address):
+        if address.host.startswith("silent"):
+            raise NodeError("no answer")
+        return SimpleNamespace(cluster_id=address.host)
+
     retire(store, add(store, None))
     copy = Mock(side_effect=MessagingError("Kafka is away"))
-    monkeypatch.setattr(KafkaReader, "addresses", lambda *_: [Address(host=at, port=1) for at in answering])
+    monkeypatch.setattr(KafkaReader, "addresses", addresses)
+    monkeypatch.setattr("messaging.backup.rounds.own_brokers.read_view", read_view)
     monkeypatch.setattr(
         Brokers, "ask", lambda _, broker, *__: SimpleNamespace(cluster_id=broker.host, brokers=[], topics=[])
     )
     monkeypatch.setattr(Rounds, "_round", copy)
-    access = client_settings.access({"bootstrap.servers": "kafka-1:9092"})
+    access = client_settings.access({"bootstrap.servers": ",".join(f"{host}:1" for host in answering)})
     service = BackupProgram(
         BackupProgramSettings(
             access=access, store={"to": store.location.to}, every=1, keep=1, behind=1, declared=()
@@ -210,9 +228,5 @@ def test_only_the_old_service_reports_the_mark_and_it_goes_on_saving(store, monk
     status = BackupStatus.of_json(json.dumps(service.state.status()))
     kinds = [finding.kind for finding in backup.judge(status, "kafka-backup", Answers(stack="prod"), ())]
     metrics = {family.name: family.samples[0].value for family in service.state.collect()}
-    assert (
-        copy.called
-        == ("backup-retired" in kinds)
-        == metrics["messaging_backup_retired"]
-        == (OLD in answering)
-    )
+    assert copy.called == (OLD in answering)
+    assert ("backup-retired" in kinds) == metrics["messaging_backup_retired"] == is_retired

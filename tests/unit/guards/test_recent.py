@@ -125,6 +125,8 @@ def test_a_restore_with_another_cut_does_not_continue_in_the_topic(store, kafka)
         ("orders", {"config": {"retention.ms": "-1"}, "inherited": LIMITED}, False),
         ("orders", {"config": {}}, False),
         ("orders.dlq.validation_error", {}, False),
+        ("orders", {"config": {"retention.ms": str(2**63 - 1)}}, False),
+        ("orders.DLT", {}, False),
         ("named", {}, False),
     ],
 )

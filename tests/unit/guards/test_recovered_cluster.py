@@ -80,11 +80,12 @@ APPLICATION = resource(tokens.CONTAINER, "application", provider=DOCKER, inputs=
 class TestOwnProgram:
     @pytest.fixture
     def plan(self, project, store):
-        def plan(*more, changes=(), running=()):
-            client = SimpleNamespace(containers=lambda **_: running, info=dict)
+        def plan(*more, changes=(), running=(), applications=()):
+            client = SimpleNamespace(containers=lambda **_: running, info=dict, networks=list)
+            client.inspect_container = lambda _: running[0]
             hosts = SimpleNamespace(items=list, engines={"": SimpleNamespace(client=client, address="")})
             resources = [PLATFORM, HOST, DOCKER, CLOUD, MACHINE, APPLICATION, *more]
-            program = Program(platforms=[stack], changes=changes)
+            program = Program(platforms=[stack], changes=changes, applications=dict(applications))
             exported = {"deployment": {"resources": resources}}
             return planning.make(
                 stack, hosts, store, RecoveryOptions(), exported=exported, moment=None, program=program
@@ -111,11 +112,24 @@ class TestOwnProgram:
         assert "application" in str(planned.others)
 
     def test_a_container_that_has_survived_is_not_forgotten(self, plan):
-        with pytest.raises(MessagingError, match="application would leave the state"):
-            plan(running=[{"Id": "application"}])
+        planned = plan(running=[{"Id": "application", "NetworkSettings": {"Networks": {}}}])
+
+        assert {"application", "shop-engine"} <= {
+            item.get("id") for item in planned.state["deployment"]["resources"]
+        }
+
+    def test_a_container_in_the_lost_network_must_go_first(self, plan):
+        with pytest.raises(MessagingError, match="docker rm -f application"):
+            plan(running=[{"Id": "application", "NetworkSettings": {"Networks": {"shop-network": {}}}}])
+
+    def test_a_survivor_that_the_state_lacks_stops_the_plan_and_not_the_last_update(self, plan):
+        unknown = resource(tokens.CONTAINER, "database")["urn"]
+
+        with pytest.raises(MessagingError, match="still has postgres"):
+            plan(running=[{"Id": "1", "Names": ["/postgres"]}], applications={unknown: "postgres"})
 
     def test_a_cloud_resource_below_a_lost_one_is_not_forgotten(self, plan):
-        with pytest.raises(MessagingError, match="disk would leave the state"):
+        with pytest.raises(MessagingError, match=r"disk .*would leave the state"):
             plan(resource("cloud:index:Disk", "disk", APPLICATION, CLOUD))
 
     @pytest.mark.parametrize("operation", ["replace", "delete"])
@@ -135,7 +149,7 @@ def test_saved_secrets_use_the_provider_of_a_state_that_was_made_after_the_loss(
     machine = resource("pulumi-python:dynamic:Resource", "machine", provider=new)
     copy = {"resources": [old, PLATFORM, resource(tokens.PASSWORD, "password", PLATFORM, old)]}
 
-    _, state = first_state.merged({"resources": [new, machine]}, copy, "shop", OWNER)
+    _, state = first_state.merged({"resources": [new, machine]}, copy, "shop")
 
     assert [item["id"] for item in state["resources"]] == ["new", "machine", "shop", "password"]
     assert state["resources"][-1]["provider"] == machine["provider"]
