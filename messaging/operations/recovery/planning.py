@@ -113,7 +113,7 @@ def _data_folders(stack: Stack, containers: StackContainers) -> dict[str, list[s
     """Return where each host keeps Kafka's data; empty for plain volumes. All hosts get the same share."""
     hosts = stack.section("hosts")
     common = stack.section("cluster").get("dataFolder") or ""
-    only = next(iter(hosts.values()), {})  # the engine of a single host has no name
+    only = next(iter(hosts.values()), None)  # the engine of a single host has no name
     return {
         name: [str(mapping(hosts.get(name, only)).get("dataFolder") or common)] for name in containers.engines
     }
