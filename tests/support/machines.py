@@ -29,6 +29,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 CLONE_NEWNET = 0x40000000
+START_SECONDS = 300
+"""After a crash, an engine answers only when it has started all its containers again."""
 STOP_SECONDS = 150
 """An engine gives a broker a minute to end, and then kills it."""
 REAPER = """\
@@ -185,7 +187,7 @@ class Machine:
         """Fails with the end of the engine's log, which is removed with the machine."""
         answers = Daemon(socket=self.folder / "docker.sock").answers
         try:
-            harness.wait_for(lambda: dockerd.poll() is not None or answers(), "the engine answers", 90)
+            harness.wait_for(lambda: dockerd.poll() is not None or answers(), "the engine answers", START_SECONDS)
             assert dockerd.poll() is None, "the engine has ended"
         except AssertionError as error:
             error.add_note((self.folder / "log").read_text(errors="replace")[-6000:])

@@ -9,6 +9,7 @@ import shlex
 import shutil
 import time
 from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
 from types import SimpleNamespace
 
@@ -130,8 +131,8 @@ def test_the_recent_messages_come_back_on_other_hosts_after_a_kill(scene):
 
 def test_the_old_nodes_stay_out_of_the_new_quorum_and_health_names_their_site(scene):
     site = scene.site
-    for host in scene.old:
-        host.start()
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(machines.Machine.start, scene.old))
     for host in scene.old:
         harness.wait_for(lambda host=host: has_fenced_the_third(scene, host), "the old quorum", 400, pause=5)
     # After the power failure, only the missing third broker may lead.
