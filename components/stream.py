@@ -50,7 +50,7 @@ class MqttArgs(TypedDict, total=False):
     """Whether a JSON array becomes one record for each element. Default: False."""
     arrival_time: str
     """The field that gets the time of arrival at the bridge, unless the payload has it."""
-    time_unit: Literal["seconds", "milliseconds"]
+    time_unit: Literal["seconds", "milliseconds", "microseconds", "nanoseconds"]
     """The unit of the numbers that devices send for timestamps and for the field of ``arrival_time``."""
     constants: Mapping[str, Any]
     """Values for fields that the payload lacks, such as ``{"unit": "celsius"}``."""

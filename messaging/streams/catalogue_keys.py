@@ -193,7 +193,7 @@ _STREAM = (
             Key("split", TRUTH, "whether a JSON array becomes one record for each element", default=False),
             Key("arrivalTime", text("a field's name", example="timestamp"),
                 "the field that gets the time of arrival at the bridge, unless the payload has it", ""),
-            Key("timeUnit", choice("seconds", "milliseconds"),
+            Key("timeUnit", choice("seconds", "milliseconds", "microseconds", "nanoseconds"),
                 "the unit of the numbers that devices send for timestamps and for the field of `arrivalTime`",
                 ""),
             Key("constants", mapping_of(_CONSTANT, allowed="field"),

@@ -11,11 +11,14 @@ from messaging.streams.devices.reading import time_for
 from messaging.streams.model import PayloadRules
 from messaging.texts.text import shown
 
-_MS_PER_UNIT = {"seconds": 1000, "milliseconds": 1}
-_TODAY_MS = (10**12, 10**13)
-"""From 2001 to 2286. Read in a finer unit, each of these times lies in 1970."""
-_LAST_MS = 253_402_300_800_000
+_NS_PER_MS = 10**6
+_NS_PER_UNIT = {"seconds": 10**9, "milliseconds": _NS_PER_MS, "microseconds": 10**3, "nanoseconds": 1}
+_TODAY_NS = (10**18, 10**19)
+"""From 2001 to 2286. Each of these times lies in 1970 if read in a finer unit, and else after 9999."""
+_LAST_NS = 253_402_300_800 * 10**9
 """The end of the year 9999."""
+_NEVER = 2**63 - 1
+"""The largest long, which programs send for a time that never comes."""
 _LONGEST_NUMBER = 20
 
 
@@ -68,24 +71,29 @@ def _of_plain_field(value: Any, message: Shape, name: str, unit: str) -> Any:
 
 
 def _ticks(value: Any, ticks_per_ms: int, unit: str, path: str) -> Any:
-    if not _is_number(value):
+    if not _is_number(value) or (value == _NEVER and not unit):
         return value
-    first, last = _TODAY_MS
-    ms_per_unit = _MS_PER_UNIT[unit] if unit else 1 / ticks_per_ms
-    for guess, factor in _MS_PER_UNIT.items():
-        if factor > ms_per_unit and first <= value * factor < last:
-            raise WireError(
-                f"{path or 'it'} is {value}, which would be stored as a time in 1970. "
-                f"If devices send {guess}, set mqtt.timeUnit: {guess}"
-            )
-    if not unit:
-        return value
-    if not 0 <= value * ms_per_unit < _LAST_MS:
+    ns_per_tick = _NS_PER_MS // ticks_per_ms
+    ns_per_unit = _NS_PER_UNIT[unit] if unit else ns_per_tick
+    if unit and not 0 <= value * ns_per_unit < _LAST_NS:
         raise WireError(
             f"{path or 'it'} is {shown(value)}, which in {unit} is no time from 1970 to 9999. "
             "All devices of a stream must send the unit in its mqtt.timeUnit"
         )
-    return round(Decimal(str(value)) * _MS_PER_UNIT[unit] * ticks_per_ms)
+    first, last = _TODAY_NS
+    for guess, factor in _NS_PER_UNIT.items():
+        if factor != ns_per_unit and first <= value * factor < last:
+            when = "in 1970" if factor > ns_per_unit else "after the year 9999"
+            raise WireError(
+                f"{path or 'it'} is {value}, which would be stored as a time {when}. "
+                f"If devices send {guess}, set mqtt.timeUnit: {guess}"
+            )
+    if value * ns_per_unit >= _LAST_NS:
+        raise WireError(
+            f"{path or 'it'} is {shown(value)}, which would be stored as a time after the year 9999. "
+            "Devices must count from 1970, in the unit of the field or of mqtt.timeUnit"
+        )
+    return round(Decimal(str(value)) * ns_per_unit / ns_per_tick) if unit else value
 
 
 def _is_number(value: Any) -> bool:

@@ -48,7 +48,7 @@ def test_seconds_are_rejected_with_the_setting_that_converts_them(schema, mqtt, 
 
 @each_field
 def test_a_time_in_the_unit_of_its_field_and_an_unset_clock_stay(schema, mqtt, ticks_a_second):
-    for value in (SECONDS * ticks_a_second, 5000):
+    for value in (SECONDS * ticks_a_second, 5000, 2**63 - 1):
         assert int(stored(routed(schema, **mqtt), seen_at=value)["seen_at"]) == value
 
 
@@ -86,3 +86,21 @@ def test_a_unit_without_a_field_for_a_time_is_refused():
     (fault,) = declared(avro(t="long"), time_unit="seconds")[1]
 
     assert "mqtt.arrival_time" in fault
+
+
+@each_field
+@pytest.mark.parametrize(("unit", "a_second"), [("microseconds", 10**6), ("nanoseconds", 10**9)])
+def test_a_fine_unit_is_rejected_until_the_stream_names_it(schema, mqtt, ticks_a_second, unit, a_second):
+    sent = SECONDS * a_second + 1
+    if a_second != ticks_a_second:
+        with pytest.raises(WireError, match=f"mqtt.timeUnit: {unit}"):
+            stored(routed(schema, **mqtt), seen_at=sent)
+
+    value = stored(routed(schema, time_unit=unit, **mqtt), seen_at=sent)
+
+    assert int(value["seen_at"]) == sent * ticks_a_second // a_second
+
+
+def test_a_time_after_9999_in_no_known_unit_is_rejected():
+    with pytest.raises(WireError, match="9999"):
+        stored(routed(avro(t=MILLIS)), t=SECONDS * 10**7)
