@@ -16,6 +16,7 @@ from messaging.errors import CommandError
 from messaging.operations.groups import (
     chosen_groups,
     list_groups,
+    plan_copy,
     plan_reset,
     refuse_incomplete,
     refuse_topics,
@@ -79,7 +80,8 @@ def lag(ctx: typer.Context, names: Names = None, watch: Watch = None) -> None:
 def reset_offsets(
     ctx: typer.Context,
     name: Name,
-    to: Annotated[str, typer.Option(help=f"{GRAMMAR}; +N and -N are relative to the committed offset.")],
+    to: Annotated[str, typer.Option(help=f"{GRAMMAR}; +N and -N are relative to the committed offset.")] = "",
+    to_group: Annotated[str, typer.Option(help="Copy the offsets of this group, instead of --to.")] = "",
     topic: Annotated[list[str] | None, typer.Option("--topic", "-t", help="TOPIC, or TOPIC:0,2.")] = None,
     execute: Execute = False,
     dry_run: DryRun = False,
@@ -87,9 +89,13 @@ def reset_offsets(
 ) -> None:
     """Set a group's offsets. The group must have no members."""
     consent = Consent(dry_run=dry_run, yes=yes, execute=execute)
-    output.note_time(to)
+    if bool(to) == bool(to_group):
+        ctx.fail("Give either --to with a position, or --to-group with the group whose offsets to copy.")
+    if to:
+        output.note_time(to)
     _, cluster = connection = context.connect(ctx)
-    committed, offsets = plan_reset(cluster, name, to, topic or ())
+    plan = plan_reset if to else plan_copy
+    committed, offsets = plan(cluster, name, to or to_group, topic or ())
     connection.admin_client()  # refuses a cluster that is not the stack's
     if consent.acts:
         alter_groups.commit(cluster, name, offsets)

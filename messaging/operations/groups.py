@@ -83,22 +83,9 @@ def plan_reset(
     cluster: KafkaReader, name: str, to: str, topics: Sequence[str]
 ) -> tuple[dict[PartitionId, int | None], Offsets]:
     """Return a group's committed offsets and its new ones. A topic is ``TOPIC`` or ``TOPIC:0,2``."""
-    lag = lookup.group(cluster, name, new=bool(topics))
-    if lag.group.kind == "share":
-        raise CommandError(
-            f"{name} is a share group: only kafka-share-groups resets it, see docs/cli.md#share-groups"
-        )
-    if lag.group.state not in IDLE:
-        members = ", ".join(sorted({member.client_id for member in lag.group.members})) or lag.group.state
-        raise CommandError(
-            f"{name} has running members ({members}): stop them first, or they keep their old offsets"
-        )
-    committed = lag.committed
+    committed = _idle_group(cluster, name, new=bool(topics)).committed
     existing = cluster.metadata(deadline()).topics
-    partitions = [] if topics else [partition for partition in committed if partition[0] in existing]
-    for text in topics:
-        topic, _, numbers = text.partition(":")
-        partitions += lookup.partitions(cluster, topic, numbers)
+    partitions = _partitions(cluster, topics) or [each for each in committed if each[0] in existing]
     if not partitions:
         raise CommandError("nothing was changed: the group has no offsets yet, so name a --topic")
     marks = lookup.watermarks(cluster, partitions)
@@ -115,3 +102,51 @@ def plan_reset(
             target = Position(base="offset", number=(committed.get(partition) or 0) + int(to))
             offsets[partition] = target.offset(mark)
     return committed, offsets
+
+
+def plan_copy(
+    cluster: KafkaReader, name: str, source: str, topics: Sequence[str]
+) -> tuple[dict[PartitionId, int | None], Offsets]:
+    """Like `plan_reset`, with the offsets of the group `source` as the new ones."""
+    if source == name:
+        raise CommandError(f"--to-group is {name} itself. Name the group whose offsets {name} should get")
+    original = lookup.group(cluster, source)
+    if original.group.kind == "share":
+        raise CommandError(
+            f"{source} is a share group: it has no offsets to copy, see docs/cli.md#share-groups"
+        )
+    committed = _idle_group(cluster, name, new=True).committed
+    existing = cluster.metadata(deadline()).topics
+    partitions = _partitions(cluster, topics or [topic for topic in original.topics if topic in existing])
+    available = original.committed
+    offsets = {each: offset for each in partitions if (offset := available.get(each)) is not None}
+    if not offsets:
+        raise CommandError(
+            f"nothing was changed: {source} has no offsets in {short_list(topics) or 'any topic'}. "
+            f"Its topics: {short_list(original.topics) or 'none'}"
+        )
+    if left := [f"{topic}-{number}" for topic, number in partitions if (topic, number) not in offsets]:
+        log.info("%s has no committed offset in %s: nothing is copied there", source, short_list(left))
+    if original.group.state not in IDLE:
+        log.info("%s has running members: %s will repeat what they process from now on", source, name)
+    return committed, offsets
+
+
+def _idle_group(cluster: KafkaReader, name: str, *, new: bool) -> groups.GroupLag:
+    """Return a group; raise an error if its offsets cannot be set."""
+    lag = lookup.group(cluster, name, new=new)
+    if lag.group.kind == "share":
+        raise CommandError(
+            f"{name} is a share group: only kafka-share-groups resets it, see docs/cli.md#share-groups"
+        )
+    if lag.group.state not in IDLE:
+        members = ", ".join(sorted({member.client_id for member in lag.group.members})) or lag.group.state
+        raise CommandError(
+            f"{name} has running members ({members}): stop them first, or they keep their old offsets"
+        )
+    return lag
+
+
+def _partitions(cluster: KafkaReader, topics: Sequence[str]) -> list[PartitionId]:
+    parts = (text.partition(":") for text in topics)
+    return [each for topic, _, numbers in parts for each in lookup.partitions(cluster, topic, numbers)]

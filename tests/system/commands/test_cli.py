@@ -463,3 +463,14 @@ def test_kafkas_own_tools_run_as_printed(platform, messaging):
     # The messages are binary, so they are discarded. A busy machine needs the longer timeout.
     patient = records.replace("--timeout-ms 20000", "--timeout-ms 90000")
     assert "Processed a total of 5 messages" in platform.shell(f"{patient} >/dev/null").err
+
+
+def test_a_new_group_continues_at_the_offsets_that_it_copied(messaging, topic):
+    old, new = f"{topic}-old", f"{topic}-new"
+    messaging("topic", "produce", topic, "-p", "0", text="first\nsecond\n")
+    messaging("group", "reset-offsets", old, "--to", "1", "-t", f"{topic}:0", "--execute")
+
+    messaging("group", "reset-offsets", new, "--to-group", old, "--execute")
+
+    assert messaging("topic", "consume", topic, "--group", new, "-o", "name").split() == ["0:1"]
+    messaging("group", "delete", old, new, "--yes")

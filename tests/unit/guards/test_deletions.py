@@ -55,3 +55,20 @@ def test_the_offsets_of_a_running_consumer_stay(run, kafka, line):
 
     with pytest.raises(MessagingError, match="stop them first"):
         run(line)
+
+
+def test_offsets_are_not_copied_to_a_running_group(run, kafka):
+    member = Member(id="1", client_id="reader", host="", assigned=(ORDERS,))
+    kafka.found_groups = [
+        Group(id="billing", state="empty"),
+        Group(id="new", state="stable", members=(member,)),
+    ]
+
+    with pytest.raises(MessagingError, match="stop them first"):
+        run("group reset-offsets new --to-group billing --execute")
+
+
+def test_a_copy_of_offsets_is_only_planned_without_execute(run):
+    plan = run("group reset-offsets new --to-group billing").stdout
+
+    assert plan.splitlines()[1].split() == ["orders", "0", "-", "0"]
