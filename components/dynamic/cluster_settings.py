@@ -32,6 +32,7 @@ from messaging.kafka.availability import has_internal_prefix
 from messaging.kafka.protocol import ANSWER_SECONDS, Address, NodeError, first_answer
 from messaging.report import by_hand, retention
 from messaging.texts.phrases import phrase, stack_key
+from messaging.texts.text import short_list
 from messaging.waiting import until
 
 APPLIED_SECONDS = 15.0
@@ -59,7 +60,7 @@ class ClusterSettingsProvider(EmptyProvider):
         wanted = news["settings"]
         refused = topics.refusals(news, (before, wanted))
         if olds and before != wanted:
-            _report_changes(before, wanted)
+            _report_changes(before, wanted, news.get("topicSettings", {}))
             refused = refused or stopped.refusals("the brokers' settings", news.get(stopped.KEPT, ()))
             with suppress(NodeError):
                 address, _ = _live_settings(news, LOOK_SECONDS / len(news["nodes"]))
@@ -81,7 +82,7 @@ class ClusterSettingsProvider(EmptyProvider):
             )
             if are_forgotten(before, live):
                 notify_once("Kafka has none of its dynamic settings, as after a loss of its metadata")
-                _report_changes(actual, declared)
+                _report_changes(actual, declared, {})
             else:
                 _report_by_hand(by_hand.ALL_BROKERS, actual, declared)
             drifted = actual != declared
@@ -181,13 +182,37 @@ def _report_by_hand(owner: str, actual: Mapping[str, str], declared: Mapping[str
             notify_once(f"{retention.LESS if name in shorter else 'dynamic: '}{setting}")
 
 
-def _report_changes(before: Mapping[str, str], after: Mapping[str, str]) -> None:
+def _report_changes(
+    before: Mapping[str, str], after: Mapping[str, str], declared: Mapping[str, Mapping[str, str]]
+) -> None:
     """Print the changes, with a separate line for those that shorten retention."""
     shorter = retention.shortened_of_brokers(before, after)
     for kind, names in ((retention.LESS, shorter), ("dynamic: ", {*before, *after} - {*shorter})):
         olds, news = ({name: side[name] for name in side if name in names} for side in (before, after))
         if lines := changes(olds, news):
-            notify(f"{kind}{', '.join(lines)} while the brokers run")
+            reach = _reach(before, after, declared) if declared and kind == retention.LESS else ""
+            notify(f"{kind}{', '.join(lines)} while the brokers run{reach}")
+
+
+def _reach(
+    before: Mapping[str, str], after: Mapping[str, str], declared: Mapping[str, Mapping[str, str]]
+) -> str:
+    """Say which of the declared topics lose messages by the brokers' new settings, and which do not."""
+    old, new = (
+        {name: side[common] for name, common in retention.OF_BROKERS.items() if common in side}
+        for side in (before, after)
+    )
+    reached = {
+        topic
+        for topic, own in declared.items()
+        if retention.shortened({**old, **own}, {**new, **own}, ({}, {}))
+    }
+    text = ". This deletes messages of topics without a value of their own"
+    if reached:
+        text += f", such as {short_list(sorted(reached))}"
+    if spared := declared.keys() - reached:
+        text += f". It does not affect {short_list(sorted(spared))}"
+    return text
 
 
 def _min_in_sync_refusals(address: Address, olds: Mapping[str, Any], news: Mapping[str, Any]) -> list[str]:

@@ -35,11 +35,14 @@ def import_(
         raise CommandError(f"--owner is {owner!r}. It must be {OWNER_HINT}, such as shop or data-platform")
     platform, cluster = context.connect(ctx)
     stack_name = context.target(ctx).stack
-    if write and platform.stack and not platform.is_existing:
-        raise CommandError(
-            f"the stack {stack_name} runs its own brokers. Only topics of a cluster that runs elsewhere "
-            "can be taken over. Name that cluster in messaging:kafka.brokers, or with --brokers"
-        )
+    has_own_brokers = platform.stack and not platform.is_existing
+    by_hand = (
+        f"nothing was written: the stack {stack_name} runs its own brokers. To take over a topic there, "
+        f"declare it in the catalogue, and name it in {project_files.ADOPT}: "
+        "docs/operations.md#take-over-a-topic. To import from another cluster, name that with --brokers"
+    )
+    if write and has_own_brokers:
+        raise CommandError(by_hand)
     try:
         stack = context.stack(ctx)
     except CommandError:  # without a project, the import is only shown
@@ -76,6 +79,8 @@ def import_(
     )
     if not plan.names:
         note("there is nothing to take over")
+    elif has_own_brokers:
+        note(by_hand)
     elif not consent.acts or folder is None:
         note(f"nothing was written: {consent.how_to_act('--write')} to do it")
     else:

@@ -268,3 +268,13 @@ def test_min_isr_that_is_in_force_passes_even_if_the_state_lacks_it(brokers, ref
     brokers.partitions[1] = partition_of("__consumer_offsets", 3, least=3)
 
     assert refused(with_min_isr(3) | {"settings": {"log.segment.bytes": "1"}}, with_min_isr(3)) == []
+
+
+def test_a_shorter_retention_names_the_topics_that_inherit_it(brokers, capsys):
+    declared = {"own": {"retention.ms": "9"}, "inheriting": {}, "compacted": {"cleanup.policy": "compact"}}
+
+    ClusterSettingsProvider().check(
+        props(log_retention_ms="6"), props(log_retention_ms="5") | {"topicSettings": declared}
+    )
+
+    assert "such as inheriting. It does not affect compacted, own" in capsys.readouterr().out
