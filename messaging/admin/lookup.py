@@ -73,7 +73,7 @@ def partitions(cluster: KafkaReader, name: str, numbers: str = "") -> list[Parti
     chosen = [number.strip() for number in numbers.split(",") if number.strip()]
     if missing := [number for number in chosen if number not in every]:
         raise CommandError(f"{name} has no partition {', '.join(missing)}. There are: {', '.join(every)}")
-    return [every[number] for number in chosen or every]
+    return [every[number] for number in dict.fromkeys(chosen) or every]
 
 
 def reachable_watermarks(

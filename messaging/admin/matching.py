@@ -53,23 +53,24 @@ class Field(NamedTuple):
 
 @dataclass(frozen=True, kw_only=True)
 class Match:
-    """What a message must match. An empty pattern matches everything."""
+    """What a message must match. One of the keys and one of the values is enough; empty ones do not count."""
 
-    key: str = ""
+    keys: Sequence[str] = ()
     """The whole key, or the whole value of one of its fields."""
     headers: Sequence[str] = ()
     """As NAME=PATTERN, for a header's whole value."""
     fields: Sequence[Field] = ()
-    value: str = ""
+    values: Sequence[str] = ()
     """A part of the value's text."""
 
     def __call__(self, message: Mapping[str, Any]) -> bool:
         """Checks a decoded message."""
+        key = message.get("key", message.get("keyBase64"))
         return (
-            (not self.key or _is_key(message.get("key", message.get("keyBase64")), self.key))
+            (not any(self.keys) or any(_is_key(key, pattern) for pattern in self.keys if pattern))
             and all(has_header(message, header) for header in self.headers)
             and all(field.is_in(message) for field in self.fields)
-            and (not self.value or matches_pattern(text_of(message, "value"), self.value))
+            and (not any(self.values) or has_any(text_of(message, "value"), self.values))
         )
 
     def in_parts(self) -> Self:
@@ -77,7 +78,7 @@ class Match:
         headers = (header.partition("=") for header in self.headers)
         return replace(
             self,
-            key=_anywhere(self.key),
+            keys=[_anywhere(key) for key in self.keys if key],
             headers=[f"{name}={_anywhere(pattern)}" for name, _, pattern in headers],
             fields=[Field(path, _anywhere(pattern)) for path, pattern in self.fields],
         )
@@ -86,6 +87,11 @@ class Match:
 def text_of(message: Mapping[str, Any], part: str) -> str:
     """Returns the key or value of a decoded message or header as text."""
     return _text(message.get(part, message.get(f"{part}Base64")))
+
+
+def has_any(text: str, parts: Sequence[str]) -> bool:
+    """Whether a text has one of these parts or patterns. Empty ones do not count."""
+    return any(matches_pattern(text, part) for part in parts if part)
 
 
 def is_whole(text: str, pattern: str) -> bool:
@@ -131,7 +137,9 @@ def has_header(message: Mapping[str, Any], wanted: str) -> bool:
 
 
 def _is_value(value: Any, pattern: str) -> bool:
-    """Numbers are compared as numbers, so 21 is 21.0, and times as times."""
+    """Numbers are compared as numbers, so 21 is 21.0, and times as times. No wildcard matches null."""
+    if value is None:
+        return pattern == "null"
     if is_whole(_text(value), pattern) or _is_time(value, pattern):
         return True
     if type(value) not in (int, float, DecimalText):

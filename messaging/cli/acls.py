@@ -1,5 +1,6 @@
 """``messaging acl``: the users of a cluster and their rights."""
 
+from itertools import product
 from typing import Annotated, Any, Literal
 
 import typer
@@ -22,20 +23,20 @@ def list_acls(
     ctx: typer.Context,
     *,
     user: Annotated[
-        str, typer.Option("--user", "-u", "--principal", help="Only what applies to this user.")
-    ] = "",
+        list[str] | None, typer.Option("--user", "-u", "--principal", help="Only what applies to this user.")
+    ] = None,
     topic: Annotated[
-        str,
+        list[str] | None,
         typer.Option(
             "--topic",
             "-t",
             help="Only what applies to this topic, also through a prefix or `*`.",
             autocompletion=output.known_topics,
         ),
-    ] = "",
+    ] = None,
     group: Annotated[
-        str, typer.Option("--group", "-g", help="Only what applies to this consumer group.")
-    ] = "",
+        list[str] | None, typer.Option("--group", "-g", help="Only what applies to this consumer group.")
+    ] = None,
     by: Annotated[Literal["user", "topic"], typer.Option(help="The order, and the first column.")] = "user",
 ) -> None:
     """List users and their ACLs as the cluster has them, and mark what differs from the stack."""
@@ -47,7 +48,12 @@ def list_acls(
         return
     resources = context.stack(ctx).resources if platform.stack else None
     all_rights = acls.compare(actual, read_scram_users(cluster), resources)
-    rights = acls.select(all_rights, user=user, topic=topic, group=group)
+    selected = {
+        right
+        for user_name, topic_name, group_name in product(user or [""], topic or [""], group or [""])
+        for right in acls.select(all_rights, user=user_name, topic=topic_name, group=group_name)
+    }
+    rights = [right for right in all_rights if right in selected]
     _show([_row(right) for right in rights], by)
     if not rights:
         output.note("no ACL applies")

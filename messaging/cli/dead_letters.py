@@ -19,11 +19,13 @@ from messaging.messages.replay.replay import Filter, Replay
 app = output.verbs("dlq", "Dead letters: show, replay or delete them.")
 
 Stream = Annotated[str, typer.Argument(help="The stream, or a queue.", autocompletion=output.known_topics)]
-Class = Annotated[str, typer.Option("--class", help=f"One of: {', '.join(dead_letters.SUFFIXES)}.")]
-Where = Annotated[str, typer.Option(help="Only messages whose error contains this.")]
-Key = Annotated[str, typer.Option(help="Only messages whose key contains this.")]
+Class = Annotated[
+    list[str] | None, typer.Option("--class", help=f"One of: {', '.join(dead_letters.SUFFIXES)}.")
+]
+Where = Annotated[list[str] | None, typer.Option(help="Only messages whose error contains this.")]
+Key = Annotated[list[str] | None, typer.Option(help="Only messages whose key contains this.")]
 ExactKey = Annotated[
-    str | None, typer.Option(help="Only messages with this whole key; * stands for any text.")
+    list[str] | None, typer.Option(help="Only messages with this whole key; * stands for any text.")
 ]
 
 
@@ -42,19 +44,19 @@ def list_(
 def show(
     ctx: typer.Context,
     stream: Stream,
-    error_class: Class = "",
-    where: Where = "",
-    key: Key = "",
+    error_class: Class = None,
+    where: Where = None,
+    key: Key = None,
     exact_key: ExactKey = None,
     field: Fields = None,
     most: Annotated[int, typer.Option("--max", "-n", min=1, help="Only the newest N.")] = 20,
 ) -> None:
     """Show the newest dead letters in each queue of a stream, decoded, with their errors."""
     fields = [Field.parse(text) for text in field or ()]
-    match = Filter(error=where, key=key, exact_key=exact_key, fields=fields).match
+    match = Filter(errors=where or (), keys=key or (), exact_keys=exact_key or (), fields=fields).match
     platform, cluster = context.connect(ctx)
     with decoder(platform) as codec:
-        for queue in queues.find(cluster, stream, error_class):
+        for queue in queues.find(cluster, stream, error_class or ()):
             output.note(f"{queue.name}:")
             messages = consume.read(cluster, queue.partition_ids, codec, match, tail=most)
             if options.output is Form.TABLE:
@@ -68,9 +70,9 @@ def show(
 def replay(
     ctx: typer.Context,
     stream: Stream,
-    error_class: Class = "",
-    where: Where = "",
-    key: Key = "",
+    error_class: Class = None,
+    where: Where = None,
+    key: Key = None,
     exact_key: ExactKey = None,
     field: Fields = None,
     rate: Annotated[float, typer.Option(min=0, help="Max. messages per second.")] = 0,
@@ -97,10 +99,10 @@ def replay(
     consent = Consent(dry_run=dry_run, yes=yes, execute=execute)
     fields = [Field.parse(text) for text in field or ()]
     filter_ = Filter(
-        error_class=error_class,
-        error=where,
-        key=key,
-        exact_key=exact_key,
+        classes=error_class or (),
+        errors=where or (),
+        keys=key or (),
+        exact_keys=exact_key or (),
         fields=fields,
         max_replays=max_replays,
     )
@@ -114,11 +116,11 @@ def replay(
         {"queue": queue, "messages": count, "what": fate.value.format(replays=replays), "group": group}
         for (queue, fate, group, replays), count in outcomes.most_common()
     ]
-    if work.keys and not key:
-        output.note(f"--exact-key {exact_key} selects {keys_text(work.keys)}")
+    if work.keys and not any(filter_.keys):
+        output.note(f"--exact-key {', '.join(filter_.exact_keys)} selects {keys_text(work.keys)}")
     elif work.keys:
-        advice = ". To select one key, use --exact-key" if len(work.keys) > 1 else ""
-        output.note(f"--key {key} selects {keys_text(work.keys)}{advice}")
+        advice = ". To select one key, use --exact-key" if len(work.keys) > len(filter_.keys) else ""
+        output.note(f"--key {', '.join(filter_.keys)} selects {keys_text(work.keys)}{advice}")
     consent.show_steps(rows, none="there are no dead letters to replay")
 
 
@@ -126,7 +128,7 @@ def replay(
 def purge(
     ctx: typer.Context,
     stream: Stream,
-    error_class: Class = "",
+    error_class: Class = None,
     replayed: Annotated[
         bool, typer.Option("--replayed", help="Stop at the first dead letter that was not replayed.")
     ] = False,
@@ -136,7 +138,7 @@ def purge(
     """Delete dead letters."""
     consent = Consent(dry_run=dry_run, yes=yes)
     platform, cluster = connection = context.connect(ctx)
-    ends, count = queues.plan_purge(cluster, stream, error_class, replayed=replayed)
+    ends, count = queues.plan_purge(cluster, stream, error_class or (), replayed=replayed)
     admin = connection.admin_client()
     if not count:
         consent.show_result("there are no dead letters to delete", deleted=0)

@@ -50,15 +50,15 @@ def consume(
     ] = False,
     follow: Follow = False,
     most: Annotated[int, typer.Option("--max", "-n", min=0, help="Stop after N messages.")] = 0,
-    partition: PartitionNumbers = "",
+    partition: PartitionNumbers = None,
     group: Annotated[
         str, typer.Option("--group", "-g", help="Begin at this group's offsets, without joining it.")
     ] = "",
     key: Annotated[
-        str, typer.Option(help="Only this key, or this value of a field in it; * is a wildcard.")
-    ] = "",
+        list[str] | None, typer.Option(help="Only this key, or this value of a field in it; * is a wildcard.")
+    ] = None,
     field: Fields = None,
-    value: Annotated[str, typer.Option(help="Only values whose text contains this.")] = "",
+    value: Annotated[list[str] | None, typer.Option(help="Only values whose text contains this.")] = None,
     header: Annotated[
         list[str] | None,
         typer.Option("--header", "-H", help="Only with this header, NAME=VALUE; * is a wildcard."),
@@ -75,9 +75,9 @@ def consume(
     if raw and (key or value or field):
         note("with --raw, --key and --value are compared with base64, and no message has fields")
     fields = [Field.parse(text) for text in field or ()]
-    match = NearMisses(Match(key=key, value=value, headers=header or (), fields=fields))
+    match = NearMisses(Match(keys=key or (), values=value or (), headers=header or (), fields=fields))
     platform, cluster = context.connect(ctx)
-    partitions = lookup.partitions(cluster, name, partition)
+    partitions = lookup.partitions(cluster, name, ",".join(partition or ()))
     if group:
         try:
             lookup.group(cluster, group)

@@ -20,7 +20,7 @@ import typer
 from typer.core import TyperGroup, TyperOption
 
 from messaging.admin import formats, positions
-from messaging.cli import amounts, context
+from messaging.cli import amounts, context, repeats
 from messaging.errors import MessagingError
 from messaging.texts.text import visible
 
@@ -102,7 +102,9 @@ _BEFORE_COMMAND = [
 Internal = Annotated[
     bool, typer.Option("--internal", "-i", help="Include internal ones of Kafka and its services.")
 ]
-PartitionNumbers = Annotated[str, typer.Option("--partition", "-p", help="Only these, such as 0,2.")]
+PartitionNumbers = Annotated[
+    list[str] | None, typer.Option("--partition", "-p", help="Only these, such as 0,2.")
+]
 Watch = Annotated[
     float | None,
     typer.Option("--watch", "-w", parser=amounts.seconds(0.2), metavar="DURATION", help="Repeat this often."),
@@ -127,9 +129,16 @@ class Commands(TyperGroup):
         self.commands.update(names)
         self.params += _BEFORE_COMMAND
 
+    def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
+        """Check the group's own options for repeats."""
+        repeats.check(ctx, args)
+        return super().parse_args(ctx, args)
+
     def resolve_command(self, ctx: Any, args: list[str]) -> tuple[str | None, Any, list[str]]:
         """Pass the flags before a command on to that command, which rejects any that it does not have."""
         name, command, rest = super().resolve_command(ctx, args)
+        if command and not isinstance(command, Commands) and not ctx.resilient_parsing:
+            repeats.check(command.context_class(command, ctx, name, **command.context_settings), rest)
         return name, command, [*ctx.meta.pop(_PASSED_ON, ()), *rest]
 
     def get_command(self, ctx: Any, cmd_name: str) -> Any:

@@ -221,7 +221,7 @@ def trim(
     ctx: typer.Context,
     name: TopicName,
     before: Annotated[str, typer.Option(help="An offset, end, or a time such as @-7d.")],
-    partition: output.PartitionNumbers = "",
+    partition: output.PartitionNumbers = None,
     dry_run: DryRun = False,
     yes: Yes = False,
 ) -> None:
@@ -229,7 +229,7 @@ def trim(
     consent = Consent(dry_run=dry_run, yes=yes)
     output.note_time(before)
     platform, cluster = connection = context.connect(ctx)
-    ends, lost = topics.plan_trim(cluster, name, before, partition)
+    ends, lost = topics.plan_trim(cluster, name, before, ",".join(partition or ()))
     admin = connection.admin_client()
     if not lost:
         consent.show_result(f"{name} has no messages before {before}", topic=name, deleted=0)

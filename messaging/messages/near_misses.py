@@ -49,7 +49,7 @@ class NearMisses:
             return
         if self._has_found_parts:
             parts = self._in_parts
-            words = ["--key", parts.key] if parts.key else []
+            words = [word for key in parts.keys for word in ("--key", key)]
             words += [word for header in parts.headers for word in ("--header", header)]
             words += [word for field in parts.fields for word in ("--field", "=".join(field))]
             yield f"no message matches as a whole. To match a part, give {shlex.join(words)}"

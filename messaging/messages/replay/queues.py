@@ -2,7 +2,7 @@
 
 import logging
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from messaging.admin import dead_letters, formats, lookup
@@ -17,17 +17,17 @@ log = logging.getLogger(__name__)
 _HOUR_MS = 3_600_000
 
 
-def find(cluster: KafkaReader, name: str, error_class: str = "") -> list[TopicMetadata]:
+def find(cluster: KafkaReader, name: str, classes: Sequence[str] = ()) -> list[TopicMetadata]:
     """Return the queue with this name, or the queues of the stream with this name."""
     topics = cluster.metadata(deadline()).topics
     queues = {kind: queue for kind, queue in dead_letters.queue_names(name).items() if queue in topics}
     if dead_letters.stream_of(name) or not (queues or name in topics):
         return [lookup.topic(cluster, name)]
-    chosen = [topics[queue] for kind, queue in queues.items() if error_class in ("", kind)]
-    if not chosen:
+    missing = ", ".join(kind for kind in classes if kind and kind not in queues)
+    if missing or not queues:
         known = ", ".join(queues) or "none"
-        raise CommandError(f"{name} has no dead letters of class {error_class or 'any'}. There are: {known}")
-    return chosen
+        raise CommandError(f"{name} has no dead letters of class {missing or 'any'}. There are: {known}")
+    return [topics[queue] for kind, queue in queues.items() if kind in classes or not any(classes)]
 
 
 def summaries(cluster: KafkaReader, *, empty: bool) -> Iterator[dict[str, Any]]:
@@ -65,11 +65,13 @@ def read_ledger(
     return marks, ledger.read(cluster, queue.name, starts)
 
 
-def plan_purge(cluster: KafkaReader, name: str, error_class: str, *, replayed: bool) -> tuple[Offsets, int]:
+def plan_purge(
+    cluster: KafkaReader, name: str, classes: Sequence[str], *, replayed: bool
+) -> tuple[Offsets, int]:
     """Return the offsets before which dead letters are to be deleted, and their number."""
     ends = {}
     count = 0
-    for queue in find(cluster, name, error_class):
+    for queue in find(cluster, name, classes):
         marks, replays = read_ledger(cluster, queue)
         for partition, mark in marks.items():
             ends[partition] = replays.partitions[partition].first if replayed else mark.high

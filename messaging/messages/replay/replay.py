@@ -19,12 +19,11 @@ from messaging.admin.alter import groups, topic_setting
 from messaging.admin.cluster import KafkaReader, error_text
 from messaging.admin.codec import TopicCodec
 from messaging.admin.lookup import deadline, listed_groups, require_all_groups
-from messaging.admin.matching import Field, Match, text_of
+from messaging.admin.matching import Field, Match, has_any, text_of
 from messaging.admin.model import Record, TopicMetadata
 from messaging.admin.record import document, json_line, name_of
 from messaging.admin.scan import scan
 from messaging.admin.timed_reads import ReadError
-from messaging.admin.topics import matches_pattern
 from messaging.conventions.naming import REPLAY_PREFIX, REPLAYS_TOPIC
 from messaging.errors import CommandError
 from messaging.messages.produce.sending import producer_of, settings_of
@@ -48,27 +47,27 @@ _LIMIT = "max.message.bytes"
 class Filter:
     """Selects dead letters by their class, error message, key, fields and number of earlier replays."""
 
-    error_class: str = ""
-    error: str = ""
-    key: str = ""
-    exact_key: str | None = None
-    """The whole key, as `topic consume --key` takes it."""
+    classes: Sequence[str] = ()
+    errors: Sequence[str] = ()
+    keys: Sequence[str] = ()
+    exact_keys: Sequence[str] = ()
+    """Whole keys, as `topic consume --key` takes them."""
     fields: Sequence[Field] = ()
     max_replays: int = 3
 
     def __post_init__(self) -> None:
-        if self.exact_key == "":
+        if "" in self.exact_keys:
             raise CommandError("--exact-key is empty: give a key, or leave the option out to select all keys")
 
     def match(self, dead_letter: Mapping[str, Any]) -> bool:
-        """Checks a decoded dead letter. For `error` and `key`, a part is enough."""
+        """Checks a decoded dead letter. It must contain one of the `errors`, and one of the `keys`."""
         errors = (
             header for header in dead_letter.get("headers", ()) if header["name"] == "dlq.error.message"
         )
         return (
-            (not self.error or any(matches_pattern(text_of(error, "value"), self.error) for error in errors))
-            and matches_pattern(text_of(dead_letter, "key"), self.key)
-            and Match(key=self.exact_key or "", fields=self.fields)(dead_letter)
+            (not any(self.errors) or any(has_any(text_of(error, "value"), self.errors) for error in errors))
+            and (not any(self.keys) or has_any(text_of(dead_letter, "key"), self.keys))
+            and Match(keys=self.exact_keys, fields=self.fields)(dead_letter)
         )
 
 
@@ -104,7 +103,7 @@ class Replay:
         self._cluster = cluster
         self._codec = codec
         self._filter = filter_
-        self._queues = queues.find(cluster, stream, filter_.error_class)
+        self._queues = queues.find(cluster, stream, filter_.classes)
         name, _ = dead_letters.stream_of(stream) or (stream, "")
         self._stream = lookup.topic(cluster, name)
         self._is_compacted = _is_compacted(cluster, name)
@@ -144,7 +143,7 @@ class Replay:
     def _count(self, decision: Decision) -> ReplayOutcome:
         """Count a dead letter's key, and return its outcome."""
         record, fate, _ = decision
-        if (self._filter.key or "*" in (self._filter.exact_key or "")) and fate is Fate.REPLAYED:
+        if (any(self._filter.keys) or "*" in "".join(self._filter.exact_keys)) and fate is Fate.REPLAYED:
             decoded = self._decode(record)
             self.keys[json_line(name_of(decoded.get("key", decoded.get("keyBase64"))))] += 1
         group = (messages.group_of(record, self._readers) or "all") if fate is Fate.REPLAYED else ""

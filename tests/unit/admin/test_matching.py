@@ -44,7 +44,7 @@ READING = {
     ],
 )
 def test_a_key_matches_as_a_whole_or_by_a_whole_field(key, pattern, matches):
-    assert Match(key=pattern)({"key": key}) == matches
+    assert Match(keys=[pattern])({"key": key}) == matches
 
 
 @pytest.mark.parametrize(
@@ -140,8 +140,19 @@ def test_a_field_without_a_match_is_explained_by_one_of_its_values():
 
 
 def test_hints_come_only_if_nothing_matched():
-    assert "--key '*user*'" in hints(Match(key="user"), {"key": "user-1"})
+    assert "--key '*user*'" in hints(Match(keys=["user"]), {"key": "user-1"})
     assert "tenant:acme" in hints(Match(headers=["tenant:acme"]), READING)
     assert "unit, value" in hints(Match(fields=[Field("uint", "C")]), READING)
-    assert not hints(Match(key="user"), {"key": "user-1"}, {"key": "user"})
+    assert not hints(Match(keys=["user"]), {"key": "user-1"}, {"key": "user"})
     assert not hints(Match(fields=[Field("unit", "kelvin")]))
+
+
+def test_one_of_several_keys_and_values_is_enough():
+    match = Match(keys=["a", "b", "c"], values=["b", "c", "d"])
+
+    assert [text for text in "abcd" if match({"key": text, "value": text})] == ["b", "c"]
+
+
+@pytest.mark.parametrize(("pattern", "matches"), [("*", False), ("*u*", False), ("null", True)])
+def test_no_wildcard_matches_null(pattern, matches):
+    assert Field("error", pattern).is_in({"value": {"error": None}}) == matches

@@ -88,13 +88,14 @@ def test_size_limit_is_raised_only_if_the_compressed_message_exceeds_it(value, m
 def test_key_selects_by_a_part_and_exact_key_by_the_whole():
     keys = ["s1", {"sensor_id": "s1"}, "s10", {"sensor_id": "s10"}, None]
 
-    assert [key for key in keys if Filter(key="s1").match({"key": key})] == keys[:4]
-    assert [key for key in keys if Filter(exact_key="s1").match({"key": key})] == keys[:2]
+    assert [key for key in keys if Filter(keys=["s1"]).match({"key": key})] == keys[:4]
+    assert [key for key in keys if Filter(exact_keys=["s1"]).match({"key": key})] == keys[:2]
+    assert [key for key in "abc" if Filter(keys=["a", "c", ""]).match({"key": key})] == ["a", "c"]
 
 
 def test_an_empty_exact_key_is_refused_instead_of_selecting_everything():
     with pytest.raises(CommandError, match="--exact-key is empty"):
-        Filter(exact_key="")
+        Filter(exact_keys=["s1", ""])
 
 
 def test_a_long_list_of_keys_begins_with_the_most_frequent_and_counts_the_rest():
