@@ -27,19 +27,34 @@ class Version:
     """With all types that it references."""
 
 
+@dataclass(frozen=True, slots=True)
+class _Pair:
+    """The new schema and a version, of which one must read what the other wrote."""
+
+    number: int
+    failure: str
+    reader: Schema
+    writer: Schema
+    accepted: tuple[Schema, Schema] | None
+    """Reader and writer with the newest version in place of the new schema; None for that version itself."""
+
+
 def violations(level: str, new: Schema, versions: Sequence[Version]) -> list[str]:
     """Why a schema is incompatible with earlier versions; empty if it is compatible.
 
-    The versions come oldest first; all schemas include the types that they reference.
+    The versions come oldest first; all schemas include the types that they reference. A version with which
+    the newest is incompatible already does not count: that break was accepted.
     """
     if versions and versions[-1].schema.kind != new.kind:
         return [other_language(versions[-1].schema.kind, new.kind)]
     language = languages.of_kind(new.kind)
-    faults = [
-        f"{pair}: {why}"
-        for pair, reader, writer in _pairs(level, new, versions)
-        for why in language.incompatibilities(reader, writer)
-    ]
+    # A fault is named once, with the newest version that it concerns.
+    pairs = {
+        why: pair
+        for pair in _pairs(level, new, versions)
+        for why in _unless_broken(pair, language.incompatibilities(pair.reader, pair.writer))
+    }
+    faults = [f"{pair.failure}: {why}" for why, pair in pairs.items()]
     if faults and (advice := language.advice(level)):
         faults[-1] += f". {advice}"
     return faults or [*_judged_by_nobody(level, new, versions)]
@@ -48,9 +63,9 @@ def violations(level: str, new: Schema, versions: Sequence[Version]) -> list[str
 def _judged_by_nobody(level: str, new: Schema, versions: Sequence[Version]) -> Iterator[str]:
     """Yields the changes that only a registry could judge, where it would not see all of them."""
     language = languages.of_kind(new.kind)
-    for _, reader, writer in _pairs(level, new, versions):
-        overlooked = language.overlooked_types(reader, writer)
-        if overlooked and (changes := language.unjudged(reader, writer)):
+    for pair in _pairs(level, new, versions):
+        overlooked = language.overlooked_types(pair.reader, pair.writer)
+        if overlooked and (changes := _unjudged(pair)):
             yield (
                 f"this change cannot be judged: {'; '.join(changes)}. A registry cannot judge it either, "
                 f"because it overlooks the change of {overlooked[0]}. If you have checked it yourself, "
@@ -61,11 +76,12 @@ def _judged_by_nobody(level: str, new: Schema, versions: Sequence[Version]) -> I
 
 def unjudged(level: str, new: Schema, versions: Sequence[Version]) -> list[str]:
     """The changes about which only a registry can decide."""
-    language = languages.of_kind(new.kind)
-    pairs = _pairs(level, new, versions)
-    return list(
-        dict.fromkeys(why for _, reader, writer in pairs for why in language.unjudged(reader, writer))
-    )
+    return list(dict.fromkeys(why for pair in _pairs(level, new, versions) for why in _unjudged(pair)))
+
+
+def before_a_break(level: str, versions: Sequence[Version]) -> set[int]:
+    """The versions with which the newest is incompatible at this level."""
+    return {pair.number for pair in _pairs(level, versions[-1].schema, versions) if _is_broken(pair)}
 
 
 def other_language(was: str, now: str) -> str:
@@ -73,12 +89,31 @@ def other_language(was: str, now: str) -> str:
     return f"it is {languages.TITLES.get(was, was)}, and cannot become {languages.TITLES[now]}"
 
 
-def _pairs(level: str, new: Schema, versions: Sequence[Version]) -> Iterator[tuple[str, Schema, Schema]]:
+def _is_broken(pair: _Pair) -> bool:
+    return bool(pair.accepted and languages.of_kind(pair.reader.kind).incompatibilities(*pair.accepted))
+
+
+def _unless_broken(pair: _Pair, reasons: list[str]) -> list[str]:
+    return [] if reasons and _is_broken(pair) else reasons
+
+
+def _unjudged(pair: _Pair) -> list[str]:
+    """Leaves out the changes that the newest version has made already."""
+    language = languages.of_kind(pair.reader.kind)
+    changes = _unless_broken(pair, language.unjudged(pair.reader, pair.writer))
+    accepted = language.unjudged(*pair.accepted) if changes and pair.accepted else []
+    return [change for change in changes if change not in accepted]
+
+
+def _pairs(level: str, new: Schema, versions: Sequence[Version]) -> Iterator[_Pair]:
     direction, _, transitive = level.partition("_")
     for version in versions if transitive else versions[-1:]:
         old = version.schema
-        name = f"version {version.number}"
+        newest = versions[-1].schema
+        is_older = version is not versions[-1] and newest.kind == old.kind
         if old.kind == new.kind and direction in {"BACKWARD", "FULL"}:
-            yield f"the new schema cannot read what {name} wrote", new, old
+            failure = f"the new schema cannot read what version {version.number} wrote"
+            yield _Pair(version.number, failure, new, old, (newest, old) if is_older else None)
         if old.kind == new.kind and direction in {"FORWARD", "FULL"}:
-            yield f"{name} cannot read what the new schema wrote", old, new
+            failure = f"version {version.number} cannot read what the new schema wrote"
+            yield _Pair(version.number, failure, old, new, (old, newest) if is_older else None)

@@ -4,6 +4,7 @@ from functools import partial
 from http import HTTPStatus
 
 from messaging.registry.check import (
+    fits_since_a_break,
     is_version,
     registered_references,
     text_to_register,
@@ -50,9 +51,13 @@ def register(registry: RegistryClient, subject: Subject, *, as_newest: bool) -> 
     try:
         version = send()
     except RegistryError as error:
-        statuses = _MISJUDGED if subject.language.proves_compatibility else (UNPROCESSABLE,)
-        if error.status not in statuses or newest is None or any(verdict(registry, subject, newest)):
+        if newest is None or error.status not in _MISJUDGED:
             raise
+        statuses = _MISJUDGED if subject.language.proves_compatibility else (UNPROCESSABLE,)
+        is_misjudged = error.status in statuses and not any(verdict(registry, subject, newest))
+        if not (is_misjudged or fits_since_a_break(registry, subject, references, newest)):
+            raise
+        # At a transitive level, registries also compare with the versions before an accepted break.
         # Some registries read old versions with the new one's references, and fail if these differ.
         # They also refuse harmless changes of JSON Schema, or fail on an old version without a draft.
         # An invalid schema is still rejected at the level NONE.

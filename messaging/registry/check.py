@@ -227,7 +227,8 @@ def _registry_reason(
         first = "its new shared types" if references is None else f"the level {subject.compatibility}"
         return only_registry and f"{only_registry}: deploy {first} first, and then this change"
     is_transitive = subject.compatibility.endswith("_TRANSITIVE")
-    for number in reversed(registry.versions(subject.name)) if is_transitive else (newest,):
+    numbers = registry.versions(subject.name) if is_transitive else (newest,)
+    for number in sorted({*numbers} - _before_a_break(registry, subject), reverse=True):
         try:
             reason = registry.incompatibility(
                 subject.name,
@@ -257,6 +258,31 @@ def _registry_reason(
     return ""
 
 
+def fits_since_a_break(
+    registry: RegistryClient,
+    subject: Subject,
+    references: tuple[SchemaReference, ...],
+    newest: RegisteredSchema,
+) -> bool:
+    """Whether some versions lie before a break, and rules and registry accept the schema after the rest."""
+    broken, unjudged = verdict(registry, subject, newest)
+    if broken or not _before_a_break(registry, subject):
+        return False
+    return not _registry_reason(registry, subject, references, newest.version, unjudged)
+
+
+def _before_a_break(registry: RegistryClient, subject: Subject) -> set[int]:
+    """The versions that a transitive level no longer covers. `verdict` must have found them readable."""
+    if not subject.compatibility.endswith("_TRANSITIVE"):
+        return set()
+    history = list(_newest_first(registry, subject.name))[::-1]
+    return compatibility.before_a_break(subject.compatibility, _parsed(registry, subject, history))
+
+
+def _parsed(registry: RegistryClient, subject: Subject, history: Sequence[RegisteredSchema]) -> list[Version]:
+    return [Version(version.version, registered(registry, version, subject.name)) for version in history]
+
+
 def verdict(
     registry: RegistryClient, subject: Subject, newest: RegisteredSchema
 ) -> tuple[list[str], list[str]]:
@@ -266,9 +292,7 @@ def verdict(
     if level.endswith("_TRANSITIVE"):
         history = list(_newest_first(registry, subject.name))[::-1]
     try:
-        versions = [
-            Version(version.version, registered(registry, version, subject.name)) for version in history
-        ]
+        versions = _parsed(registry, subject, history)
         resolved = subject.resolved_schema()
         return compatibility.violations(level, resolved, versions), compatibility.unjudged(
             level, resolved, versions

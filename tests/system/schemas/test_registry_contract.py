@@ -6,6 +6,7 @@ Each test runs on the platform's real registry, and on the fake of Confluent's t
 import base64
 import json
 import uuid
+from contextlib import closing
 from types import SimpleNamespace
 
 import pytest
@@ -13,6 +14,10 @@ import requests
 from google.protobuf.descriptor_pb2 import FileDescriptorProto
 
 from messaging import languages
+from messaging.registry import changes
+from messaging.registry.check import refusal
+from messaging.registry.client import RegistryClient, RegistryError
+from messaging.registry.subject import Subject
 from tests.fakes import confluent_registry
 from tests.support.site_images import registry_is_confluent
 
@@ -240,3 +245,45 @@ def test_an_incompatible_schema_is_a_conflict_with_either_code(real_api):
     answer = real_api("POST", f"{real_api.subject}/versions", real_api.record({"name": "a", "type": "int"}))
 
     assert (answer.status, answer.code) == (409, real_api.either(confluent=40901, apicurio=409))
+
+
+def with_fields(kind, first_is_text, *more):
+    """A schema with a field `id`, and more that are optional."""
+    if kind == "PROTOBUF":
+        fields = "".join(f"string {name} = {number};" for number, name in enumerate(more, 2))
+        return (
+            f'syntax = "proto3"; message Door {{ {"string" if first_is_text else "bool"} id = 1; {fields} }}'
+        )
+    first = {"type": "string" if first_is_text else "boolean"}
+    if kind == "JSON":
+        properties = {"id": first} | {name: {"type": "string"} for name in more}
+        return json.dumps({"type": "object", "properties": properties, "additionalProperties": False})
+    fields = [{"name": name, "type": "string", "default": ""} for name in more]
+    return json.dumps({"type": "record", "name": "Door", "fields": [{"name": "id"} | first, *fields]})
+
+
+@pytest.mark.parametrize("kind", languages.TITLES)
+def test_a_subject_evolves_at_a_transitive_level_after_an_accepted_break(real_api, kind):
+    level = "BACKWARD_TRANSITIVE"
+
+    def subject(level, *fields):
+        schema = languages.of_kind(kind).read(
+            with_fields(kind, *fields), {}, f"door{languages.SUFFIXES[kind]}"
+        )
+        return Subject(name=real_api.name, schema=schema, compatibility=level)
+
+    with closing(RegistryClient(real_api.url)) as registry:
+        changes.register(registry, subject(level, True), as_newest=True)
+        for new in (subject("NONE", False), subject(level, False, "a"), subject(level, False, "a", "b")):
+            assert refusal(registry, new) is None
+            registry.set_compatibility(new.name, new.compatibility)
+            changes.register(registry, new, as_newest=True)
+
+        breaking = subject(level, True, "a", "b")
+        assert "version 4" in refusal(registry, breaking)
+        with pytest.raises(RegistryError):
+            changes.register(registry, breaking, as_newest=True)
+        assert (registry.versions(breaking.name), registry.compatibility(breaking.name)) == (
+            (1, 2, 3, 4),
+            level,
+        )

@@ -169,3 +169,17 @@ def test_changing_a_date_to_a_timestamp_is_incompatible() -> None:
 
     (reason,) = compatibility.incompatibilities(new, old)
     assert "TIME_UNIT_MISMATCH" in reason
+
+
+def test_a_transitive_level_leaves_out_only_the_versions_before_an_accepted_break() -> None:
+    versions = [Version(number, parsed(text)) for number, text in enumerate((record(), V1, V2), 1)]
+
+    assert violations("BACKWARD_TRANSITIVE", parsed(record(ID, field("n", "int", default=0))), versions) == []
+    (violation,) = violations("BACKWARD_TRANSITIVE", parsed(V3), versions)
+    assert "version 2" in violation
+
+
+def test_a_fault_against_several_versions_is_named_once() -> None:
+    versions = [Version(1, parsed(V1)), Version(2, parsed(V2))]
+
+    assert len(violations("BACKWARD_TRANSITIVE", parsed(record(ID, field("n", "int"))), versions)) == 1
