@@ -20,7 +20,7 @@ from messaging.avro.scalars import Encode, MisfitError
 from messaging.avro.schema import AvroSchema
 from messaging.errors import ResolutionError, SchemaError
 from messaging.languages.avro_shape import shape_of
-from messaging.languages.interface import AVRO, HEADER, Coder, Language, WireError, id_of
+from messaging.languages.interface import AVRO, HEADER, Coder, CompileError, Language, WireError, id_of
 from messaging.languages.shape import Shape
 
 _SMALL_BYTES = 10_000
@@ -118,7 +118,7 @@ class AvroCoder(Coder):
             self._decoders: dict[tuple[AvroCoder | None, bool], Decoder] = {}
             self._has_empty_lists = self._decoder(None, logical=True).has_empty_lists
         except (SchemaError, LookupError, TypeError, RecursionError) as error:  # a registry may hold anything
-            raise WireError(f"schema {number} cannot be used: {error}") from None
+            raise CompileError(self.kind, number, error) from None
         self._json_encoders: dict[type[Encoder], Encode] = {}
         self._copiers: dict[AvroCoder, Copier] = {}
         self._parts: dict[tuple[str, ...], AvroCoder] = {}

@@ -42,6 +42,23 @@ class MissingLibraryError(WireError):
         self.kind = kind
 
 
+class CompileError(WireError):
+    """A registered schema cannot be compiled, whatever its messages hold."""
+
+    def __init__(self, kind: str, number: int, reason: object) -> None:
+        super().__init__(f"schema {number} cannot be used: {reason}")
+        self.kind = kind
+
+
+class UnknownImportError(SchemaError):
+    """A schema imports files that are no shared types. `paths` has the path of each fault."""
+
+    def __init__(self, lines: Mapping[str, int]) -> None:
+        problem = "which is no shared type. Add its path from the schemas' folder to `types`"
+        super().__init__([(line, f"imports {path}, {problem}") for path, line in lines.items()])
+        self.paths = list(lines)
+
+
 class Schema(Protocol):
     """A parsed schema. Two are equal if they differ at most in layout."""
 
@@ -86,6 +103,10 @@ class Coder(ABC):
     def __init__(self, number: int) -> None:
         self.id = number
         self._header = b"\0" + number.to_bytes(4, "big")
+
+    def compiled(self) -> Self:
+        """Compiles now what the first message would need; raises a CompileError."""
+        return self
 
     @abstractmethod
     def read(self, data: bytes, reader: Self | None = None, *, logical: bool = True) -> Any:
@@ -266,6 +287,10 @@ class Language(ABC, Generic[S]):
 
     def remarks(self, schema: S) -> list[str]:
         """What is ignored in a schema, and may be a typo."""
+        return []
+
+    def growth_advice(self, whole: S, users: Sequence[S]) -> list[str]:
+        """What keeps a schema from getting new fields. The `users` are the whole schemas that refer to it."""
         return []
 
     @abstractmethod

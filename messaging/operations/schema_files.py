@@ -6,6 +6,7 @@ from pathlib import Path
 
 from messaging import languages
 from messaging.errors import CommandError
+from messaging.registry.subject import Subject
 from messaging.streams import catalogue, schema_history, stream_docs
 from messaging.texts.text import read_text
 
@@ -46,10 +47,17 @@ class SchemaFiles:
                 else:
                     file = schema_history.record(self._folder, subject, version)
                 files[name] = str(file.relative_to(self._project))
-                for remark in subject.language.remarks(subject.schema):
+                for remark in self._remarks(subject):
                     log.info("%s: %s", subject.file, remark)
         self.log_unjudged(files)
         return files
+
+    def _remarks(self, subject: Subject) -> list[str]:
+        users = [
+            other.resolved_schema() for other in self.subjects.values() if subject.name in other.references
+        ]
+        language = subject.language
+        return [*language.remarks(subject.schema), *language.growth_advice(subject.resolved_schema(), users)]
 
     def log_unjudged(self, names: Collection[str]) -> None:
         """Name the latest changes of these subjects that only a registry can judge."""

@@ -11,7 +11,13 @@ from typing import Any, TypeVar
 
 from messaging import languages
 from messaging.errors import SchemaError
-from messaging.languages.interface import Language, MissingLibraryError, Schema, referenced
+from messaging.languages.interface import (
+    Language,
+    MissingLibraryError,
+    Schema,
+    UnknownImportError,
+    referenced,
+)
 from messaging.languages.tree import Tree, by_address
 from messaging.registry.subject import Pin, Subject
 from messaging.streams import schema_paths, unnamed_files
@@ -37,6 +43,8 @@ class SchemaReader:
         self._tree = Tree()
         """The shared JSON Schemas."""
         self._has_unread_schema = False
+        self._import_roots: set[str] = set()
+        """The subfolders that a fault already says to move."""
         self._pins: dict[str, Pin] = {}
         self._unjudged: dict[str, tuple[str, ...]] = {}
 
@@ -69,7 +77,11 @@ class SchemaReader:
         except CycleError as error:
             self._fault(("types",), f"name each other in a circle: {', '.join(error.args[1])}")
             return False
+        unread = {Path(file).suffix for file in entries.keys() - files.values()}
         for name in filter(files.get, order):
+            absent = {*needs[name]} - self._types.keys()
+            if absent & files.keys() or (absent and Path(files[name]).suffix in unread):
+                continue  # it uses a type whose fault is reported, or one that an unread file may define
             if schema := self._schema(files[name], ("types", files[name])):
                 entry = entries[files[name]]
                 self._types[name] = self._subject_of(name, files[name], schema, entry["compatibility"])
@@ -156,11 +168,29 @@ class SchemaReader:
             return None
         try:
             return read(languages.of_file(file), *self._linked(file, is_shared=at[0] == "types"))
+        except UnknownImportError as error:
+            self._refuse_imports(file, error)
         except SchemaError as error:
             self.faults |= {(file, *line_and_problem(*fault)) for fault in error.faults}
         except MissingLibraryError as error:
             self.faults.add((file, 1, str(error)))
         return None
+
+    def _refuse_imports(self, file: str, error: UnknownImportError) -> None:
+        """Reports unknown imports. All that count from the same subfolder are one fault."""
+        top = f"{self._folder.name}/"
+        for path, fault in zip(error.paths, error.faults, strict=True):
+            root = unnamed_files.import_root(self._folder, file, path)
+            if not root:
+                self.faults.add((file, *fault))
+            elif root not in self._import_roots:
+                self._import_roots.add(root)
+                problem = (
+                    f"imports {path}, but imports are paths from {top}, and that file is {root}{path}. "
+                    f"Move the contents of {top}{root} into {top}, and remove {root} from the paths in "
+                    f"{FILE}; or begin each such import with {root}. Imported files need an entry in `types`"
+                )
+                self.faults.add((file, fault[0], problem))
 
     def _text(self, file: str, at: tuple[str, ...]) -> str | None:
         folder = self._folder

@@ -18,6 +18,10 @@ _KEY_AS_BYTES = (
     "keys anyway, set the key to `string`, send each key as bytes, and read `message.raw_key` (in Node.js, "
     "`rawKey`)"
 )
+_FROM_IDL = (
+    ". Convert Avro IDL with `java -jar avro-tools.jar idl2schemata FILE.avdl schemas/FOLDER`, and name the "
+    ".avsc file of the record"
+)
 
 
 def plain(path: str) -> str:
@@ -51,6 +55,8 @@ def advice(given: object, *, is_key: bool) -> str:
         return ""
     if is_key and (is_json(given) or is_protobuf(given)):
         return _KEY_AS_BYTES
+    if given.endswith(".avdl"):
+        return _FROM_IDL
     steps = re.split(r"[/\\]", given)
     if steps[1:] and (".." in steps or re.fullmatch(r"|[A-Za-z]:", steps[0])):
         return ". A path begins at the catalogue's folder, and has no `..`. Copy other files into that folder"

@@ -46,6 +46,14 @@ def needed(folder: Path, named: Mapping[str, str], shared: Collection[str], tree
     return sorted(files)
 
 
+def import_root(folder: Path, user: str, path: str) -> str:
+    """The subfolder, with its slash, from which an import in `user` counts; empty if there is none."""
+    files = [file for file in all_files(folder) if f"/{file}".endswith(f"/{path}") and file != user]
+    if not files or path in files:
+        return ""
+    return max(files, key=lambda file: len(commonpath([file, user]))).removesuffix(path)
+
+
 def rivals(folder: Path, files: Collection[str]) -> dict[str, list[str]]:
     """By the name of each Avro type in these files, all files that define it, if they differ."""
     schemas = dict(_avro_schemas(_texts(folder, filter(is_avro, all_files(folder)))))

@@ -1,13 +1,13 @@
 """JSON Schema as a language of streams."""
 
 import json
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
 from messaging.errors import SchemaError
 from messaging.languages.interface import JSON, Language, referenced, refuse_large
-from messaging.languages.json_schema import document, forms, links
+from messaging.languages.json_schema import closing, document, forms, links
 from messaging.languages.json_schema.coder import JsonCoder, first_line
 from messaging.languages.json_schema.document import JsonFile
 from messaging.languages.json_schema.rules import SchemaFinding, compare
@@ -94,18 +94,15 @@ class JsonSchema(Language[JsonFile]):
                 "to download these. Remove the `$id`, or keep the shared files in a subfolder"
             )
         for pointer, node in document.parts(schema.document):
-            is_object = "properties" in node and (pointer == "#" or node.get("type") == "object")
-            if is_object and "additionalProperties" not in node:
-                place = "it" if pointer == "#" else pointer
-                remarks.append(
-                    f'without "additionalProperties": false, {place} cannot get new properties at BACKWARD'
-                )
             if keywords := forms.unloadable(node):
                 remarks.append(
                     f"{pointer} has a `{keywords[0]}` that a registry cannot load, so only the "
                     "platform's clients check it: docs/streams.md#what-is-registered"
                 )
         return remarks
+
+    def growth_advice(self, whole: JsonFile, users: Sequence[JsonFile]) -> list[str]:
+        return list(closing.advice(whole, users))
 
     def saved(self, text: str, schema: JsonFile, whole: JsonFile) -> str:
         if not whole.types and self.read(text) == schema:

@@ -12,7 +12,7 @@ import jsonschema_rs
 
 from messaging.avro import time_limit
 from messaging.errors import ResolutionError
-from messaging.languages.interface import HEADER, JSON, Coder, ContentError, WireError
+from messaging.languages.interface import HEADER, JSON, Coder, CompileError, ContentError, WireError
 from messaging.languages.json_schema.document import JsonFile
 from messaging.languages.json_schema.forms import opened
 from messaging.languages.json_schema.shape import Shapes
@@ -40,6 +40,11 @@ class JsonCoder(Coder):
         named = [names for names in properties if isinstance(names, dict)]
         self.fields = list(dict.fromkeys(name for names in named for name in names)) if named else None
 
+    def compiled(self) -> Self:
+        """Builds the validator, which showing a message does not need."""
+        _ = self._validator
+        return self
+
     @cached_property
     def _validator(self) -> Any:
         return self._new_validator(is_limited=False)
@@ -52,14 +57,14 @@ class JsonCoder(Coder):
         try:
             return validator(self._schema, is_limited=is_limited)
         except ValueError as error:
-            raise WireError(f"schema {self.id} cannot be used: {first_line(error)}") from None
+            raise CompileError(self.kind, self.id, first_line(error)) from None
 
     @cached_property
     def _shapes(self) -> Shapes:
         try:
             return Shapes(self._schema)
         except (ValueError, TypeError, AttributeError, RecursionError) as error:  # of any registered text
-            raise WireError(f"schema {self.id} cannot be used: {first_line(error)}") from None
+            raise CompileError(self.kind, self.id, first_line(error)) from None
 
     @cached_property
     def shape(self) -> Shape:

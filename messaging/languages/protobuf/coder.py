@@ -10,7 +10,7 @@ from google.protobuf import descriptor_pool, json_format, message_factory
 from google.protobuf.message import DecodeError, EncodeError, Message
 
 from messaging.errors import ResolutionError
-from messaging.languages.interface import HEADER, PROTOBUF, Coder, WireError
+from messaging.languages.interface import HEADER, PROTOBUF, Coder, CompileError, WireError
 from messaging.languages.protobuf import values
 from messaging.languages.protobuf.descriptors import all_messages
 from messaging.languages.protobuf.files import ProtoFile, with_built_in
@@ -40,7 +40,7 @@ class ProtobufCoder(Coder):
                 self._pool.AddSerializedFile(file.SerializeToString())
             self._choose(schema.message)
         except (TypeError, KeyError, RecursionError) as error:  # a registry may hold anything
-            raise WireError(f"schema {number} cannot be used: {error}") from None
+            raise CompileError(self.kind, number, error) from None
 
     def _choose(self, name: str) -> None:
         vars(self).pop("shape", None)  # a copied coder has cached another message's shape

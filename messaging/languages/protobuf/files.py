@@ -19,7 +19,13 @@ from google.protobuf.descriptor_pb2 import FileDescriptorProto, FileDescriptorSe
 from google.protobuf.message import DecodeError
 
 from messaging.errors import SchemaError
-from messaging.languages.interface import PROTOBUF, MissingLibraryError, referenced, refuse_large
+from messaging.languages.interface import (
+    PROTOBUF,
+    MissingLibraryError,
+    UnknownImportError,
+    referenced,
+    refuse_large,
+)
 from messaging.languages.protobuf.built_in import BUILT_IN
 from messaging.languages.protobuf.descriptors import all_fields, comparable, complete, full_name
 from messaging.languages.protobuf.printing import json_name, printed
@@ -98,8 +104,7 @@ def read(text: str, known: Mapping[str, ProtoFile], name: str) -> ProtoFile:
         text = text.replace("\r\n", "\n")
         lines = imports(text)
         if missing := [other for other in _references(lines, known) if other not in known]:
-            problem = "which is no shared type. Add its path from the schemas' folder to `types`"
-            raise SchemaError([(lines[other], f"imports {other}, {problem}") for other in missing])
+            raise UnknownImportError({other: lines[other] for other in missing})
         texts = tuple((other, file.text) for other, file in _imported(lines, known).items())
         return _compiled(text, name or _MAIN, texts)
     descriptor = _decoded(text)

@@ -1,0 +1,137 @@
+"""Says which objects to close with `"additionalProperties": false`, and which that would break. Pure.
+
+The keyword knows only the `properties` beside it, and not those of other schemas for the same object.
+"""
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from typing import Any
+
+from messaging.languages.json_schema.document import IN_PLACE, JsonFile, parts
+from messaging.texts.text import short_list
+
+_CLOSED = '"additionalProperties": false'
+_MANUAL = "docs/streams.md#objects-with-allof"
+_Place = tuple[dict[str, Any], str]
+"""A schema and its file."""
+
+
+def advice(whole: JsonFile, users: Sequence[JsonFile]) -> Iterator[str]:
+    """Yields a remark for each open object that can be closed, and for each that is closed too tightly."""
+    uses = _Uses()
+    for schema in (whole, *users):
+        uses.add(schema)
+    for pointer, node in parts(whole.document):
+        place = "it" if pointer == "#" else pointer
+        unlisted = sorted(uses.names[id(node)] - {*node.get("properties", ())})
+        is_part = id(node) in uses.parts
+        has_properties = "properties" in node or ("allOf" in node and unlisted)
+        is_object = has_properties and (pointer == "#" or node.get("type") == "object")
+        if id(node) in uses.conditions or "$ref" in node:
+            continue
+        if node.get("additionalProperties") is False and unlisted and "patternProperties" not in node:
+            yield (
+                f"{place} rejects messages with {short_list(unlisted)}: {_CLOSED} allows only the "
+                f"`properties` beside it, not those of `allOf` or other parts. List them there: {_MANUAL}"
+            )
+        elif is_object and "additionalProperties" not in node:
+            if not unlisted:
+                yield f"without {_CLOSED}, {place} cannot get new properties at BACKWARD"
+            elif not is_part:
+                yield (
+                    f"{place} is open, and cannot get new properties at BACKWARD. Before you close it, list "
+                    f"{short_list(unlisted)} in its own `properties`. Leave the parts of an `allOf` open: "
+                    f"{_MANUAL}"
+                )
+
+
+class _Uses:
+    """How schemas are combined. Each is known by its `id`."""
+
+    def __init__(self) -> None:
+        self.names: defaultdict[int, set[str]] = defaultdict(set)
+        """The properties that all schemas for the same object name."""
+        self.parts: set[int] = set()
+        """The schemas that describe only a part of their object."""
+        self.conditions: set[int] = set()
+        """The schemas inside `if` and `not`."""
+
+    def add(self, whole: JsonFile) -> None:
+        """Notes the combinations in one file."""
+        for _, node in parts(whole.document):
+            if "$ref" not in node:
+                self._add_branches(whole, (node, ""))
+                self._add_members(whole, whole.with_all_of(node, ""))
+
+    def _add_branches(self, whole: JsonFile, place: _Place) -> None:
+        own = _names([place])
+        self.names[id(place[0])] |= own
+        branches = [(word, _with_branches(whole, branch)) for word, branch in _branches(whole, place)]
+        named: defaultdict[str, set[str]] = defaultdict(set)
+        for word, places in branches:
+            if word in ("if", "not"):
+                self.conditions |= {id(inner) for _, inner in parts(places[0][0])}
+            else:
+                named[word] |= _names(places)
+        self.names[id(place[0])].update(*named.values())
+        for word, places in branches:
+            # Alternatives exclude each other.
+            beside = own.union(*(names for other, names in named.items() if other != word))
+            if word in ("allOf", "dependencies"):
+                beside.update(
+                    *(_names(rest) for other, rest in branches if other == word and rest is not places)
+                )
+            for node, _ in places:
+                self.names[id(node)] |= beside
+                self.parts.add(id(node))
+
+    def _add_members(self, whole: JsonFile, places: list[_Place]) -> None:
+        """Combines the schemas that several parts of an `allOf` have for the same property or for items."""
+        groups = [places]
+        seen = set()
+        for group in groups:
+            members: defaultdict[str | None, list[_Place]] = defaultdict(list)
+            for node, file in group if group[1:] else ():
+                for name, member in (*node.get("properties", {}).items(), (None, node.get("items"))):
+                    members[name] += whole.with_all_of(member, file)
+            for same in members.values():
+                if (ids := frozenset(id(node) for node, _ in same)) not in seen:
+                    seen.add(ids)
+                    groups.append(same)
+                    for number in ids:
+                        self.names[number] |= _names(same)
+
+
+def _branches(whole: JsonFile, place: _Place) -> Iterator[tuple[str, _Place]]:
+    """Yields the schemas that apply to the same value, each with its keyword; `else` counts as `then`."""
+    node, file = place
+    values = {word: node[word] for word in IN_PLACE if word in node}
+    values["dependencies"] = [*node.get("dependencies", {}).values()]
+    for word, value in values.items():
+        for branch in value if isinstance(value, list) else [value]:
+            with suppress(LookupError):
+                target = whole.follow(branch, file)
+                if isinstance(target[0], dict):
+                    yield "then" if word == "else" else word, target
+
+
+def _with_branches(whole: JsonFile, place: _Place) -> list[_Place]:
+    places = [place]
+    seen = {id(place[0])}
+    for outer in places:
+        for word, branch in _branches(whole, outer):
+            if word not in ("if", "not") and id(branch[0]) not in seen:
+                seen.add(id(branch[0]))
+                places.append(branch)
+    return places
+
+
+def _names(places: Sequence[_Place]) -> set[str]:
+    return {
+        name for node, _ in places for word in ("properties", "required") for name in _listed(node.get(word))
+    }
+
+
+def _listed(names: Any) -> list[str]:
+    return [*map(str, names)] if isinstance(names, dict | list) else []
