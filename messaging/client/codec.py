@@ -13,7 +13,7 @@ from messaging.client.errors import InvalidMessage, SettingsError, Unreadable
 from messaging.client.letters import stream_of
 from messaging.client.refusals import schema_missing
 from messaging.errors import ResolutionError
-from messaging.languages.interface import ContentError, MissingLibraryError
+from messaging.languages.interface import AVRO, CompileError, ContentError, MissingLibraryError
 from messaging.registry import wire
 from messaging.registry.client import RegistryClient, RegistryError, UnreachableError
 
@@ -26,14 +26,19 @@ RENEWAL = 10.0
 DENIED = (401, 403)
 """The statuses with which a registry rejects a login."""
 _REMEMBERED_KEY_IDS = 1024
+_WHAT_TO_DO = "No message is at fault: see docs/clients-reference.md#schemas-that-a-client-cannot-compile"
 
 
 class UnusableError(RegistryError):
     """A package that a stream's schema needs is not installed. Messages wait, as in a registry outage."""
 
 
+class UncompilableError(UnusableError):
+    """This client cannot compile a schema of its stream. Waiting would not help, so a consumer ends."""
+
+
 def needs_operator(error: RegistryError) -> bool:
-    """Whether the error lasts until an operator acts: a rejected login, or a missing package."""
+    """Whether the error lasts until an operator acts: a rejected login, or an unusable schema."""
     return error.status in DENIED or isinstance(error, UnusableError)
 
 
@@ -66,6 +71,7 @@ class Codec:
             return None
         try:
             schema = wire.WireCodec(self._registry).newest(subject)
+            schema = schema and schema.compiled()
         except UnreachableError:
             if subject not in self._missing:
                 raise
@@ -74,6 +80,10 @@ class Codec:
             if subject.endswith("-key"):
                 raise
             raise UnusableError(f"{subject}: {error}") from None
+        except wire.WireError as error:
+            if subject.endswith("-key") and not (isinstance(error, CompileError) and error.kind == AVRO):
+                raise
+            raise UncompilableError(f"{subject}: {error}. {_WHAT_TO_DO}") from None
         if schema and subject.endswith("-key") and not schema.is_canonical:
             raise wire.WireError(f"schema {schema.id} is {schema.kind}: keys are text or Avro")
         if schema:
@@ -95,7 +105,7 @@ class Codec:
 
         Raises:
             InvalidMessage: one of them does not fit its schema.
-            SettingsError: there is no schema for the value, or the registry rejects the login.
+            SettingsError: there is no usable schema for the value, or the registry rejects the login.
         """
         try:
             schema = None if value is None else self.newest(f"{topic}-value")
@@ -206,8 +216,10 @@ class Codec:
         if schema_id in self._absent and now - self._absent_since < ABSENCE_SECONDS:
             raise Unreadable(self._absent[schema_id])
         try:
-            self._schemas[schema_id] = wire.WireCodec(self._registry).schema(schema_id)
+            self._schemas[schema_id] = wire.WireCodec(self._registry).schema(schema_id).compiled()
         except wire.WireError as error:
+            if isinstance(error, CompileError) and reader and reader.kind == error.kind:
+                raise UncompilableError(f"{error}. {_WHAT_TO_DO}") from None
             if isinstance(error, MissingLibraryError) and reader and reader.kind == error.kind:
                 raise UnusableError(str(error)) from None
             if now - self._absent_since >= ABSENCE_SECONDS:

@@ -10,7 +10,8 @@ from typing import Any, Protocol
 
 from messaging.client import letters, outages
 from messaging.client.breaker import Breaker
-from messaging.client.errors import Abandoned, InvalidMessage
+from messaging.client.codec import UncompilableError
+from messaging.client.errors import Abandoned, InvalidMessage, SettingsError
 from messaging.client.message import Message
 from messaging.client.rules import Event, Rules, backoff
 from messaging.registry.client import RegistryError
@@ -91,6 +92,11 @@ class Processor:
         worked = None
         while failure := self._attempt(records, attempt):
             error = failure.error
+            if isinstance(error, UncompilableError):
+                if failure.unread:  # the messages before it are finished first
+                    return self._split(records, failure)
+                position = f"{records[0].topic()} {records[0].partition()}:{records[0].offset()}"
+                raise Abandoned from SettingsError(f"stopped at {position}: {error}")
             may_be_too_large = len(records) > 1 and failures >= _BATCH_REPEATS and outages.is_timeout(error)
             if self._must_wait(failure, worked) and not may_be_too_large:
                 kind = "waiting"

@@ -10,6 +10,10 @@ from messaging.registry.client import RegisteredSchema, RegistryClient, Registry
 from messaging.registry.subject import companion
 
 
+class GoneReferenceError(SchemaError):
+    """A schema refers to a version that the registry has erased, so that no client can read its messages."""
+
+
 def registered(registry: RegistryClient, schema: RegisteredSchema, subject: str = "") -> Schema:
     """A registered schema including the types that it references; raises a SchemaError.
 
@@ -45,7 +49,7 @@ def with_types(
             other = version(reference.subject, reference.version)
             if other is None:
                 place = f"version {reference.version} of {reference.subject}"
-                raise SchemaError([(1, f"it refers to {place}, which is gone")])
+                raise GoneReferenceError([(1, f"it refers to {place}, which is gone")])
             types[reference.name] = read(other, reference.name)
         parsed: Schema = language.read_registered(entry.text, types, name)
         return parsed

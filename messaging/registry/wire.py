@@ -5,9 +5,9 @@ from typing import Any
 from messaging import languages
 from messaging.errors import SchemaError
 from messaging.languages.avro import AvroCoder as Schema
-from messaging.languages.interface import HEADER, Coder, MissingLibraryError, WireError, id_of
+from messaging.languages.interface import HEADER, Coder, CompileError, MissingLibraryError, WireError, id_of
 from messaging.registry.client import RegisteredSchema, RegistryClient
-from messaging.registry.reading import registered
+from messaging.registry.reading import GoneReferenceError, registered
 
 __all__ = ["HEADER", "Coder", "Schema", "WireCodec", "WireError", "id_of"]
 
@@ -17,7 +17,7 @@ class WireCodec:
 
     def __init__(self, registry: RegistryClient) -> None:
         self._registry = registry
-        self._by_id: dict[int, Coder | str] = {}
+        self._by_id: dict[int, Coder | WireError] = {}
 
     def newest(self, subject: str) -> Coder | None:
         """The schema for new messages; None if there is no such subject."""
@@ -29,14 +29,16 @@ class WireCodec:
         if number not in self._by_id:
             entry = self._registry.by_id(number)
             try:
-                self._by_id[number] = self.of_version(entry) if entry else f"no schema has the id {number}"
+                self._by_id[number] = (
+                    self.of_version(entry) if entry else WireError(f"no schema has the id {number}")
+                )
             except MissingLibraryError:
                 raise
             except WireError as error:
-                self._by_id[number] = str(error)
+                self._by_id[number] = error
         schema = self._by_id[number]
-        if isinstance(schema, str):
-            raise WireError(schema)
+        if isinstance(schema, WireError):
+            raise schema.with_traceback(None)
         return schema
 
     def decode(self, data: bytes) -> tuple[Any, int]:
@@ -49,5 +51,7 @@ class WireCodec:
         try:
             resolved = registered(self._registry, version, subject)
             return languages.of_kind(version.kind).coder(version.id, resolved)
-        except SchemaError as error:
+        except GoneReferenceError as error:
             raise WireError(f"schema {version.id} cannot be used: {error}") from None
+        except SchemaError as error:
+            raise CompileError(version.kind, version.id, error) from None

@@ -8,7 +8,7 @@ import { types } from "node:util";
 
 import { coderOf } from "./coders";
 import { InvalidMessage, RegistryError, SettingsError, Unreadable } from "./errors";
-import { type Coder, HEADER, Mismatch, OnlySource, Unusable } from "./language";
+import { type Coder, HEADER, Mismatch, OnlySource, Uncompilable, Unusable } from "./language";
 import { streamOf } from "./letters";
 import { type Registered, Registry, type RegistrySettings } from "./registry";
 import { snapshot, text } from "./values";
@@ -45,6 +45,8 @@ export class Codec {
   readonly #absent = new Map<number, string>();
   /** Why the schemas with these ids could not be used when they were last fetched. */
   readonly #unusable = new Map<number, string>();
+  /** The language of each schema that was fetched, by its id. */
+  readonly #languages = new Map<number, string>();
   #absentSince = -Infinity;
 
   constructor(
@@ -88,7 +90,7 @@ export class Codec {
     const ids = [idOf(value), idOf(key)].filter((id) => !this.#knows(id));
     if (ids.length === 0) return undefined;
     const unlessUnreadable = (error: unknown): void => {
-      if (!(error instanceof Unreadable)) throw error;
+      if (!(error instanceof Unreadable || error instanceof Uncompilable)) throw error;
     };
     return Promise.all(ids.map((id) => this.#fetch(id).catch(unlessUnreadable))).then(() => undefined);
   }
@@ -149,7 +151,7 @@ export class Codec {
 
   /** A value in the wire format, by the newest schema of a subject. */
   async encode(subject: string, value: unknown): Promise<Buffer> {
-    return written(subject, await this.newest(subject), value);
+    return written(subject, await this.newest(subject).catch(refuse), value);
   }
 
   /** A message of a topic by its newest schemas; at once if they are known, else from a copy of what it is now. */
@@ -164,9 +166,6 @@ export class Codec {
       if (!ofKey) return { value: bytes, key: plainKey(key) };
       if (!ofKey.writeKey) throw new InvalidMessage(`the schema ${subjects[1]} is not Avro, and keys are text or Avro`);
       return { value: bytes, key: ofKey.writeKey(key, bytes && ofValue?.members && (key ?? null) === null ? ofValue.members(value) : value) };
-    };
-    const refuse = (error: unknown): never => {
-      throw error instanceof Unusable ? new SettingsError(error.message) : error;
     };
     return isKnown ? encoded(known.map(({ found }) => found)) : Promise.all(asked).then(encoded, refuse);
   }
@@ -195,7 +194,9 @@ export class Codec {
     for (const id of [valueId, hasKeySchema ? keyId : 0].filter((id) => !this.#knows(id))) {
       await this.#fetch(id).catch((error: unknown) => {
         // Whoever reads it is told; what is the registry's fault is nobody's to read.
-        const isForeign = error instanceof Unusable && this.#readers.get(topic);
+        const reader = this.#readers.get(topic);
+        const mayBeValid = id === valueId && reader && this.#languages.get(id) === this.#languages.get(reader.id);
+        const isForeign = error instanceof Uncompilable ? !mayBeValid : error instanceof Unusable && reader;
         if (!(error instanceof Unreadable || isForeign)) throw error;
       });
     }
@@ -208,6 +209,7 @@ export class Codec {
     if (found) {
       const coder = await this.#coder(found).catch((error: unknown) => {
         if (error instanceof Unreadable) this.#unusable.set(id, error.message);
+        if (error instanceof Uncompilable) this.#unusable.set(id, error.reason);
         throw error;
       });
       this.#schemas.set(id, coder);
@@ -237,7 +239,9 @@ export class Codec {
       return await this.#coder(found, isChosen);
     } catch (error) {
       // Keys in such a language stay bytes.
-      if (error instanceof Unusable && subject.endsWith("-key")) return { id: found.id } as Coder;
+      if (error instanceof Unusable && subject.endsWith("-key") && this.#languages.get(found.id) !== "AVRO") return { id: found.id } as Coder;
+      if (error instanceof Uncompilable) throw new Uncompilable(`${subject}: ${error.reason}`);
+      if (error instanceof Unreadable) throw new Uncompilable(`${subject}: ${error.message}`);
       for (let version = (found.version ?? 0) - 1; error instanceof OnlySource && version > 0; version--) {
         const earlier = await this.#registry.version(subject, version);
         if (earlier) return this.#ofSubject(subject, earlier);
@@ -247,6 +251,7 @@ export class Codec {
   }
 
   async #coder(found: Registered, isChosen?: (message: string) => Promise<boolean>): Promise<Coder> {
+    this.#languages.set(found.id, found.schemaType ?? "AVRO");
     const shared = new Map<string, string>();
     const added = new Set<string>();
     const add = async ({ references }: Registered): Promise<void> => {
@@ -266,7 +271,8 @@ export class Codec {
       return await coderOf({ ...found, header, shared, isChosen, isLogical: this.isLogical });
     } catch (error) {
       if (error instanceof RegistryError) throw error;
-      throw new Unreadable(`schema ${found.id} cannot be used: ${String(error)}`);
+      const reason = `schema ${found.id} cannot be used: ${String(error)}`;
+      throw error instanceof Unreadable ? new Unreadable(reason) : new Uncompilable(reason);
     }
   }
 }
@@ -286,6 +292,10 @@ function plainKey(key: unknown): Buffer | null {
   const hasNoText = typeof key === "object" && name.startsWith("[object ");
   if (!hasNoText && bytes.toString() === name) return bytes;
   throw new InvalidMessage(`the key is ${text(key)}, and takes text or a Buffer: the stream has no schema for keys`);
+}
+
+function refuse(error: unknown): never {
+  throw error instanceof Unusable ? new SettingsError(error.message) : error;
 }
 
 function written(subject: string, schema: Coder | undefined, value: unknown): Buffer {

@@ -42,6 +42,13 @@ export class Unusable extends RegistryError {}
 /** The registry has only the source of a schema, which takes a compiler. */
 export class OnlySource extends Unusable {}
 
+/** This client cannot compile a schema. Waiting would not help, so a consumer of its stream ends. */
+export class Uncompilable extends Unusable {
+  constructor(readonly reason: string) {
+    super(`${reason}. No message is at fault: see docs/clients-reference.md#schemas-that-a-client-cannot-compile`);
+  }
+}
+
 export function needing<Module>(name: string, load: () => Module): Module {
   try {
     return load();

@@ -3,7 +3,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
 import type { Breaker } from "./breaker";
-import { Fatal, InvalidMessage, RegistryError } from "./errors";
+import { Fatal, InvalidMessage, RegistryError, SettingsError } from "./errors";
+import { Uncompilable } from "./language";
 import { isForAnother, letter, queueOf } from "./letters";
 import { Message } from "./message";
 import { decisive, isOutage, isPermanent, isRateLimit, isTimeout } from "./outages";
@@ -85,6 +86,10 @@ export class Processor {
       if (failure) {
         const { error } = failure;
         if (error instanceof Fatal) throw error.cause;
+        if (error instanceof Uncompilable) {
+          if (failure.unread) return this.#split(records, failure, gone); // the messages before it are finished first
+          throw new SettingsError(`stopped at ${first.topic} ${first.partition}:${first.offset}: ${error.message}`);
+        }
         // Once it works for others while it fails for this message, it is the message.
         const isOther = this.work.alwaysWait || worked === undefined || worked === breaker.worked;
         const isWaiting = error instanceof RegistryError || (failure.isOutage && (isOther || isRateLimit(error)));
