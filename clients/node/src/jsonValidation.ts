@@ -29,7 +29,7 @@ const PROTO = "__proto__";
 export function compiled({ schema, shared }: Source, dialect: Dialect, { isOpen = false, allErrors = false } = {}): ValidateFunction {
   const draft = draftOf(JSON.parse(schema));
   const isLater = draft.includes("/draft/20");
-  const code = { regExp: Object.assign((pattern: string) => regExp(pattern, dialect), { code: "regExp" }) };
+  const code = { regExp: Object.assign((pattern: string) => regExp(pattern, dialect), { code: "regExp" }), process: eager };
   const Validator = !isLater ? Ajv : draft.includes("/2019") ? Ajv2019 : Ajv2020;
   const ajv = new Validator({ ...OPTIONS, allErrors, code, ignoreKeywordsWithRef: !isLater });
   ajv.removeKeyword("id");
@@ -53,6 +53,11 @@ export function compiled({ schema, shared }: Source, dialect: Dialect, { isOpen 
 
   for (const [name, json] of shared) ajv.addSchema(prepared(json), name.replace(/^\.\//, ""));
   return ajv.compile(prepared(schema));
+}
+
+/** Node.js compiles a function in parentheses at once. Otherwise one that is too deep would fail at its first message. */
+function eager(source: string): string {
+  return source.replace(/return (function validate.*)$/s, "return ($1)");
 }
 
 /** Validates what `judged` has returned. */

@@ -38,3 +38,10 @@ test("a message in another language than its stream's is poison", async () => {
 
   assert.throws(() => codec.value("t", written(ODD)), Unreadable);
 });
+
+test("a validator that is too deep for the stack is not blamed on the message", async () => {
+  const properties = Object.fromEntries(Array.from({ length: 1800 }, (_, number) => [`p${number}`, { type: "string" }]));
+  const schema = { id: 1, schemaType: "JSON", schema: JSON.stringify({ properties }) };
+
+  await new Codec({ byId, version: async () => schema }).encode("t-value", {}).catch((error) => assert.ok(error instanceof SettingsError, error));
+});
