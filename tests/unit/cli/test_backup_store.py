@@ -58,6 +58,7 @@ def test_status_of_the_stacks_store_ends_with_3_if_a_partition_is_older_than_the
         config={"backup": own | (settings or {})},
         section=lambda name: stack.config[name],
         folder=tmp_path,
+        outline=None,
         resources=[{"type": tokens.BACKUP_STORE, "inputs": own}],
     )
     monkeypatch.setattr(context, "stack", lambda _: stack)

@@ -241,3 +241,44 @@ class TestProgram:
 
         assert not update(UNFINISHED)
         assert UNFINISHED.command in errors[0]
+
+
+class TestWhatWouldStopTheRun:
+    @pytest.fixture
+    def refusal(self, stack, monkeypatch):
+        """Runs a dry run in which one of Pulumi's commands fails, and returns the error."""
+
+        def refusal(failing, text, *words):
+            def pulumi(*arguments, **_):
+                if arguments[: len(failing)] == failing:
+                    return SimpleNamespace(returncode=1, stdout="", stderr=text)
+                return SimpleNamespace(returncode=0, stdout="{}", stderr="")
+
+            monkeypatch.setattr(pulumi_cli, "run", pulumi)
+            with pytest.raises(MessagingError) as raised:
+                CliRunner().invoke(app, ["recover", "--dry-run", *words], catch_exceptions=False)
+            return str(raised.value)
+
+        monkeypatch.chdir(stack.folder)
+        monkeypatch.setattr(context, "stack", lambda _: stack)
+        monkeypatch.setattr(
+            remains, "hosts_of", lambda _: nullcontext(SimpleNamespace(items=list, engines={}))
+        )
+        return refusal
+
+    def test_a_lost_backend_is_named_with_another_one(self, refusal):
+        assert "PULUMI_BACKEND_URL=file://" in refusal(("stack", "export"), "connection refused")
+
+    def test_the_plan_has_the_faults_of_the_preview(self, refusal, store):
+        save(store)
+
+        assert "cluster.memory" in refusal(("preview",), "cluster.memory is too little")
+
+    def test_with_a_wrong_passphrase_the_keys_of_the_state_are_not_tried(self, refusal, stack, monkeypatch):
+        backup = {"backup": {"to": "s3://kafka/prod", "accessKey": "own"}, "backupSecret": {"secure": "v1:"}}
+        stack.file.write_text(json.dumps({"config": {"environment": "dev", **backup}}))
+        monkeypatch.setenv("AWS_ACCESS_KEY_ID", "of-the-state")
+        monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "of-the-state")
+        monkeypatch.setattr(Store, "open", lambda *_: pytest.fail("the store is opened"))
+
+        assert "PULUMI_CONFIG_PASSPHRASE" in refusal(("config",), "incorrect passphrase", "s3://kafka/prod")
