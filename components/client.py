@@ -41,6 +41,12 @@ class ClientArgs(TypedDict, total=False):
     """The streams or prefixes that the application reads. It may write to their dead letter queues, too."""
     repair: Sequence[Stream | str]
     """The streams or prefixes whose dead letters the application reads and replays."""
+    manage: Sequence[str]
+    """Prefixes of the topics that the application creates, uses and deletes itself, as Kafka Streams does.
+
+    Each begins with the service's name and a dash, such as ``"counter-*"``. It may cover no stream, and no
+    topics of another service. A ``SharedPlatform`` cannot give this right.
+    """
     groups: Sequence[str]
     """Further consumer groups that the application may use, such as ``"legacy-readers"`` or ``"legacy-*"``.
 
@@ -88,22 +94,25 @@ class Client(pulumi.ComponentResource):
         given: Mapping[str, Any] = args
         used = {right: given.get(right) or () for right in RIGHTS}
         groups = given.get("groups") or ()
-        faults = unknown_arguments(args, ("platform", "name", *RIGHTS, "groups"))
-        faults += [*_name_faults(service, declarations, used), *_stream_faults(used, declarations)]
-        faults += _group_faults(groups, used, declarations)
+        manage = given.get("manage") or ()
+        on_topics = used | {"manage": manage}
+        faults = unknown_arguments(args, ("platform", "name", *on_topics, "groups"))
+        faults += [*_name_faults(service, declarations, on_topics), *_stream_faults(used, declarations)]
+        faults += [*_manage_faults(manage, declarations), *_group_faults(groups, on_topics, declarations)]
         if faults:
             raise refusal("Client", name, faults)
-        declarations.clients.add(service)
+        prefixes = {right: tuple(item for item in used[right] if isinstance(item, str)) for right in RIGHTS}
+        wanted = ServiceRights(name=service, groups=tuple(groups), manage=tuple(manage), **prefixes)
+        if conflicts := declarations.conflicts_of(wanted):
+            raise refusal("Client", name, conflicts)
+        declarations.clients[service] = wanted
         opts = component_options("Client", name, opts, kafka=declarations.target.provider)
         super().__init__(tokens.CLIENT, name, {"service": service}, opts)
         declarations.guarded.append(self)
 
         applications = declarations.applications
         streams = {right: [item for item in used[right] if isinstance(item, Stream)] for right in RIGHTS}
-        prefixes = {right: tuple(item for item in used[right] if isinstance(item, str)) for right in RIGHTS}
-        acls = self._declare_acls(
-            ServiceRights(name=service, groups=tuple(groups), **prefixes), streams, declarations
-        )
+        acls = self._declare_acls(wanted, streams, declarations)
         needed = [*declarations.ready, *acls]
         named = {stream.entry.name for stream in chain(*streams.values())}
         for topic, resources in declarations.stream_resources.items():
@@ -198,6 +207,19 @@ def _name_faults(service: object, declarations: Declarations, used: Mapping[str,
         yield f"{service} has its rights in the catalogue's `access` or `services`. Give all in one place"
 
 
+def _manage_faults(prefixes: object, declarations: Declarations) -> Iterator[str]:
+    if prefixes and hasattr(declarations, "team"):
+        yield (
+            "manage is not for teams: their applications share one login, which cannot create topics. "
+            "Declare this Client in the platform's own stack"
+        )
+    elif not isinstance(prefixes, list | tuple) or not all(isinstance(prefix, str) for prefix in prefixes):
+        yield 'manage must be a list of plain prefixes, such as ["counter-*"] for the service counter'
+    else:
+        wrong = (prefix for prefix in prefixes if not PREFIX.fullmatch(prefix))
+        yield from (f"manage has {shown(prefix)}. It takes {PREFIXES}" for prefix in wrong)
+
+
 def _group_faults(groups: object, used: Mapping[str, Any], declarations: Declarations) -> Iterator[str]:
     if not isinstance(groups, list | tuple) or not all(isinstance(group, str) for group in groups):
         yield 'groups must be a list of plain texts, such as ["legacy-readers"]'
@@ -206,7 +228,7 @@ def _group_faults(groups: object, used: Mapping[str, Any], declarations: Declara
         if not GROUP.fullmatch(group):
             yield f"groups has {shown(group)}. It takes {GROUPS}"
         yield from _team_faults("groups", group, declarations)
-    if groups and not (used["consume"] or used["repair"]):
+    if groups and not (used["consume"] or used["repair"] or used["manage"]):
         yield "groups needs consume or repair: this Client reads no stream"
 
 

@@ -22,9 +22,9 @@ from components.transaction_rights import TransactionRights
 from messaging.errors import MessagingError
 from messaging.registry.check import subject_to_inputs
 from messaging.registry.subject import Subject as DeclaredSubject
-from messaging.streams import model, mqtt, topics
+from messaging.streams import managed_topics, model, mqtt, topics
 from messaging.streams.catalogue_names import collision_message, collisions
-from messaging.streams.rights import AclRule
+from messaging.streams.rights import AclRule, named_services
 from messaging.texts.phrases import for_stream
 
 
@@ -90,12 +90,17 @@ class Declarations:
     guarded: list[pulumi.Resource] = field(default_factory=list)
     """Streams and clients add themselves, so that `pulumi destroy` on the wrong engine stops before them."""
     streams: dict[str, model.StreamEntry] = field(default_factory=dict)
-    clients: set[str] = field(default_factory=set, init=False)
+    clients: dict[str, model.ServiceRights] = field(default_factory=dict, init=False)
     teams: list[str] = field(default_factory=list, init=False)
     """The teams that own a prefix of the platform."""
     stream_resources: dict[str, Sequence[pulumi.Resource]] = field(default_factory=dict, init=False)
     """The topics and subjects of each of the program's streams."""
     _types: dict[str, tuple[dict[str, Any], pulumi.Resource]] = field(default_factory=dict, init=False)
+
+    def __post_init__(self) -> None:
+        # The catalogue was loaded without the services that only the platform's arguments name.
+        if faults := list(self._manage_faults(self._services, ())):
+            raise pulumi.RunError(f"{self.label}: {'; '.join(faults)}")
 
     @property
     def entries(self) -> list[model.StreamEntry]:
@@ -134,6 +139,10 @@ class Declarations:
             ),
             [for_stream(fault) for fault in faults],
         )
+
+    def conflicts_of(self, client: model.ServiceRights) -> list[str]:
+        """Returns which topics of others a new client could delete, and who could delete its topics."""
+        return list(self._manage_faults([*self._services, client], self.entries))
 
     def check_of(self, declared: model.Catalogue, planned: Sequence[model.TopicSpec]) -> dict[str, Any]:
         """Returns the inputs of the ``StreamCheck`` of a catalogue's only entry."""
@@ -188,8 +197,23 @@ class Declarations:
             subjects.append(self._types[type_.name][1])
         return subjects
 
+    @property
+    def _services(self) -> list[model.ServiceRights]:
+        acting = self.applications.acting
+        logins = (model.ServiceRights(name=acting.get(user, user)) for user in self.applications.logins or ())
+        return [*named_services(self.catalogue), *self.clients.values(), *logins]
+
+    @staticmethod
+    def _manage_faults(
+        services: Sequence[model.ServiceRights], streams: Sequence[model.StreamEntry]
+    ) -> Iterator[str]:
+        for service in (service for service in services if service.manage):
+            for problem in managed_topics.prefix_faults(service, streams, services):
+                yield f"manage of the service {service.name} {problem}"
+
     def _conflicts(self, declared: model.Catalogue) -> Iterator[str]:
         (stream,) = declared.entries
+        yield from self._manage_faults(self._services, [stream])
         for team in self.teams:
             yield from team_plan.taken(team, team_plan.names_in(declared))
         others = (*self.catalogue.entries, *self.streams.values())

@@ -251,6 +251,9 @@ CATALOGUE = (
                     "dead letters of the stack's streams among them", ""),
                 Key("repair", _PREFIXES,
                     "it reads and replays the dead letters of the stack's streams with these prefixes", ""),
+                Key("manage", _PREFIXES,
+                    "it creates, writes, reads and deletes topics with these prefixes, as Kafka Streams and "
+                    "Connect do. Each begins with its name and a dash, and covers no declared topic", ""),
                 Key("groups", texts(GROUPS, GROUP.pattern, example="legacy-readers"),
                     "consumer groups that it may use beside those that are named after it", ""),
             ),

@@ -117,11 +117,13 @@ class ServiceRights:
     repair: tuple[str, ...] = ()
     groups: tuple[str, ...] = ()
     """Consumer groups beside those that are named after it: names or prefixes."""
+    manage: tuple[str, ...] = ()
+    """Prefixes of the topics that it creates, uses and deletes itself."""
 
     @property
     def is_empty(self) -> bool:
         """Whether it gives no right."""
-        return not (self.produce or self.consume or self.repair or self.groups)
+        return not (self.produce or self.consume or self.repair or self.groups or self.manage)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

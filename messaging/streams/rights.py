@@ -17,6 +17,8 @@ TRANSACTION = "TransactionalID"
 CLUSTER = "Cluster"
 LITERAL = "Literal"
 PREFIXED = "Prefixed"
+_MANAGE = ("Create", "Delete", "DescribeConfigs", "Read", "Write")
+"""Kafka Streams needs Delete to trim its repartition topics. Connect checks that its topics are compacted."""
 _NO_SERVICES = replace(
     CATALOGUE_FILE,
     for_files="schemas/streams.yaml names nobody, in `access`",
@@ -66,6 +68,12 @@ def users(
 def services_in(catalogue: Catalogue) -> list[str]:
     """The services to which a catalogue gives rights."""
     return list(users(catalogue.entries, {}, (service.name for service in catalogue.services)))
+
+
+def named_services(catalogue: Catalogue) -> list[ServiceRights]:
+    """The same services, each with its entry in `services`, or else with an empty one."""
+    entries = {service.name: service for service in catalogue.services}
+    return [entries.get(name, ServiceRights(name=name)) for name in services_in(catalogue)]
 
 
 def rules(
@@ -131,13 +139,16 @@ def _of_service(
         (TOPIC, "Write", service.produce),
         (TOPIC, "Read", service.consume),
         (GROUP, "Read", service.groups),
+        *((TOPIC, operation, service.manage) for operation in _MANAGE),
     ):
         for resource in resources:
             pattern = PREFIXED if resource.endswith("*") else LITERAL
             yield AclRule(name, kind, resource.removesuffix("*"), operation, pattern)
     if service.produce:
         yield from _of_producer(name, wide)
-    if service.consume or service.repair:
+    if service.manage:
+        yield from _on_own_names(name, TRANSACTION, "Write")
+    if service.consume or service.repair or service.manage:
         yield from _on_own_names(name, GROUP, "Read")
     # Kafka has no pattern for the end of a name, and a prefix would include the streams themselves.
     for stream in streams:

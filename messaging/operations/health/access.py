@@ -63,6 +63,16 @@ def missing_logins(broker: Address, resources: Resources) -> set[str]:
     return declared and declared - cluster.users_with_password(broker)
 
 
+def managed_prefixes(resources: Resources) -> tuple[str, ...]:
+    """Returns the prefixes under which services may create topics. A team declares its topics' replicas."""
+    return tuple(
+        acl.name
+        for acl in map(acl_of, _inputs(resources, tokens.ACL))
+        if (acl.permission, acl.operation, acl.type, acl.is_prefix) == ("Allow", "Create", "Topic", True)
+        and acl.name.startswith(f"{user_of(acl.principal)}-")
+    )
+
+
 def in_cluster(all_resources: Resources, platform: Resources) -> Resources:
     """Returns the resources on a platform's Kafka provider, and on users' providers with its addresses."""
     servers = {

@@ -56,6 +56,8 @@ class Answers:
     is_own: bool = True
     """Whether the stack runs the brokers."""
     declared: Declared = NOTHING
+    managed_prefixes: tuple[str, ...] = ()
+    """The prefixes under which services create topics themselves."""
     hosts: Mapping[str, NoAnswer | None] = field(default_factory=dict)
     """Why each Docker host does not answer; None for one that does."""
     containers: Mapping[str, InspectedContainer] = field(default_factory=dict)

@@ -1,10 +1,10 @@
 """Judges a Kafka cluster as a whole: its quorum, its partitions, and what the stack declares in it. Pure."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from functools import partial
 
-from messaging.conventions.naming import BACKUP, RESTORE_GROUP
+from messaging.conventions.naming import BACKUP, OFFSETS_TOPIC, RESTORE_GROUP
 from messaging.kafka.availability import NO_BROKER, Partition, Quorum
 from messaging.kafka.cluster import View
 from messaging.kafka.findings import Finding, Severity
@@ -55,7 +55,10 @@ def judge_cluster(answers: Answers, view: View | None, quorum: Quorum | None) ->
             yield _of_kafka(kind="partitions", status=status, cause=_listed(kinds[kind], what))
     if view and answers.is_own:
         yield from _few_replicas(answers, view)
-        yield from _fewer_replicas_than_declared(answers, view)
+        yield from _fewer_replicas(
+            answers, view, answers.declared.topics, "with fewer replicas than declared"
+        )
+        yield from _few_replicas_of_managed_topics(answers, view)
     yield from _unfinished_restore(answers)
     if answers.moving:
         cause = f"moving {counted(len(answers.moving), 'partition')} to other brokers"
@@ -95,7 +98,19 @@ def _few_replicas(answers: Answers, view: View) -> Iterator[Finding]:
         yield _of_kafka(kind="few-replicas", cause=cause, cure=cure)
 
 
-def _fewer_replicas_than_declared(answers: Answers, view: View) -> Iterator[Finding]:
+def _few_replicas_of_managed_topics(answers: Answers, view: View) -> Iterator[Finding]:
+    """An application's state must be as safe as its offsets, whose topic has the brokers' default."""
+    offsets = (len(partition.replicas) for partition in view.partitions if partition.topic == OFFSETS_TOPIC)
+    default = min(offsets, default=max(answers.declared.topics.values(), default=0))
+    undeclared = {partition.topic for partition in view.partitions} - answers.declared.topics.keys()
+    wanted = {topic: default for topic in undeclared if topic.startswith(answers.managed_prefixes)}
+    advice = "Set the replication factor to -1 in the application that creates them"
+    yield from _fewer_replicas(answers, view, wanted, "with fewer replicas than the default", advice)
+
+
+def _fewer_replicas(
+    answers: Answers, view: View, wanted: Mapping[str, int], what: str, advice: str = ""
+) -> Iterator[Finding]:
     if answers.moving:
         return
     declared = answers.declared.topics
@@ -103,18 +118,18 @@ def _fewer_replicas_than_declared(answers: Answers, view: View) -> Iterator[Find
     few = {
         partition.topic: len(partition.replicas)
         for partition in view.partitions
-        if len(partition.replicas) < declared.get(partition.topic, 0) <= brokers
+        if len(partition.replicas) < wanted.get(partition.topic, 0) <= brokers
     }
     if not few:
         return
-    copies = max(declared[topic] for topic in few)
-    names = short_list([f"{topic} ({count} of {declared[topic]})" for topic, count in few.items()])
+    copies = max(wanted[topic] for topic in few)
+    names = short_list([f"{topic} ({count} of {wanted[topic]})" for topic, count in few.items()])
     smaller = sorted(topic for topic, count in declared.items() if count < copies)
     also = f"The command also gives {copies} replicas to topics that declare fewer: {short_list(smaller)}"
     yield _of_kafka(
         kind="few-replicas",
-        cause=f"{counted(len(few), 'topic')} with fewer replicas than declared: {names}",
-        advice=also if smaller else "",
+        cause=f"{counted(len(few), 'topic')} {what}: {names}",
+        advice=". ".join(filter(None, (advice, also if smaller else ""))),
         cure=f"{answers.command('rebalance')} --copies {copies} --execute",
     )
 

@@ -99,6 +99,7 @@ class Survey:
             )
         return replace(
             answers,
+            managed_prefixes=access.managed_prefixes(resources),
             lag=lag.answer(share),
             partly_restored=restores.answer_or((), share),
             blocked=blocked.answer_or((), share),

@@ -1,0 +1,62 @@
+"""`manage` in the catalogue's `services`."""
+
+import pytest
+
+from messaging.streams import catalogue, rights
+from tests.unit.streams.catalogues import refusal
+from tests.unit.streams.test_service_rights import granted, write
+
+APP = {"app": {"manage": ["app-*"]}}
+
+
+def test_manage_gives_topics_under_the_prefix_and_the_services_groups_and_transactions(folder):
+    rules = granted(folder, "app", {"manage": ["app-x-*"], "groups": ["old"]})
+
+    assert {rule.words.removeprefix("app-") for rule in rules} == {
+        *(f"{right}-topic-app-x-*" for right in ("create", "delete", "describeconfigs", "read", "write")),
+        *("read-group-app", "read-group-app-*", "read-group-old"),
+        *("write-transactionalid-app", "write-transactionalid-app-*"),
+    }
+
+
+def test_adding_manage_takes_no_right_from_a_producer_of_an_earlier_release(folder):
+    def rules(entry):
+        write(folder, {"app": {"produce": ["app-*"]} | entry})
+        loaded = catalogue.load(folder)
+        return {*rights.rules(loaded.entries, {"app": "app"}, loaded.services, wide={"app"})}
+
+    assert rules({}) < rules(APP["app"])
+
+
+@pytest.mark.parametrize(
+    ("services", "words"),
+    [
+        ({"app": {"manage": True}}, "services.app.manage"),
+        ({"app": {"manage": ["app-"]}}, "end with `*`"),
+        ({"app": {"manage": ["app*"]}}, "such as app-*"),
+        ({"app": {"manage": ["reader-*"]}}, "such as app-*"),
+        ({"sensor": {"manage": ["sensor-*"]}}, "declared topics (sensor-a"),
+        ({"sensor": {"manage": ["sensor-a.*"]}}, "declared topics (sensor-a.dlq)"),
+        (APP | {"app-eu": {"manage": ["app-eu-*"]}}, "app could delete topics of the service app-eu"),
+        ({"app": {"manage": ["app-eu-x*"]}, "app-eu": {"consume": ["x*"]}}, "the service app-eu"),
+        (APP | {"loader": {"produce": ["app-in-*"]}}, "the service loader"),
+        (APP | {"loader": {"produce": ["a*"]}}, "the service loader"),
+    ],
+)
+def test_a_prefix_that_reaches_beyond_the_service_is_one_fault(folder, services, words):
+    write(folder, services)
+
+    message = refusal(folder)
+
+    assert words in message
+    assert "1 fault" in message
+
+
+def test_the_advised_longer_prefix_fits_beside_streams_longer_names_and_readers(folder):
+    others = {"sensor-eu": {"manage": ["sensor-eu-*"]}, "archive": {"consume": ["sensor-*"]}}
+    write(folder, others | {"sensor": {"manage": ["sensor-*"]}})
+    assert "such as sensor-app-*" in refusal(folder)
+
+    write(folder, others | {"sensor": {"manage": ["sensor-app-*"]}})
+
+    assert len(catalogue.load(folder).services) == 3
