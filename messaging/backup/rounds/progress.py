@@ -14,6 +14,7 @@ from uuid import UUID
 from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.backup import contents
 from messaging.backup.log.brokers import SECONDS, Brokers, FetchPosition, Layout
+from messaging.backup.store import Gap
 from messaging.backup.store.layout import Notes, Point, topic_id
 from messaging.conventions.naming import REPLAYS_TOPIC
 from messaging.kafka.protocol import NodeError
@@ -42,6 +43,21 @@ def offsets(
         ]
     unread = [name for name in names if name not in answers]
     return {name: rows for name, rows in groups.items() if rows}, unread
+
+
+def without_processed(brokers: Brokers, gaps: Sequence[Gap], listed: Collection[str]) -> list[Gap]:
+    """Return the gaps, but not those that Kafka Streams makes when it trims what it has processed."""
+    topics = {gap.topic for gap in gaps if gap.topic.endswith("-repartition")}
+    owners = [group for group in listed if any(topic.startswith(f"{group}-") for topic in topics)]
+    # Asked again: the application may have committed and trimmed during this round.
+    groups = offsets(brokers, owners, topics, {})[0] if owners else {}
+    reached = {
+        (topic, number): at
+        for group, rows in groups.items()
+        for topic, number, at in rows
+        if topic.startswith(f"{group}-")
+    }
+    return [gap for gap in gaps if reached.get((gap.topic, gap.partition), -1) < gap.next]
 
 
 class HeldGroups:

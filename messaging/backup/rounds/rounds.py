@@ -213,6 +213,7 @@ class Rounds:
                 documents["schemas"], documents["deleted"], notes[Notes.REGISTRY], schemas_at = latest
             if self._schemas.error or not latest:
                 problems.append(f"the schemas are not backed up: {self._schemas.error or _SLOW_REGISTRY}")
+        gaps = progress.without_processed(self._brokers, copied.gaps, listed)
         known = replace(previous, documents=usable)
         point = Point(
             number=previous.number + 1,
@@ -220,7 +221,7 @@ class Rounds:
             cluster_id=layout.cluster_id,
             spans=copied.spans,
             pending=copied.pending,
-            gaps=copied.gaps,
+            gaps=gaps,
             groups=held,
             replays=_replays(replays, previous, same_topics, copied.unfinished),
             documents=usable
@@ -229,7 +230,7 @@ class Rounds:
             notes=notes | {Notes.LACKS_SCHEMAS: bool(self._schemas) and not schemas_at},
         )
         point = self._store.add_point(point, self.newest)
-        for gap in copied.gaps:
+        for gap in gaps:
             log.warning("%s", gap)
         return RoundOutcome(point=point, records=copied.records, bytes=copied.bytes, problems=problems)
 

@@ -201,8 +201,7 @@ def test_kafka_streams_keeps_its_counts_through_a_kill_an_update_and_a_recent_re
     with counter():
         assert count(site, "ab") == {"a": 4, "b": 3}
         findings = site.shell("messaging health -o json", check=False).json()["findings"]
-        # Kafka Streams may trim that topic before the backup has read it.
-        assert all(item["kind"] == "backup-gap" and repartition.topic in item["cause"] for item in findings)
+        assert findings == []
     save()
     save()
     site.remove()
