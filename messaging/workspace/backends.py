@@ -1,8 +1,9 @@
 """Decides which backend keeps a stack's state, for the commands ``pulumi`` and ``messaging`` alike.
 
-The order is Pulumi's: PULUMI_BACKEND_URL, `backend.url` in Pulumi.yaml, the login; without any, the checkout.
-A state in the checkout stays there in two cases: a login, which may be for another project, moves no stack,
-and a shared backend does not take over `dev`. This module imports little: shell completion waits for it.
+The order is Pulumi's: PULUMI_BACKEND_URL, `backend.url` in Pulumi.yaml, the login, PULUMI_ACCESS_TOKEN;
+without any, the checkout. A state in the checkout stays there in two cases: a login or token, which may be
+for another project, moves no stack, and a shared backend does not take over `dev`.
+This module imports little: shell completion waits for it.
 """
 
 import json
@@ -18,6 +19,7 @@ from messaging.workspace.stack_files import short_name
 
 FOLDER = "file://"
 CLOUD = ("https://", "http://")
+_PULUMI_CLOUD = "https://api.pulumi.com"
 PERSONAL = "dev"
 """The stack that each person has for themselves."""
 
@@ -34,7 +36,9 @@ class Backends:
     is_default: bool
     """Whether the user has chosen nothing."""
     is_login: bool
-    """Whether ``chosen`` comes from `pulumi login`, and not from the environment or the project."""
+    """Whether ``chosen`` comes from `pulumi login` or an access token, and is not named for this project."""
+    is_token: bool = False
+    """Whether only PULUMI_ACCESS_TOKEN chooses it."""
 
     def of(self, stack: str) -> str | None:
         """Return a stack's backend; None if the checkout has a state that may be an old copy.
@@ -43,7 +47,7 @@ class Backends:
         """
         if self.chosen == self.checkout or not self._may_stay(stack) or not self.in_checkout(stack):
             return self.chosen
-        return self.checkout if self._mark(stack).exists() else None
+        return self.checkout if self.is_token or self._mark(stack).exists() else None
 
     def is_personal(self, stack: str) -> bool:
         """Whether a new stack of this name belongs in the checkout although a shared backend is chosen."""
@@ -77,12 +81,16 @@ def find(folder: Path, settings: Mapping[str, Any], environment: Mapping[str, st
     section = settings.get("backend")
     named = environment.get("PULUMI_BACKEND_URL") or (section.get("url") if isinstance(section, dict) else "")
     login = "" if named else _login(environment)
+    is_token = not named and not login and bool(environment.get("PULUMI_ACCESS_TOKEN"))
+    if is_token:
+        login = environment.get("PULUMI_API") or _PULUMI_CLOUD
     return Backends(
         project=str(settings.get("name")),
         checkout=folder.as_uri(),
         chosen=str(named or login or folder.as_uri()),
         is_default=not named and not login,
         is_login=bool(login),
+        is_token=is_token,
     )
 
 

@@ -38,3 +38,12 @@ def _default(declared: object) -> object:
     if isinstance(declared, dict) and declared.keys() & {"value", "default", "type", "description", "secret"}:
         return declared.get("value", declared.get("default"))
     return declared
+
+
+def virtualenv(settings: Mapping[str, Any]) -> str:
+    """The virtual environment in the content of a Pulumi.yaml or PulumiPolicy.yaml; empty for none."""
+    runtime = settings.get("runtime")
+    options = runtime.get("options") if isinstance(runtime, dict) else None
+    if not isinstance(options, dict):
+        return ""
+    return str(options.get("virtualenv") or (".venv" if options.get("toolchain") == "uv" else ""))

@@ -16,7 +16,16 @@ from messaging.texts.documents import read_yaml_strings
 from messaging.texts.text import LimitError
 from messaging.workspace import backends
 from messaging.workspace.stack_files import PROJECT_FILE, configuration, file_name, short_name
-from plugins.cli import closed_pipes, docker_check, find, flag_check, killed_saves, passphrase, provide
+from plugins.cli import (
+    closed_pipes,
+    docker_check,
+    find,
+    flag_check,
+    killed_saves,
+    own_projects,
+    passphrase,
+    provide,
+)
 from plugins.cli.flags import Flags
 from plugins.cli.invocation import Invocation
 from plugins.cli.request import read
@@ -32,12 +41,7 @@ def main() -> NoReturn:
     context.follow(os.environ)
     try:
         cli = find.chosen(os.environ) or provide.provide(os.environ)
-        set_defaults(cli, sys.argv[1:], os.environ)
-        run = Invocation(cli, sys.argv[1:], os.environ)
-        docker_check.refuse_another(run)
-        arguments = flag_check.safe_arguments(run)
-        if run.request.command in closed_pipes.LOCKING:
-            closed_pipes.relay_output()
+        arguments = _prepare(cli, sys.argv[1:])
         os.execv(cli, ["pulumi", *arguments])  # noqa: S606 - replaces this process on purpose
     except (find.NoCliError, LimitError) as error:
         sys.exit(f"error: {error}")
@@ -47,11 +51,24 @@ def main() -> NoReturn:
         sys.exit(_INTERRUPTED)
 
 
+def _prepare(cli: Path, arguments: Sequence[str]) -> Sequence[str]:
+    """Sets the defaults and runs the guards, except in an unrelated project. Returns the CLI's arguments."""
+    project = own_projects.around(read(arguments, os.environ).folder)
+    if project and not own_projects.uses_package(project):
+        return arguments
+    set_defaults(cli, arguments, os.environ)
+    run = Invocation(cli, arguments, os.environ)
+    docker_check.refuse_another(run)
+    arguments = flag_check.safe_arguments(run)
+    if run.request.command in closed_pipes.LOCKING:
+        closed_pipes.relay_output()
+    return arguments
+
+
 def set_defaults(cli: Path, arguments: Sequence[str], environment: MutableMapping[str, str]) -> None:
     """Sets the project's defaults if the command runs inside a project."""
     request = read(arguments, environment)
-    folders = (request.folder, *request.folder.parents)
-    project = next((folder for folder in folders if (folder / PROJECT_FILE).is_file()), None)
+    project = own_projects.around(request.folder)
     if project is None:
         return
     environment.setdefault("PULUMI_SKIP_UPDATE_CHECK", "true")
@@ -71,7 +88,7 @@ def set_defaults(cli: Path, arguments: Sequence[str], environment: MutableMappin
         environment["PULUMI_BACKEND_URL"] = backend
     stack_file = read_yaml_strings(project / file_name(stack))
     stack_environment = configuration(settings, stack_file).get("environment") if stack else None
-    levels = project / "policies" / f"{stack_environment}.json"
+    levels = project / "policies" / f"{stack_environment or short_name(stack)}.json"
     own_pack = (levels.parent / "PulumiPolicy.yaml").is_file()
     if own_pack and _PACK not in environment and "--policy-pack" not in " ".join(arguments):
         environment[_PACK] = str(levels.parent)

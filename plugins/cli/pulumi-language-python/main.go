@@ -145,6 +145,9 @@ func (h *host) GetRequiredPackages(
 			})
 		}
 	}
+	if lacksEnvironment(request.Info) {
+		return answer, nil // `pulumi install` may be about to create it
+	}
 	return answer, h.begin(request.Info, packages)
 }
 
@@ -152,6 +155,9 @@ func (h *host) GetRequiredPackages(
 func (h *host) begin(info *pulumirpc.ProgramInfo, packages []string) (err error) {
 	if h.program != nil {
 		return nil
+	}
+	if lacksEnvironment(info) {
+		return fmt.Errorf("the virtual environment %s does not exist: run `pulumi install`", environment(info))
 	}
 	h.program = h.python(h.cancelled, info, append([]string{"-u", "-c", beginning}, packages...)...)
 	h.program.Stdout, h.program.Stderr = os.Stdout, os.Stderr
@@ -225,11 +231,73 @@ func (h *host) RunPlugin(
 	})
 }
 
-// InstallDependencies leaves the virtual environment to whoever made it.
+// InstallDependencies creates the virtual environment if it is missing, and installs the requirements into it.
 func (h *host) InstallDependencies(
-	*pulumirpc.InstallDependenciesRequest, grpc.ServerStreamingServer[pulumirpc.InstallDependenciesResponse],
+	request *pulumirpc.InstallDependenciesRequest, stream grpc.ServerStreamingServer[pulumirpc.InstallDependenciesResponse],
 ) error {
+	commands, err := installation(request.Info)
+	if err != nil {
+		return err
+	}
+	closer, out, complaints, err := rpcutil.MakeInstallDependenciesStreams(stream, false)
+	if err != nil {
+		return err
+	}
+	defer closer.Close()
+	for _, words := range commands {
+		call := exec.CommandContext(stream.Context(), words[0], words[1:]...)
+		call.Dir = request.Info.ProgramDirectory
+		call.Env = append(os.Environ(), "UV_PROJECT_ENVIRONMENT="+environment(request.Info))
+		call.Stdout, call.Stderr = out, complaints
+		if err := call.Run(); err != nil {
+			return fmt.Errorf("`%s` failed: %w", strings.Join(words, " "), err)
+		}
+	}
 	return nil
+}
+
+// installation lists the commands that install the requirements of a program or plugin.
+func installation(info *pulumirpc.ProgramInfo) (commands [][]string, err error) {
+	switch toolchain := option(info, "toolchain"); {
+	case toolchain == "uv" && projectFile(info, "pyproject.toml") != "":
+		return [][]string{{"uv", "sync", "--inexact"}}, nil
+	case toolchain != "" && toolchain != "pip" && toolchain != "uv":
+		return nil, fmt.Errorf("this CLI installs with pip or uv, not with %s: run that tool yourself", toolchain)
+	}
+	folder, requirements := environment(info), projectFile(info, "requirements.txt")
+	if folder == "" && requirements != "" {
+		return nil, errors.New("the project names no virtual environment: set runtime.options.virtualenv to .venv")
+	}
+	python := filepath.Join(folder, "bin", "python")
+	if lacksEnvironment(info) {
+		commands = append(commands, []string{"python3", "-m", "venv", folder})
+	} else if pip, _ := filepath.Glob(filepath.Join(sitePackages(info), "pip")); pip == nil && requirements != "" {
+		commands = append(commands, []string{python, "-m", "ensurepip"}) // uv leaves pip out
+	}
+	if requirements != "" {
+		commands = append(commands, []string{python, "-m", "pip", "install", "-r", requirements})
+	}
+	return commands, nil
+}
+
+// projectFile finds a file beside the program or beside its Pulumi.yaml; empty if there is none.
+func projectFile(info *pulumirpc.ProgramInfo, name string) string {
+	for _, folder := range []string{info.ProgramDirectory, info.RootDirectory} {
+		if _, err := os.Stat(filepath.Join(folder, name)); err == nil {
+			return filepath.Join(folder, name)
+		}
+	}
+	return ""
+}
+
+// lacksEnvironment reports whether a program or plugin names a virtual environment that does not exist.
+func lacksEnvironment(info *pulumirpc.ProgramInfo) bool {
+	_, err := os.Stat(filepath.Join(environment(info), "bin", "python"))
+	return environment(info) != "" && err != nil
+}
+
+func option(info *pulumirpc.ProgramInfo, name string) string {
+	return info.GetOptions().GetFields()[name].GetStringValue()
 }
 
 func (h *host) About(ctx context.Context, request *pulumirpc.AboutRequest) (*pulumirpc.AboutResponse, error) {
@@ -255,7 +323,10 @@ func (h *host) GetProgramDependencies(
 
 // environment is the virtual environment of a program or plugin; empty if it names none.
 func environment(info *pulumirpc.ProgramInfo) string {
-	named := info.GetOptions().GetFields()["virtualenv"].GetStringValue()
+	named := option(info, "virtualenv")
+	if named == "" && option(info, "toolchain") == "uv" {
+		named = ".venv"
+	}
 	if named == "" || filepath.IsAbs(named) {
 		return named
 	}

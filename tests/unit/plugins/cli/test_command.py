@@ -217,3 +217,34 @@ def test_production_is_recognized_however_its_key_is_written(project, tmp_path, 
 )
 def test_plugins_preview_no_creation_for_a_plan(project, tmp_path, line, is_disabled):
     assert ("PULUMI_DISABLE_PROVIDER_PREVIEW" in defaults(tmp_path, *line.split())) is is_disabled
+
+
+def test_a_stack_without_an_environment_gets_the_levels_of_its_name(project, tmp_path):
+    (project / "Pulumi.prod.yaml").unlink()
+
+    assert defaults(tmp_path, "up", "--stack", "prod")[LEVELS] == str(project / "policies" / "prod.json")
+
+
+@pytest.mark.parametrize(
+    ("file", "text", "is_ours"),
+    [
+        ("other.py", "import pulumi_aws", False),
+        ("Pulumi.yaml", "name: site\nruntime: nodejs", False),
+        ("parts/kafka.py", "from messaging.components import Stream", True),
+        ("requirements.txt", "iot-platform-messaging==1", True),
+        (".pulumi/stacks/site/dev.json", "{}", True),
+    ],
+)
+def test_only_a_project_that_uses_the_package_gets_defaults(tmp_path, monkeypatch, file, text, is_ours):
+    (tmp_path / "Pulumi.yaml").write_text("name: site\nruntime: python")
+    (tmp_path / "__main__.py").touch()
+    (tmp_path / file).parent.mkdir(parents=True, exist_ok=True)
+    (tmp_path / file).write_text(text)
+    given = {"PULUMI_HOME": str(tmp_path / "home")}
+    environment = dict(given)
+
+    with monkeypatch.context() as patch:
+        patch.setattr("os.environ", environment)
+        command._prepare(tmp_path / "cli", ["-C", str(tmp_path), "stack", "init", "dev"])
+
+    assert (environment != given) == is_ours

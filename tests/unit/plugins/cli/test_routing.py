@@ -150,3 +150,12 @@ def test_ignored_state_in_the_checkout_is_named_in_a_notice(checkout, capsys):
 
     assert not checkout.keeps("prod")
     assert "prod.json" in capsys.readouterr().err
+
+
+def test_an_access_token_chooses_the_cloud_but_moves_no_state(checkout, monkeypatch):
+    monkeypatch.setenv("PULUMI_ACCESS_TOKEN", "made-up")
+    checkout.has("prod")
+    checkout.shared_answers(1)
+
+    assert checkout.keeps("prod")
+    assert not checkout.is_used_by("stack", "select", "--create", "staging")
