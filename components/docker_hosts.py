@@ -14,7 +14,7 @@ from components.container import ServiceArgs, volume
 from components.dynamic.engine_guard import EngineGuard
 from components.dynamic.host_images import HostImages
 from components.dynamic.host_names import HostNames
-from components.dynamic.preflight import CHECKED_WITH, Preflight
+from components.dynamic.preflight import ADVISES, CHECKED_WITH, Preflight
 from components.dynamic.provider import FROM_SITE, PREVIEWING, TO_BUILD
 from components.plan import hosts_file
 from components.plan.blueprint import label_list
@@ -160,6 +160,8 @@ def _preflight_inputs(plan: PlatformPlan, host: Host) -> dict[str, Any]:
         claim(plan, other) | {"images": images(plan, other), "probe": probe} for other in settings.hosts
     )
     this_run = {PREVIEWING: pulumi.runtime.is_dry_run(), FROM_SITE: dict(settings.from_site)}
+    if this_run[PREVIEWING] and settings.deployment.durable and plan.nodes:
+        first[ADVISES] = True
     if settings.overrides:
         first["overrides"] = settings.overrides
     if python := settings.images.python:

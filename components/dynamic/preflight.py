@@ -43,6 +43,8 @@ from messaging.texts.text import short_list
 
 CHECKED_WITH = "checkedWith"
 """An input of the other hosts: the host whose preflight checks them."""
+ADVISES = "advises"
+"""A check-only input: whether this is a preview of production's own brokers."""
 _PROBED = ("dockerHost", "published", "volumes", "folders", "reached", "address")
 """The parts of a claim that need a probe container on a remote host."""
 _PULLS = 8
@@ -93,7 +95,7 @@ class PreflightProvider(EmptyProvider):
     """Inspects the hosts in its check and in a refresh."""
 
     id_format = "{project}-{stack}"
-    check_only = (PREVIEWING, FROM_SITE, TO_BUILD, "overrides", docker_drift.DECLARED)
+    check_only = (PREVIEWING, ADVISES, FROM_SITE, TO_BUILD, "overrides", docker_drift.DECLARED)
 
     def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
         """Return what the hosts lack, and fill in their engines' ids."""
@@ -142,6 +144,7 @@ class PreflightProvider(EmptyProvider):
                 notify(host.prefixed(f"{facts}. Nothing can be checked or changed there"))
             else:
                 faults.append(host.prefixed(str(facts)))
+        _advise_live_restore(seen if news.get(ADVISES) else [])
         if len(hosts) > 1:
             faults += _faults_between(seen)
         if not faults and len(seen) == len(hosts) and all(_is_as_before(*pair) for pair in seen):
@@ -174,6 +177,15 @@ def _report_stopped(props: Mapping[str, Any]) -> None:
         notify(
             f"stopped, gone or off the network: {short_list(stopped)}. If the refresh fails because of "
             f"that, run `messaging repair --stack {props['stack']}` first"
+        )
+
+
+def _advise_live_restore(seen: list[tuple[_Host, HostFacts]]) -> None:
+    if names := [host.name for host, facts in seen if facts.lacks_live_restore]:
+        where = ", ".join(f"host {name}" if name else "the Docker host" for name in names)
+        notify(
+            f"live-restore is off on {where}: each restart or upgrade of Docker stops all containers there. "
+            'Set "live-restore": true in /etc/docker/daemon.json, and reload Docker'
         )
 
 

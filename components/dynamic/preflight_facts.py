@@ -94,6 +94,9 @@ def observe(
     return HostFacts(
         engine=str(information.get("ID", "")),
         address=address,
+        # Podman, which names its Buildah, has no daemon that containers depend on.
+        lacks_live_restore=information.get("LiveRestoreEnabled") is False
+        and "BuildahVersion" not in information,
         labels={
             (kind, name): item.get("Labels") or {}
             for kind, items in named.items()

@@ -76,6 +76,8 @@ class HostFacts:
     """Whether the host has the image that :mod:`components.dynamic.preflight_probe` runs."""
     unseen: str = ""
     """Why the probe failed."""
+    lacks_live_restore: bool = False
+    """Whether a restart of the engine stops its containers."""
 
 
 def claim(plan: PlatformPlan, host: Host | None = None) -> dict[str, Any]:

@@ -4,6 +4,7 @@ import pulumi
 
 from components import deployed_changes, deployed_comparison, recovery
 from components.moves import tracker
+from components.plan import production_advice
 from components.runtime import passphrase, program_end
 from components.wiring import existing, own_cluster
 from components.wiring.parts import WHOLE_STACK, Parts, Scope
@@ -11,6 +12,7 @@ from messaging.config.image_settings import release_warning
 from messaging.config.settings import Settings
 from messaging.conventions import tokens
 from messaging.streams.model import Catalogue
+from messaging.texts.phrases import for_platform
 
 
 def declare(settings: Settings, catalogue: Catalogue, scope: Scope = WHOLE_STACK) -> Parts:
@@ -24,6 +26,8 @@ def declare(settings: Settings, catalogue: Catalogue, scope: Scope = WHOLE_STACK
     passphrase.warn_if_empty()
     if warning := release_warning(settings.images, settings.owner.stack, are_arguments=scope.is_user_program):
         pulumi.log.warn(warning)
+    for advice in production_advice.warnings(settings) if pulumi.runtime.is_dry_run() else ():
+        pulumi.log.warn(for_platform(advice) if scope.is_user_program else advice)
     if settings.existing:
         parts = existing.declare(settings, settings.existing, catalogue, scope)
     else:

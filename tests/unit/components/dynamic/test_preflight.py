@@ -249,3 +249,15 @@ def test_unreachable_host_fails_an_update_only_if_its_claim_changes(monkeypatch,
     assert "host b: nobody answers" in capsys.readouterr().out
     (failure,) = checked(three_hosts | {"previewing": False}).failures
     assert "host b: nobody answers" in failure.reason
+
+
+@pytest.mark.parametrize(("advises", "lacks"), [(True, True), (True, False), (False, True)])
+def test_production_gets_advice_for_an_engine_without_live_restore(
+    monkeypatch, inputs, capsys, advises, lacks
+):
+    set_facts(monkeypatch, replace(ROOMY, lacks_live_restore=lacks))
+
+    result = PreflightProvider().check({}, inputs | {"previewing": True, "advises": advises})
+
+    assert (result.failures, "advises" in result.inputs) == ([], False)
+    assert ("live-restore is off" in capsys.readouterr().out) == (advises and lacks)
