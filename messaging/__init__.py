@@ -6,11 +6,11 @@ In a checkout, ``messaging.components`` is the same module as ``components``, so
 import sys
 from collections.abc import Sequence
 from importlib import import_module
-from importlib.machinery import ModuleSpec
+from importlib.machinery import ModuleSpec, PathFinder
 from pathlib import Path
 from types import ModuleType
 
-_FOLDERS = ("components", "host", "images", "plugins")
+_FOLDERS = ("components", "guardrails", "host", "images", "plugins")
 
 
 class _Checkout:
@@ -19,6 +19,8 @@ class _Checkout:
     @classmethod
     def find_spec(cls, name: str, _path: Sequence[str] | None, _target: object = None) -> ModuleSpec | None:
         """A specification for modules of these folders; programs keep their own names."""
+        if name == "guardrails":  # a pack that is running has its own copy on the path
+            return PathFinder.find_spec(name, [*sys.path, str(DATA / "policies")])
         package, *inner = name.split(".")
         is_ours = package == __name__ and inner and inner[0] in _FOLDERS and inner[-1] != "__main__"
         return ModuleSpec(name, cls, is_package=True) if is_ours else None  # type: ignore[arg-type]

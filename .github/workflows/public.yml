@@ -13,6 +13,7 @@ on:
       - images/registry.yaml
       - messaging/languages/**
       - messaging/backup/restore/schemas.py
+      - messaging/operations/ci/**
       - messaging/registry/**
       - requirements.lock
       - tests/system/schemas/test_registry_contract.py

@@ -60,7 +60,10 @@ class _All(Commands):
         "tool": "kafka_tools",
         "docs": "schemas",
         "preview-report": "preview_report",
+        "ci": "ci",
         "new": "new",
+        "copy-policies": "new",
+        "remove-streams": "remove_streams",
         "ready": "new",
     }
     """In the order of the help page."""

@@ -49,14 +49,20 @@ def is_confluent_registry(image: str) -> bool:
     return image.rpartition("/")[2].startswith("cp-schema-registry")
 
 
-def read_images(
-    section: Section, sources: Sources, source: str, built: Section, roles: Sequence[str]
-) -> dict[str, str]:
-    """Read ``images``: for each role, the image that the stack names, or else the source's."""
+def built_by_role(built: Section) -> dict[str, str]:
+    """Return the image for each role, from the images in the site file."""
     offered = dict.fromkeys(keys.BUILT_TOGETHER, built["monitoring"])
     offered |= {role: image for role, image in built.items() if image}
     # The site file names neither: earlier releases, which may share that file, refuse unknown keys.
     offered[keys.SERVICES] = offered[keys.MOSQUITTO] = built[CONSOLE].replace("/console:", "/services:")
+    return offered
+
+
+def read_images(
+    section: Section, sources: Sources, source: str, built: Section, roles: Sequence[str]
+) -> dict[str, str]:
+    """Read ``images``: for each role, the image that the stack names, or else the source's."""
+    offered = built_by_role(built)
     file = SITE_FILE
     advice = "`MESSAGING_IMAGE_SOURCE=local messaging ready` builds all"
     if source == REGISTRY:

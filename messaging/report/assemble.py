@@ -102,13 +102,16 @@ def _compared(branch: Preview, base: Path | None, name: str) -> ChangeReview:
 
 
 def file_cautions(before: Path, after: Path, stack_file: str, *, secrets: bool) -> list[Caution]:
-    """Return cautions for changes that no plan shows: to policies, the environment and secrets."""
+    """Return cautions for changes that no plan shows: to policies, the environment, packages and secrets."""
     cautions = [Caution(policy, "policies change") for policy in sources.policies(before, after)]
     files = before / stack_file, after / stack_file
     old, new = map(sources.environment, files)
     if old and old != new:
         text = f"The environment, which decides every level, changes from {old} to {new or 'nothing'}."
         cautions.append(Caution(text, "environment changes"))
+    for name in sources.changed_requirements(before, after) if secrets else ():
+        text = f"{name} changes. Both plans use the installed packages, so an upgrade's effect is not shown."
+        cautions.append(Caution(text, "packages change"))
     for key in sources.changed_secrets(*files) if secrets else ():
         text = f"The secret {key} is another one, or was encrypted anew; values are not compared."
         cautions.append(Caution(text, "a secret changes"))

@@ -70,11 +70,11 @@ def _changed_outside(preview: Preview, faults: Sequence[HealthFinding]) -> list[
     """Each changed resource and setting once, with the declared and the live value."""
     rows = [(_resource(step), "it is gone" if step.gone else _differing(step)) for step in preview.drift]
     settings = by_hand.settings(preview.messages)
-    rows += [(item.owner, f"{_code(item.name)}: {_pair(item.declared, item.actual)}") for item in settings]
+    rows += [(item.owner, _setting(item.name, item.declared, item.actual)) for item in settings]
     named = {item.name for item in settings} | {step.name for step in preview.drift}
     named |= {step.new.get("subject", "") for step in preview.drift}
     return rows + [
-        (_code(fault.subject), f"{_code(str(change['name']))}: {_pair(change['declared'], change['actual'])}")
+        (_code(fault.subject), _setting(str(change["name"]), change["declared"], change["actual"]))
         for fault in faults
         if (change := fault.change) and named.isdisjoint((change["name"], fault.subject))
     ]
@@ -184,10 +184,24 @@ def _differing(step: Step) -> str:
     paths = [
         difference for key in order for difference in differences(step.old.get(key), step.new.get(key), key)
     ]
-    lines = [f"{_code(path)}: {_pair(old, new)}" for path, old, new in paths[:_PATHS]]
+    lines = [_setting(path, old, new) for path, old, new in paths[:_PATHS]]
     lines += [f"and {len(paths) - _PATHS} more"] if len(paths) > _PATHS else []
     unnamed = "the brokers' live settings" if step.type == tokens.CLUSTER_SETTINGS else "its outputs"
     return "<br>".join(lines) or ", ".join(map(_code, step.changed[:_PATHS])) or unnamed
+
+
+def _setting(name: str, old: Any, new: Any) -> str:
+    """A name with both values. Milliseconds are written as the catalogue writes durations."""
+    if name.endswith((".ms", "_MS")):
+        return f"{_code(name)}: {_pair(_duration(old), _duration(new))}"
+    return f"{_code(name)}: {_pair(old, new)}"
+
+
+def _duration(value: Any) -> Any:
+    if not re.fullmatch(r"[1-9]\d{0,18}", str(value)):
+        return value
+    units = {"d": 86_400_000, "h": 3_600_000, "m": 60_000, "s": 1000, "ms": 1}
+    return next(f"{int(value) // length}{unit}" for unit, length in units.items() if not int(value) % length)
 
 
 def _pair(old: Any, new: Any) -> str:

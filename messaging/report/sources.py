@@ -69,6 +69,14 @@ def changed_secrets(before: Path, after: Path) -> list[str]:
     return sorted(key for key in {*old, *new} if old.get(key) != new.get(key))
 
 
+def changed_requirements(before: Path, after: Path) -> list[str]:
+    """Names of the changed files that choose a project's release of the platform."""
+    pairs = [(before / name, after / name) for name in ("requirements.txt", "uv.lock", "poetry.lock")]
+    return [
+        new.name for old, new in pairs if old.is_file() and new.is_file() and _content(old) != _content(new)
+    ]
+
+
 def _pack(project: Path) -> dict[str, str]:
     """The contents of all files of the policies, by name."""
     files = [file for kind in ("*.py", "*.json", "*.yaml") for file in (project / "policies").rglob(kind)]

@@ -75,6 +75,8 @@ CHANGING = {
         "found --owner shop --write --brokers localhost:9092", "found", before="messaging topic create found"
     ),
     "topic release": Change("notifications", "notifications", asks=True),
+    "copy-policies": Change(names="already", is_idle=True),
+    "remove-streams": Change("user-activity", "user-activity.avsc", asks=True, needs_yes=True),
 }
 
 READING = {
@@ -101,6 +103,8 @@ READING = {
     "doctor": "",
     "endpoints": "",
     "client-config": "--for env",
+    "ci preview": "HEAD",
+    "ci drift": "",
     "preview-report": """- <<< '{"summaryEvent": {"resourceChanges": {}}}'""",
 }
 """The arguments of the commands that change nothing."""

@@ -14,6 +14,7 @@ from tests.support import harness
 
 NO_ENGINE = "unix:///nowhere/docker.sock"
 _BLOCK = re.compile(r"(?ms)^ *```yaml\n(.*?)^ *```|^cat >>? schemas/streams\.yaml <<'END'\n(.*?)^END")
+_RECOMMENDED = harness.ROOT / "examples" / "production" / "Pulumi.prod.yaml"
 _SECTIONS = {"streams", "topics", "types", "deleted", "services"}
 
 
@@ -41,6 +42,8 @@ def examples():
     collected = []
     for page in sorted([*harness.ROOT.glob("*.md"), *harness.ROOT.glob("docs/*.md")]):
         for number, (block, appended) in enumerate(_BLOCK.findall(page.read_text()), 1):
+            if block == _RECOMMENDED.read_text():
+                continue  # it needs a store: tests/system/hosts/test_going_live.py deploys it
             text = re.sub(r"bindAddress: 10\.0\.0\.\d+", "bindAddress: 0.0.0.0", block or appended)
             document = yaml.safe_load(textwrap.dedent(text).replace("10.0.0.", "127.0.0.1"))
             name = f"{page.stem}-{number}"

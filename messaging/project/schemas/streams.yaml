@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=streams.schema.json
 # The streams of this platform. Each entry becomes a topic, four dead letter queues and the subjects of its schemas.
-# These two are examples: change them or replace them before the first `pulumi up`.
+# These two are examples: change them, or add your own and run `messaging remove-streams sensor-data device-states`.
 streams:
   sensor-data:
     owner: telemetry

@@ -40,7 +40,7 @@ def test_comment_shows_verdict_baseline_and_changed_values():
         "",
         "Compared with the state.",
     ]
-    assert "| dynamic | Topic `metrics-topic` | `config.retention.ms`: `1000` → `2000` |" in text
+    assert "| dynamic | Topic `metrics-topic` | `config.retention.ms`: `1s` → `2s` |" in text
     assert "### Policies: no violation" in text
     assert "### Schemas: unchanged" in text
 
