@@ -38,7 +38,6 @@ _INTERRUPTED = 130
 
 def main() -> NoReturn:
     """Replaces this process with the CLI, unless the command would get past a guard."""
-    context.follow(os.environ)
     try:
         cli = find.chosen(os.environ) or provide.provide(os.environ)
         arguments = _prepare(cli, sys.argv[1:])
@@ -56,6 +55,7 @@ def _prepare(cli: Path, arguments: Sequence[str]) -> Sequence[str]:
     project = own_projects.around(read(arguments, os.environ).folder)
     if project and not own_projects.uses_package(project):
         return arguments
+    context.follow(os.environ)
     set_defaults(cli, arguments, os.environ)
     run = Invocation(cli, arguments, os.environ)
     docker_check.refuse_another(run)

@@ -129,8 +129,9 @@ class _Review:
 
         The exceptions are the change's own, because the report lists them.
         """
-        is_new = not (self._base / file_name(self._stack)).exists()
-        levels = self._levels(self._branch if is_new else self._base)
+        of_stack = (file_name(self._stack), f"{policy_copy.FOLDER}/{self._stack}.json")
+        is_known = any((self._base / name).exists() for name in of_stack)
+        levels = self._levels(self._base if is_known else self._branch)
         edits = sources.policies(self._base, self._branch)
         is_same = all(edit.startswith(sources.EXCEPTIONS) for edit in edits)
         if (is_same and levels == self._levels(self._branch)) or not policy_copy.has_pack(self._base):
