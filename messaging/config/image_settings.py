@@ -51,7 +51,7 @@ def is_confluent_registry(image: str) -> bool:
 
 def built_by_role(built: Section) -> dict[str, str]:
     """Return the image for each role, from the images in the site file."""
-    offered: dict[str, str] = dict.fromkeys(keys.BUILT_TOGETHER, built["monitoring"])
+    offered: dict[str, Any] = dict.fromkeys(keys.BUILT_TOGETHER, built["monitoring"])
     offered |= {role: image for role, image in built.items() if image}
     # The site file names neither: earlier releases, which may share that file, refuse unknown keys.
     offered[keys.SERVICES] = offered[keys.MOSQUITTO] = built[CONSOLE].replace("/console:", "/services:")
