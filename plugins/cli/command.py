@@ -101,6 +101,9 @@ def set_defaults(cli: Path, arguments: Sequence[str], environment: MutableMappin
         passphrase.drop_empty(environment)
     elif stack_environment is not None:
         passphrase.refuse_empty(short_name(stack), environment)
+    if request.command == "install" and find.STAND_INS.is_dir():
+        # Downloads are out of reach here, and a new environment's `pulumi` provides its own plugins.
+        environment.setdefault("PULUMI_OPTION_NO_PLUGINS", "true")
     _use_own_kafka_plugin(backends.home(environment), environment)
     _use_stand_ins(backends.home(environment), environment)
 

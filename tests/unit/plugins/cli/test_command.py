@@ -248,3 +248,10 @@ def test_only_a_project_that_uses_the_package_gets_defaults(tmp_path, monkeypatc
         command._prepare(tmp_path / "cli", ["-C", str(tmp_path), "stack", "init", "dev"])
 
     assert (environment != given) == is_ours
+
+
+def test_install_downloads_no_plugins_where_ours_stand_in(project, tmp_path):
+    assert "PULUMI_OPTION_NO_PLUGINS" not in defaults(tmp_path, "install")
+    find.STAND_INS.mkdir()
+
+    assert defaults(tmp_path, "install")["PULUMI_OPTION_NO_PLUGINS"] == "true"
