@@ -187,7 +187,9 @@ class Machine:
         """Fails with the end of the engine's log, which is removed with the machine."""
         answers = Daemon(socket=self.folder / "docker.sock").answers
         try:
-            harness.wait_for(lambda: dockerd.poll() is not None or answers(), "the engine answers", START_SECONDS)
+            harness.wait_for(
+                lambda: dockerd.poll() is not None or answers(), "the engine answers", START_SECONDS
+            )
             assert dockerd.poll() is None, "the engine has ended"
         except AssertionError as error:
             error.add_note((self.folder / "log").read_text(errors="replace")[-6000:])
