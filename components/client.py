@@ -20,6 +20,7 @@ from messaging.security import teams
 from messaging.security.client_files import with_files
 from messaging.streams import rights
 from messaging.streams.arguments import unknown_arguments
+from messaging.streams.managed_topics import name_advice, underscore_advice
 from messaging.streams.model import ServiceRights
 from messaging.streams.service_rights import GROUP, GROUPS, PREFIX, PREFIXES, RIGHTS
 from messaging.texts.text import shown
@@ -195,7 +196,8 @@ def _name_faults(service: object, declarations: Declarations, used: Mapping[str,
     label = declarations.label
     if not isinstance(service, str) or not SERVICE_RULE.fullmatch(service):
         given = "an Output" if isinstance(service, pulumi.Output) else shown(service)
-        yield f"name is {given}. It must be a service's name, such as sensor-gateway"
+        advice = name_advice(manages=bool(used["manage"]))
+        yield f"name is {given}. It must be a service's name, such as sensor-gateway{advice}"
     elif logins is not None and service not in logins:
         yield (
             f"name is {service}, which has no login. Add it to services of {label}, which has: "
@@ -217,7 +219,9 @@ def _manage_faults(prefixes: object, declarations: Declarations) -> Iterator[str
         yield 'manage must be a list of plain prefixes, such as ["counter-*"] for the service counter'
     else:
         wrong = (prefix for prefix in prefixes if not PREFIX.fullmatch(prefix))
-        yield from (f"manage has {shown(prefix)}. It takes {PREFIXES}" for prefix in wrong)
+        yield from (
+            f"manage has {shown(prefix)}. It takes {PREFIXES}{underscore_advice(prefix)}" for prefix in wrong
+        )
 
 
 def _group_faults(groups: object, used: Mapping[str, Any], declarations: Declarations) -> Iterator[str]:

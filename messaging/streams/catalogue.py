@@ -12,7 +12,7 @@ from typing import Any
 from messaging.config.fields import Fault, Fields
 from messaging.config.rules import read
 from messaging.errors import MessagingError
-from messaging.streams import mqtt, schema_paths
+from messaging.streams import managed_topics, mqtt, schema_paths
 from messaging.streams.catalogue_entries import EntryReader
 from messaging.streams.catalogue_keys import CATALOGUE
 from messaging.streams.catalogue_names import entries_with_paths, name_faults
@@ -160,7 +160,7 @@ class CatalogueReader(EntryReader, VersionReader):
 
 
 def _advice(fault: Fault, document: Any) -> str:
-    """What to add to the refusal of a schema's path."""
+    """What to add to the refusal of a schema's path, a service's name or a prefix."""
     match fault.path:
         case ("types", file):
             return schema_paths.advice(file, is_key=False) if fault.problem.startswith("is no ") else ""
@@ -168,4 +168,14 @@ def _advice(fault: Fault, document: Any) -> str:
             given = {str(key): entry for key, entry in document["streams"].items()}[name][part]
             advice = schema_paths.advice(given, is_key=part == "key")
             return advice or (_WITHOUT_SCHEMA if part == "value" else "")
+        case ("services", name) if fault.problem.startswith("is no name"):
+            return managed_topics.name_advice(manages=bool(_manage(document, name)))
+        case ("services", name, "manage", *_):
+            return managed_topics.underscore_advice(_manage(document, name))
     return ""
+
+
+def _manage(document: Any, service: object) -> object:
+    """A service's `manage` as it is written."""
+    entry = document["services"].get(service)
+    return entry.get("manage") if isinstance(entry, dict) else None

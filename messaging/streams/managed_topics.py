@@ -9,6 +9,34 @@ from collections.abc import Collection, Iterable, Iterator
 from messaging.streams.model import ServiceRights, StreamEntry
 from messaging.texts.text import short_list
 
+_NEW_ID = (
+    "Offsets and state do not follow a new application.id: "
+    "`messaging group reset-offsets NEW --to-group OLD --execute` copies the offsets"
+)
+_OWN_ACLS = (
+    "For topics that must keep their names, give the rights with your own kafka.Acl resources or with "
+    "`messaging tool kafka-acls`"
+)
+_WORDS = ("app", "streams", "internal", *(f"app{number}" for number in range(2, 10)))
+
+
+def name_advice(*, manages: bool) -> str:
+    """What to add to the refusal of a service's name."""
+    rule = ". A name has up to 63 of a-z, 0-9 and -, and begins with a letter"
+    if not manages:
+        return rule
+    return (
+        f"{rule}. In Kafka Streams, set application.id to that name, or begin it with the name and a dash. "
+        f"{_NEW_ID}. {_OWN_ACLS}"
+    )
+
+
+def underscore_advice(prefixes: object) -> str:
+    """What to add to the refusal of a prefix, or a list of them, if one looks like an internal topic's."""
+    given = prefixes if isinstance(prefixes, list) else [prefixes]
+    is_internal = any(isinstance(prefix, str) and prefix.startswith("_") for prefix in given)
+    return f". {_OWN_ACLS}" if is_internal else ""
+
 
 def prefix_faults(
     service: ServiceRights, streams: Iterable[StreamEntry], services: Collection[ServiceRights]
@@ -19,13 +47,23 @@ def prefix_faults(
     others = [other for other in services if other.name != service.name]
     for prefix in service.manage:
         if not prefix.startswith(own):
-            yield f"has {prefix}. A prefix must begin with the service's name and a dash, such as {own}*"
+            problem = f"has {prefix}. A prefix must begin with the service's name and a dash"
         elif reasons := [*_declared(prefix, topics), *_of_others(prefix, own, others)]:
-            yield (
+            problem = (
                 f"has {prefix}, so {service.name} could delete {' and '.join(sorted(set(reasons)))}. Use a "
-                f"prefix that only its own topics have, such as {own}app-* with application.id={own}app, or "
-                "choose another name"
+                "prefix that only its own topics have"
             )
+        else:
+            continue
+        yield f"{problem}{_suggestion(own, topics, others)}. {_NEW_ID}. {_OWN_ACLS}"
+
+
+def _suggestion(own: str, topics: Collection[str], others: Collection[ServiceRights]) -> str:
+    """Names a prefix that would be accepted."""
+    for prefix in (f"{own}*", *(f"{own}{word}-*" for word in _WORDS)):
+        if not any((*_declared(prefix, topics), *_of_others(prefix, own, others))):
+            return f", such as {prefix} with application.id={prefix.removesuffix('-*')}"
+    return ". Choose another name for the service"
 
 
 def _declared(prefix: str, topics: Iterable[str]) -> Iterator[str]:

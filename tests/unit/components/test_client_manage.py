@@ -81,3 +81,11 @@ def test_a_teams_client_cannot_manage_topics():
 
     with pytest.raises(pulumi.RunError, match="manage is not for teams"):
         run(lambda: manager(SharedPlatform("kafka", access)))
+
+
+@pytest.mark.parametrize(
+    ("name", "prefix", "words"), [("a.b", "a.b-*", "set application.id"), ("ksql", "_ksql*", "kafka-acls")]
+)
+def test_names_that_an_application_brings_are_refused_with_a_way_on(engine, name, prefix, words):
+    with pytest.raises(pulumi.RunError, match=words):
+        engine.run(lambda: Client(name, platform=KafkaPlatform("shop", environment="dev"), manage=[prefix]))

@@ -1,9 +1,11 @@
 """`manage` in the catalogue's `services`."""
 
+import json
+
 import pytest
 
 from messaging.streams import catalogue, rights
-from tests.unit.streams.catalogues import refusal
+from tests.unit.streams.catalogues import ENTRY, refusal
 from tests.unit.streams.test_service_rights import granted, write
 
 APP = {"app": {"manage": ["app-*"]}}
@@ -60,3 +62,30 @@ def test_the_advised_longer_prefix_fits_beside_streams_longer_names_and_readers(
     write(folder, others | {"sensor": {"manage": ["sensor-app-*"]}})
 
     assert len(catalogue.load(folder).services) == 3
+
+
+@pytest.mark.parametrize(
+    ("services", "words"),
+    [
+        ({"a.b._c": {"manage": ["a.b._c-*"]}}, ("a-z, 0-9 and -", "application.id", "--to-group")),
+        ({"ksql": {"manage": ["_confluent-ksql-default_*"]}}, ("kafka.Acl", "tool kafka-acls")),
+    ],
+)
+def test_names_that_an_application_brings_are_refused_with_a_way_on(folder, services, words):
+    write(folder, services)
+
+    message = refusal(folder)
+
+    assert all(word in message for word in words), message
+
+
+def test_the_advised_prefix_is_free(folder):
+    def declare(prefix):
+        document = {"streams": {"counter-app-out": ENTRY}, "services": {"counter": {"manage": [prefix]}}}
+        (folder / catalogue.FILE).write_text(json.dumps(document))
+
+    declare("counter-app-*")
+    assert "counter-streams-* with application.id=counter-streams. Offsets and state" in refusal(folder)
+
+    declare("counter-streams-*")
+    assert catalogue.load(folder).services
