@@ -3,6 +3,7 @@
 It never adds a name to `deleted`, so a preview still refuses to delete a deployed stream.
 """
 
+import re
 import shutil
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import suppress
@@ -17,6 +18,9 @@ from messaging.streams import catalogue, schema_history, schema_paths, unnamed_f
 from messaging.texts.documents import read_yaml_with_lines
 
 _PARTS = ("key", "value")
+_EXAMPLES = frozenset({"sensor-data", "device-states"})
+_ABOUT_EXAMPLES = re.compile(r"(?m)^# These two are examples: .*\n")
+"""A new project's comment, which is wrong once either example is gone."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,6 +65,8 @@ def plan(folder: Path, names: Collection[str]) -> Removal:
     files = set(_files(entries)).intersection(unnamed_files.all_files(folder)) - used
     subjects = {f"{name}-{part}" for name in names for part in _PARTS}.intersection(recorded)
     text = _without(text_in(folder / catalogue.FILE), streams.keys() & names, {**document, "streams": kept})
+    if _EXAMPLES.intersection(names):
+        text = _ABOUT_EXAMPLES.sub("", text)
     removal = Removal(text, (*sorted(files), *map(schema_history.folder_of, sorted(subjects))))
     with TemporaryDirectory() as scratch:
         copy = Path(scratch, folder.name)

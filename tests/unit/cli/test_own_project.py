@@ -67,7 +67,9 @@ def test_remove_streams_keeps_comments_and_allows_no_deletion_in_kafka(schemas):
 
     assert run("remove-streams", "device-states", "--yes").exit_code == 0
 
-    assert (schemas / "streams.yaml").read_text() == before.partition("\n  device-states:")[0]
+    lines = before.partition("\n  device-states:")[0].splitlines(keepends=True)
+    kept = "".join(line for line in lines if "remove-streams" not in line)
+    assert (schemas / "streams.yaml").read_text() == kept
     assert [*schemas.rglob("device-states*")] == []
     assert not catalogue.load(schemas).deleted
 
