@@ -36,6 +36,7 @@ def check() -> None:
     files = SchemaFiles(find_project())
     missing = list(files.unrecorded())
     files.log_unjudged(files.subjects)
+    rolled_back = files.warn_of_rollbacks(files.subjects)
     if options.output is Form.JSON:
         output.show_json({"subjects": list(files.subjects), "unrecorded": missing})
     if missing:
@@ -43,7 +44,9 @@ def check() -> None:
             f"not recorded yet: the schema of {', '.join(missing)}. Run: messaging schema record"
         )
     if options.output is not Form.JSON:
-        output.say(f"{len(files.subjects)} subjects are compatible with their versions, and recorded")
+        compatible = len(files.subjects) - len(rolled_back)
+        rest = f". Recorded as an incompatible rollback: {', '.join(rolled_back)}" if rolled_back else ""
+        output.say(f"{compatible} subjects are compatible with their versions, and recorded{rest}")
 
 
 @app.command()

@@ -7,7 +7,7 @@ from pathlib import Path
 from messaging import languages
 from messaging.errors import CommandError
 from messaging.registry.subject import Subject
-from messaging.streams import catalogue, schema_history, stream_docs
+from messaging.streams import catalogue, rollbacks, schema_history, stream_docs
 from messaging.texts.text import read_text
 
 log = logging.getLogger(__name__)
@@ -50,6 +50,7 @@ class SchemaFiles:
                 for remark in self._remarks(subject):
                     log.info("%s: %s", subject.file, remark)
         self.log_unjudged(files)
+        self.warn_of_rollbacks(files)
         return files
 
     def _remarks(self, subject: Subject) -> list[str]:
@@ -64,6 +65,18 @@ class SchemaFiles:
         for name in names:
             if changes := "; ".join(self.subjects[name].unjudged):
                 log.info("%s: not judged here: %s. The preview asks the registry", name, changes)
+
+    def warn_of_rollbacks(self, names: Collection[str]) -> list[str]:
+        """Warn of those subjects whose latest change is an incompatible rollback, and return them."""
+        found = []
+        for name in names:
+            subject = self.subjects[name]
+            recorded = schema_history.versions(self._folder, name)
+            earlier = recorded[:-1] if schema_history.is_recorded(subject, recorded) else recorded
+            if text := rollbacks.warning(subject, earlier):
+                log.warning("%s", text)
+                found.append(name)
+        return found
 
     def update_docs(self, *, dry_run: bool) -> tuple[list[str], list[str]]:
         """Write outdated pages and delete obsolete ones. Return the names of both."""

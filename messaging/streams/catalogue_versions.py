@@ -4,9 +4,9 @@ from collections.abc import Collection
 from dataclasses import replace
 
 from messaging.errors import SchemaError
-from messaging.languages.compatibility import Version, unjudged, violations
+from messaging.languages.compatibility import Version, unjudged
 from messaging.registry.subject import Subject
-from messaging.streams import schema_history, schema_paths
+from messaging.streams import rollbacks, schema_history, schema_paths
 from messaging.streams.catalogue_schemas import SchemaReader
 from messaging.streams.model import Catalogue
 
@@ -56,9 +56,7 @@ class VersionReader(SchemaReader):
             text, name = self._linked(subject.file, is_shared=subject.is_shared_type)
             subject.language.parse(text, self._known(subject.schema.kind), name)
             schema = subject.resolved_schema()
-            # as in a registry, an existing version is not checked again when the level changes
-            known = any(version.schema == schema for version in recorded)
-            reasons = [] if known else violations(subject.compatibility, schema, recorded)
+            reasons = rollbacks.breaches(subject.compatibility, schema, recorded)
             self._unjudged[subject.name] = (*unjudged(subject.compatibility, schema, recorded),)
         except SchemaError as error:
             self.faults |= {(subject.file, line, problem) for line, problem in error.faults}

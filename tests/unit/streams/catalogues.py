@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from copy import deepcopy
 from typing import TYPE_CHECKING, Any
 
@@ -49,3 +50,13 @@ def refusal(folder: Path) -> str:
     with pytest.raises(catalogue.CatalogueError) as refused:
         catalogue.load(folder)
     return str(refused.value)
+
+
+def evolve(folder: Path, recorded: list[Any], now: Any, level: str = "BACKWARD_TRANSITIVE") -> None:
+    """Writes a stream whose only field had the recorded types."""
+    (folder / "history/readings-value").mkdir(parents=True, exist_ok=True)
+    files = {f"history/readings-value/{number}.avsc": type_ for number, type_ in enumerate(recorded, 1)}
+    for name, type_ in (files | {"readings.avsc": now}).items():
+        schema = {"type": "record", "name": "Reading", "fields": [{"name": "a", "type": type_}]}
+        (folder / name).write_text(json.dumps(schema))
+    write(folder, {"readings": ENTRY | {"compatibility": level}})

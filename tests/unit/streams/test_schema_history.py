@@ -7,8 +7,9 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from messaging.operations.schema_files import SchemaFiles
 from messaging.streams import catalogue
-from tests.unit.streams.catalogues import ENTRY, refusal, write
+from tests.unit.streams.catalogues import ENTRY, evolve, refusal, write
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -66,3 +67,25 @@ def test_damaged_history_is_refused(folder: Path, damage: Any, words: str) -> No
     damage(folder / "history" / "readings-value")
 
     assert words in refusal(folder)
+
+
+def test_an_incompatible_rollback_is_recorded_with_a_warning(folder, caplog):
+    evolve(folder, ["int", ["int", "string"]], "int")
+
+    assert SchemaFiles(folder.parent).record([])
+
+    assert "goes back to version 1" in caplog.text
+    assert catalogue.load(folder).streams
+
+
+def test_a_rollback_accepts_no_break(folder):
+    recorded = ["int", ["int", "string"], "int"]
+    evolve(folder, recorded, "long")
+    assert "cannot read what version 2 wrote" in refusal(folder)
+
+    evolve(folder, recorded, ["long", "string"])
+    assert catalogue.load(folder).streams
+    evolve(folder, recorded, "long", "NONE")
+    assert SchemaFiles(folder.parent).record([])
+    evolve(folder, [*recorded, "long"], "double")
+    assert catalogue.load(folder).streams
