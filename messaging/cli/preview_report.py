@@ -56,6 +56,8 @@ def preview_report(
         assemble.add_base_violations(case, judged)
     if asked is not None:
         assemble.add_refusals(case, asked)
+    if before is not None:
+        assemble.add_schema_findings(case, before, after)
     case, faults = Redactor(os.environ).value((case, faults))
     if options.output is Form.JSON:
         show_json(assemble.as_json(case, drift=drift, faults=faults))

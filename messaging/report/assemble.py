@@ -6,7 +6,7 @@ from dataclasses import asdict, replace
 from pathlib import Path
 
 from messaging.conventions import tokens
-from messaging.report import by_hand, partitions, rights, sources
+from messaging.report import base_schemas, by_hand, partitions, rights, sources
 from messaging.report import changes as classes
 from messaging.report.changes import Caution, ChangeReview
 from messaging.report.drift import HealthFinding
@@ -113,7 +113,12 @@ def file_cautions(before: Path, after: Path, stack_file: str, *, secrets: bool) 
         text = f"{name} changes. Both plans use the installed packages, so an upgrade's effect is not shown."
         cautions.append(Caution(text, "packages change"))
     for key in sources.changed_secrets(*files) if secrets else ():
-        text = f"The secret {key} is another one, or was encrypted anew; values are not compared."
+        if key not in sources.secrets(files[0]):
+            text = f"The secret {key} is new."
+        elif key not in sources.secrets(files[1]):
+            text = f"The secret {key} is removed, or no longer encrypted."
+        else:
+            text = f"The secret {key} is another one, or was encrypted anew; values are not compared."
         cautions.append(Caution(text, "a secret changes"))
     return cautions
 
@@ -145,6 +150,18 @@ def add_refusals(case: ChangeReview, events: Path) -> None:
         text = f"The change could not be checked against the deployed stack: {fault}"
         case.cautions.append(Caution(text, "not checked against the deployed stack"))
     case.preview.messages += [message for message in added if message.severity != "error"]
+
+
+def add_schema_findings(case: ChangeReview, before: Path, after: Path) -> None:
+    """Add what the base's versions say about the change's schemas, unless these are deployed already."""
+    if case.preview.has_state and not any(change.step.type == tokens.SUBJECT for change in case.changes):
+        return
+    case.schema_findings = [*base_schemas.findings(before / "schemas", after / "schemas")]
+    for finding in case.schema_findings:
+        if finding.severity == "error":
+            case.refusals = [*case.refusals, finding]
+        else:
+            case.cautions.append(Caution(finding.text, "a schema may be incompatible"))
 
 
 def as_json(case: ChangeReview, *, drift: bool, faults: Sequence[HealthFinding] = ()) -> dict[str, object]:

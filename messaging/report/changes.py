@@ -216,6 +216,8 @@ class ChangeReview:
     """Whether ``changes`` are reliable; otherwise the report omits them."""
     refusals: Sequence[Diagnostic] = ()
     """Errors of separate checks, which a preview with a state would report."""
+    schema_findings: Sequence[Diagnostic] = ()
+    """What the comparison with the base's schemas found. Its errors are among the refusals, too."""
     by_base: Sequence[Violation] = ()
     """Mandatory violations that only the base's policies report."""
     cautions: list[Caution] = field(default_factory=list)

@@ -143,10 +143,13 @@ def _violations(violations: Sequence[Violation]) -> list[str]:
 
 def _schemas(case: ChangeReview) -> list[str]:
     messages = [error for error in (*case.errors, *case.preview.messages) if _about_schemas(error)]
+    messages += case.schema_findings
     if any(message.severity == "error" for message in messages):
         verdict = "refused"
     elif not case.preview.is_complete or not case.is_compared:
         verdict = "not judged"
+    elif case.schema_findings:
+        verdict = "may be incompatible"
     else:
         touched = any(change.step.type == tokens.SUBJECT for change in case.changes)
         verdict = "compatible" if touched else "unchanged"

@@ -8,6 +8,7 @@ from typer.testing import CliRunner
 from messaging.cli.main import app
 from messaging.kafka.findings import Finding, ManualChange, Severity
 from tests.fakes.pulumi_cli import TOPIC, step
+from tests.unit.streams.catalogues import evolve
 
 VIOLATION = {"policyEvent": {"policyName": "p", "enforcementLevel": "mandatory", "message": "no"}}
 
@@ -158,3 +159,37 @@ def test_report_with_a_state_shows_advisories_only_for_changed_resources_or_poli
     assert remarks() == {"there"}
     assert remarks(judged=[same, changed, here, GOOD]) == {"there"}
     assert remarks(judged=[same, changed, GOOD]) == {"here", "there"}
+
+
+@pytest.mark.parametrize(
+    ("branch", "code", "words"),
+    [
+        ((["int", "string"], "string"), 1, "Schemas: refused"),
+        ((["string"], "string"), 1, "Schemas: refused"),
+        (([], "string"), 1, "Schemas: refused"),
+        ((["int", "long", "string"], "string"), 1, "Schemas: refused"),
+        ((["int", "long", "string"], "string", "NONE"), 0, "✅"),
+        ((["int", "double"], "double"), 0, "✅"),
+        ((["long"], "long", "FULL_TRANSITIVE"), 0, "✅"),
+        ((["int"], "int"), 0, "goes back to version 1"),
+        ((["int", "long", "int"], "int"), 0, "Schemas: may be incompatible"),
+    ],
+)
+def test_schemas_are_compared_with_the_versions_of_the_base(report, tmp_path, branch, code, words):
+    evolve(tmp_path / "old/schemas", ["int", "long"], "long")
+    evolve(tmp_path / "new/schemas", *branch)
+
+    ended, text = report([A, GOOD], f"--before={tmp_path}/old", f"--after={tmp_path}/new", base=[A, GOOD])
+
+    assert (ended, words in text) == (code, True), text
+
+
+def test_new_and_removed_secrets_are_called_so(report, tmp_path):
+    for name in ("old", "new"):
+        (tmp_path / name).mkdir()
+        (tmp_path / name / "Pulumi.prod.yaml").write_text(json.dumps({"config": {name: {"secure": "x"}}}))
+
+    _, text = report([A, GOOD], f"--before={tmp_path}/old", f"--after={tmp_path}/new", base=[A, GOOD])
+
+    assert "The secret old is removed" in text
+    assert "The secret new is new" in text
