@@ -49,6 +49,8 @@ class Shape:
     """How many units of a timestamp here make a millisecond; 0 unless a number here can hold one."""
     timestamp_ticks_per_ms: int = 0
     """The same, but 0 unless the type says that its numbers are times."""
+    is_time_text: bool = False
+    """Whether it takes a time as ISO text, and nothing else."""
     is_slow: bool = False
     """Whether even a short text can take long to check."""
 
@@ -66,6 +68,11 @@ class Shape:
         return frozenset(
             name for name, shape in self.fields.items() if shape.kinds - {Kind.NULL} == {Kind.TEXT}
         )
+
+    @cached_property
+    def time_text_fields(self) -> tuple[str, ...]:
+        """The fields that take only a time as ISO text."""
+        return tuple(name for name, shape in self.fields.items() if shape.is_time_text)
 
     @cached_property
     def is_costly(self) -> bool:

@@ -29,7 +29,7 @@ def shape_of(descriptor: Any, messages: dict[str, Shape]) -> Shape:
     """Returns the shape of a message. `messages` collects all shapes, by their full names."""
     name = descriptor.full_name
     if name in _WELL_KNOWN:
-        return Shape(_WELL_KNOWN[name])
+        return Shape(_WELL_KNOWN[name], is_time_text=name == "google.protobuf.Timestamp")
     if descriptor.file.name == values.WRAPPERS:
         wrapped = _of_field(descriptor.fields[0], messages)
         return replace(wrapped, kinds=wrapped.kinds | {Kind.NULL})

@@ -1,6 +1,7 @@
 """Brings the times in a payload to the unit of their fields, and refuses those in another unit. Pure."""
 
 import math
+import re
 from collections.abc import Sequence
 from decimal import Decimal
 from typing import Any
@@ -19,7 +20,7 @@ _LAST_NS = 253_402_300_800 * 10**9
 """The end of the year 9999."""
 _NEVER = 2**63 - 1
 """The largest long, which programs send for a time that never comes."""
-_LONGEST_NUMBER = 20
+_DIGITS = re.compile(r"[0-9]{1,20}(\.[0-9]{1,9})?")
 
 
 def in_field_units(content: Any, rules: PayloadRules, coder: Coder) -> Any:
@@ -33,7 +34,21 @@ def in_field_units(content: Any, rules: PayloadRules, coder: Coder) -> Any:
         for spelling in content:
             if coder.field_of(spelling) == name:
                 content[spelling] = _of_plain_field(content[spelling], message, name, rules.time_unit)
+    if isinstance(content, dict):
+        for spelling in message.time_text_fields:
+            _refuse_number(content.get(spelling), coder.field_of(spelling), rules)
     return content
+
+
+def _refuse_number(value: Any, name: str, rules: PayloadRules) -> None:
+    """Names the settings that turn a number into a field's ISO text, unless another field has them."""
+    number = _from_digits(value)
+    if _is_number(number) and rules.arrival_time in ("", name):
+        unit = _likely_unit(number) or "UNIT"
+        raise WireError(
+            f"{name} is {shown(value)}, but takes a time with its zone. To convert numbers, set "
+            f"mqtt.timeUnit: {unit} with mqtt.arrivalTime: {name}"
+        )
 
 
 def _of_value(value: Any, shapes: Sequence[Shape], unit: str, path: str) -> Any:
@@ -55,19 +70,44 @@ def _of_value(value: Any, shapes: Sequence[Shape], unit: str, path: str) -> Any:
         }
     # In a union with a plain number, a number need not be a time.
     ticks = {part.timestamp_ticks_per_ms for part in parts if Kind.NUMBER in part.kinds and not part.parts}
-    return _ticks(value, min(ticks), unit, path) if len(ticks) == 1 and min(ticks) else value
+    if len(ticks) != 1 or not min(ticks):
+        return value
+    if isinstance(value, str):
+        others = (part for part in parts if not part.has_timestamps)
+        number = _from_digits(value)
+        if not _is_number(number) or any(part.kinds & {Kind.TEXT, Kind.NOTATION} for part in others):
+            return value
+        # Other digits may be a date, such as 20260131120000.
+        value = number if unit or _likely_unit(number) else value
+    return _ticks(value, min(ticks), unit, path)
 
 
 def _of_plain_field(value: Any, message: Shape, name: str, unit: str) -> Any:
     """The time of arrival fills this field, too: with milliseconds, or else with text."""
     takes_number = isinstance(time_for(message, name, 0), int)
-    is_digits = isinstance(value, str) and value.isdecimal() and len(value) <= _LONGEST_NUMBER
+    number = _from_digits(value)
     if takes_number:
         takes_text = Kind.TEXT in message.fields[name].kinds
-        return _ticks(int(value) if is_digits and not takes_text else value, 1, unit, name)
-    if unit and _is_number(value):
-        return time_for(message, name, _ticks(value, 1, unit, name))
+        is_converted = unit or (type(number) is int and not takes_text)
+        return _ticks(number if is_converted else value, 1, unit, name)
+    if unit and _is_number(number):
+        milliseconds, nanoseconds = divmod(_ticks(number, _NS_PER_MS, unit, name), _NS_PER_MS)
+        finer = f"{nanoseconds:06}".removesuffix("000").removesuffix("000")
+        return str(time_for(message, name, milliseconds)).replace("Z", f"{finer}Z")
     return value
+
+
+def _from_digits(value: Any) -> Any:
+    """The number that a text spells; any other value as it is."""
+    if isinstance(value, str) and _DIGITS.fullmatch(value):
+        return Decimal(value) if "." in value else int(value)
+    return value
+
+
+def _likely_unit(number: Any) -> str:
+    """The unit in which a number is a time of our days; empty if there is none."""
+    first, last = _TODAY_NS
+    return next((unit for unit, factor in _NS_PER_UNIT.items() if first <= number * factor < last), "")
 
 
 def _ticks(value: Any, ticks_per_ms: int, unit: str, path: str) -> Any:
@@ -80,14 +120,12 @@ def _ticks(value: Any, ticks_per_ms: int, unit: str, path: str) -> Any:
             f"{path or 'it'} is {shown(value)}, which in {unit} is no time from 1970 to 9999. "
             "All devices of a stream must send the unit in its mqtt.timeUnit"
         )
-    first, last = _TODAY_NS
-    for guess, factor in _NS_PER_UNIT.items():
-        if factor != ns_per_unit and first <= value * factor < last:
-            when = "in 1970" if factor > ns_per_unit else "after the year 9999"
-            raise WireError(
-                f"{path or 'it'} is {value}, which would be stored as a time {when}. "
-                f"If devices send {guess}, set mqtt.timeUnit: {guess}"
-            )
+    if (guess := _likely_unit(value)) and _NS_PER_UNIT[guess] != ns_per_unit:
+        when = "in 1970" if _NS_PER_UNIT[guess] > ns_per_unit else "after the year 9999"
+        raise WireError(
+            f"{path or 'it'} is {value}, which would be stored as a time {when}. "
+            f"If devices send {guess}, set mqtt.timeUnit: {guess}"
+        )
     if value * ns_per_unit >= _LAST_NS:
         raise WireError(
             f"{path or 'it'} is {shown(value)}, which would be stored as a time after the year 9999. "

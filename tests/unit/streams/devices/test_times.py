@@ -104,3 +104,36 @@ def test_a_fine_unit_is_rejected_until_the_stream_names_it(schema, mqtt, ticks_a
 def test_a_time_after_9999_in_no_known_unit_is_rejected():
     with pytest.raises(WireError, match="9999"):
         stored(routed(avro(t=MILLIS)), t=SECONDS * 10**7)
+
+
+@each_field
+def test_digits_in_text_count_as_their_number(schema, mqtt, ticks_a_second):
+    with pytest.raises(WireError, match="timeUnit: seconds"):
+        stored(routed(schema, **mqtt), seen_at=str(SECONDS))
+
+    converting = routed(schema, time_unit="seconds", **mqtt)
+    for text in (str(SECONDS), f"{SECONDS}.0"):
+        assert int(stored(converting, seen_at=text)["seen_at"]) == SECONDS * ticks_a_second
+
+
+def test_digits_stay_in_a_union_that_takes_text():
+    assert stored(routed(avro(t=[MILLIS, "string"]), time_unit="seconds"), t="12")["t"] == "12"
+
+
+TIMESTAMP = proto("google.protobuf.Timestamp seen_at = 2;")
+
+
+@pytest.mark.parametrize(
+    "schema", [TIMESTAMP, json_schema(seen_at={"type": "string", "format": "date-time"})]
+)
+@pytest.mark.parametrize("sent", [1497479774194733, "1497479774194733"])
+def test_a_time_as_text_keeps_its_microseconds(schema, sent):
+    stream = routed(schema, time_unit="microseconds", **FILLED)
+
+    assert stored(stream, seen_at=sent) == stored(stream, seen_at="2017-06-14T22:36:14.194733Z")
+
+
+@pytest.mark.parametrize("mqtt", [{}, FILLED])
+def test_a_number_for_protobufs_timestamp_is_rejected_with_the_settings_that_convert_it(mqtt):
+    with pytest.raises(WireError, match=r"timeUnit: milliseconds with mqtt.arrivalTime: seen_at"):
+        stored(routed(TIMESTAMP, **mqtt), seenAt=1451649600512)
