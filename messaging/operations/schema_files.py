@@ -38,6 +38,7 @@ class SchemaFiles:
             known = ", ".join(self.subjects)
             raise CommandError(f"no stream has the subject {', '.join(unknown)}. There are: {known}")
         files = {}
+        remarked: set[tuple[str, str]] = set()
         for name, version in self.unrecorded().items():
             if not names or name in names:
                 subject = self.subjects[name]
@@ -48,17 +49,28 @@ class SchemaFiles:
                     file = schema_history.record(self._folder, subject, version)
                 files[name] = str(file.relative_to(self._project))
                 for remark in self._remarks(subject):
-                    log.info("%s: %s", subject.file, remark)
+                    if (subject.file, remark) not in remarked:  # a file may have several subjects
+                        remarked.add((subject.file, remark))
+                        log.info("%s: %s", subject.file, remark)
         self.log_unjudged(files)
         self.warn_of_rollbacks(files)
         return files
 
     def _remarks(self, subject: Subject) -> list[str]:
+        # A stream's file may be a shared type, too, and its users know it only as that.
+        shared = next(
+            (
+                other
+                for other in self.subjects.values()
+                if other.is_shared_type and other.file == subject.file
+            ),
+            subject,
+        )
         users = [
-            other.resolved_schema() for other in self.subjects.values() if subject.name in other.references
+            other.resolved_schema() for other in self.subjects.values() if shared.name in other.references
         ]
         language = subject.language
-        return [*language.remarks(subject.schema), *language.growth_advice(subject.resolved_schema(), users)]
+        return [*language.remarks(subject.schema), *language.growth_advice(shared.resolved_schema(), users)]
 
     def log_unjudged(self, names: Collection[str]) -> None:
         """Name the latest changes of these subjects that only a registry can judge."""

@@ -74,6 +74,7 @@ class CatalogueReader(EntryReader, VersionReader):
         if not self._read_types(values["types"]):
             # everything that uses a broken type would be reported, too
             self._name_missing_types(values)
+            self._drop_repeated_faults()
             return Catalogue(streams=())
         streams = tuple(self._stream(name, entry) for name, entry in entries.items())
         catalogue = Catalogue(
@@ -94,6 +95,7 @@ class CatalogueReader(EntryReader, VersionReader):
             )
         self._compare_with_history(catalogue)
         self._refuse_wrong_mqtt(streams)
+        self._drop_repeated_faults()
         return replace(
             catalogue,
             types=self._with_unjudged(catalogue.types),

@@ -20,7 +20,7 @@ from messaging.languages.interface import (
 )
 from messaging.languages.tree import Tree, by_address
 from messaging.registry.subject import Pin, Subject
-from messaging.streams import schema_paths, unnamed_files
+from messaging.streams import repeated_faults, schema_paths, unnamed_files
 from messaging.texts.documents import line_and_problem
 from messaging.texts.text import read_text
 
@@ -45,6 +45,8 @@ class SchemaReader:
         self._has_unread_schema = False
         self._import_roots: set[str] = set()
         """The subfolders that a fault already says to move."""
+        self._lacking: set[str] = set()
+        """The names of what a fault already says to add to `types`."""
         self._pins: dict[str, Pin] = {}
         self._unjudged: dict[str, tuple[str, ...]] = {}
 
@@ -124,6 +126,7 @@ class SchemaReader:
     def _name_missing_types(self, values: Mapping[str, Any]) -> list[str]:
         """Reports the files that `types` lacks, and returns the other files that nothing names."""
         if needed := unnamed_files.needed(self._folder, self._texts, values["types"], self._tree):
+            self._lacking = unnamed_files.names_of(self._folder, needed)
             faulty = {file for file, _, _ in self.faults}
             streams = sorted(values["streams"].values(), key=lambda entry: entry["value"] not in faulty)
             users = (*streams, *values["types"].values())
@@ -138,6 +141,9 @@ class SchemaReader:
                 )
             self._fault(("types",), f"{problem}\n  See docs/streams.md#shared-types")
         return unnamed_files.in_folder(self._folder, {*self._texts, *needed})
+
+    def _drop_repeated_faults(self) -> None:
+        self.faults -= {*repeated_faults.among(self.faults, self._lacking)}
 
     def _refuse_case_twins(self) -> None:
         for first, second in schema_paths.case_twins({file: file for file in self._texts}):

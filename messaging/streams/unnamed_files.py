@@ -11,7 +11,7 @@ from messaging.avro import schema as avro
 from messaging.errors import SchemaError
 from messaging.languages.interface import JSON, MissingLibraryError
 from messaging.languages.tree import Tree, by_address
-from messaging.streams.schema_paths import is_avro, is_in_history, is_json
+from messaging.streams.schema_paths import is_avro, is_in_history, is_json, is_protobuf
 from messaging.texts.text import read_text
 
 
@@ -40,10 +40,17 @@ def needed(folder: Path, named: Mapping[str, str], shared: Collection[str], tree
 
     `named` has the text of each file that the catalogue names, and `tree` its shared JSON Schemas.
     """
-    files = _needed_avro(folder, named, shared)
+    files = _needed_avro(folder, named, shared) + _needed_protobuf(folder, named, shared)
     with suppress(MissingLibraryError):  # reading the file has reported that
         files += _needed_json(folder, named, tree)
     return sorted(files)
+
+
+def names_of(folder: Path, files: Collection[str]) -> set[str]:
+    """The paths, addresses and type names by which schemas refer to these files."""
+    texts = _texts(folder, iter(files))
+    addresses = (languages.of_kind(JSON).address(text) for file, text in texts.items() if is_json(file))
+    return {*files, *filter(None, addresses), *(schema.name for _, schema in _avro_schemas(texts))}
 
 
 def import_root(folder: Path, user: str, path: str) -> str:
@@ -91,6 +98,19 @@ def _needed_avro(folder: Path, named: Mapping[str, str], shared: Collection[str]
 def _meanings(name: str) -> set[str]:
     """The types that a name in a namespace can mean."""
     return {name, name.rpartition(".")[2]}
+
+
+def _needed_protobuf(folder: Path, named: Mapping[str, str], shared: Collection[str]) -> list[str]:
+    users = [(file, text) for file, text in named.items() if is_protobuf(file)]
+    unshared = {*filter(is_protobuf, all_files(folder))} - {*shared} if users else set()
+    files: list[str] = []
+    for user, text in users:
+        with suppress(MissingLibraryError, SchemaError):  # reading the file reports that
+            found = unshared.intersection(languages.of_file(user).used_files(text, user, Tree()))
+            unshared -= found
+            files += found
+            users.extend(_texts(folder, iter(found)).items())
+    return files
 
 
 def _needed_json(folder: Path, named: Mapping[str, str], tree: Tree) -> list[str]:

@@ -25,9 +25,8 @@ def advice(whole: JsonFile, users: Sequence[JsonFile]) -> Iterator[str]:
     for pointer, node in parts(whole.document):
         place = "it" if pointer == "#" else pointer
         unlisted = sorted(uses.names[id(node)] - {*node.get("properties", ())})
-        is_part = id(node) in uses.parts
-        has_properties = "properties" in node or ("allOf" in node and unlisted)
-        is_object = has_properties and (pointer == "#" or node.get("type") == "object")
+        is_object = "properties" in node and (pointer == "#" or node.get("type") == "object")
+        is_alone = not unlisted and id(node) not in uses.combined
         if id(node) in uses.conditions or "$ref" in node:
             continue
         if node.get("additionalProperties") is False and unlisted and "patternProperties" not in node:
@@ -35,15 +34,11 @@ def advice(whole: JsonFile, users: Sequence[JsonFile]) -> Iterator[str]:
                 f"{place} rejects messages with {short_list(unlisted)}: {_CLOSED} allows only the "
                 f"`properties` beside it, not those of `allOf` or other parts. List them there: {_MANUAL}"
             )
-        elif is_object and "additionalProperties" not in node:
-            if not unlisted:
-                yield f"without {_CLOSED}, {place} cannot get new properties at BACKWARD"
-            elif not is_part:
-                yield (
-                    f"{place} is open, and cannot get new properties at BACKWARD. Before you close it, list "
-                    f"{short_list(unlisted)} in its own `properties`. Leave the parts of an `allOf` open: "
-                    f"{_MANUAL}"
-                )
+        elif is_object and is_alone and "additionalProperties" not in node:
+            yield (
+                f"without {_CLOSED}, {place} cannot get new properties at BACKWARD. "
+                "Closing it rejects messages with fields that the schema does not list"
+            )
 
 
 class _Uses:
@@ -52,8 +47,8 @@ class _Uses:
     def __init__(self) -> None:
         self.names: defaultdict[int, set[str]] = defaultdict(set)
         """The properties that all schemas for the same object name."""
-        self.parts: set[int] = set()
-        """The schemas that describe only a part of their object."""
+        self.combined: set[int] = set()
+        """The schemas that are not the only one for their value."""
         self.conditions: set[int] = set()
         """The schemas inside `if` and `not`."""
 
@@ -63,6 +58,24 @@ class _Uses:
             if "$ref" not in node:
                 self._add_branches(whole, (node, ""))
                 self._add_members(whole, whole.with_all_of(node, ""))
+        self._add_combined(whole)
+
+    def _add_combined(self, whole: JsonFile) -> None:
+        """Notes the schemas that meet at one value, and then those that meet at its members."""
+        groups: list[list[tuple[Any, str]]] = [[(node, "")] for _, node in parts(whole.document)]
+        seen: set[frozenset[int]] = set()
+        for group in groups:
+            places = {
+                id(place[0]): place
+                for node, file in group
+                for target in whole.with_all_of(node, file)[:1]
+                for place in _with_branches(whole, target, without=())
+            }
+            if (ids := frozenset(places)) not in seen:
+                seen.add(ids)
+                if len(ids) > 1:
+                    self.combined |= ids
+                groups += _by_member([*places.values()])
 
     def _add_branches(self, whole: JsonFile, place: _Place) -> None:
         own = _names([place])
@@ -84,7 +97,6 @@ class _Uses:
                 )
             for node, _ in places:
                 self.names[id(node)] |= beside
-                self.parts.add(id(node))
 
     def _add_members(self, whole: JsonFile, places: list[_Place]) -> None:
         """Combines the schemas that several parts of an `allOf` have for the same property or for items."""
@@ -116,12 +128,26 @@ def _branches(whole: JsonFile, place: _Place) -> Iterator[tuple[str, _Place]]:
                     yield "then" if word == "else" else word, target
 
 
-def _with_branches(whole: JsonFile, place: _Place) -> list[_Place]:
+def _by_member(places: Sequence[_Place]) -> Iterator[list[tuple[Any, str]]]:
+    """Yields the schemas that may apply to each property of a value, to its other members, and to items."""
+    patterns = [(part, file) for node, file in places for part in node.get("patternProperties", {}).values()]
+    for name in (*_names(places), None):
+        yield patterns + [
+            (node.get("properties", {}).get(name, node.get("additionalProperties")), file)
+            for node, file in places
+        ]
+    items = [
+        (node.get(word), file) for node, file in places for word in ("items", "additionalItems", "contains")
+    ]
+    yield [(part, file) for value, file in items for part in (value if isinstance(value, list) else [value])]
+
+
+def _with_branches(whole: JsonFile, place: _Place, without: Sequence[str] = ("if", "not")) -> list[_Place]:
     places = [place]
     seen = {id(place[0])}
     for outer in places:
         for word, branch in _branches(whole, outer):
-            if word not in ("if", "not") and id(branch[0]) not in seen:
+            if word not in without and id(branch[0]) not in seen:
                 seen.add(id(branch[0]))
                 places.append(branch)
     return places

@@ -1,6 +1,7 @@
 """JSON Schemas of draft-07: their parts, their references, and what makes one unusable. Pure."""
 
 import re
+from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -12,6 +13,8 @@ from messaging.languages.interface import JSON
 from messaging.languages.json_schema.patterns import is_javascript
 
 DRAFT = "http://json-schema.org/draft-07/schema#"
+INERT_ID = "x-id"
+"""What an `$id` becomes in a file that is registered without it."""
 MAX_DEPTH = 100
 """How deeply objects and lists may be nested."""
 BY_NAME = ("properties", "patternProperties", "dependencies", "definitions", "$defs", "dependentSchemas")
@@ -174,6 +177,7 @@ def faults(whole: JsonFile) -> Iterator[tuple[str, str]]:
         return
     own = {id(part) for file in (whole, *whole.types.values()) for _, part in parts(file.document)}
     applied: dict[int, list[int]] = {}
+    broken: defaultdict[str, list[tuple[str, str]]] = defaultdict(list)
     for pointer, node in parts(document):
         applied[id(node)] = [id(part) for _, part in _inside(node, (*IN_PLACE, "dependencies"))]
         yield from _faults_of(pointer, node)
@@ -182,10 +186,10 @@ def faults(whole: JsonFile) -> Iterator[tuple[str, str]]:
         ref = node["$ref"]
         file = file_of(node["$ref"])
         if file and (file not in whole.types or not _FILE.fullmatch(file)):
-            yield ref, f"{pointer} refers to {file}, {_why_unknown(file, whole.name)}"
+            broken[f"{file}, {_why_unknown(file, whole.name)}"].append((ref, pointer))
         elif re.search(r"[^!-~]", file):
             problem = "whose name a registry cannot resolve. Add `subject: NAME.json` to its entry in `types`"
-            yield ref, f"{pointer} refers to {file}, {problem}"
+            broken[f"{file}, {problem}"].append((ref, pointer))
         else:
             try:
                 target, _ = whole.target(ref, "")
@@ -193,10 +197,12 @@ def faults(whole: JsonFile) -> Iterator[tuple[str, str]]:
                 target = None
             applied[id(node)] = [id(target)]
             if not isinstance(target, bool) and id(target) not in own:
-                yield (
-                    ref,
-                    f"{pointer} refers to {ref}, which is no schema. Point to one as #/definitions/name",
-                )
+                problem = "which is no schema. Point to one as #/definitions/name"
+                broken[f"{ref}, {problem}"].append((ref, pointer))
+    for problem, uses in broken.items():
+        ref, pointer = uses[0]
+        place = f"each of {len(uses)} `$ref`s" if uses[1:] else pointer
+        yield ref, f"{place} refers to {problem}"
     try:
         TopologicalSorter(applied).prepare()
     except CycleError:
@@ -237,5 +243,5 @@ def ignored(document: Any) -> Iterator[str]:
         unknown = [name for name in node if name not in _KEYWORDS and not name.startswith("x-")]
         if unknown:
             yield f"{pointer} has {', '.join(unknown)}, which draft-07 does not know: it is ignored"
-        if _has_ref(node) and (beside := sorted(node.keys() - WORDING - {"$ref", *unknown})):
+        if _has_ref(node) and (beside := sorted(node.keys() - WORDING - {"$ref", INERT_ID, *unknown})):
             yield f"{pointer} has {', '.join(beside)} beside $ref, where draft-07 ignores it"

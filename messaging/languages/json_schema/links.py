@@ -15,13 +15,12 @@ from dataclasses import dataclass
 from urllib.parse import unquote, urljoin
 
 from messaging.languages.interface import MAX_SIZE
-from messaging.languages.json_schema.document import MAX_DEPTH, file_of, is_address, parts
+from messaging.languages.json_schema.document import INERT_ID, MAX_DEPTH, file_of, is_address, parts
 from messaging.languages.tree import Tree
 from messaging.texts.documents import DocumentError, read_json
 
 _STRING = r'"[^"\\]*(?:\\.[^"\\]*)*"'
 _MEMBER = re.compile(rf"(?P<key>{_STRING})(?:\s*:\s*(?P<value>{_STRING}))?")
-_INERT_ID = '"x-id"'
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,7 +61,7 @@ def linked(text: str, file: str, tree: Tree, *, is_shared: bool) -> str:
             edits[link.match.span("value")] = json.dumps(ref, ensure_ascii=False)
     if _loses_address(file, [path for _, path in targets if path != file], tree, is_shared=is_shared):
         ids = (link for link in links if link.keyword == "$id" and link.is_at_root)
-        edits |= {link.match.span("key"): _INERT_ID for link in ids}
+        edits |= {link.match.span("key"): json.dumps(INERT_ID) for link in ids}
         own = _own_address(links)
         edits |= {link.match.span("value"): '"#"' for link in _to_ids(links) if _is_root(link, links, own)}
     pieces = []

@@ -16,6 +16,7 @@ from messaging.languages.protobuf.descriptors import all_messages, without_impor
 from messaging.languages.protobuf.files import ProtoFile
 from messaging.languages.protobuf.printing import type_of
 from messaging.languages.protobuf.registry_source import compilable, with_meta_import
+from messaging.languages.tree import Tree
 
 _SAVED = re.compile(r"\n//// (import|message) (\S+)\n((?://\|.*\n)*)")
 """The comments after a version in git: each file that it imported, and the stream's message."""
@@ -49,6 +50,10 @@ class Protobuf(Language[ProtoFile]):
         if files.WELL_KNOWN.fullmatch(file):
             raise SchemaError([(1, "is one of Protobuf's own files, which need no entry. Remove it")])
         return file, tuple(files.imports(text))
+
+    def used_files(self, text: str, file: str, tree: Tree) -> list[str]:
+        del file, tree  # imports are paths from the root already
+        return [path for path in files.imports(text) if path not in BUILT_IN]
 
     def resolve_references(
         self, schema: ProtoFile, known: Mapping[str, ProtoFile], message: str = ""

@@ -64,6 +64,7 @@ def test_subjects_are_sorted_after_the_types_that_they_reference(
 
 def test_reference_to_an_undefined_type_is_refused(folder: Path) -> None:
     write_shared(folder, types={"range.avsc": {"owner": "telemetry", "compatibility": "FULL"}})
+    (folder / "unit.avsc").unlink()
 
     message = refusal(folder)
 
