@@ -30,7 +30,7 @@ from components.dynamic.provider import (
     notify,
     without_traceback,
 )
-from components.plan import host_requirements
+from components.plan import host_requirements, hosts_together
 from components.plan.host_requirements import HostFacts
 from messaging.config import site
 from messaging.conventions.naming import BROKER, RECOVERING, ROLE_LABEL, data_volume
@@ -292,7 +292,7 @@ def _faults_between(seen: list[tuple[_Host, HostFacts]]) -> Iterator[str]:
     if all(host_requirements.was_replaced(host.claim, host.held, facts) for host, facts in seen):
         yield from stack_engine.refusals({StackEngine.of(host.claim): EngineMatch.EMPTY for host, _ in seen})
     clocks = {host.name: facts.clock for host, facts in seen if facts.clock}
-    refused, warned = host_requirements.clocks_apart(clocks)
+    refused, warned = hosts_together.clocks_apart(clocks)
     for warning in warned:
         notify(warning)
     yield from refused
@@ -318,4 +318,4 @@ def _faults_between(seen: list[tuple[_Host, HostFacts]]) -> Iterator[str]:
     except DockerEngineError as error:
         notify(f"cannot check whether the hosts reach each other's ports: {error}")
     else:
-        yield from host_requirements.unreached([host.claim for host, _ in seen], filtered)
+        yield from hosts_together.unreached([host.claim for host, _ in seen], filtered)

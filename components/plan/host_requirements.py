@@ -30,9 +30,6 @@ Claim = Mapping[str, Any]
 _WILDCARDS = frozenset({"", "0.0.0.0", "::"})  # noqa: S104 - compared with, not bound to
 _BUILT = "iot-platform/"
 """The beginning of the names of the images that this project builds."""
-_CLOCK_WARNING_SECONDS = 1
-_CLOCK_FAULT_SECONDS = 30
-_FIREWALL = "docs/hosts.md#before-the-first-pulumi-up"
 
 
 class Port(NamedTuple):
@@ -234,45 +231,6 @@ def was_replaced(wanted: Claim, held: Claim | None, facts: HostFacts) -> bool:
         return False
     # A socket of the operator's own machine leads to another engine for each operator.
     return is_remote(wanted["dockerHost"]) and not is_at_home(held, facts)
-
-
-def clocks_apart(clocks: Mapping[str, tuple[float, float]]) -> tuple[list[str], list[str]]:
-    """Returns errors and warnings about hosts whose clocks differ from the median.
-
-    ``clocks`` maps host names to :attr:`HostFacts.clock`.
-    """
-    median = sorted(clocks, key=lambda name: sum(clocks[name]))[len(clocks) // 2] if clocks else ""
-    errors: list[str] = []
-    warnings: list[str] = []
-    for name, (least, most) in clocks.items():
-        ahead = least - clocks[median][1]
-        behind = clocks[median][0] - most
-        seconds = max(ahead, behind)
-        if seconds <= _CLOCK_WARNING_SECONDS:
-            continue
-        message = (
-            f"the clock of host {name} is {seconds:.0f} s {'ahead of' if ahead > 0 else 'behind'} that of "
-            f"host {median}. Synchronize both by NTP: `timedatectl` shows whether they are"
-        )
-        (errors if seconds > _CLOCK_FAULT_SECONDS else warnings).append(message)
-    return errors, warnings
-
-
-def unreached(claims: Iterable[Claim], filtered: Mapping[str, Iterable[tuple[str, int]]]) -> list[str]:
-    """Returns a message for each blocked route. ``filtered`` has the unreachable endpoints by source host."""
-    messages = []
-    addresses = {claim["address"]: claim["host"] for claim in claims}
-    for name, endpoints in filtered.items():
-        silent: dict[str, list[int]] = {}
-        for address, port in endpoints:
-            silent.setdefault(address, []).append(port)
-        for address, closed in silent.items():
-            messages.append(
-                f"host {name} gets no answer from host {addresses[address]} at {address}, TCP ports "
-                f"{', '.join(map(str, sorted(closed)))}. Open them in the firewalls between the two "
-                f"({_FIREWALL}), and check that hosts.{addresses[address]}.address is right"
-            )
-    return messages
 
 
 def _owner(wanted: Claim) -> Owner:

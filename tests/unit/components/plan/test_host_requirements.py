@@ -9,13 +9,12 @@ from components.plan.host_requirements import (
     HostFacts,
     Port,
     claim,
-    clocks_apart,
     faults,
     held_claim,
     reassigned,
-    unreached,
     was_replaced,
 )
+from components.plan.hosts_together import clocks_apart, unreached
 from messaging.conventions.naming import Owner
 from messaging.streams.model import Catalogue
 from tests.unit.configured import SITE
