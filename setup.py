@@ -32,7 +32,15 @@ COMMANDS = next(
 ENTRIES = (
     *(
         f"messaging.cli.{name}"
-        for name in (*COMMANDS.values(), "backup_drill", "backup_store", "old_names", "release", "start")
+        for name in (
+            *COMMANDS.values(),
+            "backup_drill",
+            "backup_store",
+            "backup_stranded",
+            "old_names",
+            "release",
+            "start",
+        )
     ),
     *(
         "components.mocks",
