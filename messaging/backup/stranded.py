@@ -8,7 +8,6 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import closing
 from dataclasses import dataclass, field, replace
-from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -16,7 +15,8 @@ from messaging.admin.model import PartitionId
 from messaging.backup.archive import snapshot
 from messaging.backup.archive.archive import RECORDS, ArchiveWriter
 from messaging.backup.archive.records import MEMBER_BYTES
-from messaging.backup.restore.source import Chunk, SavedLog
+from messaging.backup.restore.points import chunks_of
+from messaging.backup.restore.source import SavedLog
 from messaging.backup.store import DamagedError, Notes, Piece, Point, Span, Store, layout
 from messaging.errors import CommandError
 
@@ -131,17 +131,7 @@ def _messages(log: SavedLog) -> set[tuple[int, int, bytes | None, bytes | None]]
 
 
 def _log(store: Store, pieces: Iterable[Piece], start: int, end: int) -> SavedLog:
-    chunks = (
-        Chunk(
-            first=piece.first,
-            next=piece.next,
-            size=piece.size,
-            count=piece.records,
-            read=partial(store.read, piece),
-        )
-        for piece in pieces
-    )
-    return SavedLog(start, end, chunks)
+    return SavedLog(start, end, chunks_of(store, pieces))
 
 
 def _topics(store: Store, stranded: Stranded) -> list[dict[str, Any]]:

@@ -1,6 +1,6 @@
 """Chooses the point of a continuous backup that a restore reads, and says what that point lacks."""
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import replace
 from datetime import timedelta
 from functools import partial
@@ -9,7 +9,7 @@ from typing import Any
 from messaging.admin import formats
 from messaging.admin.model import PartitionId
 from messaging.backup.restore.source import Chunk, SavedLog, Source
-from messaging.backup.store import DamagedError, Gap, Notes, Point, Span, Store, restores
+from messaging.backup.store import DamagedError, Gap, Notes, Piece, Point, Span, Store, restores
 from messaging.backup.store.layout import topic_id
 from messaging.errors import MessagingError
 
@@ -123,7 +123,12 @@ def source(
 
 def _log(store: Store, span: Span, *, skips_damaged: bool = False) -> SavedLog:
     pieces, damaged = store.intact_pieces(span) if skips_damaged else (store.pieces(span), [])
-    chunks = (
+    return SavedLog(span.start, span.end, chunks_of(store, pieces), damaged)
+
+
+def chunks_of(store: Store, pieces: Iterable[Piece]) -> Iterator[Chunk]:
+    """Return a store's pieces as chunks, which are read only when they are needed."""
+    return (
         Chunk(
             first=piece.first,
             next=piece.next,
@@ -134,7 +139,6 @@ def _log(store: Store, span: Span, *, skips_damaged: bool = False) -> SavedLog:
         )
         for piece in pieces
     )
-    return SavedLog(span.start, span.end, chunks, damaged)
 
 
 def _lacks(point: Point) -> Iterator[tuple[str, str]]:

@@ -1,6 +1,6 @@
 """Detects whether another cluster wrote a store. Pure.
 
-A cluster's id follows from its stack's name, so a platform that was made anew has the old one. Topic ids are
+A platform that was made anew without a recovery has its old cluster id. But topic ids are
 random: one that is still there proves that it is the same cluster.
 """
 
