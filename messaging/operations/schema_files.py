@@ -11,7 +11,7 @@ from messaging.streams import catalogue, rollbacks, schema_history, stream_docs
 from messaging.texts.text import read_text
 
 log = logging.getLogger(__name__)
-_MOST_PAGE_BYTES = 16 * 1024**2
+_MOST_PAGE_BYTES = 128 * 1024**2
 
 
 class SchemaFiles:
@@ -111,7 +111,8 @@ class SchemaFiles:
 
 def refuse_own_pages(project: Path) -> None:
     """Refuse to go on if a user's own file has the name of a generated page."""
-    pages = {name: project / name for name in (stream_docs.STREAMS_PAGE, stream_docs.KEYS_PAGE)}
+    names = (stream_docs.STREAMS_PAGE, stream_docs.KEYS_PAGE, stream_docs.ASYNCAPI_FILE)
+    pages = {name: project / name for name in names}
     if own := [name for name, page in pages.items() if page.exists() and not _is_generated(page)]:
         raise CommandError(
             f"generated pages would overwrite files of your own: {', '.join(own)}. Nothing was changed. "
@@ -120,9 +121,9 @@ def refuse_own_pages(project: Path) -> None:
 
 
 def _is_generated(page: Path) -> bool:
-    """Return whether a page begins with the generator's note. Any other file is the user's own."""
+    """Return whether a page was generated. A file that cannot be read is the user's own."""
     try:
-        return read_text(page, _MOST_PAGE_BYTES).startswith(stream_docs.GENERATED.rstrip())
+        return stream_docs.is_generated(page.name, read_text(page, _MOST_PAGE_BYTES))
     except (OSError, ValueError):
         return False
 

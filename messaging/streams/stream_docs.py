@@ -20,8 +20,10 @@ FOLDER = "docs/streams"
 """The folder of the generated pages."""
 STREAMS_PAGE = f"{FOLDER}/README.md"
 KEYS_PAGE = f"{FOLDER}/catalogue_keys.md"
+ASYNCAPI_FILE = f"{FOLDER}/asyncapi.json"
 
 GENERATED = "<!-- Generated from schemas/ by `messaging docs`. Change it there. -->\n\n"
+_ASYNCAPI_TITLE = "IoT platform messaging"
 _KEY_COLUMNS = "key | meaning | default"
 _MARKUP = re.compile(r"[\\`*<\[~$]|&(?=#?\w+;)|(?<![^\W_])_|_(?![^\W_])|^[#>+=-]")
 """What Markdown would read as markup in a line of text."""
@@ -33,8 +35,15 @@ def generate(catalogue: Catalogue) -> dict[str, str]:
         "schemas/streams.schema.json": json.dumps(json_schema(), indent=2) + "\n",
         STREAMS_PAGE: _streams_page(catalogue),
         KEYS_PAGE: _keys_page(),
-        f"{FOLDER}/asyncapi.json": json.dumps(asyncapi(catalogue), indent=2, ensure_ascii=False) + "\n",
+        ASYNCAPI_FILE: json.dumps(asyncapi(catalogue), indent=2, ensure_ascii=False) + "\n",
     }
+
+
+def is_generated(name: str, text: str) -> bool:
+    """Whether this or an earlier release generated the file, even if it was edited or merged since."""
+    if name.endswith(".json"):  # which cannot have a comment
+        return json.dumps(_ASYNCAPI_TITLE) in text
+    return text.startswith(GENERATED.rstrip())
 
 
 def _table(head: str, rows: Iterable[Iterable[str]]) -> str:
@@ -164,7 +173,7 @@ def asyncapi(catalogue: Catalogue) -> dict[str, Any]:
     """The catalogue as an AsyncAPI document."""
     return {
         "asyncapi": "3.0.0",
-        "info": {"title": "IoT platform messaging", "version": "1"},
+        "info": {"title": _ASYNCAPI_TITLE, "version": "1"},
         "defaultContentType": "application/vnd.apache.avro",
         "channels": {stream.name: _channel(stream) for stream in catalogue.streams},
         "operations": {

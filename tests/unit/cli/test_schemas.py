@@ -84,6 +84,20 @@ def test_an_own_page_in_the_place_of_a_generated_one_is_refused_until_it_is_rena
     assert renamed.read_text() == "# Our streams"
 
 
+def test_docs_refuses_an_own_asyncapi_document_and_mends_its_own_after_a_merge_conflict(project):
+    document = project / "docs" / "streams" / "asyncapi.json"
+    generated = document.read_text()
+    own = '{"asyncapi": "3.0.0", "info": {"title": "Our streams", "version": "7"}}'
+    document.write_text(own)
+
+    assert "docs/streams/asyncapi.json" in messaging(project, "docs", code=1)
+    assert document.read_text() == own
+
+    document.write_text(f"<<<<<<< ours\n{generated}=======\n{generated}>>>>>>> theirs\n")
+    messaging(project, "docs")
+    assert document.read_text() == generated
+
+
 def test_docs_keeps_files_and_folders_that_it_did_not_generate(project):
     pages = project / "docs" / "streams"
     (pages / "pictures").mkdir()
