@@ -95,7 +95,8 @@ class Run:
 
         produce(WITHOUT)
         with self.service as service:
-            service.catch_up()
+            # After a start, the service verifies the whole store. It does so only once a day.
+            harness.wait_for(self._is_idle, "the end of the store's upkeep", 240)
             used = service.metric("process_cpu_seconds_total")
             produce(WITH)
             service.catch_up()
@@ -112,6 +113,12 @@ class Run:
                 self.figures.note(
                     f"a round with {topics} quiet topics, s", service.metric("round_seconds"), WITH
                 )
+
+    def _is_idle(self) -> bool:
+        """Whether the service uses less than a tenth of a core until its next point."""
+        used, began = self.service.metric("process_cpu_seconds_total"), time.monotonic()
+        self.service.catch_up()
+        return self.service.metric("process_cpu_seconds_total") - used < (time.monotonic() - began) / 10
 
     def _create(self, names: list[str], partitions: int) -> None:
         topics = [NewTopic(name, partitions, 1, config={"compression.type": "producer"}) for name in names]
