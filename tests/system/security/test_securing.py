@@ -103,7 +103,7 @@ def login(production, user):
     return namespace["producer"], namespace["schema_registry"]
 
 
-def test_a_running_cluster_is_secured_in_three_steps(opened):
+def test_a_running_cluster_is_secured_in_three_steps_and_goes_back(opened):
     opened.pulumi("config", "set", "--path", "messaging:security.profile", "tls+scram")
     assert "transition" in opened.pulumi("preview", check=False).text, "no step is left out"
 
@@ -114,6 +114,16 @@ def test_a_running_cluster_is_secured_in_three_steps(opened):
             secure(opened, transition="switch")
     with Writer(secured):
         secure(opened)
+
+    cluster.wait_until_healthy(opened, 120)
+    opened.pulumi("preview", "--expect-no-changes")
+
+    with Writer(secured):
+        secure(opened, transition="switch")
+    with Writer({"bootstrap.servers": cluster.entry(opened)}):
+        with Writer(secured):
+            secure(opened, transition="prepare")
+        secure(opened, profile="none")
 
     cluster.wait_until_healthy(opened, 120)
     opened.pulumi("preview", "--expect-no-changes")
