@@ -27,6 +27,8 @@ READY_SECONDS = 90.0
 PAUSE_SECONDS = 0.2
 SIGNAL_SECONDS = 3.0
 """Time between two signals: a process that has just started ignores them."""
+FAILED_START_SECONDS = 5.0
+"""How long to watch whether a container ends and waits for its restart."""
 RELOAD = "kill -s USR2 1"
 """Runs inside the container: after any signal through Docker's API, Docker no longer restarts it."""
 _NEXT = "next.cfg"
@@ -52,14 +54,16 @@ class LoadBalancerConfigProvider(EmptyProvider):
 
     def apply(self, _olds: dict[str, Any], news: dict[str, Any]) -> None:
         """Writes the configuration and waits until it is in use."""
-        name = news["container"]
-        folder = news["path"].rpartition("/")[0]
-        refusal = "refuses its new configuration and keeps the old one"
+        from docker.errors import APIError  # loads slowly
+
         with connected(news["dockerHost"]) as client:
-            write_files(client, name, folder, packed({_NEXT: news["config"]}))
-            _run(client, name, refusal, "haproxy", "-c", "-f", f"{folder}/{_NEXT}")
-            _run(client, name, refusal, "mv", f"{folder}/{_NEXT}", news["path"])
-            _activate(client, news)
+            try:
+                _load(client, news)
+            except (APIError, Refusal):
+                if not _keeps_restarting(client, news["container"]):
+                    raise
+                _restart_without_config(client, news)
+                _load(client, news)
 
 
 class LoadBalancerConfig(DynamicResource, provider=LoadBalancerConfigProvider):
@@ -78,6 +82,35 @@ def packed(files: Mapping[str, str]) -> bytes:
             entry.mtime = int(time.time())
             archive.addfile(entry, io.BytesIO(text.encode()))
     return buffer.getvalue()
+
+
+def _load(client: docker.APIClient, props: Mapping[str, Any]) -> None:
+    """Validate the new configuration, and put it in use."""
+    name = props["container"]
+    folder = props["path"].rpartition("/")[0]
+    refusal = "refuses its new configuration and keeps the old one"
+    write_files(client, name, folder, packed({_NEXT: props["config"]}))
+    _run(client, name, refusal, "haproxy", "-c", "-f", f"{folder}/{_NEXT}")
+    _run(client, name, refusal, "mv", f"{folder}/{_NEXT}", props["path"])
+    _activate(client, props)
+
+
+def _keeps_restarting(client: docker.APIClient, name: str) -> bool:
+    return until(
+        lambda: bool(client.inspect_container(name)["State"]["Restarting"]),
+        seconds=FAILED_START_SECONDS,
+        pause=PAUSE_SECONDS,
+    )
+
+
+def _restart_without_config(client: docker.APIClient, props: Mapping[str, Any]) -> None:
+    """Empty a configuration that HAProxy cannot start with. The container then waits for a new one.
+
+    The file outlives its container, so it may name certificates that the next container does not have.
+    """
+    folder, _, file = props["path"].rpartition("/")
+    write_files(client, props["container"], folder, packed({file: ""}))
+    client.restart(props["container"])
 
 
 def _activate(client: docker.APIClient, props: Mapping[str, Any]) -> None:

@@ -51,6 +51,9 @@ class Docker:
             assert member
             self._next = member.read().decode()
 
+    def inspect_container(self, _name):
+        return {"State": {"Restarting": False}}
+
     def exec_create(self, _name, command, **_):
         return {"Id": RELOAD if command[-1] == RELOAD else command[0]}
 
