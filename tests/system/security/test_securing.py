@@ -2,6 +2,7 @@
 
 import json
 import threading
+from contextlib import contextmanager
 
 import pytest
 import requests
@@ -70,7 +71,14 @@ def opened(tmp_path):
 
 @pytest.fixture(scope="module")
 def production(tmp_path_factory):
-    workspace = cluster.make(tmp_path_factory.mktemp("secured"))
+    with deployed_secured(tmp_path_factory.mktemp("secured")) as workspace:
+        yield workspace
+
+
+@contextmanager
+def deployed_secured(folder):
+    """Deploys three brokers that are secured from the start, and removes them afterwards."""
+    workspace = cluster.make(folder)
     try:
         secure(workspace)
         yield workspace
@@ -103,7 +111,7 @@ def login(production, user):
     return namespace["producer"], namespace["schema_registry"]
 
 
-def test_a_running_cluster_is_secured_in_three_steps_and_goes_back(opened):
+def test_a_running_cluster_is_secured_in_three_steps(opened):
     opened.pulumi("config", "set", "--path", "messaging:security.profile", "tls+scram")
     assert "transition" in opened.pulumi("preview", check=False).text, "no step is left out"
 
@@ -118,15 +126,19 @@ def test_a_running_cluster_is_secured_in_three_steps_and_goes_back(opened):
     cluster.wait_until_healthy(opened, 120)
     opened.pulumi("preview", "--expect-no-changes")
 
-    with Writer(secured):
-        secure(opened, transition="switch")
-    with Writer({"bootstrap.servers": cluster.entry(opened)}):
-        with Writer(secured):
-            secure(opened, transition="prepare")
-        secure(opened, profile="none")
 
-    cluster.wait_until_healthy(opened, 120)
-    opened.pulumi("preview", "--expect-no-changes")
+def test_a_secured_cluster_goes_back_in_three_steps(tmp_path):
+    with deployed_secured(tmp_path) as workspace:
+        secured, _ = login(workspace, "sensor-gateway")
+        with Writer(secured):
+            secure(workspace, transition="switch")
+        with Writer({"bootstrap.servers": cluster.entry(workspace)}):
+            with Writer(secured):
+                secure(workspace, transition="prepare")
+            secure(workspace, profile="none")
+
+        cluster.wait_until_healthy(workspace, 120)
+        workspace.pulumi("preview", "--expect-no-changes")
 
 
 def test_web_pages_and_the_registry_require_a_login(production):
