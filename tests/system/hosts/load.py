@@ -91,7 +91,7 @@ class Load:
 
     @contextmanager
     def running(self) -> Iterator[Report]:
-        """Produces until the block ends, and then fills in the report."""
+        """Produces from before the block begins until it ends, and then fills in the report."""
         report = Report()
         with (
             closing(Consumer(self._settings("alerting") | {"group.id": "alerting"})) as consumer,
@@ -110,6 +110,7 @@ class Load:
                 )
                 cleanup.enter_context(senders[language])
                 cleanup.callback(senders[language].kill)
+            harness.wait_for(lambda: self._all_have_written(consumer, begin), "the first messages", 120)
             yield report
             written = {}
             for language, sender in senders.items():
@@ -122,6 +123,12 @@ class Load:
             report.lost += sum(not stored[language, number] for number in result["acknowledged"])
             report.longest_pause = max([report.longest_pause, *(seconds for _, seconds in result["pauses"])])
         print(report)  # noqa: T201 - the pauses are to be reported
+
+    def _all_have_written(self, consumer: Consumer, begin: dict[int, int]) -> bool:
+        """Whether the topic has a second's worth of messages from each application."""
+        stored = Counter(language for language, _ in self._read(consumer, begin))
+        consumer.unassign()
+        return all(stored[language] >= RATE for language in SENDERS)
 
     @staticmethod
     def _read(consumer: Consumer, begin: dict[int, int]) -> Counter[tuple[str, int]]:
