@@ -9,6 +9,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass
+from time import sleep
 from typing import Any
 
 from messaging.conventions import naming
@@ -22,6 +23,7 @@ from messaging.kafka.node_findings import MOUNT_ADVICE, not_started
 from messaging.kafka.protocol import Address, NodeError, first_answer
 from messaging.kafka.roll import MISSING, NodeContainer, NodeFacts
 from messaging.stack import state as states
+from messaging.stack import stop_order
 from messaging.stack.engines import DockerEngine
 from messaging.stack.state import DockerObject, StackState
 from messaging.waiting import until
@@ -40,6 +42,8 @@ HEALTHY_SECONDS = 180.0
 _RUNNING = "running"
 GRACE_SECONDS = 60
 """For containers without a stop timeout."""
+_HEARTBEAT = "KAFKA_BROKER_HEARTBEAT_INTERVAL_MS"
+_DEFAULT_HEARTBEAT_MS = "2000"
 
 LogLine = tuple[str, str, str]
 """Time, container and text."""
@@ -291,20 +295,40 @@ class StackContainers:
             running = [name for name in details if details[name]["State"]["Running"]]
             quorum = [name for name in running if name in voters]
             if len(quorum) > 1:
-                with suppress(CommandError, NodeError):  # without an answer, the order stays
-                    leads = self.nodes().leads()
-                    quorum.sort(key=lambda name: -leads.get(name, 0))
+                quorum.sort(key=self._leads(quorum).__getitem__, reverse=True)
             # Brokers without a vote stop first: they need the quorum.
             others = [name for name in running if name not in voters]
-            for batch in (others, *batches(quorum, voters=len(voters))):
-                for name in batch:
-                    log.info("stopping %s", name)
-                graces = [details[name]["Config"].get("StopTimeout") or GRACE_SECONDS for name in batch]
-                clients = [self.engine(name).client for name in batch]
-                with ThreadPoolExecutor(len(batch) + 1) as pool:
-                    list(pool.map(lambda client, *how: client.stop(*how), clients, batch, graces))
-                stopped += batch
+            self._stop_together(others, {})
+            for batch in stop_order.batches(quorum, voters=len(voters)):
+                self._stop_together(batch, self._delays(batch))
+            stopped += [*others, *quorum]
         return stopped
+
+    def _leads(self, brokers: Sequence[str]) -> dict[str, int]:
+        """Counts the partitions that these brokers lead; all counts are 0 if no broker answers."""
+        leads: dict[str, int] = {}
+        with suppress(CommandError, NodeError):
+            leads = self.nodes().leads()
+        return {name: leads.get(name, 0) for name in brokers}
+
+    def _delays(self, voters: Sequence[str]) -> dict[str, float]:
+        if len(voters) == 1:
+            return {}
+        heartbeat_ms = _variables(self._details(voters[0])).get(_HEARTBEAT, _DEFAULT_HEARTBEAT_MS)
+        return stop_order.delays(self._leads(voters), heartbeat=int(heartbeat_ms) / 1000)
+
+    def _stop_together(self, names: Sequence[str], delays: Mapping[str, float]) -> None:
+        """Stops containers in parallel, some after a delay in seconds."""
+        graces = {name: self._details(name)["Config"].get("StopTimeout") or GRACE_SECONDS for name in names}
+
+        def stop(name: str) -> None:
+            sleep(delays.get(name, 0))
+            self.engine(name).client.stop(name, graces[name])
+
+        for name in names:
+            log.info("stopping %s", name)
+        with ThreadPoolExecutor(len(names) + 1) as pool:
+            list(pool.map(stop, names))
 
     def _details(self, name: str) -> Mapping[str, Any]:
         return dict(self.engine(name).client.inspect_container(name))
@@ -314,17 +338,6 @@ class StackContainers:
         if not state["Running"]:
             return f"stopped, with exit code {state['ExitCode']}"
         return health(self.engine(name).client, name) or "healthy"
-
-
-def batches(running: Sequence[str], *, voters: int) -> list[Sequence[str]]:
-    """Groups the voters for stopping: one at a time while a quorum remains, then the rest together.
-
-    A broker without a quorum cannot shut down cleanly: it is killed, and must recover its logs. So the last
-    voters stop together. The caller puts the broker that leads most partitions first, because its handover
-    takes longest; the rest then need about the same time.
-    """
-    spare = max(len(running) - (voters // 2 + 1), 0)
-    return [*([name] for name in running[:spare]), *([running[spare:]] if running else [])]
 
 
 def _variables(details: Mapping[str, Any]) -> dict[str, str]:

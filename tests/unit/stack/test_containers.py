@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import pytest
 
 from messaging.errors import CommandError
-from messaging.stack import containers
+from messaging.stack import containers, stop_order
 from messaging.stack.containers import StackContainers
 from messaging.stack.engines import DockerEngine
 from tests.fakes import docker_containers
@@ -61,7 +61,22 @@ def test_commands_refuse_containers_of_another_checkout(on_host, engine, pulumi,
     [("1", 1, ["1"]), ("123", 3, ["1", "23"]), ("12345", 5, ["1", "2", "345"]), ("12", 3, ["12"])],
 )
 def test_voters_stop_one_by_one_while_a_quorum_remains_then_together(brokers, voters, expected):
-    assert ["".join(batch) for batch in containers.batches(list(brokers), voters=voters)] == expected
+    assert ["".join(batch) for batch in stop_order.batches(list(brokers), voters=voters)] == expected
+
+
+@pytest.mark.parametrize(
+    ("leads", "heartbeat", "expected"),
+    [
+        ({"a": 9, "b": 5}, 0.2, {}),
+        ({"a": 9, "b": 5}, 1.0, {"b": 1.0}),
+        ({"a": 0, "b": 5}, 0.5, {"a": 0.5}),
+        ({"a": 4, "b": 5, "c": 6}, 1.0, {"a": 1.0}),
+        ({"a": 0, "b": 5, "c": 0}, 1.0, {"a": 1.0, "c": 1.0}),
+        ({"a": 0, "b": 0}, 1.0, {}),
+    ],
+)
+def test_a_voter_that_is_let_go_at_once_waits_for_the_next_heartbeat_of_the_rest(leads, heartbeat, expected):
+    assert stop_order.delays(leads, heartbeat=heartbeat) == expected
 
 
 def test_stop_order_is_non_voters_then_the_busiest_leader_then_the_rest_together(
@@ -81,8 +96,11 @@ def test_stop_order_is_non_voters_then_the_busiest_leader_then_the_rest_together
     monkeypatch.setattr(engine, "stop", together)
     nodes = SimpleNamespace(leads=lambda: {"kafka-3": 9, "kafka-dev": 2, "kafka-2": 1})
     monkeypatch.setattr(StackContainers, "nodes", lambda _: nodes)
+    delays = []
+    monkeypatch.setattr(containers, "sleep", delays.append)
 
     assert on_host.stop()[2:] == ["kafka-4", "kafka-3", "kafka-dev", "kafka-2"]
+    assert [seconds for seconds in delays if seconds] == [2.0], "Kafka's default heartbeat is 2 s"
 
 
 def test_nodes_that_need_each_other_are_all_started_before_any_is_waited_for(on_host, engine, monkeypatch):
