@@ -7,7 +7,7 @@ and must recover its logs.
 from collections.abc import Mapping, Sequence
 
 CLOSING_SECONDS = 0.2
-"""A node that was let go keeps voting for longer than this, so such frequent heartbeats come in time."""
+"""A node needs at least this long to shut down. Heartbeat intervals up to this need no delay."""
 
 
 def batches(running: Sequence[str], *, voters: int) -> list[Sequence[str]]:
