@@ -87,8 +87,12 @@ def test_released_production_is_upgraded_without_a_restart_and_can_shrink(
         diagnostics = quiet.text.partition("Diagnostics:")[2].partition("Resources:")[0]
         remarks = [line for line in diagnostics.splitlines() if line.startswith("    ")]
         ours = [line for line in remarks if "from $PATH" not in line]  # Pulumi's own, about plugins
-        # The one warning that is due: this state is on the brokers' machine.
-        assert ["docs/teams.md#move-the-state" in line for line in ours] == [True], ours
+        # Only the advice that is due: the state is on the brokers' machine, and alerts have no receiver.
+        due = ["docs/teams.md#move-the-state", "docs/monitoring.md#notifications"]
+        if harness.client().info().get("LiveRestoreEnabled") is False:
+            due.append("live-restore")
+        subjects = [next((subject for subject in due if subject in line), line) for line in ours]
+        assert sorted(subjects) == sorted(due)
 
         cluster.change(today, "cluster", {"brokers": 3})
         today.up(timeout=cluster.UP_SECONDS)
