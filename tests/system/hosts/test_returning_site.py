@@ -99,7 +99,8 @@ def has_fenced_the_third(scene, host):
 
 
 def health(site):
-    return site.run("health", "-o", "json", check=False)
+    """Two sites share this machine's processors, so the usual timeout is too short."""
+    return site.run("health", "-o", "json", "--timeout", "180", check=False)
 
 
 def test_the_recent_messages_come_back_on_other_hosts_after_a_kill(scene):
@@ -159,8 +160,9 @@ def test_the_old_nodes_stay_out_of_the_new_quorum_and_health_names_their_site(sc
 
     assert errors == [None] * len(STRANDED)
     site.wait_for_point(site.first)
-    assert "the old site is back" in health(site).out
-    assert health(site).code
+    report = health(site)
+    assert "the old site is back" in report.out
+    assert report.code
     assert {*STRANDED}.isdisjoint(values(site, PLAIN))
     logs = b""
     for number, host in enumerate(scene.old, start=1):
