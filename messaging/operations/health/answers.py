@@ -100,6 +100,8 @@ class Answers:
     """Days left and holder of the certificate that expires first."""
     unknown: Mapping[str, str] = field(default_factory=dict)
     """Maps each unanswered question to the reason."""
+    seconds: float = 0
+    """How long the questions were given."""
 
     def command(self, words: str) -> str:
         """Returns a command of `messaging` for this platform."""

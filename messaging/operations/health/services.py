@@ -1,5 +1,6 @@
 """Judges the other parts: hosts, disks, registries, load balancers, certificates and monitoring. Pure."""
 
+import math
 from collections.abc import Collection, Iterator
 from functools import partial
 
@@ -19,6 +20,7 @@ from messaging.texts.text import root_cause
 LEAST_FREE = 0.1
 """The share of a disk that must be free: a broker stops when its disk is full."""
 _EXPIRY_DAYS = 14
+_LEAST_ADVISED_SECONDS = 30
 
 
 def judge_hosts(answers: Answers) -> Iterator[Finding]:
@@ -29,7 +31,9 @@ def judge_hosts(answers: Answers) -> Iterator[Finding]:
             status = Severity.DEGRADED
             advice = "Start that host or its Docker engine"
             if why.is_late:
-                patient = f"`{answers.command('health')} --timeout 30`"
+                # The command's own start may have taken half of its timeout.
+                longer = max(_LEAST_ADVISED_SECONDS, math.ceil(3 * answers.seconds))
+                patient = f"`{answers.command('health')} --timeout {longer}`"
                 status = Severity.UNKNOWN
                 advice = f"If it is down, start it; if it is slow, {patient} waits longer"
             yield Finding(kind="host", subject=host or "Docker", status=status, cause=cause, advice=advice)

@@ -76,6 +76,7 @@ class Survey:
             declared=state.declared,
             recovery=Recovery.in_state(stack.all_resources) if state.there else None,
             has_outdated_secrets=state.there and secrets_copy.is_outdated(stack),
+            seconds=self._deadline.seconds,
         )
         lag = self._ask(checks.lag, self._connect)
         returned = self._ask(old_site.ask, stack, lag.answer) if state.there else None

@@ -1,6 +1,7 @@
 """Stacks on several Docker hosts: each object is found, stopped, removed and made again where it is."""
 
 import json
+import re
 import threading
 import time
 from contextlib import contextmanager
@@ -16,6 +17,7 @@ from messaging.kafka.availability import Quorum
 from messaging.kafka.protocol import NodeError
 from messaging.kafka.roll import Verdict
 from messaging.operations import maintenance, maintenance_plan
+from messaging.operations.health import services
 from messaging.operations.health.diagnosis import diagnose
 from messaging.operations.repair import lost_hosts
 from messaging.stack import Stack, engines
@@ -201,6 +203,19 @@ def test_a_host_that_does_not_answer_makes_only_its_own_nodes_unknown(machines, 
     states = {node["name"]: node["container"] for node in diagnosis.plain()["nodes"]}
     assert states == {"kafka-1": "running", "kafka-2": "unknown", "kafka-3": "running"}
     assert {"name": "b", "answers": False} in diagnosis.plain()["hosts"]
+
+
+def test_the_advice_for_a_slow_host_is_a_longer_timeout_than_the_one_that_ran_out(machines, monkeypatch):
+    monkeypatch.setattr(services, "_LEAST_ADVISED_SECONDS", 1)  # so that the test need not wait that long
+    ended = threading.Event()
+    machines.engines["b"].containers = lambda **_: ended.wait(60) and []
+    left_after_a_slow_start = 3
+
+    diagnosis = diagnose(stack(), seconds=left_after_a_slow_start)
+    ended.set()
+
+    advised = int(re.search(r"--timeout (\d+)", diagnosis.findings[0].text)[1])
+    assert 2 * left_after_a_slow_start < advised <= 4 * left_after_a_slow_start
 
 
 @pytest.fixture
