@@ -72,7 +72,7 @@ soak: ## what takes hours, and the generated tests with fresh seeds (ONLY=shard,
 test-slow test-production test-hosts test-long: tools test-host
 	@$(LISTED_TESTS)
 test-slow: ## the proofs on development platforms
-test-production: ## the proofs of production's promises: roll, production and growth
+test-production: ## the proofs of production's promises: roll, production, growth and own-production
 test-hosts: ## the proofs with platforms on other machines
 test-long: ## the proofs that take long or need the whole machine
 
