@@ -11,6 +11,7 @@ from messaging.cli.consent import Consent, DryRun, Yes
 from messaging.kafka.findings import Severity
 from messaging.operations import upgrade
 from messaging.operations.health.diagnosis import diagnose
+from messaging.operations.health.services import longer_wait
 
 EXIT_CODES = {Severity.HEALTHY: 0, Severity.UNKNOWN: 3, Severity.DEGRADED: 3, Severity.CRITICAL: 4}
 ANSWER_SECONDS = 8.0
@@ -50,6 +51,9 @@ def health(ctx: typer.Context, watch: output.Watch = None, timeout: Timeout = AN
         findings = [f"{finding.status.name.lower()}: {finding.text}" for finding in result.findings]
         text = "\n".join((*result.summary(), *(findings or ["healthy"])))
         output.show_result(text, stack=stack.name, **result.plain())
+        late = [finding for finding in result.findings if finding.status is Severity.UNKNOWN]
+        if late and (advice := longer_wait(result.answers)) not in text:
+            output.note(f"what is unknown may only be slow: {advice}")
         if status is Severity.UNKNOWN and delay > BUSY_SECONDS:
             output.note(
                 f"this machine may be too busy: the start of this command was delayed by {delay:.0f} s"

@@ -1,5 +1,6 @@
 """Asks many questions at once, and stops waiting at one deadline."""
 
+import math
 import threading
 import time
 from collections.abc import Callable
@@ -52,7 +53,7 @@ class Question(Generic[Answer_co]):
 
     def __init__(self, deadline: DiagnosisDeadline, call: Callable[[], Answer_co]) -> None:
         self._deadline = deadline
-        self._answer: Answer_co | NoAnswer = NoAnswer(f"no answer within {deadline.seconds:.0f} s")
+        self._answer: Answer_co | NoAnswer = NoAnswer(f"no answer within {math.ceil(deadline.seconds)} s")
         # A daemon: unlike with a thread pool, the process ends without waiting for what hangs.
         self._thread = threading.Thread(target=self._run, args=[call], daemon=True)
         self._thread.start()

@@ -23,6 +23,13 @@ _EXPIRY_DAYS = 14
 _LEAST_ADVISED_SECONDS = 30
 
 
+def longer_wait(answers: Answers) -> str:
+    """Names a command that waits longer than these answers were given."""
+    # The command's own start may have taken half of its timeout.
+    seconds = max(_LEAST_ADVISED_SECONDS, math.ceil(3 * answers.seconds))
+    return f"`{answers.command('health')} --timeout {seconds}` waits longer"
+
+
 def judge_hosts(answers: Answers) -> Iterator[Finding]:
     """Yields the Docker hosts that do not answer."""
     for host, why in answers.hosts.items():
@@ -31,11 +38,8 @@ def judge_hosts(answers: Answers) -> Iterator[Finding]:
             status = Severity.DEGRADED
             advice = "Start that host or its Docker engine"
             if why.is_late:
-                # The command's own start may have taken half of its timeout.
-                longer = max(_LEAST_ADVISED_SECONDS, math.ceil(3 * answers.seconds))
-                patient = f"`{answers.command('health')} --timeout {longer}`"
                 status = Severity.UNKNOWN
-                advice = f"If it is down, start it; if it is slow, {patient} waits longer"
+                advice = f"If it is down, start it; if it is slow, {longer_wait(answers)}"
             yield Finding(kind="host", subject=host or "Docker", status=status, cause=cause, advice=advice)
 
 

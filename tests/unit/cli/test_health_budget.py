@@ -1,5 +1,7 @@
 """How much of its timeout `messaging health` leaves to the platform."""
 
+import re
+import threading
 from types import SimpleNamespace
 
 import pytest
@@ -8,6 +10,9 @@ from typer.testing import CliRunner
 from messaging.cli import health
 from messaging.cli.main import app
 from messaging.kafka.findings import Severity
+from messaging.operations.health.answers import Answers
+from messaging.operations.health.diagnosis import judge
+from messaging.operations.health.questions import DiagnosisDeadline, NoAnswer
 
 
 @pytest.mark.usefixtures("pulumi")
@@ -30,3 +35,35 @@ def test_health_after_a_slow_start_keeps_its_deadline_and_names_the_busy_machine
 
     assert budgets == [left]
     assert ("too busy" in run.stderr) == is_busy
+
+
+@pytest.mark.usefixtures("pulumi")
+@pytest.mark.parametrize(
+    "late",
+    [
+        {"unknown": {"the ACLs": "late", "the quotas": "late"}},
+        {"subjects": NoAnswer("late")},
+        {"unknown": {"the ACLs": "late"}, "hosts": {"b": NoAnswer("late")}},
+    ],
+)
+def test_health_advises_one_longer_timeout_that_a_slow_platform_meets(monkeypatch, late):
+    def diagnose(stack, *_, seconds):
+        return judge(Answers(stack=stack.name, seconds=seconds, **(late if seconds < 12 else {})))
+
+    monkeypatch.setattr(health, "diagnose", diagnose)
+
+    first = CliRunner().invoke(app, ["health"], catch_exceptions=False)
+    (advice,) = re.findall(r"`messaging (health [^`]*)`", first.output)
+    second = CliRunner().invoke(app, advice.split(), catch_exceptions=False)
+
+    assert (first.exit_code, second.exit_code) == (3, 0)
+    assert "--timeout" not in second.output
+
+
+def test_less_than_a_second_of_waiting_is_not_reported_as_none():
+    ended = threading.Event()
+
+    answer = DiagnosisDeadline(0.01).ask(ended.wait).answer()
+    ended.set()
+
+    assert re.findall(r"\d+", answer.reason) == ["1"]
