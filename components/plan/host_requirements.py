@@ -281,10 +281,11 @@ def _names(wanted: Claim, held: Claim | None, facts: HostFacts) -> Iterator[str]
         data = " --volumes`, which takes the data with them" if "volume" in dict(ours) else "`"
         listed = ", ".join(f"{kind} {name}" for kind, name in ours)
         yield phrase(
-            f"{listed} already exist, but this stack's state does not know them: another checkout created "
-            "them, or the state was lost. Choose other names for this stack: `pulumi config set ",
+            f"{listed} already exist, but this stack's state does not know them. If the state was lost, "
+            "docs/runbooks.md#the-state-was-lost says how to keep the data. If another checkout created "
+            "them, choose other names for this stack: `pulumi config set ",
             stack_key("instance"),
-            f" NAME`. Or restore the state, or remove them: `messaging reclaim --stack {stack}{data}",
+            f" NAME`. If nobody needs them, remove them: `messaging reclaim --stack {stack}{data}",
         )
 
 
