@@ -53,7 +53,7 @@ def health(ctx: typer.Context, watch: output.Watch = None, timeout: Timeout = AN
         output.show_result(text, stack=stack.name, **result.plain())
         late = [finding for finding in result.findings if finding.status is Severity.UNKNOWN]
         if late and (advice := longer_wait(result.answers)) not in text:
-            output.note(f"what is unknown may only be slow: {advice}")
+            output.note(f"if the platform is only slow, {advice}")
         if status is Severity.UNKNOWN and delay > BUSY_SECONDS:
             output.note(
                 f"this machine may be too busy: the start of this command was delayed by {delay:.0f} s"

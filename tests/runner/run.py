@@ -67,7 +67,7 @@ def run(shard: Shard, *, seeds: str = "", workers: int = 1, place: str = "0/1") 
         command += map(str, sorted((ROOT / shard.paths[0]).glob("*.test.js")))
     else:
         command = [sys.executable, "-m", "pytest", "--verbose", "--durations=20", f"--junitxml={report}"]
-        # Two shards that end together both remove the temporary folders of earlier runs, and one may lose.
+        # Pytest removes earlier runs' temporary folders at its end, and warns if another shard does so too.
         command += ["-W", "ignore:(rm_rf) error removing:pytest.PytestWarning"]
         command += shard.repeats or [*shard.paths, "-m", f"shard(name='{shard.name}')"]
         command += ["-n", str(workers), "--dist=worksteal"] if shard.parallel else []

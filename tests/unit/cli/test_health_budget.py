@@ -46,7 +46,7 @@ def test_health_after_a_slow_start_keeps_its_deadline_and_names_the_busy_machine
         {"unknown": {"the ACLs": "late"}, "hosts": {"b": NoAnswer("late")}},
     ],
 )
-def test_health_advises_one_longer_timeout_that_a_slow_platform_meets(monkeypatch, late):
+def test_health_advises_a_longer_timeout_once_and_that_timeout_is_enough(monkeypatch, late):
     def diagnose(stack, *_, seconds):
         return judge(Answers(stack=stack.name, seconds=seconds, **(late if seconds < 12 else {})))
 
@@ -60,7 +60,7 @@ def test_health_advises_one_longer_timeout_that_a_slow_platform_meets(monkeypatc
     assert "--timeout" not in second.output
 
 
-def test_less_than_a_second_of_waiting_is_not_reported_as_none():
+def test_a_wait_of_less_than_a_second_is_reported_as_one_second():
     ended = threading.Event()
 
     answer = DiagnosisDeadline(0.01).ask(ended.wait).answer()
