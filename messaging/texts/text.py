@@ -2,6 +2,7 @@
 
 import codecs
 import re
+import traceback
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import IO
@@ -110,9 +111,22 @@ def root_error(error: BaseException) -> BaseException:
     seen: set[int] = set()
     while id(error) not in seen:
         seen.add(id(error))
-        wrapped = (*error.args, getattr(error, "reason", None), error.__cause__, error.__context__)
+        wrapped = (*error.args, getattr(error, "reason", None), error.__cause__, _replaced_by(error))
         error = next((inner for inner in wrapped if isinstance(inner, BaseException)), error)
     return error
+
+
+def _replaced_by(error: BaseException) -> BaseException | None:
+    """The error that was caught where this one was raised, or further out on its way.
+
+    Python also names as the context whatever a caller is handling, such as Ctrl-C during a clean-up. That
+    one was caught in a frame which this error has not reached.
+    """
+    context = error.__context__
+    if context is None or context.__traceback__ is None:
+        return None
+    frames = (frame for frame, _ in traceback.walk_tb(error.__traceback__))
+    return context if context.__traceback__.tb_frame in frames else None
 
 
 def root_cause(error: BaseException) -> str:

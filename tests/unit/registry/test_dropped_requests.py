@@ -62,6 +62,17 @@ def test_a_request_whose_connection_closes_is_sent_again(after):
         assert client.subjects() == {"a"}
 
 
+@pytest.mark.usefixtures("patient")
+@pytest.mark.parametrize("closes", [False, True], ids=["silent", "closed"])
+@pytest.mark.parametrize("handled", [KeyboardInterrupt, ValueError])
+def test_a_request_that_is_dropped_during_a_clean_up_is_sent_again(handled, closes):
+    with dropping(1, closes=closes) as client, pytest.raises(handled):  # noqa: PT012 - the clean-up is tested
+        try:
+            raise handled
+        finally:
+            assert client.subjects() == {"a"}
+
+
 def test_a_dropped_request_is_not_repeated_if_the_client_has_a_short_timeout():
     with dropping(2) as client:
         client.subjects()

@@ -1,8 +1,8 @@
-"""Decoding text files in the encodings that editors save."""
+"""Decoding text files in the encodings that editors save, and finding the cause of an error."""
 
 import pytest
 
-from messaging.texts.text import text_of
+from messaging.texts.text import root_cause, text_of
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
@@ -13,3 +13,34 @@ def test_utf8_and_utf16_decode_to_the_same_text(encoding):
 def test_latin1_is_refused_with_its_first_invalid_line():
     with pytest.raises(ValueError, match="line 2 is no UTF-8: save it as UTF-8"):
         text_of("a\ngrün".encode("latin-1"))
+
+
+def fail():
+    raise RuntimeError("request failed")
+
+
+def request():
+    try:
+        raise ConnectionRefusedError("refused")
+    except OSError:
+        fail()
+
+
+def test_the_cause_is_found_in_a_wrapper_that_does_not_name_it():
+    with pytest.raises(RuntimeError) as failed:
+        request()
+
+    assert root_cause(failed.value) == "refused"
+
+
+def test_an_error_that_the_caller_is_handling_is_not_the_cause():
+    def clean_up_after_an_interrupt():
+        try:
+            raise KeyboardInterrupt
+        finally:
+            request()
+
+    with pytest.raises(RuntimeError) as failed:
+        clean_up_after_an_interrupt()
+
+    assert root_cause(failed.value) == "refused"
