@@ -111,16 +111,15 @@ def root_error(error: BaseException) -> BaseException:
     seen: set[int] = set()
     while id(error) not in seen:
         seen.add(id(error))
-        wrapped = (*error.args, getattr(error, "reason", None), error.__cause__, _replaced_by(error))
+        wrapped = (*error.args, getattr(error, "reason", None), error.__cause__, _wrapped_context(error))
         error = next((inner for inner in wrapped if isinstance(inner, BaseException)), error)
     return error
 
 
-def _replaced_by(error: BaseException) -> BaseException | None:
-    """The error that was caught where this one was raised, or further out on its way.
+def _wrapped_context(error: BaseException) -> BaseException | None:
+    """The error's context, unless that is only what a caller is handling, such as Ctrl-C during a clean-up.
 
-    Python also names as the context whatever a caller is handling, such as Ctrl-C during a clean-up. That
-    one was caught in a frame which this error has not reached.
+    A wrapped error was caught in a frame that its wrapper has passed through. A caller's error was not.
     """
     context = error.__context__
     if context is None or context.__traceback__ is None:
