@@ -85,21 +85,25 @@ class Load:
         """The distinct replica sets of the topic's partitions."""
         return {frozenset(partition.replicas) for partition in self._partitions()}
 
+    def _consumer(self) -> closing[Consumer]:
+        """A consumer for one reading, not to be kept while brokers move.
+
+        With fetched messages that nobody polls, librdkafka does not return to its bootstrap servers.
+        """
+        return closing(Consumer(self._settings("alerting") | {"group.id": "alerting"}))
+
     def _partitions(self) -> list[PartitionMetadata]:
-        with closing(Consumer(self._settings("alerting") | {"group.id": "alerting"})) as consumer:
+        with self._consumer() as consumer:
             return list(consumer.list_topics(TOPIC, timeout=30).topics[TOPIC].partitions.values())
 
     @contextmanager
     def running(self) -> Iterator[Report]:
         """Produces from before the block begins until it ends, and then fills in the report."""
         report = Report()
-        with (
-            closing(Consumer(self._settings("alerting") | {"group.id": "alerting"})) as consumer,
-            machines.share_of_processors() as inside,
-            ExitStack() as cleanup,
-        ):
+        with self._consumer() as consumer:
             partitions = consumer.list_topics(TOPIC, timeout=30).topics[TOPIC].partitions
             begin = {number: _end(consumer, number) for number in partitions}
+        with machines.share_of_processors() as inside, ExitStack() as cleanup:
             senders = {}
             for language, command in SENDERS.items():
                 senders[language] = subprocess.Popen(
@@ -110,13 +114,15 @@ class Load:
                 )
                 cleanup.enter_context(senders[language])
                 cleanup.callback(senders[language].kill)
-            harness.wait_for(lambda: self._all_have_written(consumer, begin), "the first messages", 120)
+            with self._consumer() as consumer:
+                harness.wait_for(lambda: self._all_have_written(consumer, begin), "the first messages", 120)
             yield report
             written = {}
             for language, sender in senders.items():
                 sender.terminate()
                 written[language] = json.loads(sender.communicate(timeout=180)[0])
-            stored = self._read(consumer, begin)
+            with self._consumer() as consumer:
+                stored = self._read(consumer, begin)
         for language, result in written.items():
             report.acknowledged += len(result["acknowledged"])
             report.refused += len(result["refused"])
