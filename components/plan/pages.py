@@ -35,8 +35,11 @@ class Page:
         return self.host is None or self.host.name == host.name
 
     def url(self, settings: Settings, *, own: bool = False) -> str:
-        """Returns the URL for people or, with ``own``, for the platform's own programs."""
+        """Returns the URL for people and applications or, with ``own``, for the platform's own programs."""
         secured = are_behind_balancer(settings)
+        if self.port == ports.SCHEMA_REGISTRY and not own:
+            # Applications switch during a transition, so they need the address that outlasts it.
+            secured = settings.load_balancer is not None and settings.security.is_on
         above = (OPERATOR if own else SECURE) if secured else 0
         port = self.port + above + settings.port_offset
         address = (self.host or settings.host).address

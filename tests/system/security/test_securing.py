@@ -111,17 +111,26 @@ def login(production, user):
     return namespace["producer"], namespace["schema_registry"]
 
 
+def latest_version(registry):
+    with SchemaRegistryClient(registry) as client:
+        return client.get_latest_version(f"{STREAM}-value").version
+
+
 def test_a_running_cluster_is_secured_in_three_steps(opened):
     opened.pulumi("config", "set", "--path", "messaging:security.profile", "tls+scram")
     assert "transition" in opened.pulumi("preview", check=False).text, "no step is left out"
 
     with Writer({"bootstrap.servers": cluster.entry(opened)}):
         secure(opened, transition="prepare")
-        secured, _ = login(opened, "sensor-gateway")
+        secured, registry = login(opened, "sensor-gateway")
+        assert latest_version(registry) == 1
         with Writer(secured):
             secure(opened, transition="switch")
+        assert latest_version(registry) == 1
+        cluster.wait_until_healthy(opened, 120)
     with Writer(secured):
         secure(opened)
+    assert latest_version(registry) == 1
 
     cluster.wait_until_healthy(opened, 120)
     opened.pulumi("preview", "--expect-no-changes")

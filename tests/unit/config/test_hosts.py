@@ -141,6 +141,18 @@ def test_platform_login_and_registry_urls_list_every_host(production):
     assert registries == [f"https://10.0.0.{number}:8381" for number in (1, 2, 3)]
 
 
+@pytest.mark.parametrize("step", ["prepare", "switch"])
+def test_addresses_that_applications_get_during_a_transition_stay_valid(production, step):
+    during, after = (
+        platform.plan(production(security=security), Catalogue(streams=()))
+        for security in (TLS | {"transition": step}, TLS)
+    )
+
+    for name in ("bootstrapServers", "schemaRegistryUrl", "schemaRegistryUrls"):
+        assert set(during.outputs[name].split(",")) <= set(after.outputs[name].split(","))
+    assert during.registry_access.url.startswith("http://"), "Pulumi keeps the plain port until it is closed"
+
+
 def test_platform_login_uses_one_broker_on_a_single_host(load):
     planned = platform.plan(load(environment="prod", security=TLS), Catalogue(streams=()))
 
