@@ -14,7 +14,7 @@ from components.container import ServiceArgs, volume
 from components.dynamic.engine_guard import EngineGuard
 from components.dynamic.host_images import HostImages
 from components.dynamic.host_names import HostNames
-from components.dynamic.preflight import ADVISES, CHECKED_WITH, Preflight
+from components.dynamic.preflight import ADVISES, CHECKED_WITH, REUSES_VOLUMES, Preflight
 from components.dynamic.provider import FROM_SITE, PREVIEWING, TO_BUILD
 from components.plan import hosts_file
 from components.plan.blueprint import label_list
@@ -162,6 +162,9 @@ def _preflight_inputs(plan: PlatformPlan, host: Host) -> dict[str, Any]:
     this_run = {PREVIEWING: pulumi.runtime.is_dry_run(), FROM_SITE: dict(settings.from_site)}
     if this_run[PREVIEWING] and settings.deployment.durable and plan.nodes:
         first[ADVISES] = True
+    # Production's volumes may be stale copies, and several hosts' volumes may not belong together.
+    if not settings.deployment.durable and not others:
+        first[REUSES_VOLUMES] = True
     if settings.overrides:
         first["overrides"] = settings.overrides
     if python := settings.images.python:

@@ -45,6 +45,8 @@ CHECKED_WITH = "checkedWith"
 """An input of the other hosts: the host whose preflight checks them."""
 ADVISES = "advises"
 """A check-only input: whether this is a preview of production's own brokers."""
+REUSES_VOLUMES = "reusesVolumes"
+"""A check-only input: whether a stack without a state may start on the volumes that it has left."""
 _PROBED = ("dockerHost", "published", "volumes", "folders", "reached", "address")
 """The parts of a claim that need a probe container on a remote host."""
 _PULLS = 8
@@ -95,7 +97,15 @@ class PreflightProvider(EmptyProvider):
     """Inspects the hosts in its check and in a refresh."""
 
     id_format = "{project}-{stack}"
-    check_only = (PREVIEWING, ADVISES, FROM_SITE, TO_BUILD, "overrides", docker_drift.DECLARED)
+    check_only = (
+        PREVIEWING,
+        ADVISES,
+        REUSES_VOLUMES,
+        FROM_SITE,
+        TO_BUILD,
+        "overrides",
+        docker_drift.DECLARED,
+    )
 
     def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
         """Return what the hosts lack, and fill in their engines' ids."""
@@ -118,6 +128,8 @@ class PreflightProvider(EmptyProvider):
         threading.Thread(target=protocol.import_library, daemon=True).start()
         if not olds:
             hosts = _claim_survivors(hosts, answers)
+            if news.get(REUSES_VOLUMES):
+                hosts = list(map(_claim_volumes, hosts, answers))
         if any(map(_renames_data, hosts, answers)):
             return [RENAME_REFUSAL]
         faults: list[str] = []
@@ -257,6 +269,18 @@ def _claim_survivors(hosts: list[_Host], answers: list[HostFacts | DockerEngineE
     return [
         replace(host, held=host.claim) if is_used else host for host, is_used in zip(hosts, used, strict=True)
     ]
+
+
+def _claim_volumes(host: _Host, facts: HostFacts | DockerEngineError) -> _Host:
+    """Treat the host as known to the stack if nothing but the stack's volumes is left there, and say so."""
+    volumes = host_requirements.volumes_left(host.claim, facts) if isinstance(facts, HostFacts) else []
+    if not volumes:
+        return host
+    notify(
+        f"the platform starts with the data that an earlier deployment has left in {', '.join(volumes)}. "
+        f"To start empty, remove it first: `messaging reclaim --stack {host.claim['stack']} --volumes`"
+    )
+    return replace(host, held={})
 
 
 def _faults(

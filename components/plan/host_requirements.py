@@ -208,6 +208,12 @@ def has_any(claimed: Claim, facts: HostFacts) -> bool:
     return any(_owner(claimed).owns(labels) for _, _, labels in _named(claimed, facts))
 
 
+def volumes_left(claimed: Claim, facts: HostFacts) -> list[str]:
+    """Returns the stack's claimed volumes, if the host has none of its containers and networks."""
+    ours = [(kind, name) for kind, name, labels in _named(claimed, facts) if _owner(claimed).owns(labels)]
+    return [name for _, name in ours] if all(kind == "volume" for kind, _ in ours) else []
+
+
 def faults(
     wanted: Claim,
     held: Claim | None,

@@ -416,12 +416,33 @@ def schema_not_recorded(site):
     shutil.rmtree(site.schemas / "history")
 
 
-def state_lost(site):
+def lose_state_and_stop(site):
     site.workspace.pulumi("stack", "rm", "--yes", "--force", "--preserve-config")
     site.workspace.pulumi("stack", "select", "--create")
     follow(site, failure(site, "stop", "--yes"), "docker stop")
     assert site.workspace.container(BROKER).status == "exited"
+
+
+def state_lost(site):
+    lose_state_and_stop(site)
     follow(site, refusal(site), "messaging reclaim")
+    update(site)
+
+
+def state_lost_and_data_kept(site):
+    """The runbook's steps for development."""
+    lose_state_and_stop(site)
+    site.messaging("reclaim", "--yes")
+    assert site.workspace.up(check=False).code, "it stops at the topics"
+    follow(site, refusal(site), "pulumi config set-all")
+    site.workspace.up()
+    site.workspace.pulumi("config", "rm", "--path", "messaging:kafka.adopt")
+
+
+def state_lost_and_kept_data_given_up(site):
+    lose_state_and_stop(site)
+    site.messaging("reclaim", "--yes")
+    follow(site, site.workspace.pulumi("preview").text, "messaging reclaim")
     update(site)
 
 
@@ -456,6 +477,7 @@ KEEPING = (
     consumer_without_its_dead_letter_queue,
     schema_not_recorded,
     registrys_topic_deleted,
+    state_lost_and_data_kept,
 )
 LOSING = (
     partitions_added_by_hand_and_given_up,
@@ -463,6 +485,7 @@ LOSING = (
     topic_deleted_and_created_by_command,
     topic_deleted_and_found_by_health,
     state_lost,
+    state_lost_and_kept_data_given_up,
     instance_renamed,
 )
 """Their advice says that the messages go."""

@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 
 from components.dynamic import preflight_facts, preflight_probe
-from components.dynamic.preflight import CHECKED_WITH, PreflightProvider
+from components.dynamic.preflight import CHECKED_WITH, REUSES_VOLUMES, PreflightProvider
 from components.plan import platform
 from components.plan.host_requirements import HostFacts, Port, claim
 from messaging.engine.docker_engine import DockerEngineError, NoAnswerError
@@ -215,6 +215,27 @@ def test_check_without_old_inputs_accepts_surviving_hosts_only_if_the_first_is_e
     reasons = [failure.reason for failure in checked(three_hosts).failures]
     assert [reason[:8] for reason in reasons] == ["host a: ", "host b: "]
     assert all("this stack's state does not know them" in reason for reason in reasons)
+
+
+def test_without_a_state_volumes_are_reused_only_if_allowed_and_no_container_is_left(
+    monkeypatch, inputs, dev, capsys
+):
+    volume = {("volume", "kafka-dev-data"): dev.owner.labels()}
+    allowed = inputs | {REUSES_VOLUMES: True}
+
+    set_facts(monkeypatch, replace(ROOMY, labels=volume))
+    assert checked(inputs).failures
+    result = checked(allowed)
+    assert result.failures == []
+    assert REUSES_VOLUMES not in result.inputs
+    assert "kafka-dev-data" in capsys.readouterr().out
+
+    set_facts(monkeypatch, replace(ROOMY, labels=volume | {("container", "kafka-dev"): dev.owner.labels()}))
+    assert checked(allowed).failures
+    set_facts(
+        monkeypatch, replace(ROOMY, labels=dict.fromkeys(volume, replace(dev.owner, stack="qa").labels()))
+    )
+    assert checked(allowed).failures
 
 
 def test_ports_that_hosts_do_not_reach_are_refused(monkeypatch, three_hosts):
