@@ -79,7 +79,7 @@ class Stretch:
     """The longest wait of a message for its answer, in seconds. Unlike a gap, this shows a backlog."""
     samples: int = 0
     most_down: int = 0
-    """The most brokers that did not run in any one sample."""
+    """The most brokers that did not run in any one sample, or had restarted since the one before."""
     most_under_min: int = 0
     """The most partitions below their minimum of in-sync replicas in any one sample."""
     slowest_recovery: float = 0.0
@@ -320,14 +320,18 @@ class Traffic:
         engine = harness.client().api
         addresses = [_address(server) for server in self.bootstrap.split(",")]
         filters = {"name": f"^/{self.workspace.instance}-kafka"}
+        before: dict[str, set[str]] = {}
         while not self._stop.is_set():
             at = time.monotonic()
             try:
                 running = engine.containers(filters=filters)
             except (requests.RequestException, DockerException):
                 running = []  # without a Docker engine, all containers count as down
-            names = {name.lstrip("/") for container in running for name in container["Names"]}
-            down = sum(self.workspace.name(name) not in names for name in self.containers)
+            now = {name.lstrip("/"): _endpoints(item) for item in running for name in item["Names"]}
+            # On a fast machine, a container stops and starts between two samples.
+            up = {name for name, endpoints in now.items() if before.get(name, endpoints) == endpoints}
+            before = now
+            down = sum(self.workspace.name(name) not in up for name in self.containers)
             views = [view for address in addresses if (view := _view(address)) is not None]
             under = [sum(in_sync < MIN_IN_SYNC for _, in_sync in view) for view in views]
             whole = len(views) == len(addresses) and all(
@@ -347,6 +351,11 @@ class Traffic:
             woken = time.monotonic()
             if (late := woken - at - PULSE_SECONDS) > PULSE_SECONDS:
                 self._pulse.append((woken, late))
+
+
+def _endpoints(container: dict[str, Any]) -> set[str]:
+    """The ids of a listed container's network endpoints, which are new after each start."""
+    return {network["EndpointID"] for network in container["NetworkSettings"]["Networks"].values()}
 
 
 def _address(text: str) -> Address:
