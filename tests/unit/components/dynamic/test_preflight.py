@@ -5,6 +5,7 @@ from dataclasses import replace
 
 import pytest
 
+from components.docker_hosts import _preflight_inputs
 from components.dynamic import preflight_facts, preflight_probe
 from components.dynamic.preflight import CHECKED_WITH, REUSES_VOLUMES, PreflightProvider
 from components.plan import platform
@@ -236,6 +237,15 @@ def test_without_a_state_volumes_are_reused_only_if_allowed_and_no_container_is_
         monkeypatch, replace(ROOMY, labels=dict.fromkeys(volume, replace(dev.owner, stack="qa").labels()))
     )
     assert checked(allowed).failures
+
+
+def test_development_may_reuse_its_volumes_and_production_may_not(dev, prod):
+    def may_reuse(settings):
+        planned = platform.plan(settings, Catalogue(streams=()))
+        return REUSES_VOLUMES in _preflight_inputs(planned, settings.host)
+
+    assert may_reuse(dev)
+    assert not may_reuse(prod)
 
 
 def test_ports_that_hosts_do_not_reach_are_refused(monkeypatch, three_hosts):
