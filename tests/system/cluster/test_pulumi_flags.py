@@ -102,7 +102,7 @@ def test_a_plain_cli_replaces_all_brokers_one_after_another(production):
     every = ("--target-replace", "**:KafkaNode$**Container::*")
     assert "messaging restart" in refusal(production.up(*every, check=False))
 
-    with Traffic(production, cluster.bootstrap(production), list(BROKERS), rate=20) as traffic:
+    with Traffic(production, cluster.bootstrap(production), list(BROKERS), rate=50) as traffic:
         with traffic.stretch() as stretch:
             plain_pulumi(production, "up", "--yes", "--skip-preview", *every)
         cluster.assert_unnoticed(stretch, nodes=3)
