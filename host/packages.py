@@ -100,6 +100,8 @@ TESTS: tuple[Need, ...] = (
     Need(package="curl", command="curl", why="the commands of the documentation"),
     Need(package="e2fsprogs", command="mkfs.ext4", why="the too-small-disk test's filesystem"),
     Need(package="mount", command="losetup", why="the too-small-disk test's filesystem"),
+    Need(package="nftables", command="nft", why="tests that drop a container's packets"),
+    Need(package="gcc", command="gcc", why="tests that move a container's clock"),
     Need(package="iproute2", command="ip", why="tests with a Docker engine of their own"),
     Need(package="openssh-client", command="ssh", why="tests with a Docker engine on another machine"),
     Need(package="openssh-server", command="sshd", why="tests with a Docker engine on another machine"),
