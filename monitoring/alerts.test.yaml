@@ -48,15 +48,32 @@ tests:
     input_series:
       - {series: 'messaging_topic_declared{topic="deleted"}', values: "1x20"}
       - {series: 'messaging_topic_declared{topic="new"}', values: "_x3 1x17"}
-      - {series: 'kafka_topic_partition_current_offset{topic="deleted"}', values: "7 stale"}
-      - {series: 'kafka_topic_partition_current_offset{topic="other"}', values: "7x9 stale"}
-      - {series: 'kafka_topic_partition_current_offset{topic="new"}', values: "_x4 0x5 stale"}
+      - {series: 'kafka_brokers', values: "3x9 stale"}
+      - {series: 'kafka_topic_partitions{topic="deleted"}', values: "7 stale"}
+      - {series: 'kafka_topic_partitions{topic="other"}', values: "7x9 stale"}
+      - {series: 'kafka_topic_partitions{topic="new"}', values: "_x4 1x5 stale"}
     promql_expr_test:
       - expr: ALERTS{alertname="TopicMissing"}
         eval_time: 8m
         exp_samples:
           - {labels: 'ALERTS{alertname="TopicMissing", alertstate="firing", severity="critical", topic="deleted"}', value: 1}
       - {expr: 'ALERTS{alertname="TopicMissing"}', eval_time: 18m}
+  - name: all topics are gone, and later the exporter sees no broker
+    interval: 1m
+    input_series:
+      - {series: 'messaging_topic_declared{topic="orders"}', values: "1x20"}
+      - {series: 'kafka_topic_partitions{topic="orders"}', values: "3x2 stale"}
+      - {series: 'kafka_brokers', values: "3x10 0x9"}
+    promql_expr_test:
+      - expr: count by (topic) (ALERTS{alertname=~"TopicMissing", alertstate="firing"})
+        eval_time: 2m
+        exp_samples: []
+      - expr: count by (topic) (ALERTS{alertname=~"TopicMissing", alertstate="firing"})
+        eval_time: 8m
+        exp_samples: [{labels: '{topic="orders"}', value: 1}]
+      - expr: count by (topic) (ALERTS{alertname=~"TopicMissing", alertstate="firing"})
+        eval_time: 18m
+        exp_samples: []
   - name: one of the canary's partitions stays silent, another one only during a restart
     interval: 15s
     input_series:
@@ -114,6 +131,20 @@ tests:
           - {labels: '{alertname="KafkaUncleanElection", instance="kafka-1"}', value: 1}
           - {labels: '{alertname="KafkaBusy", instance="kafka-3"}', value: 1}
           - {labels: '{alertname="KafkaMetricsIncomplete", instance="kafka-3"}', value: 1}
+  - name: unclean elections come before the first scrape after a power failure; those of another node are old
+    interval: 1m
+    input_series:
+      - {series: 'kafka_controller_controllerstats_count{job="kafka", name="UncleanLeaderElectionsPerSec", instance="kafka-1"}', values: "0 stale _x28 50x30"}
+      - {series: 'process_start_time_seconds{job="kafka", instance="kafka-1"}', values: "0 stale _x28 1770x30"}
+      - {series: 'kafka_controller_controllerstats_count{job="kafka", name="UncleanLeaderElectionsPerSec", instance="kafka-2"}', values: "_x30 4x30"}
+      - {series: 'process_start_time_seconds{job="kafka", instance="kafka-2"}', values: "_x30 0x30"}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname=~"KafkaUncleanElection", alertstate="firing"})
+        eval_time: 32m
+        exp_samples: [{labels: '{instance="kafka-1"}', value: 1}]
+      - expr: count by (instance) (ALERTS{alertname=~"KafkaUncleanElection", alertstate="firing"})
+        eval_time: 45m
+        exp_samples: []
   - name: one group is slow, one stands still, one reads an idle stream, one cannot be asked any more
     interval: 15s
     input_series:
@@ -149,6 +180,36 @@ tests:
               summary: New dead letters in busy.dlq.poison
               action: "`messaging dlq show busy` says why consumers could not process them"
               runbook: docs/runbooks.md#dead-letters
+  - name: the producer stops at minute 20; one group crawls, one catches up, one stops at minute 40, and one is at a transaction's end
+    interval: 1m
+    input_series:
+      - {series: 'limit:lag_seconds', values: "300x70"}
+      - {series: 'kafka_topic_partition_current_offset{topic="flood", partition="0"}', values: "100000+5000x20 200000x50"}
+      - {series: 'kafka_consumergroup_lag{consumergroup="crawls", topic="flood", partition="0"}', values: "100000+4990x20 199790-10x49"}
+      - {series: 'kafka_consumergroup_current_offset{consumergroup="crawls", topic="flood", partition="0"}', values: "0+10x70"}
+      - {series: 'kafka_consumergroup_lag{consumergroup="catches-up", topic="flood", partition="0"}', values: "100000+1000x20 116000-4000x29 0x20"}
+      - {series: 'kafka_consumergroup_current_offset{consumergroup="catches-up", topic="flood", partition="0"}', values: "0+4000x50 200000x20"}
+      - {series: 'kafka_consumergroup_lag{consumergroup="stops", topic="flood", partition="0"}', values: "100000+4990x20 199790-10x19 199600x30"}
+      - {series: 'kafka_consumergroup_current_offset{consumergroup="stops", topic="flood", partition="0"}', values: "0+10x40 400x30"}
+      - {series: 'kafka_topic_partition_current_offset{topic="quiet", partition="0"}', values: "0x30 2x40"}
+      - {series: 'kafka_consumergroup_lag{consumergroup="done", topic="quiet", partition="0"}', values: "0x30 1x40"}
+      - {series: 'kafka_consumergroup_current_offset{consumergroup="done", topic="quiet", partition="0"}', values: "0x30 1x40"}
+    promql_expr_test:
+      - expr: count by (consumergroup) (ALERTS{alertname=~"ConsumerBehind", alertstate="firing"})
+        eval_time: 35m
+        exp_samples: [{labels: '{consumergroup="crawls"}', value: 1}, {labels: '{consumergroup="catches-up"}', value: 1}, {labels: '{consumergroup="stops"}', value: 1}]
+      - expr: count by (consumergroup) (ALERTS{alertname=~"ConsumerBehind", alertstate="firing"})
+        eval_time: 48m
+        exp_samples: [{labels: '{consumergroup="crawls"}', value: 1}, {labels: '{consumergroup="stops"}', value: 1}]
+      - expr: count by (consumergroup) (ALERTS{alertname=~"ConsumerBehind", alertstate="firing"})
+        eval_time: 70m
+        exp_samples: [{labels: '{consumergroup="crawls"}', value: 1}]
+      - expr: count by (consumergroup) (count_over_time(ALERTS{alertname=~"ConsumerBehind", alertstate="firing"}[70m]))
+        eval_time: 70m
+        exp_samples: [{labels: '{consumergroup="crawls"}', value: 1}, {labels: '{consumergroup="catches-up"}', value: 1}, {labels: '{consumergroup="stops"}', value: 1}]
+      - expr: count by (alertname, consumergroup) (ALERTS{alertname=~"ConsumerBehind|ConsumerStalled", alertstate="firing"})
+        eval_time: 56m
+        exp_samples: [{labels: '{alertname="ConsumerBehind", consumergroup="crawls"}', value: 1}, {labels: '{alertname="ConsumerBehind", consumergroup="stops"}', value: 1}, {labels: '{alertname="ConsumerStalled", consumergroup="stops"}', value: 1}]
   - name: an earlier release has brought back dead letters, and more arrive
     interval: 15s
     input_series:
@@ -196,8 +257,82 @@ tests:
           - exp_labels: {severity: warning, mountpoint: /etc/hosts}
             exp_annotations:
               summary: 12.0 % of the disk is free. A broker without disk space stops
-              action: Shorten the retention of the largest topics, or enlarge the disk
+              action: "`messaging health` names the topic and the client that write most. Stop a runaway producer, or enlarge the disk"
               runbook: docs/runbooks.md#a-disk-is-full
+  - name: a flood fills one disk from minute 40 to 50; others get one large file, fill slowly, or are held level by retention
+    interval: 15s
+    input_series:
+      - {series: 'node_filesystem_avail_bytes{mountpoint="/etc/hosts", instance="flood", folder="/mnt/kafka"}', values: "20000x159 20000-250x40 10000x40"}
+      - {series: 'node_filesystem_avail_bytes{mountpoint="/etc/hosts", instance="file"}', values: "20000-1x159 9840-1x80"}
+      - {series: 'node_filesystem_avail_bytes{mountpoint="/etc/hosts", instance="slow"}', values: "20000-10x240"}
+      - {series: 'node_filesystem_avail_bytes{mountpoint="/etc/hosts", instance="level"}', values: "20000-50x19 20000-50x19 20000-50x19 20000-50x19 20000-50x19 20000-50x19 20000-50x19 20000-50x19 20000-50x19 20000-50x19 20000-50x19 20000-50x19"}
+    promql_expr_test:
+      - expr: count by (instance) (count_over_time(ALERTS{alertname=~"DiskFillsUp", alertstate="firing"}[40m]))
+        eval_time: 1h
+        exp_samples: [{labels: '{instance="flood"}', value: 1}]
+      - expr: count by (instance) (ALERTS{alertname=~"DiskFillsUp", alertstate="firing"})
+        eval_time: 47m
+        exp_samples: [{labels: '{instance="flood"}', value: 1}]
+      - expr: count by (instance) (ALERTS{alertname=~"DiskFillsUp", alertstate="firing"})
+        eval_time: 55m
+        exp_samples: []
+    alert_rule_test:
+      - eval_time: 48m
+        alertname: DiskFillsUp
+        exp_alerts:
+          - exp_labels: {severity: warning, mountpoint: /etc/hosts, instance: flood, folder: /mnt/kafka, resource: space}
+            exp_annotations:
+              summary: At the present rate, /mnt/kafka runs out of space in 12m 0s
+              action: "`messaging health` and the dashboard Streams name the topic and the client that write most. Stop a runaway producer first"
+              runbook: docs/runbooks.md#a-disk-is-full
+  - name: inodes run out and stay so, beside a file system that does not count them
+    interval: 15s
+    input_series:
+      - {series: 'node_filesystem_avail_bytes{mountpoint="/etc/hosts", instance="leak"}', values: "20000x120"}
+      - {series: 'node_filesystem_files{mountpoint="/etc/hosts", instance="leak"}', values: "8000x120"}
+      - {series: 'node_filesystem_files_free{mountpoint="/etc/hosts", instance="leak"}', values: "6000-100x60 0x60"}
+      - {series: 'node_filesystem_files{mountpoint="/etc/hosts", instance="btrfs"}', values: "0x120"}
+      - {series: 'node_filesystem_files_free{mountpoint="/etc/hosts", instance="btrfs"}', values: "0x120"}
+    promql_expr_test:
+      - expr: count by (alertname, instance, resource) (ALERTS{alertname=~"Disk.+", alertstate="firing"})
+        eval_time: 10m
+        exp_samples: [{labels: '{alertname="DiskFillsUp", instance="leak", resource="inodes"}', value: 1}]
+      - expr: count by (alertname, instance, resource) (ALERTS{alertname=~"Disk.+", alertstate="firing"})
+        eval_time: 25m
+        exp_samples: [{labels: '{alertname="DiskNearlyOutOfInodes", instance="leak"}', value: 1}]
+  - name: the disk guard holds producers back, is down meanwhile, releases them, holds them again, and is switched off
+    interval: 1m
+    input_series:
+      - {series: 'up{job="disk-guard", instance="g"}', values: "1x9 0x9 1x19 stale"}
+      - {series: 'messaging_disk_guard_holds{job="disk-guard", instance="g"}', values: "0x4 1x4 stale _x9 0x9 1x9 stale"}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname=~"ProducersHeldBack", alertstate="firing"})
+        eval_time: 4m
+        exp_samples: []
+      - expr: count by (instance) (ALERTS{alertname=~"ProducersHeldBack", alertstate="firing"})
+        eval_time: 6m
+        exp_samples: [{labels: '{instance="g"}', value: 1}]
+      - expr: count by (instance) (ALERTS{alertname=~"ProducersHeldBack", alertstate="firing"})
+        eval_time: 19m
+        exp_samples: [{labels: '{instance="g"}', value: 1}]
+      - expr: count by (instance) (ALERTS{alertname=~"ProducersHeldBack", alertstate="firing"})
+        eval_time: 25m
+        exp_samples: []
+      - expr: count by (instance) (ALERTS{alertname=~"ProducersHeldBack", alertstate="firing"})
+        eval_time: 45m
+        exp_samples: []
+  - name: the disk guard cannot check while Kafka is down from minute 5 to 20, and from minute 30 for another reason
+    interval: 1m
+    input_series:
+      - {series: 'kafka_controller_kafkacontroller_value{name="ActiveControllerCount", instance="kafka-1"}', values: "1x4 stale _x14 1x30"}
+      - {series: 'messaging_disk_guard_last_check_timestamp_seconds{job="disk-guard", instance="g"}', values: "0+60x4 240x16 1320+60x8 1800x20"}
+    promql_expr_test:
+      - expr: count by (instance) (count_over_time(ALERTS{alertname=~"DiskGuardFails", alertstate="firing"}[34m]))
+        eval_time: 34m
+        exp_samples: []
+      - expr: count by (instance) (ALERTS{alertname=~"DiskGuardFails", alertstate="firing"})
+        eval_time: 36m
+        exp_samples: [{labels: '{instance="g"}', value: 1}]
   - name: a certificate comes near its end
     interval: 1m
     input_series:

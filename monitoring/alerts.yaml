@@ -67,11 +67,15 @@ groups:
           action: "`messaging health` names them; `messaging repair` restarts them if that is safe"
           runbook: docs/runbooks.md#a-broker-runs-but-is-out-of-the-cluster
       - alert: KafkaUncleanElection
-        expr: increase(kafka_controller_controllerstats_count{name="UncleanLeaderElectionsPerSec"}[10m]) > 0
+        # After a crash of all brokers, the elections can come before the first scrape, so no increase is seen.
+        expr: >-
+          increase(kafka_controller_controllerstats_count{name="UncleanLeaderElectionsPerSec"}[10m]) > 0
+          or (kafka_controller_controllerstats_count{name="UncleanLeaderElectionsPerSec"} > 0
+          and on (instance) time() - process_start_time_seconds{job="kafka"} < 600)
         labels: {severity: critical}
         annotations:
-          summary: "An out-of-sync replica became leader (unclean election): acknowledged messages may be lost"
-          action: Find the topic that allows unclean elections, and its consumers
+          summary: "A replica that may lack acknowledged messages became leader (unclean election). Kafka also does that by itself after all brokers have crashed"
+          action: "Search `messaging logs --since 1h` for 'below high watermark': each such line names a partition that lost messages"
           runbook: docs/runbooks.md#messages-may-be-lost
       - alert: KafkaOfflineLogDirectory
         expr: kafka_log_logmanager_value{name="OfflineLogDirectoryCount"} > 0
@@ -135,11 +139,11 @@ groups:
   - name: streams
     rules:
       - alert: TopicMissing
-        # Silent while no offsets are known or partitions are offline: other alerts say that.
+        # Silent while the exporter sees no broker, or partitions are offline: other alerts say that.
         expr: >-
           max by (topic) (messaging_topic_declared)
-          unless on (topic) kafka_topic_partition_current_offset
-          and on () count(kafka_topic_partition_current_offset)
+          unless on (topic) kafka_topic_partitions
+          and on () kafka_brokers > 0
           unless on () kafka_controller_kafkacontroller_value{name="OfflinePartitionsCount"} > 0
         for: 3m
         labels: {severity: critical}
@@ -161,10 +165,14 @@ groups:
           runbook: docs/runbooks.md#a-consumer-does-not-keep-up
       - alert: ConsumerBehind
         # How long writers took for what is still to be read: a limit that fits busy and quiet streams.
+        # Without writers, how long the group will take for it. If the group stops too, its 20 minutes last
+        # until ConsumerStalled fires.
         expr: >-
-          sum by (consumergroup, topic) (kafka_consumergroup_lag{topic!~"_.+", consumergroup!~"messaging-(replay[.].+|restore|restore[.]ended)"})
+          (sum by (consumergroup, topic) (kafka_consumergroup_lag{topic!~"_.+", consumergroup!~"messaging-(replay[.].+|restore|restore[.]ended)"})
           / on (topic) group_left ()
           (sum by (topic) (rate(kafka_topic_partition_current_offset[10m])) > 0)
+          or sum by (consumergroup, topic) (kafka_consumergroup_lag{topic!~"_.+", consumergroup!~"messaging-(replay[.].+|restore|restore[.]ended)"} > 1)
+          / (sum by (consumergroup, topic) (rate(kafka_consumergroup_current_offset[20m])) > 0))
           > scalar(limit:lag_seconds)
         for: 10m
         labels: {severity: warning}
@@ -301,8 +309,59 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ printf "%.1f" $value }} % of the disk is free. A broker without disk space stops'
-          action: Shorten the retention of the largest topics, or enlarge the disk
+          action: "`messaging health` names the topic and the client that write most. Stop a runaway producer, or enlarge the disk"
           runbook: docs/runbooks.md#a-disk-is-full
+      - alert: DiskNearlyOutOfInodes
+        expr: 100 * node_filesystem_files_free{mountpoint="/etc/hosts"} / node_filesystem_files{mountpoint="/etc/hosts"} < 5
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ printf "%.1f" $value }} % of the disk''s inodes are free. A broker that cannot create files stops'
+          action: Find the folder with the most files on that host (`du --inodes`), and delete what is not Kafka's
+          runbook: docs/runbooks.md#a-disk-is-full
+      - record: resource:node_filesystem_free
+        expr: >-
+          label_replace(node_filesystem_avail_bytes{mountpoint="/etc/hosts"}, "resource", "space", "", "")
+          or label_replace(node_filesystem_files_free{mountpoint="/etc/hosts"}, "resource", "inodes", "", "")
+      - alert: DiskFillsUp
+        # The present rate is the median of 5 minutes, so one large file or one deleted segment does not
+        # count. The trend of 30 minutes must agree: it includes what retention deletes.
+        expr: >-
+          resource:node_filesystem_free / (-quantile_over_time(0.5, deriv(resource:node_filesystem_free[1m])[5m:15s]) > 0) < 4 * 3600
+          and predict_linear(resource:node_filesystem_free[30m], 4 * 3600) < 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: 'At the present rate, {{ or $labels.folder "Docker''s disk" }} runs out of {{ $labels.resource }} in {{ $value | humanizeDuration }}'
+          action: "`messaging health` and the dashboard Streams name the topic and the client that write most. Stop a runaway producer first"
+          runbook: docs/runbooks.md#a-disk-is-full
+      - alert: ProducersHeldBack
+        # The guard's quotas stay while it is down, and so does its last value.
+        expr: last_over_time(messaging_disk_guard_holds[1d]) == 1 and up{job="disk-guard"}
+        labels: {severity: critical}
+        annotations:
+          summary: "A broker's disk is nearly full, so the disk guard holds all producers back"
+          action: "`messaging health` names the disk and what fills it. Stop that producer, then free space: the others go on by themselves"
+          runbook: docs/runbooks.md#a-disk-is-full
+      - alert: DiskGuardFails
+        # It cannot check without Kafka. If it is down itself, MonitoringBlind fires.
+        expr: >-
+          time() - messaging_disk_guard_last_check_timestamp_seconds > 60
+          and on () kafka_controller_kafkacontroller_value{name="ActiveControllerCount"} == 1
+        for: 4m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk guard has not checked the disks for 5 minutes: it neither holds producers back nor releases them"
+          action: "`messaging health` says why; the guard's log has Kafka's error"
+          runbook: docs/runbooks.md#a-disk-is-full
+      - record: instance:node_clock_ahead:seconds
+        # Of Prometheus' clock. A Kafka node's time is that of its last metadata record plus that record's age.
+        expr: >-
+          (max by (instance) (node_time_seconds)
+          or sum by (instance) (kafka_controller_kafkacontroller_value{name=~"LastAppliedRecord(Timestamp|LagMs)"}) / 1000
+          or sum by (instance) (kafka_server_broker_metadata_metrics_last_applied_record_timestamp
+          + kafka_server_broker_metadata_metrics_last_applied_record_lag_ms) / 1000)
+          - max by (instance) (timestamp(up{job=~"host|kafka"}))
       - alert: CertificateEnds
         expr: (messaging_certificate_end_seconds - time()) / 86400 < 21
         labels: {severity: warning}

@@ -7,7 +7,12 @@ import requests
 from tests.support import harness
 
 FOLDER = harness.ROOT / "monitoring" / "dashboards"
-NOTHING_YET = {"Dead letters in 10 minutes", "Consumer lag by group, as time"}
+NOTHING_YET = {
+    "Dead letters in 10 minutes",
+    "Consumer lag by group, as time",
+    "Bytes in by client",
+    "Throttle time by client",
+}
 """Panels that have no data on an unused cluster."""
 
 

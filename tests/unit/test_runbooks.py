@@ -27,7 +27,8 @@ FORM = re.compile(
 
 def annotations_by_alert(text):
     groups = yaml.safe_load(text)["groups"]
-    return {rule["alert"]: rule["annotations"] for group in groups for rule in group["rules"]}
+    rules = [rule for group in groups for rule in group["rules"]]
+    return {rule["alert"]: rule["annotations"] for rule in rules if "alert" in rule}
 
 
 def sections(page):

@@ -28,7 +28,8 @@ def written_file(name, **args):
 def test_each_command_in_an_alert_names_the_stack_before_a_tools_own_options(prod):
     files = prometheus_files(replace(prod, owner=replace(prod.owner, stack="plant")))
     groups = yaml.safe_load(files["/etc/prometheus/rules/alerts.yaml"])["groups"]
-    actions = " ".join(rule["annotations"]["action"] for group in groups for rule in group["rules"])
+    alerts = [rule for group in groups for rule in group["rules"] if "alert" in rule]
+    actions = " ".join(alert["annotations"]["action"] for alert in alerts)
 
     commands = re.findall(r"`((?:messaging|pulumi) [^`]+)`", actions)
 

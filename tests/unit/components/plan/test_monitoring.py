@@ -119,7 +119,7 @@ def test_receiver_settings_are_escaped_and_their_secrets_stay_in_files(prod):
 
 def test_every_alert_has_a_summary_an_action_and_an_existing_runbook():
     groups = yaml.safe_load((ROOT / "monitoring" / "alerts.yaml").read_text())["groups"]
-    for rule in (rule for group in groups for rule in group["rules"]):
+    for rule in (rule for group in groups for rule in group["rules"] if "alert" in rule):
         file, _, place = rule["annotations"]["runbook"].partition("#")
         titles = re.findall(r"^#+ (.+)$", Path(ROOT, file).read_text(), re.MULTILINE)
         anchors = {re.sub(r"[^\w\- ]", "", title.lower()).replace(" ", "-") for title in titles}
