@@ -5,6 +5,7 @@ A partition is named like its folder: `sensor-data-3`.
 
 from __future__ import annotations
 
+import itertools
 import struct
 from dataclasses import dataclass
 from pathlib import Path
@@ -39,6 +40,30 @@ class Batch:
     offsets: range
 
 
+@dataclass(frozen=True, kw_only=True)
+class Damage:
+    """Bytes of a file that were changed in place."""
+
+    file: Path
+    position: int
+    right: bytes
+    wrong: bytes
+
+    def is_there(self) -> bool:
+        """Returns whether the file still has the wrong bytes, and was neither rebuilt nor removed."""
+        try:
+            with self.file.open("rb") as content:
+                content.seek(self.position)
+                return content.read(len(self.wrong)) == self.wrong
+        except FileNotFoundError:
+            return False
+
+    def undo(self) -> None:
+        """Puts the right bytes back, if the wrong ones are still there."""
+        if self.is_there():
+            _overwrite(self.file, self.position, self.right)
+
+
 def data_folder(node: Container) -> Path:
     """Returns the folder on this machine that holds a node's data."""
     (name,) = (mount["Name"] for mount in node.attrs["Mounts"] if mount["Destination"] == DATA_FOLDER)
@@ -61,30 +86,29 @@ def batches(node: Container, partition: str) -> Iterator[Batch]:
             position += size
 
 
-def change_bit(file: Path, position: int) -> None:
-    """Inverts the lowest bit of one byte, in place. A second call undoes it."""
-    with file.open("r+b", buffering=0) as content:
+def change_bit(file: Path, position: int) -> Damage:
+    """Inverts the lowest bit of one byte."""
+    with file.open("rb") as content:
         content.seek(position)
         (byte,) = content.read(1)
-        content.seek(position)
-        content.write(bytes([byte ^ 1]))
+    return _overwrite(file, position, bytes([byte ^ 1]))
 
 
-def change_bit_of_text(node: Container, partition: str, text: bytes, distance: int = 0) -> None:
+def change_bit_of_text(node: Container, partition: str, text: bytes, distance: int = 0) -> Damage:
     """Changes one bit `distance` bytes behind the start of a text: `5000` becomes `4000`."""
     for segment in sorted((data_folder(node) / partition).glob("*.log")):
         if (position := segment.read_bytes().find(text)) >= 0:
-            change_bit(segment, position + distance)
-            return
+            return change_bit(segment, position + distance)
     raise AssertionError(f"{node.name} has no {text!r} in {partition}")
 
 
-def change_bit_of_batch(batch: Batch, share: float = 0.5) -> None:
+def change_bit_of_batch(batch: Batch, share: float = 0.5) -> Damage:
     """Changes one bit of a batch's records, so far into them. That may break their compression."""
-    change_bit(batch.segment, batch.position + _HEADER.size + int((batch.size - _HEADER.size - 1) * share))
+    distance = int((batch.size - _HEADER.size - 1) * share)
+    return change_bit(batch.segment, batch.position + _HEADER.size + distance)
 
 
-def damage_checkpoint(node: Container, name: str = CHECKPOINTS[0]) -> None:
+def damage_checkpoint(node: Container, name: str = CHECKPOINTS[0]) -> Damage:
     """Overwrites a checkpoint with zeros, as a power failure can. Stop the node first: it rewrites them.
 
     Args:
@@ -92,19 +116,25 @@ def damage_checkpoint(node: Container, name: str = CHECKPOINTS[0]) -> None:
         name: one of CHECKPOINTS, or `PARTITION/leader-epoch-checkpoint`.
     """
     file = data_folder(node) / name
-    file.write_bytes(bytes(max(file.stat().st_size, 8)))
+    return _overwrite(file, 0, bytes(file.stat().st_size))
 
 
-def damage_index(node: Container, partition: str) -> None:
-    """Lets all entries of a replica's offset indexes but the last point into the middle of a batch.
+def damage_index(node: Container, partition: str) -> Damage:
+    """Lets all entries but the last of a replica's newest offset index point into the middle of a batch.
 
     Kafka's check at the start does not notice that. It writes an entry for each 4 KiB of messages.
     """
-    damaged = 0
-    for index in (data_folder(node) / partition).glob("*.index"):
-        with index.open("r+b", buffering=0) as content:
-            entries = [entry for entry in _INDEX_ENTRY.iter_unpack(content.read()) if any(entry)][:-1]
-            content.seek(0)
-            content.write(b"".join(_INDEX_ENTRY.pack(offset, position + 16) for offset, position in entries))
-        damaged += len(entries)
-    assert damaged, f"{partition} on {node.name} is too small to have two index entries"
+    index = max((data_folder(node) / partition).glob("*.index"))
+    entries = list(itertools.takewhile(any, _INDEX_ENTRY.iter_unpack(index.read_bytes())))[:-1]
+    assert entries, f"{partition} on {node.name} is too small to have two index entries"
+    wrong = b"".join(_INDEX_ENTRY.pack(offset, position + 16) for offset, position in entries)
+    return _overwrite(index, 0, wrong)
+
+
+def _overwrite(file: Path, position: int, wrong: bytes) -> Damage:
+    with file.open("r+b") as content:
+        content.seek(position)
+        right = content.read(len(wrong))
+        content.seek(position)
+        content.write(wrong)
+    return Damage(file=file, position=position, right=right, wrong=wrong)

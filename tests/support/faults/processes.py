@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import os
+import signal
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -34,3 +36,8 @@ def first_process(container: Container) -> Path:
         if status["NSpid"].split()[1:][-1:] == ["1"]:
             return folder
     raise ProcessLookupError(f"{container.name} does not run")
+
+
+def crash(container: Container) -> None:
+    """Kills a container's first process behind Docker's back. Unlike after `docker kill`, it starts again."""
+    os.kill(int(first_process(container).name), signal.SIGKILL)
