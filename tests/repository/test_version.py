@@ -16,6 +16,7 @@ def python_version(folder):
 
 
 VERSION = python_version(ROOT)
+RELEASES = re.sub(r"(?m)^## Unreleased$", "", (ROOT / "CHANGELOG.md").read_text(), count=1)
 
 
 def test_all_packages_have_the_same_version():
@@ -33,7 +34,7 @@ def test_command_line_prints_the_version_outside_a_project(tmp_path):
 
 
 def test_changelog_lists_versions_in_descending_order_from_the_current_one():
-    headings = re.findall(r"(?m)^## (\S+)", (ROOT / "CHANGELOG.md").read_text())
+    headings = re.findall(r"(?m)^## (\S+)", RELEASES)
     numbers = [tuple(map(int, heading.split("."))) for heading in headings]
 
     assert headings[0] == VERSION
@@ -41,13 +42,13 @@ def test_changelog_lists_versions_in_descending_order_from_the_current_one():
 
 
 def test_each_version_in_the_changelog_has_a_date():
-    headings = re.findall(r"(?m)^## (.+)", (ROOT / "CHANGELOG.md").read_text())
+    headings = re.findall(r"(?m)^## (.+)", RELEASES)
 
     assert [heading for heading in headings if not re.fullmatch(r"\S+ \(\d{4}-\d\d-\d\d\)", heading)] == []
 
 
 def test_changelog_names_a_commit_of_each_earlier_version():
-    _, *earlier = re.findall(r"(?m)^## (\S+) .*\n\n(?:Commit `(\w+)`)?", (ROOT / "CHANGELOG.md").read_text())
+    _, *earlier = re.findall(r"(?m)^## (\S+) .*\n\n(?:Commit `(\w+)`)?", RELEASES)
     assert [version for version, commit in earlier if not commit] == []
 
     for version, commit in earlier:

@@ -11,6 +11,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 CHANGELOG = "CHANGELOG.md"
+_UNRELEASED = "## Unreleased\n"
 _NUMBER = r"\d+\.\d+\.\d+"
 _BEFORE_THE_NUMBER = {
     "pyproject.toml": r'(?m:^)version = "',
@@ -45,7 +46,7 @@ def in_order(version: str) -> tuple[int, ...]:
 
 
 def begin(version: str, last_commit: str) -> None:
-    """Sets a new version everywhere, and closes the changelog's newest section with its last commit."""
+    """Sets a new version, gives it the unreleased changes, and notes the last commit of the one before."""
     changelog = (ROOT / CHANGELOG).read_text(encoding="utf-8")
     heading, current = re.findall(rf"(?m)^(## ({_NUMBER}) .*)", changelog)[0]
     if not re.fullmatch(_NUMBER, version) or in_order(version) <= in_order(current):
@@ -56,8 +57,11 @@ def begin(version: str, last_commit: str) -> None:
     for name in filter(has_version, _git("ls-files").splitlines()):
         text = (ROOT / name).read_text(encoding="utf-8")
         (ROOT / name).write_text(with_version(name, text, version), encoding="utf-8")
-    sections = f"## {version} ({datetime.now(UTC).date()})\n\n{heading}\n\nCommit `{commit}`."
-    (ROOT / CHANGELOG).write_text(changelog.replace(heading, sections, 1), encoding="utf-8")
+    if _UNRELEASED not in changelog:
+        changelog = changelog.replace(heading, f"{_UNRELEASED}\n{heading}", 1)
+    changelog = changelog.replace(_UNRELEASED, f"## {version} ({datetime.now(UTC).date()})\n", 1)
+    changelog = changelog.replace(heading, f"{heading}\n\nCommit `{commit}`.", 1)
+    (ROOT / CHANGELOG).write_text(changelog, encoding="utf-8")
     sys.stdout.write(f"{current} ends at {commit}. Say in {CHANGELOG} what users notice in {version}\n")
 
 
