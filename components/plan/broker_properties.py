@@ -4,6 +4,7 @@ The environment has only what cannot change at run time, or is needed to start a
 """
 
 import json
+from pathlib import Path
 
 import yaml
 
@@ -29,15 +30,7 @@ _ON_NETWORK = {"CLIENT": 0, "APPS": SECURE}
 """Maps each listener for the Docker network to the port offset of its published counterpart."""
 _MIB = 1024 * 1024
 _AGENT_SETTINGS = DATA / "monitoring" / "agent.yaml"
-# The metrics agent always runs, so enabling monitoring does not restart Kafka. Its version differs between
-# images, and a custom image may lack it. It is not in the container's environment, or every tool that `docker
-# exec` starts would try to open its port.
-_WITH_AGENT = f"""\
-printf %s "$0" >/tmp/agent.json
-for agent in /usr/share/java/cp-base-new/jmx_prometheus_javaagent*.jar; do
-  [ ! -f "$agent" ] || set -- "$@" "KAFKA_OPTS=-javaagent:$agent={METRICS_PORT}:/tmp/agent.json"
-done
-exec "$@\""""
+_START_SCRIPT = Path(__file__).with_name("start_node.sh")
 
 _FAILURE_DETECTION = {
     # The controller fences a dead or paused broker after this timeout. A controlled shutdown waits until all
@@ -141,7 +134,7 @@ def dynamic(settings: Settings) -> dict[str, str]:
 
 
 def start_command(node: Node, cluster: Topology, settings: Settings) -> tuple[str, ...]:
-    """Returns the container's command: the image's start script with ``NAME=VALUE`` arguments.
+    """Returns the container's command: our start script, then the image's with ``NAME=VALUE`` arguments.
 
     These variables reach only the broker. In the container's environment, they would give every tool that
     ``docker exec`` starts the broker's heap and JMX port.
@@ -157,7 +150,7 @@ def start_command(node: Node, cluster: Topology, settings: Settings) -> tuple[st
     agent = yaml.safe_load(_AGENT_SETTINGS.read_text(encoding="utf-8"))
     return (
         *unset,
-        *("bash", "-c", _WITH_AGENT, json.dumps(agent, separators=(",", ":"))),
+        *("bash", "-c", start_script(), json.dumps(agent, separators=(",", ":"))),
         START_COMMAND,
         f"KAFKA_HEAP_OPTS=-Xms{heap}m -Xmx{heap}m",
         f"KAFKA_JVM_PERFORMANCE_OPTS={settings.deployment.jvm_options}{options}",
@@ -166,6 +159,12 @@ def start_command(node: Node, cluster: Topology, settings: Settings) -> tuple[st
         # Without it, one public image writes garbage collection logs that are never deleted.
         "EXTRA_ARGS=-name kafkaServer",
     )
+
+
+def start_script() -> str:
+    """Returns the script that guards a node's disk. It has no comments, so editing one restarts nothing."""
+    lines = map(str.strip, _START_SCRIPT.read_text(encoding="utf-8").splitlines())
+    return "\n".join(line for line in lines if line and not line.startswith("#"))
 
 
 def listener_properties(node: Node, cluster: Topology) -> dict[str, str]:

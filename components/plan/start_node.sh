@@ -1,0 +1,101 @@
+# Starts a Kafka node when its disk has room, and stops it before the disk is full.
+#
+# When Kafka recovers a log, it takes any IOException for a corrupt segment, and empties that segment
+# (LogLoader.recoverLog). Recovery writes indexes and a producer snapshot, so a full disk erases intact
+# messages. The metadata log is recovered at every start, the other logs after a crash.
+#
+# $0 has the metrics agent's settings, and "$@" is the image's start command. The script is part of the
+# container's command, without its comment lines: any other change restarts every node. It uses only bash and
+# coreutils, which every image has. `health` reads the file `waits-for-disk`, and a runbook names `use-reserve`.
+
+data=$KAFKA_LOG_DIRS
+# In memory in every image, and empty after each restart.
+scratch=${NODE_SCRATCH:-/dev/shm}
+waiting=$scratch/waits-for-disk
+use_reserve=$scratch/use-reserve
+mib=1048576
+
+# Sets free_mib, free_inodes and reserve_mib. A file system that reports no size or no inodes has no such limit.
+measure() {
+  local blocks=0 available=0 block_size=0 inodes=0
+  read -r blocks available block_size inodes free_inodes < <(stat -f -c '%b %a %S %c %d' "$data")
+  free_mib=$((blocks ? available * block_size / mib : 1 << 40))
+  free_inodes=$((inodes ? free_inodes : 1 << 40))
+  reserve_mib=$((blocks * block_size / mib / 50))
+  reserve_mib=$((reserve_mib < 64 ? 64 : reserve_mib > 512 ? 512 : reserve_mib))
+}
+
+# Succeeds if fewer than $1 MiB or $2 inodes are free, and says which in $shortage.
+lacks() {
+  shortage=
+  ((free_inodes >= $2)) || shortage="$free_inodes inodes are free, and it needs $2"
+  ((free_mib >= $1)) || shortage="$free_mib MiB are free, and it needs $1"
+  [[ $shortage ]]
+}
+
+# Recovery writes about four small files for each partition. Index files mostly have their blocks already.
+lacks_room_to_start() {
+  local partitions=("$data"/*/)
+  measure
+  [[ ! -e $use_reserve ]] || reserve_mib=0
+  lacks $((reserve_mib + 48 + ${#partitions[@]} / 16)) $((2000 + 4 * ${#partitions[@]}))
+}
+
+wait_for_room() {
+  local said_at=-60
+  while lacks_room_to_start; do
+    echo "$shortage" >"$waiting"
+    if ((SECONDS - said_at >= 60)); then
+      said_at=$SECONDS
+      echo "Kafka waits for room on the disk of $data: $shortage. Free some, and delete no file of Kafka's."
+    fi
+    sleep 1 &
+    wait $!
+  done
+  rm -f "$waiting"
+}
+
+# A node that uses its reserve gets it back once the disk has twice that room.
+stop_before_disk_is_full() {
+  while sleep 0.5; do
+    measure
+    if [[ -e $use_reserve ]]; then
+      if ((free_mib < 2 * reserve_mib)); then reserve_mib=16; else rm "$use_reserve"; fi
+    fi
+    if lacks $reserve_mib 1000; then
+      echo "Kafka stops, because the disk of $data is nearly full: $shortage. It starts again when there is room."
+      # Again and again: a public image ignores the signal until Kafka runs.
+      while kill -TERM $$; do sleep 10; done
+    fi
+  done
+}
+
+# Process 1 gets no signal that it has no handler for.
+trap 'exit 143' TERM INT
+shopt -s nullglob
+wait_for_room
+
+# Running out of file descriptors is an IOException, too. Kafka keeps each segment open.
+segments=("$data"/*/*.log "$data"/*/*.txnindex)
+if ((${#segments[@]} + 256 > $(ulimit -Hn))); then
+  echo "ERROR Too many open files: Kafka needs over $((${#segments[@]} + 256)), and may open $(ulimit -Hn)." >&2
+  exit 1
+fi
+
+# Another program can take the room while Kafka recovers. So the JVM ends when the error is thrown, before
+# Kafka can catch it. "io." matches the classes of java.io and java.nio, but none that quotes a client's text.
+printf '%s\n' -XX:+UnlockDiagnosticVMOptions -XX:AbortVMOnException=io. \
+  '"-XX:AbortVMOnExceptionMessage=No space left on device"' \
+  -XX:-CreateCoredumpOnCrash "-XX:ErrorFile=$scratch/jvm-crash.log" >"$scratch/jvm.options"
+options=-XX:VMOptionsFile=$scratch/jvm.options
+
+# The metrics agent always runs, so enabling monitoring does not restart Kafka. Its version differs between
+# images, and a custom image may lack it. It is not in the container's environment, or every tool that
+# `docker exec` starts would try to open its port.
+printf %s "$0" >"$scratch/agent.json"
+for agent in /usr/share/java/cp-base-new/jmx_prometheus_javaagent*.jar; do
+  agent_option=" -javaagent:$agent=9404:$scratch/agent.json"
+done
+
+stop_before_disk_is_full &
+exec "$@" "KAFKA_OPTS=$options$agent_option"

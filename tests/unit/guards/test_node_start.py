@@ -1,0 +1,140 @@
+"""A node's start script keeps Kafka away from a disk without room. A file plays the disk."""
+
+import os
+import signal
+import subprocess
+from contextlib import suppress
+
+import pytest
+
+from components.plan import broker_properties
+from tests.support import harness
+
+KAFKA = 'trap "echo stopped; exit" TERM; echo "started $0"; while :; do sleep 0.05; done'
+
+
+class Node:
+    """The script in front of a program that only says when it starts and stops."""
+
+    def __init__(self, folder):
+        self.folder = folder
+        self.data = folder / "data"
+        self.data.mkdir()
+        stat = folder / "stat"
+        stat.write_text(f'#!/bin/sh\ncat "{folder}/disk"\n')
+        stat.chmod(0o755)
+        self.log = folder / "log"
+        self.process = None
+
+    def set_disk(self, *, size_mib=10_000, free_mib=5000, inodes=100_000, free_inodes=50_000):
+        staged = self.folder / "staged"
+        staged.write_text(f"{size_mib * 256} {free_mib * 256} 4096 {inodes} {free_inodes}\n")
+        staged.replace(self.folder / "disk")
+
+    def start(self, limit=""):
+        variables = {
+            "PATH": f"{self.folder}:{os.environ['PATH']}",
+            "KAFKA_LOG_DIRS": str(self.data),
+            "NODE_SCRATCH": str(self.folder),
+        }
+        command = ["bash", "-c", limit + broker_properties.start_script(), "{}", "bash", "-c", KAFKA]
+        with self.log.open("w") as log:
+            self.process = subprocess.Popen(
+                command, env=variables, stdout=log, stderr=log, start_new_session=True
+            )
+
+    def wait_for(self, word):
+        harness.wait_for(lambda: word in self.log.read_text(), f"the log has {word!r}", 20, pause=0.02)
+
+
+@pytest.fixture
+def node(tmp_path):
+    node = Node(tmp_path)
+    yield node
+    with suppress(ProcessLookupError):
+        os.killpg(node.process.pid, signal.SIGKILL)
+    node.process.wait()
+
+
+@pytest.mark.parametrize(
+    ("disk", "shortage"), [({"free_mib": 247}, "247 MiB"), ({"free_inodes": 1999}, "1999 inodes")]
+)
+def test_kafka_starts_only_once_the_disk_has_room(node, disk, shortage):
+    node.set_disk(**disk)
+    node.start()
+    node.wait_for("waits")
+    assert shortage in (node.folder / "waits-for-disk").read_text()
+    assert "started" not in node.log.read_text()
+
+    node.set_disk(free_mib=248, free_inodes=2000)
+
+    node.wait_for("started")
+    assert not (node.folder / "waits-for-disk").exists()
+
+
+def test_each_partition_needs_more_room(node):
+    for number in range(160):
+        (node.data / f"orders-{number}").mkdir()
+    node.set_disk(free_mib=248)
+    node.start()
+    node.wait_for("it needs 258")
+
+
+@pytest.mark.parametrize("disk", [{"free_mib": 199}, {"free_inodes": 999}])
+def test_kafka_is_asked_to_stop_before_the_disk_is_full(node, disk):
+    node.set_disk()
+    node.start()
+    node.wait_for("started")
+
+    node.set_disk(**disk)
+
+    node.wait_for("stopped")
+
+
+def test_a_file_system_that_counts_no_inodes_has_enough(node):
+    node.set_disk(inodes=0, free_inodes=0)
+    node.start()
+    node.wait_for("started")
+
+
+def test_a_node_that_waits_can_be_stopped(node):
+    node.set_disk(free_mib=0)
+    node.start()
+    node.wait_for("waits")
+
+    node.process.terminate()
+
+    assert node.process.wait(20) == 143
+    assert "started" not in node.log.read_text()
+
+
+def test_a_node_uses_its_reserve_on_request_until_the_disk_has_room(node):
+    node.set_disk(free_mib=150)
+    node.start()
+    node.wait_for("waits")
+    request = node.folder / "use-reserve"
+
+    request.touch()
+
+    node.wait_for("started")
+    node.set_disk(free_mib=400)
+    harness.wait_for(lambda: not request.exists(), "the reserve is back", 20, pause=0.02)
+    assert "stopped" not in node.log.read_text()
+    node.set_disk(free_mib=150)
+    node.wait_for("stopped")
+
+
+def test_kafka_does_not_start_with_more_segments_than_it_may_open(node):
+    (node.data / "orders-0").mkdir()
+    for number in range(10):
+        (node.data / "orders-0" / f"{number}.log").touch()
+    node.set_disk()
+
+    node.start(limit="ulimit -n 265\n")
+
+    assert node.process.wait(20) == 1
+    assert "Too many open files" in node.log.read_text()
+
+
+def test_the_agent_listens_where_prometheus_asks():
+    assert f"={broker_properties.METRICS_PORT}:" in broker_properties.start_script()
