@@ -53,7 +53,8 @@ _TLS = {
 }
 _HEARTBEAT = {"group_wait": "0s", "group_interval": "1m", "repeat_interval": "5m"}
 _OF_OWN_BROKERS = re.compile(
-    r'kafka_(controller|log|network|server)_|jmx_|jvm_|process_|job="kafka"|node_|haproxy_|messaging_certificate'
+    r'kafka_(controller|log|network|server)_|jmx_|jvm_|process_|job="kafka"|node_|haproxy_|'
+    r"messaging_(certificate|disk_guard)"
 )
 """Matches metrics that exist only if the stack runs its own brokers."""
 _SLACK_TEXT = (

@@ -6,6 +6,7 @@ from components.plan import (
     backup,
     bridge,
     canary,
+    disk_guard,
     kafka_ui,
     load_balancer,
     monitoring,
@@ -29,6 +30,7 @@ PLANNERS: dict[str, Planner] = {
     naming.BACKUP: backup.service,
     naming.MQTT: mosquitto.service,
     naming.BRIDGE: bridge.service,
+    naming.DISK_GUARD: disk_guard.service,
 }
 """The planner of each entry by role, except monitoring: that is planned from all others."""
 

@@ -6,6 +6,7 @@ from typing import Any
 
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.timed_reads import Deadline
+from messaging.conventions import disk_guard
 from messaging.errors import MessagingError
 from messaging.kafka.protocol import UnknownRequestError, call, error_name, first_answer
 
@@ -17,7 +18,7 @@ _NOT_OFFERED = (31, 35)
 
 
 def read(cluster: KafkaReader) -> list[dict[str, Any]]:
-    """Return all quotas with their users and client ids; empty if the cluster hides them."""
+    """Return all quotas but the disk guard's, with their entities; empty if the cluster hides them."""
     try:
         answer = _ask(cluster, "DescribeClientQuotas", components=[], strict=False)
     except UnknownRequestError:
@@ -27,13 +28,16 @@ def read(cluster: KafkaReader) -> list[dict[str, Any]]:
         return []
     if answer.error_code:
         raise MessagingError(f"the quotas cannot be read: {error_name(answer.error_code)}")
-    return [
-        {
-            "entity": {part.entity_type: part.entity_name for part in entry.entity},
-            "limits": {limit.key: limit.value for limit in entry.values},
-        }
-        for entry in answer.entries or ()
-    ]
+    quotas = []
+    for entry in answer.entries or ():
+        entity = {part.entity_type: part.entity_name for part in entry.entity}
+        limits = {limit.key: limit.value for limit in entry.values}
+        # A restored hold would last for ever on a cluster without a disk guard.
+        if disk_guard.is_guards(disk_guard.Entity.of(entity), limits.get(disk_guard.PRODUCE_RATE)):
+            del limits[disk_guard.PRODUCE_RATE]
+        if limits:
+            quotas.append({"entity": entity, "limits": limits})
+    return quotas
 
 
 def write(cluster: KafkaReader, quotas: Sequence[dict[str, Any]]) -> None:

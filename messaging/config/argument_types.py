@@ -285,6 +285,15 @@ class CanaryArgs(TypedDict, total=False):
     """Whether the canary runs."""
 
 
+class DiskGuardArgs(TypedDict, total=False):
+    """The argument ``disk_guard``."""
+
+    enabled: bool | None
+    """Whether the disk guard holds producers back before a disk is full."""
+    free_disk: str | None
+    """Free disk space below which it holds them back."""
+
+
 class MqttArgs(TypedDict, total=False):
     """The argument ``mqtt``."""
 
@@ -397,6 +406,8 @@ class KafkaPlatformArgs(TypedDict, total=False):
     """The secret of `backup.access_key`."""
     canary: CanaryArgs | None
     """The canary, which writes and reads probes through every broker."""
+    disk_guard: DiskGuardArgs | None
+    """The service that holds producers back while a broker's disk is nearly full."""
     mqtt: MqttArgs | None
     """The bridge that writes MQTT messages to streams, from the platform's Mosquitto or your broker."""
     mqtt_password: Input[str] | None

@@ -19,7 +19,7 @@ from messaging.texts.text import read_text
 
 PASSWORD = "kafkaPassword"  # noqa: S105 - a name
 KEY = "kafkaKey"
-_BROKER_SECTIONS = ("cluster", "security", "loadBalancer", "listeners")
+_BROKER_SECTIONS = ("cluster", "security", "loadBalancer", "listeners", "diskGuard")
 """Sections that configure brokers, which such a stack does not have."""
 _ALLOWED = {"cluster": ("replicationFactor", "minInsyncReplicas")}
 """Their keys that apply to topics of any cluster."""

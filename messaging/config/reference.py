@@ -53,7 +53,7 @@ _TYPES = {
 }
 _SECTIONS = {
     "Environment and instance": ("environment", "instance", "portOffset"),
-    "Brokers and KRaft controllers": ("cluster", "rollFirst"),
+    "Brokers and KRaft controllers": ("cluster", "rollFirst", "diskGuard"),
     "Listeners": ("listeners",),
     "Docker hosts": ("docker", "hosts"),
     "Images": ("images",),
@@ -83,6 +83,7 @@ _SECTION_MEANINGS = {
     "monitoring.receivers": "where alerts are sent, by a name that you choose",
     "backup": "the continuous backup to a folder or an S3 bucket",
     "canary": "the canary, which writes and reads probes through every broker",
+    "diskGuard": "the service that holds producers back while a broker's disk is nearly full",
     "mqtt": "the bridge that writes MQTT messages to streams, from the platform's Mosquitto or your broker",
     "security": "TLS, authentication and users",
     "security.users": "chosen passwords, and further users with the ACLs of a service, by user name",

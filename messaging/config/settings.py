@@ -28,6 +28,7 @@ from messaging.config import (
 )
 from messaging.config.backup_settings import BackupSettings, read_backup
 from messaging.config.cluster_settings import Java, OwnClusterSettings, java
+from messaging.config.disk_guard_settings import NO_GUARD_IMAGE, DiskGuardSettings, read_disk_guard
 from messaging.config.environments import DeploymentSettings
 from messaging.config.existing_cluster import BACKUP, MONITORING, MQTT, UI_PRODUCT, ExistingClusterSettings
 from messaging.config.fields import Fields, Section
@@ -134,6 +135,7 @@ class Settings:
     backup: BackupSettings | None = None
     """None for a stack without a continuous backup."""
     has_canary: bool = False
+    disk_guard: DiskGuardSettings | None = None
     mqtt: Mqtt | None = None
     """None for a stack without a bridge."""
     other_hosts: tuple[Host, ...] = ()
@@ -230,6 +232,7 @@ def read(sources: Sources) -> Settings:
     has_canary = read_canary(
         values["canary"], config, monitoring, is_existing=bool(existing), has_image=has_image
     )
+    disk_guard = None if existing else read_disk_guard(values["diskGuard"], config, has_image=has_image)
     is_secret = sources.is_secret("security")
     security = read_security(values["security"], config, root, is_secret=is_secret)
     transition = values["listeners"]["transition"]
@@ -250,7 +253,7 @@ def read(sources: Sources) -> Settings:
         *([_UI_ROLES[product]] if product else ()),
         *(["loadBalancer"] if balancer or product == KAFKA_UI else ()),
         *(keys.MONITORING_ROLES if monitoring else ()),
-        *([keys.SERVICES] if has_canary or backup or mqtt else ()),
+        *([keys.SERVICES] if has_canary or disk_guard or backup or mqtt else ()),
         *([keys.MOSQUITTO] if mqtt and not mqtt.url else ()),
     ]
     images = read_images(values["images"], sources, source, site["images"], roles)
@@ -307,6 +310,7 @@ def read(sources: Sources) -> Settings:
         existing=existing,
         adopted=values["kafka"]["adopt"],
         has_canary=has_canary,
+        disk_guard=disk_guard,
         backup=backup,
         mqtt=mqtt,
     )
@@ -316,9 +320,17 @@ def read(sources: Sources) -> Settings:
         check_containers(settings, existing, config)
     if report := sources.report():
         raise SettingsError(report)
-    if monitoring and not has_image and not config.section("canary").has_value("enabled"):
-        pulumi.warn(NO_CANARY_IMAGE)
+    if not has_image:
+        _warn_without_image(settings, values, config)
     return settings
+
+
+def _warn_without_image(settings: Settings, values: Section, config: Fields) -> None:
+    """Warns of the services that would run by default."""
+    if settings.monitoring and not config.section("canary").has_value("enabled"):
+        pulumi.warn(NO_CANARY_IMAGE)
+    if values["diskGuard"]["enabled"] and not (settings.existing or settings.disk_guard):
+        pulumi.warn(NO_GUARD_IMAGE)
 
 
 def read_ui(

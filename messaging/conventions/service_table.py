@@ -76,6 +76,12 @@ SERVICES = (
         follows_streams=True,
         writes_to_streams=True,
     ),
+    ServiceEntry(
+        role=naming.DISK_GUARD,
+        program="messaging.services.disk_guard",
+        health="messaging.operations.health.disk_guard",
+        needs_own_cluster=True,
+    ),
 )
 """Within a stage, services start in this order, and stop in reverse. Add new ones at the end: Prometheus'
 jobs have this order, too, and a different order replaces Prometheus' container."""

@@ -6,6 +6,7 @@ OPERATOR = "operator"
 """The user of the platform's web pages."""
 NOBODY = "anonymous"
 BACKUP, CANARY, BRIDGE = "messaging.backup", "messaging.canary", "messaging.bridge"
+DISK_GUARD = "messaging.disk-guard"
 """No service has a dot in its name, so a stack may have services that are called `backup` and `canary`."""
 ANCHOR = "messaging.anchor-235299"
 """A SCRAM user without ACLs, which is created first and never removed.
@@ -13,7 +14,7 @@ ANCHOR = "messaging.anchor-235299"
 A starting Kafka node applies all changes since its snapshot in the order of a Java hash map. If a removal
 leaves no user at that moment, it forgets all who follow. This name is in the first bucket of each such map.
 """
-RESERVED = (NODE, BALANCER, REGISTRY, UI, OPERATOR, NOBODY, BACKUP, CANARY, BRIDGE)
+RESERVED = (NODE, BALANCER, REGISTRY, UI, OPERATOR, NOBODY, BACKUP, CANARY, BRIDGE, DISK_GUARD)
 
 
 def reserved(user: str) -> str:

@@ -6,6 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from messaging.config.cluster_settings import BrokerAddress, Java, OwnClusterSettings
+from messaging.config.disk_guard_settings import DiskGuardSettings
 from messaging.config.environments import ENVIRONMENT_DEFAULTS
 from messaging.config.hosts import Host
 from messaging.config.monitoring_settings import MonitoringSettings
@@ -98,6 +99,7 @@ def prod() -> Settings:
             receivers=(),
         ),
         has_canary=True,
+        disk_guard=DiskGuardSettings(),
         free_disk_mib=10_240,
     )
 

@@ -156,7 +156,7 @@ def test_health_reports_a_silent_service_once_and_not_as_drift(role):
 
     assert not HealthFinding.of_json(finding.plain()).is_drift
     assert [*check.judge(silence, "its-container", answers, {"its-container"})] == []
-    assert check.summary(silence) == f"{role}: unknown"
+    assert check.summary(silence) == f"{role.replace('-', ' ')}: unknown"
     assert check.plain(silence) == {"answers": False}
 
 

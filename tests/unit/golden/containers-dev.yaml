@@ -25,10 +25,143 @@ kafka-dev:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '1'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '1'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: 2d55daf750fc065b
-  command: "bash -c printf %s \"$0\" >/tmp/agent.json\nfor agent in /usr/share/java/cp-base-new/jmx_prometheus_javaagent*.jar; do\n  [ ! -f \"$agent\" ] || set -- \"$@\" \"KAFKA_OPTS=-javaagent:$agent=9404:/tmp/agent.json\"\ndone\nexec \"$@\" {\"lowercaseOutputName\":true,\"includeObjectNames\":[\"kafka.controller:type=KafkaController,name=*\",\"kafka.controller:type=ControllerStats,name=*\",\"kafka.log:type=LogManager,name=OfflineLogDirectoryCount\",\"kafka.network:type=RequestMetrics,name=TotalTimeMs,request=Produce\",\"kafka.network:type=RequestMetrics,name=TotalTimeMs,request=FetchConsumer\",\"kafka.network:type=RequestChannel,name=RequestQueueSize\",\"kafka.network:type=SocketServer,name=NetworkProcessorAvgIdlePercent\",\"kafka.server:type=BrokerTopicMetrics,name=*\",\"kafka.server:type=BrokerTopicMetrics,name=BytesInPerSec,topic=*\",\"kafka.server:type=Produce,*\",\"kafka.server:type=KafkaRequestHandlerPool,name=RequestHandlerAvgIdlePercent\",\"kafka.server:type=ReplicaManager,name=*\"\
-    ,\"kafka.server:type=broker-metadata-metrics\",\"kafka.server:type=raft-metrics\"],\"rules\":[{\"pattern\":\"^kafka.server<type=BrokerTopicMetrics, name=BytesInPerSec, topic=(.+)><>Count:\",\"name\":\"kafka_server_topic_bytes_in_total\",\"type\":\"COUNTER\",\"labels\":{\"topic\":\"$1\"}},{\"pattern\":\"^kafka.server<type=Produce(?:, user=([^,]+))?(?:, client-id=\\\"?(.+?)\\\"?)?><>byte-rate: (?:\\\\d{4}|\\\\d\\\\.\\\\d+E\\\\d)\",\"name\":\"kafka_server_client_produce_bytes_per_second\",\"type\":\"GAUGE\",\"labels\":{\"user\":\"$1\",\"client_id\":\"$2\"}},{\"pattern\":\"^kafka.server<type=Produce(?:, user=([^,]+))?(?:, client-id=\\\"?(.+?)\\\"?)?><>throttle-time: [1-9][\\\\d.]*(?:E\\\\d+)?$\",\"name\":\"kafka_server_client_produce_throttle_seconds\",\"type\":\"GAUGE\",\"valueFactor\":0.001,\"labels\":{\"user\":\"$1\",\"client_id\":\"$2\"}},{\"pattern\":\"^(?!kafka.server<type=(?:Produce|BrokerTopicMetrics, name=\\\\w+, topic=))\"}]} /etc/confluent/docker/run KAFKA_HEAP_OPTS=-Xms512m -Xmx512m\
-    \ KAFKA_JVM_PERFORMANCE_OPTS=-XX:+UseSerialGC -XX:TieredStopAtLevel=1 KAFKA_JMX_PORT=9101 KAFKA_JMX_HOSTNAME=localhost EXTRA_ARGS=-name kafkaServer"
+  built-from: e665f5a0e7d050e3
+  command: 'bash -c data=$KAFKA_LOG_DIRS
+
+    scratch=${NODE_SCRATCH:-/dev/shm}
+
+    waiting=$scratch/waits-for-disk
+
+    use_reserve=$scratch/use-reserve
+
+    mib=1048576
+
+    measure() {
+
+    local blocks=0 available=0 block_size=0 inodes=0
+
+    read -r blocks available block_size inodes free_inodes < <(stat -f -c ''%b %a %S %c %d'' "$data")
+
+    free_mib=$((blocks ? available * block_size / mib : 1 << 40))
+
+    free_inodes=$((inodes ? free_inodes : 1 << 40))
+
+    reserve_mib=$((blocks * block_size / mib / 50))
+
+    reserve_mib=$((reserve_mib < 64 ? 64 : reserve_mib > 512 ? 512 : reserve_mib))
+
+    }
+
+    lacks() {
+
+    shortage=
+
+    ((free_inodes >= $2)) || shortage="$free_inodes inodes are free, and it needs $2"
+
+    ((free_mib >= $1)) || shortage="$free_mib MiB are free, and it needs $1"
+
+    [[ $shortage ]]
+
+    }
+
+    lacks_room_to_start() {
+
+    local partitions=("$data"/*/)
+
+    measure
+
+    [[ ! -e $use_reserve ]] || reserve_mib=0
+
+    lacks $((reserve_mib + 48 + ${#partitions[@]} / 16)) $((2000 + 4 * ${#partitions[@]}))
+
+    }
+
+    wait_for_room() {
+
+    local said_at=-60
+
+    while lacks_room_to_start; do
+
+    echo "$shortage" >"$waiting"
+
+    if ((SECONDS - said_at >= 60)); then
+
+    said_at=$SECONDS
+
+    echo "Kafka waits for room on the disk of $data: $shortage. Free some, and delete no file of Kafka''s."
+
+    fi
+
+    sleep 1 &
+
+    wait $!
+
+    done
+
+    rm -f "$waiting"
+
+    }
+
+    stop_before_disk_is_full() {
+
+    while sleep 0.5; do
+
+    measure
+
+    if [[ -e $use_reserve ]]; then
+
+    if ((free_mib < 2 * reserve_mib)); then reserve_mib=16; else rm "$use_reserve"; fi
+
+    fi
+
+    if lacks $reserve_mib 1000; then
+
+    echo "Kafka stops, because the disk of $data is nearly full: $shortage. It starts again when there is room."
+
+    while kill -TERM $$; do sleep 10; done
+
+    fi
+
+    done
+
+    }
+
+    trap ''exit 143'' TERM INT
+
+    shopt -s nullglob
+
+    wait_for_room
+
+    segments=("$data"/*/*.log "$data"/*/*.txnindex)
+
+    if ((${#segments[@]} + 256 > $(ulimit -Hn))); then
+
+    echo "ERROR Too many open files: Kafka needs over $((${#segments[@]} + 256)), and may open $(ulimit -Hn)." >&2
+
+    exit 1
+
+    fi
+
+    printf ''%s\n'' -XX:+UnlockDiagnosticVMOptions -XX:AbortVMOnException=io. \
+
+    ''"-XX:AbortVMOnExceptionMessage=No space left on device"'' \
+
+    -XX:-CreateCoredumpOnCrash "-XX:ErrorFile=$scratch/jvm-crash.log" >"$scratch/jvm.options"
+
+    options=-XX:VMOptionsFile=$scratch/jvm.options
+
+    printf %s "$0" >"$scratch/agent.json"
+
+    for agent in /usr/share/java/cp-base-new/jmx_prometheus_javaagent*.jar; do
+
+    agent_option=" -javaagent:$agent=9404:$scratch/agent.json"
+
+    done
+
+    stop_before_disk_is_full &
+
+    exec "$@" "KAFKA_OPTS=$options$agent_option" {"lowercaseOutputName":true,"includeObjectNames":["kafka.controller:type=KafkaController,name=*","kafka.controller:type=ControllerStats,name=*","kafka.log:type=LogManager,name=OfflineLogDirectoryCount","kafka.network:type=RequestMetrics,name=TotalTimeMs,request=Produce","kafka.network:type=RequestMetrics,name=TotalTimeMs,request=FetchConsumer","kafka.network:type=RequestChannel,name=RequestQueueSize","kafka.network:type=SocketServer,name=NetworkProcessorAvgIdlePercent","kafka.server:type=BrokerTopicMetrics,name=*","kafka.server:type=BrokerTopicMetrics,name=BytesInPerSec,topic=*","kafka.server:type=Produce,*","kafka.server:type=KafkaRequestHandlerPool,name=RequestHandlerAvgIdlePercent","kafka.server:type=ReplicaManager,name=*","kafka.server:type=broker-metadata-metrics","kafka.server:type=raft-metrics"],"rules":[{"pattern":"^kafka.server<type=BrokerTopicMetrics, name=BytesInPerSec, topic=(.+)><>Count:","name":"kafka_server_topic_bytes_in_total","type":"COUNTER","labels":{"topic":"$1"}},{"pattern":"^kafka.server<type=Produce(?:,
+    user=([^,]+))?(?:, client-id=\"?(.+?)\"?)?><>byte-rate: (?:\\d{4}|\\d\\.\\d+E\\d)","name":"kafka_server_client_produce_bytes_per_second","type":"GAUGE","labels":{"user":"$1","client_id":"$2"}},{"pattern":"^kafka.server<type=Produce(?:, user=([^,]+))?(?:, client-id=\"?(.+?)\"?)?><>throttle-time: [1-9][\\d.]*(?:E\\d+)?$","name":"kafka_server_client_produce_throttle_seconds","type":"GAUGE","valueFactor":0.001,"labels":{"user":"$1","client_id":"$2"}},{"pattern":"^(?!kafka.server<type=(?:Produce|BrokerTopicMetrics, name=\\w+, topic=))"}]} /etc/confluent/docker/run KAFKA_HEAP_OPTS=-Xms512m -Xmx512m KAFKA_JVM_PERFORMANCE_OPTS=-XX:+UseSerialGC -XX:TieredStopAtLevel=1 KAFKA_JMX_PORT=9101 KAFKA_JMX_HOSTNAME=localhost EXTRA_ARGS=-name kafkaServer'
   image: i/kafka:1
   ports: 9092:19092, 9101:9101
 kafka-ui-dev:

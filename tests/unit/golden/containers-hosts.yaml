@@ -62,10 +62,144 @@ kafka-1:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: 64b3a6cadd9e212a
-  command: "bash -c printf %s \"$0\" >/tmp/agent.json\nfor agent in /usr/share/java/cp-base-new/jmx_prometheus_javaagent*.jar; do\n  [ ! -f \"$agent\" ] || set -- \"$@\" \"KAFKA_OPTS=-javaagent:$agent=9404:/tmp/agent.json\"\ndone\nexec \"$@\" {\"lowercaseOutputName\":true,\"includeObjectNames\":[\"kafka.controller:type=KafkaController,name=*\",\"kafka.controller:type=ControllerStats,name=*\",\"kafka.log:type=LogManager,name=OfflineLogDirectoryCount\",\"kafka.network:type=RequestMetrics,name=TotalTimeMs,request=Produce\",\"kafka.network:type=RequestMetrics,name=TotalTimeMs,request=FetchConsumer\",\"kafka.network:type=RequestChannel,name=RequestQueueSize\",\"kafka.network:type=SocketServer,name=NetworkProcessorAvgIdlePercent\",\"kafka.server:type=BrokerTopicMetrics,name=*\",\"kafka.server:type=BrokerTopicMetrics,name=BytesInPerSec,topic=*\",\"kafka.server:type=Produce,*\",\"kafka.server:type=KafkaRequestHandlerPool,name=RequestHandlerAvgIdlePercent\",\"kafka.server:type=ReplicaManager,name=*\"\
-    ,\"kafka.server:type=broker-metadata-metrics\",\"kafka.server:type=raft-metrics\"],\"rules\":[{\"pattern\":\"^kafka.server<type=BrokerTopicMetrics, name=BytesInPerSec, topic=(.+)><>Count:\",\"name\":\"kafka_server_topic_bytes_in_total\",\"type\":\"COUNTER\",\"labels\":{\"topic\":\"$1\"}},{\"pattern\":\"^kafka.server<type=Produce(?:, user=([^,]+))?(?:, client-id=\\\"?(.+?)\\\"?)?><>byte-rate: (?:\\\\d{4}|\\\\d\\\\.\\\\d+E\\\\d)\",\"name\":\"kafka_server_client_produce_bytes_per_second\",\"type\":\"GAUGE\",\"labels\":{\"user\":\"$1\",\"client_id\":\"$2\"}},{\"pattern\":\"^kafka.server<type=Produce(?:, user=([^,]+))?(?:, client-id=\\\"?(.+?)\\\"?)?><>throttle-time: [1-9][\\\\d.]*(?:E\\\\d+)?$\",\"name\":\"kafka_server_client_produce_throttle_seconds\",\"type\":\"GAUGE\",\"valueFactor\":0.001,\"labels\":{\"user\":\"$1\",\"client_id\":\"$2\"}},{\"pattern\":\"^(?!kafka.server<type=(?:Produce|BrokerTopicMetrics, name=\\\\w+, topic=))\"}]} /etc/confluent/docker/run KAFKA_HEAP_OPTS=-Xms2048m\
-    \ -Xmx2048m KAFKA_JVM_PERFORMANCE_OPTS=-server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 -XX:G1HeapRegionSize=16M -XX:+ExplicitGCInvokesConcurrent -XX:+ParallelRefProcEnabled -XX:Tier4InvocationThreshold=50000 -XX:Tier4MinInvocationThreshold=6000 -XX:Tier4CompileThreshold=150000 -XX:Tier4BackEdgeThreshold=400000 -Dkeystore.pkcs12.keyPbeIterationCount=1 -Djdk.net.hosts.file=/etc/messaging-hosts/kafka-1 KAFKA_JMX_PORT=9101 KAFKA_JMX_HOSTNAME=localhost EXTRA_ARGS=-name kafkaServer"
+  built-from: 666640450d46199b
+  command: 'bash -c data=$KAFKA_LOG_DIRS
+
+    scratch=${NODE_SCRATCH:-/dev/shm}
+
+    waiting=$scratch/waits-for-disk
+
+    use_reserve=$scratch/use-reserve
+
+    mib=1048576
+
+    measure() {
+
+    local blocks=0 available=0 block_size=0 inodes=0
+
+    read -r blocks available block_size inodes free_inodes < <(stat -f -c ''%b %a %S %c %d'' "$data")
+
+    free_mib=$((blocks ? available * block_size / mib : 1 << 40))
+
+    free_inodes=$((inodes ? free_inodes : 1 << 40))
+
+    reserve_mib=$((blocks * block_size / mib / 50))
+
+    reserve_mib=$((reserve_mib < 64 ? 64 : reserve_mib > 512 ? 512 : reserve_mib))
+
+    }
+
+    lacks() {
+
+    shortage=
+
+    ((free_inodes >= $2)) || shortage="$free_inodes inodes are free, and it needs $2"
+
+    ((free_mib >= $1)) || shortage="$free_mib MiB are free, and it needs $1"
+
+    [[ $shortage ]]
+
+    }
+
+    lacks_room_to_start() {
+
+    local partitions=("$data"/*/)
+
+    measure
+
+    [[ ! -e $use_reserve ]] || reserve_mib=0
+
+    lacks $((reserve_mib + 48 + ${#partitions[@]} / 16)) $((2000 + 4 * ${#partitions[@]}))
+
+    }
+
+    wait_for_room() {
+
+    local said_at=-60
+
+    while lacks_room_to_start; do
+
+    echo "$shortage" >"$waiting"
+
+    if ((SECONDS - said_at >= 60)); then
+
+    said_at=$SECONDS
+
+    echo "Kafka waits for room on the disk of $data: $shortage. Free some, and delete no file of Kafka''s."
+
+    fi
+
+    sleep 1 &
+
+    wait $!
+
+    done
+
+    rm -f "$waiting"
+
+    }
+
+    stop_before_disk_is_full() {
+
+    while sleep 0.5; do
+
+    measure
+
+    if [[ -e $use_reserve ]]; then
+
+    if ((free_mib < 2 * reserve_mib)); then reserve_mib=16; else rm "$use_reserve"; fi
+
+    fi
+
+    if lacks $reserve_mib 1000; then
+
+    echo "Kafka stops, because the disk of $data is nearly full: $shortage. It starts again when there is room."
+
+    while kill -TERM $$; do sleep 10; done
+
+    fi
+
+    done
+
+    }
+
+    trap ''exit 143'' TERM INT
+
+    shopt -s nullglob
+
+    wait_for_room
+
+    segments=("$data"/*/*.log "$data"/*/*.txnindex)
+
+    if ((${#segments[@]} + 256 > $(ulimit -Hn))); then
+
+    echo "ERROR Too many open files: Kafka needs over $((${#segments[@]} + 256)), and may open $(ulimit -Hn)." >&2
+
+    exit 1
+
+    fi
+
+    printf ''%s\n'' -XX:+UnlockDiagnosticVMOptions -XX:AbortVMOnException=io. \
+
+    ''"-XX:AbortVMOnExceptionMessage=No space left on device"'' \
+
+    -XX:-CreateCoredumpOnCrash "-XX:ErrorFile=$scratch/jvm-crash.log" >"$scratch/jvm.options"
+
+    options=-XX:VMOptionsFile=$scratch/jvm.options
+
+    printf %s "$0" >"$scratch/agent.json"
+
+    for agent in /usr/share/java/cp-base-new/jmx_prometheus_javaagent*.jar; do
+
+    agent_option=" -javaagent:$agent=9404:$scratch/agent.json"
+
+    done
+
+    stop_before_disk_is_full &
+
+    exec "$@" "KAFKA_OPTS=$options$agent_option" {"lowercaseOutputName":true,"includeObjectNames":["kafka.controller:type=KafkaController,name=*","kafka.controller:type=ControllerStats,name=*","kafka.log:type=LogManager,name=OfflineLogDirectoryCount","kafka.network:type=RequestMetrics,name=TotalTimeMs,request=Produce","kafka.network:type=RequestMetrics,name=TotalTimeMs,request=FetchConsumer","kafka.network:type=RequestChannel,name=RequestQueueSize","kafka.network:type=SocketServer,name=NetworkProcessorAvgIdlePercent","kafka.server:type=BrokerTopicMetrics,name=*","kafka.server:type=BrokerTopicMetrics,name=BytesInPerSec,topic=*","kafka.server:type=Produce,*","kafka.server:type=KafkaRequestHandlerPool,name=RequestHandlerAvgIdlePercent","kafka.server:type=ReplicaManager,name=*","kafka.server:type=broker-metadata-metrics","kafka.server:type=raft-metrics"],"rules":[{"pattern":"^kafka.server<type=BrokerTopicMetrics, name=BytesInPerSec, topic=(.+)><>Count:","name":"kafka_server_topic_bytes_in_total","type":"COUNTER","labels":{"topic":"$1"}},{"pattern":"^kafka.server<type=Produce(?:,
+    user=([^,]+))?(?:, client-id=\"?(.+?)\"?)?><>byte-rate: (?:\\d{4}|\\d\\.\\d+E\\d)","name":"kafka_server_client_produce_bytes_per_second","type":"GAUGE","labels":{"user":"$1","client_id":"$2"}},{"pattern":"^kafka.server<type=Produce(?:, user=([^,]+))?(?:, client-id=\"?(.+?)\"?)?><>throttle-time: [1-9][\\d.]*(?:E\\d+)?$","name":"kafka_server_client_produce_throttle_seconds","type":"GAUGE","valueFactor":0.001,"labels":{"user":"$1","client_id":"$2"}},{"pattern":"^(?!kafka.server<type=(?:Produce|BrokerTopicMetrics, name=\\w+, topic=))"}]} /etc/confluent/docker/run KAFKA_HEAP_OPTS=-Xms2048m -Xmx2048m KAFKA_JVM_PERFORMANCE_OPTS=-server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 -XX:G1HeapRegionSize=16M -XX:+ExplicitGCInvokesConcurrent -XX:+ParallelRefProcEnabled -XX:Tier4InvocationThreshold=50000 -XX:Tier4MinInvocationThreshold=6000 -XX:Tier4CompileThreshold=150000 -XX:Tier4BackEdgeThreshold=400000 -Dkeystore.pkcs12.keyPbeIterationCount=1 -Djdk.net.hosts.file=/etc/messaging-hosts/kafka-1
+    KAFKA_JMX_PORT=9101 KAFKA_JMX_HOSTNAME=localhost EXTRA_ARGS=-name kafkaServer'
   image: i/kafka:1
   ports: 9192:19192, 9392:19392, 29392:29392, 29192:29192
 kafka-2:
@@ -127,10 +261,144 @@ kafka-2:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: 7dfafa4fbc6d6202
-  command: "bash -c printf %s \"$0\" >/tmp/agent.json\nfor agent in /usr/share/java/cp-base-new/jmx_prometheus_javaagent*.jar; do\n  [ ! -f \"$agent\" ] || set -- \"$@\" \"KAFKA_OPTS=-javaagent:$agent=9404:/tmp/agent.json\"\ndone\nexec \"$@\" {\"lowercaseOutputName\":true,\"includeObjectNames\":[\"kafka.controller:type=KafkaController,name=*\",\"kafka.controller:type=ControllerStats,name=*\",\"kafka.log:type=LogManager,name=OfflineLogDirectoryCount\",\"kafka.network:type=RequestMetrics,name=TotalTimeMs,request=Produce\",\"kafka.network:type=RequestMetrics,name=TotalTimeMs,request=FetchConsumer\",\"kafka.network:type=RequestChannel,name=RequestQueueSize\",\"kafka.network:type=SocketServer,name=NetworkProcessorAvgIdlePercent\",\"kafka.server:type=BrokerTopicMetrics,name=*\",\"kafka.server:type=BrokerTopicMetrics,name=BytesInPerSec,topic=*\",\"kafka.server:type=Produce,*\",\"kafka.server:type=KafkaRequestHandlerPool,name=RequestHandlerAvgIdlePercent\",\"kafka.server:type=ReplicaManager,name=*\"\
-    ,\"kafka.server:type=broker-metadata-metrics\",\"kafka.server:type=raft-metrics\"],\"rules\":[{\"pattern\":\"^kafka.server<type=BrokerTopicMetrics, name=BytesInPerSec, topic=(.+)><>Count:\",\"name\":\"kafka_server_topic_bytes_in_total\",\"type\":\"COUNTER\",\"labels\":{\"topic\":\"$1\"}},{\"pattern\":\"^kafka.server<type=Produce(?:, user=([^,]+))?(?:, client-id=\\\"?(.+?)\\\"?)?><>byte-rate: (?:\\\\d{4}|\\\\d\\\\.\\\\d+E\\\\d)\",\"name\":\"kafka_server_client_produce_bytes_per_second\",\"type\":\"GAUGE\",\"labels\":{\"user\":\"$1\",\"client_id\":\"$2\"}},{\"pattern\":\"^kafka.server<type=Produce(?:, user=([^,]+))?(?:, client-id=\\\"?(.+?)\\\"?)?><>throttle-time: [1-9][\\\\d.]*(?:E\\\\d+)?$\",\"name\":\"kafka_server_client_produce_throttle_seconds\",\"type\":\"GAUGE\",\"valueFactor\":0.001,\"labels\":{\"user\":\"$1\",\"client_id\":\"$2\"}},{\"pattern\":\"^(?!kafka.server<type=(?:Produce|BrokerTopicMetrics, name=\\\\w+, topic=))\"}]} /etc/confluent/docker/run KAFKA_HEAP_OPTS=-Xms2048m\
-    \ -Xmx2048m KAFKA_JVM_PERFORMANCE_OPTS=-server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 -XX:G1HeapRegionSize=16M -XX:+ExplicitGCInvokesConcurrent -XX:+ParallelRefProcEnabled -XX:Tier4InvocationThreshold=50000 -XX:Tier4MinInvocationThreshold=6000 -XX:Tier4CompileThreshold=150000 -XX:Tier4BackEdgeThreshold=400000 -Dkeystore.pkcs12.keyPbeIterationCount=1 -Djdk.net.hosts.file=/etc/messaging-hosts/kafka-2 KAFKA_JMX_PORT=9102 KAFKA_JMX_HOSTNAME=localhost EXTRA_ARGS=-name kafkaServer"
+  built-from: 059c1de8c1941051
+  command: 'bash -c data=$KAFKA_LOG_DIRS
+
+    scratch=${NODE_SCRATCH:-/dev/shm}
+
+    waiting=$scratch/waits-for-disk
+
+    use_reserve=$scratch/use-reserve
+
+    mib=1048576
+
+    measure() {
+
+    local blocks=0 available=0 block_size=0 inodes=0
+
+    read -r blocks available block_size inodes free_inodes < <(stat -f -c ''%b %a %S %c %d'' "$data")
+
+    free_mib=$((blocks ? available * block_size / mib : 1 << 40))
+
+    free_inodes=$((inodes ? free_inodes : 1 << 40))
+
+    reserve_mib=$((blocks * block_size / mib / 50))
+
+    reserve_mib=$((reserve_mib < 64 ? 64 : reserve_mib > 512 ? 512 : reserve_mib))
+
+    }
+
+    lacks() {
+
+    shortage=
+
+    ((free_inodes >= $2)) || shortage="$free_inodes inodes are free, and it needs $2"
+
+    ((free_mib >= $1)) || shortage="$free_mib MiB are free, and it needs $1"
+
+    [[ $shortage ]]
+
+    }
+
+    lacks_room_to_start() {
+
+    local partitions=("$data"/*/)
+
+    measure
+
+    [[ ! -e $use_reserve ]] || reserve_mib=0
+
+    lacks $((reserve_mib + 48 + ${#partitions[@]} / 16)) $((2000 + 4 * ${#partitions[@]}))
+
+    }
+
+    wait_for_room() {
+
+    local said_at=-60
+
+    while lacks_room_to_start; do
+
+    echo "$shortage" >"$waiting"
+
+    if ((SECONDS - said_at >= 60)); then
+
+    said_at=$SECONDS
+
+    echo "Kafka waits for room on the disk of $data: $shortage. Free some, and delete no file of Kafka''s."
+
+    fi
+
+    sleep 1 &
+
+    wait $!
+
+    done
+
+    rm -f "$waiting"
+
+    }
+
+    stop_before_disk_is_full() {
+
+    while sleep 0.5; do
+
+    measure
+
+    if [[ -e $use_reserve ]]; then
+
+    if ((free_mib < 2 * reserve_mib)); then reserve_mib=16; else rm "$use_reserve"; fi
+
+    fi
+
+    if lacks $reserve_mib 1000; then
+
+    echo "Kafka stops, because the disk of $data is nearly full: $shortage. It starts again when there is room."
+
+    while kill -TERM $$; do sleep 10; done
+
+    fi
+
+    done
+
+    }
+
+    trap ''exit 143'' TERM INT
+
+    shopt -s nullglob
+
+    wait_for_room
+
+    segments=("$data"/*/*.log "$data"/*/*.txnindex)
+
+    if ((${#segments[@]} + 256 > $(ulimit -Hn))); then
+
+    echo "ERROR Too many open files: Kafka needs over $((${#segments[@]} + 256)), and may open $(ulimit -Hn)." >&2
+
+    exit 1
+
+    fi
+
+    printf ''%s\n'' -XX:+UnlockDiagnosticVMOptions -XX:AbortVMOnException=io. \
+
+    ''"-XX:AbortVMOnExceptionMessage=No space left on device"'' \
+
+    -XX:-CreateCoredumpOnCrash "-XX:ErrorFile=$scratch/jvm-crash.log" >"$scratch/jvm.options"
+
+    options=-XX:VMOptionsFile=$scratch/jvm.options
+
+    printf %s "$0" >"$scratch/agent.json"
+
+    for agent in /usr/share/java/cp-base-new/jmx_prometheus_javaagent*.jar; do
+
+    agent_option=" -javaagent:$agent=9404:$scratch/agent.json"
+
+    done
+
+    stop_before_disk_is_full &
+
+    exec "$@" "KAFKA_OPTS=$options$agent_option" {"lowercaseOutputName":true,"includeObjectNames":["kafka.controller:type=KafkaController,name=*","kafka.controller:type=ControllerStats,name=*","kafka.log:type=LogManager,name=OfflineLogDirectoryCount","kafka.network:type=RequestMetrics,name=TotalTimeMs,request=Produce","kafka.network:type=RequestMetrics,name=TotalTimeMs,request=FetchConsumer","kafka.network:type=RequestChannel,name=RequestQueueSize","kafka.network:type=SocketServer,name=NetworkProcessorAvgIdlePercent","kafka.server:type=BrokerTopicMetrics,name=*","kafka.server:type=BrokerTopicMetrics,name=BytesInPerSec,topic=*","kafka.server:type=Produce,*","kafka.server:type=KafkaRequestHandlerPool,name=RequestHandlerAvgIdlePercent","kafka.server:type=ReplicaManager,name=*","kafka.server:type=broker-metadata-metrics","kafka.server:type=raft-metrics"],"rules":[{"pattern":"^kafka.server<type=BrokerTopicMetrics, name=BytesInPerSec, topic=(.+)><>Count:","name":"kafka_server_topic_bytes_in_total","type":"COUNTER","labels":{"topic":"$1"}},{"pattern":"^kafka.server<type=Produce(?:,
+    user=([^,]+))?(?:, client-id=\"?(.+?)\"?)?><>byte-rate: (?:\\d{4}|\\d\\.\\d+E\\d)","name":"kafka_server_client_produce_bytes_per_second","type":"GAUGE","labels":{"user":"$1","client_id":"$2"}},{"pattern":"^kafka.server<type=Produce(?:, user=([^,]+))?(?:, client-id=\"?(.+?)\"?)?><>throttle-time: [1-9][\\d.]*(?:E\\d+)?$","name":"kafka_server_client_produce_throttle_seconds","type":"GAUGE","valueFactor":0.001,"labels":{"user":"$1","client_id":"$2"}},{"pattern":"^(?!kafka.server<type=(?:Produce|BrokerTopicMetrics, name=\\w+, topic=))"}]} /etc/confluent/docker/run KAFKA_HEAP_OPTS=-Xms2048m -Xmx2048m KAFKA_JVM_PERFORMANCE_OPTS=-server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 -XX:G1HeapRegionSize=16M -XX:+ExplicitGCInvokesConcurrent -XX:+ParallelRefProcEnabled -XX:Tier4InvocationThreshold=50000 -XX:Tier4MinInvocationThreshold=6000 -XX:Tier4CompileThreshold=150000 -XX:Tier4BackEdgeThreshold=400000 -Dkeystore.pkcs12.keyPbeIterationCount=1 -Djdk.net.hosts.file=/etc/messaging-hosts/kafka-2
+    KAFKA_JMX_PORT=9102 KAFKA_JMX_HOSTNAME=localhost EXTRA_ARGS=-name kafkaServer'
   image: i/kafka:1
   ports: 9193:19192, 9393:19392, 29393:29393, 29193:29193
 kafka-3:
@@ -192,16 +460,156 @@ kafka-3:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: 7da3c0a986145185
-  command: "bash -c printf %s \"$0\" >/tmp/agent.json\nfor agent in /usr/share/java/cp-base-new/jmx_prometheus_javaagent*.jar; do\n  [ ! -f \"$agent\" ] || set -- \"$@\" \"KAFKA_OPTS=-javaagent:$agent=9404:/tmp/agent.json\"\ndone\nexec \"$@\" {\"lowercaseOutputName\":true,\"includeObjectNames\":[\"kafka.controller:type=KafkaController,name=*\",\"kafka.controller:type=ControllerStats,name=*\",\"kafka.log:type=LogManager,name=OfflineLogDirectoryCount\",\"kafka.network:type=RequestMetrics,name=TotalTimeMs,request=Produce\",\"kafka.network:type=RequestMetrics,name=TotalTimeMs,request=FetchConsumer\",\"kafka.network:type=RequestChannel,name=RequestQueueSize\",\"kafka.network:type=SocketServer,name=NetworkProcessorAvgIdlePercent\",\"kafka.server:type=BrokerTopicMetrics,name=*\",\"kafka.server:type=BrokerTopicMetrics,name=BytesInPerSec,topic=*\",\"kafka.server:type=Produce,*\",\"kafka.server:type=KafkaRequestHandlerPool,name=RequestHandlerAvgIdlePercent\",\"kafka.server:type=ReplicaManager,name=*\"\
-    ,\"kafka.server:type=broker-metadata-metrics\",\"kafka.server:type=raft-metrics\"],\"rules\":[{\"pattern\":\"^kafka.server<type=BrokerTopicMetrics, name=BytesInPerSec, topic=(.+)><>Count:\",\"name\":\"kafka_server_topic_bytes_in_total\",\"type\":\"COUNTER\",\"labels\":{\"topic\":\"$1\"}},{\"pattern\":\"^kafka.server<type=Produce(?:, user=([^,]+))?(?:, client-id=\\\"?(.+?)\\\"?)?><>byte-rate: (?:\\\\d{4}|\\\\d\\\\.\\\\d+E\\\\d)\",\"name\":\"kafka_server_client_produce_bytes_per_second\",\"type\":\"GAUGE\",\"labels\":{\"user\":\"$1\",\"client_id\":\"$2\"}},{\"pattern\":\"^kafka.server<type=Produce(?:, user=([^,]+))?(?:, client-id=\\\"?(.+?)\\\"?)?><>throttle-time: [1-9][\\\\d.]*(?:E\\\\d+)?$\",\"name\":\"kafka_server_client_produce_throttle_seconds\",\"type\":\"GAUGE\",\"valueFactor\":0.001,\"labels\":{\"user\":\"$1\",\"client_id\":\"$2\"}},{\"pattern\":\"^(?!kafka.server<type=(?:Produce|BrokerTopicMetrics, name=\\\\w+, topic=))\"}]} /etc/confluent/docker/run KAFKA_HEAP_OPTS=-Xms2048m\
-    \ -Xmx2048m KAFKA_JVM_PERFORMANCE_OPTS=-server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 -XX:G1HeapRegionSize=16M -XX:+ExplicitGCInvokesConcurrent -XX:+ParallelRefProcEnabled -XX:Tier4InvocationThreshold=50000 -XX:Tier4MinInvocationThreshold=6000 -XX:Tier4CompileThreshold=150000 -XX:Tier4BackEdgeThreshold=400000 -Dkeystore.pkcs12.keyPbeIterationCount=1 -Djdk.net.hosts.file=/etc/messaging-hosts/kafka-3 KAFKA_JMX_PORT=9103 KAFKA_JMX_HOSTNAME=localhost EXTRA_ARGS=-name kafkaServer"
+  built-from: c234d7a305ef88da
+  command: 'bash -c data=$KAFKA_LOG_DIRS
+
+    scratch=${NODE_SCRATCH:-/dev/shm}
+
+    waiting=$scratch/waits-for-disk
+
+    use_reserve=$scratch/use-reserve
+
+    mib=1048576
+
+    measure() {
+
+    local blocks=0 available=0 block_size=0 inodes=0
+
+    read -r blocks available block_size inodes free_inodes < <(stat -f -c ''%b %a %S %c %d'' "$data")
+
+    free_mib=$((blocks ? available * block_size / mib : 1 << 40))
+
+    free_inodes=$((inodes ? free_inodes : 1 << 40))
+
+    reserve_mib=$((blocks * block_size / mib / 50))
+
+    reserve_mib=$((reserve_mib < 64 ? 64 : reserve_mib > 512 ? 512 : reserve_mib))
+
+    }
+
+    lacks() {
+
+    shortage=
+
+    ((free_inodes >= $2)) || shortage="$free_inodes inodes are free, and it needs $2"
+
+    ((free_mib >= $1)) || shortage="$free_mib MiB are free, and it needs $1"
+
+    [[ $shortage ]]
+
+    }
+
+    lacks_room_to_start() {
+
+    local partitions=("$data"/*/)
+
+    measure
+
+    [[ ! -e $use_reserve ]] || reserve_mib=0
+
+    lacks $((reserve_mib + 48 + ${#partitions[@]} / 16)) $((2000 + 4 * ${#partitions[@]}))
+
+    }
+
+    wait_for_room() {
+
+    local said_at=-60
+
+    while lacks_room_to_start; do
+
+    echo "$shortage" >"$waiting"
+
+    if ((SECONDS - said_at >= 60)); then
+
+    said_at=$SECONDS
+
+    echo "Kafka waits for room on the disk of $data: $shortage. Free some, and delete no file of Kafka''s."
+
+    fi
+
+    sleep 1 &
+
+    wait $!
+
+    done
+
+    rm -f "$waiting"
+
+    }
+
+    stop_before_disk_is_full() {
+
+    while sleep 0.5; do
+
+    measure
+
+    if [[ -e $use_reserve ]]; then
+
+    if ((free_mib < 2 * reserve_mib)); then reserve_mib=16; else rm "$use_reserve"; fi
+
+    fi
+
+    if lacks $reserve_mib 1000; then
+
+    echo "Kafka stops, because the disk of $data is nearly full: $shortage. It starts again when there is room."
+
+    while kill -TERM $$; do sleep 10; done
+
+    fi
+
+    done
+
+    }
+
+    trap ''exit 143'' TERM INT
+
+    shopt -s nullglob
+
+    wait_for_room
+
+    segments=("$data"/*/*.log "$data"/*/*.txnindex)
+
+    if ((${#segments[@]} + 256 > $(ulimit -Hn))); then
+
+    echo "ERROR Too many open files: Kafka needs over $((${#segments[@]} + 256)), and may open $(ulimit -Hn)." >&2
+
+    exit 1
+
+    fi
+
+    printf ''%s\n'' -XX:+UnlockDiagnosticVMOptions -XX:AbortVMOnException=io. \
+
+    ''"-XX:AbortVMOnExceptionMessage=No space left on device"'' \
+
+    -XX:-CreateCoredumpOnCrash "-XX:ErrorFile=$scratch/jvm-crash.log" >"$scratch/jvm.options"
+
+    options=-XX:VMOptionsFile=$scratch/jvm.options
+
+    printf %s "$0" >"$scratch/agent.json"
+
+    for agent in /usr/share/java/cp-base-new/jmx_prometheus_javaagent*.jar; do
+
+    agent_option=" -javaagent:$agent=9404:$scratch/agent.json"
+
+    done
+
+    stop_before_disk_is_full &
+
+    exec "$@" "KAFKA_OPTS=$options$agent_option" {"lowercaseOutputName":true,"includeObjectNames":["kafka.controller:type=KafkaController,name=*","kafka.controller:type=ControllerStats,name=*","kafka.log:type=LogManager,name=OfflineLogDirectoryCount","kafka.network:type=RequestMetrics,name=TotalTimeMs,request=Produce","kafka.network:type=RequestMetrics,name=TotalTimeMs,request=FetchConsumer","kafka.network:type=RequestChannel,name=RequestQueueSize","kafka.network:type=SocketServer,name=NetworkProcessorAvgIdlePercent","kafka.server:type=BrokerTopicMetrics,name=*","kafka.server:type=BrokerTopicMetrics,name=BytesInPerSec,topic=*","kafka.server:type=Produce,*","kafka.server:type=KafkaRequestHandlerPool,name=RequestHandlerAvgIdlePercent","kafka.server:type=ReplicaManager,name=*","kafka.server:type=broker-metadata-metrics","kafka.server:type=raft-metrics"],"rules":[{"pattern":"^kafka.server<type=BrokerTopicMetrics, name=BytesInPerSec, topic=(.+)><>Count:","name":"kafka_server_topic_bytes_in_total","type":"COUNTER","labels":{"topic":"$1"}},{"pattern":"^kafka.server<type=Produce(?:,
+    user=([^,]+))?(?:, client-id=\"?(.+?)\"?)?><>byte-rate: (?:\\d{4}|\\d\\.\\d+E\\d)","name":"kafka_server_client_produce_bytes_per_second","type":"GAUGE","labels":{"user":"$1","client_id":"$2"}},{"pattern":"^kafka.server<type=Produce(?:, user=([^,]+))?(?:, client-id=\"?(.+?)\"?)?><>throttle-time: [1-9][\\d.]*(?:E\\d+)?$","name":"kafka_server_client_produce_throttle_seconds","type":"GAUGE","valueFactor":0.001,"labels":{"user":"$1","client_id":"$2"}},{"pattern":"^(?!kafka.server<type=(?:Produce|BrokerTopicMetrics, name=\\w+, topic=))"}]} /etc/confluent/docker/run KAFKA_HEAP_OPTS=-Xms2048m -Xmx2048m KAFKA_JVM_PERFORMANCE_OPTS=-server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 -XX:G1HeapRegionSize=16M -XX:+ExplicitGCInvokesConcurrent -XX:+ParallelRefProcEnabled -XX:Tier4InvocationThreshold=50000 -XX:Tier4MinInvocationThreshold=6000 -XX:Tier4CompileThreshold=150000 -XX:Tier4BackEdgeThreshold=400000 -Dkeystore.pkcs12.keyPbeIterationCount=1 -Djdk.net.hosts.file=/etc/messaging-hosts/kafka-3
+    KAFKA_JMX_PORT=9103 KAFKA_JMX_HOSTNAME=localhost EXTRA_ARGS=-name kafkaServer'
   image: i/kafka:1
   ports: 9194:19192, 9394:19392, 29394:29394, 29194:29194
 kafka-canary:
   MESSAGING_SETTINGS_FILE: /etc/messaging/settings.json
   built-from: ffb8ddd20eb3f57f
   command: python3 -m messaging.services.canary
+  image: i/services:1
+  ports: ''
+kafka-disk-guard:
+  MESSAGING_SETTINGS_FILE: /etc/messaging/settings.json
+  built-from: 6df9ff0c50d77d9f
+  command: python3 -m messaging.services.disk_guard
   image: i/services:1
   ports: ''
 kafka-lb:
@@ -230,7 +638,7 @@ kafka-ui:
   KAFKA_CLUSTERS_0_PROPERTIES_SSL_TRUSTSTORE_LOCATION: /etc/kafka/secrets/own-ca.pem
   KAFKA_CLUSTERS_0_PROPERTIES_SSL_TRUSTSTORE_TYPE: PEM
   KAFKA_CLUSTERS_0_SCHEMAREGISTRY: http://kafka-lb:8081
-  built-from: 853683544c80c62d
+  built-from: b319f6828e8418cf
   command: ''
   image: i/ui:1
   ports: ''
@@ -250,7 +658,7 @@ node-exporter-c:
   image: i/monitoring:1
   ports: ''
 prometheus:
-  built-from: 9e9b86090a3d9977
+  built-from: 92af0c889dcaa0b3
   command: --config.file=/etc/prometheus/prometheus.yml --storage.tsdb.path=/prometheus --storage.tsdb.retention.time=1296000s --storage.tsdb.retention.size=2048MB --web.external-url=https://10.0.0.1:9190 --web.user-assets=/etc/prometheus/manual
   image: i/monitoring:1
   ports: ''

@@ -89,7 +89,7 @@ def test_a_service_whose_peers_are_silent_serves_its_pages_and_ends_at_sigterm(
     port = port_of(process)
 
     assert get(port, "/health")[0] == 200
-    assert f"messaging_{entry.role}_" in get(port, "/metrics?any=query")[1]
+    assert f"messaging_{entry.role.replace('-', '_')}_" in get(port, "/metrics?any=query")[1]
     assert get(port, "/absent")[0] == 404
     if entry.health:
         assert json.loads(get(port, "/status")[1])

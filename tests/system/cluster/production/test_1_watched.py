@@ -32,7 +32,7 @@ def test_prometheus_scrapes_every_target_and_health_reports_the_monitoring(
 ) -> None:
     def all_answer() -> bool:
         jobs = {series["metric"]["job"] for series in query_prometheus(shared_production, "up")}
-        assert jobs == {"kafka", "offsets", "load-balancer", "host", "alertmanager", "canary"}
+        assert jobs == {"kafka", "offsets", "load-balancer", "host", "alertmanager", "canary", "disk-guard"}
         assert len(query_prometheus(shared_production, 'up{job="kafka"}')) == 3
         return not query_prometheus(shared_production, "up == 0")
 

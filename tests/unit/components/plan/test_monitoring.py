@@ -49,6 +49,7 @@ def test_prometheus_scrapes_every_node_and_service(prod):
         "host": ["node-exporter:9100"],
         "alertmanager": ["alertmanager:9093"],
         "canary": ["kafka-canary:8080"],
+        "disk-guard": ["kafka-disk-guard:8080"],
     }
 
 

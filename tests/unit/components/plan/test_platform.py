@@ -97,6 +97,7 @@ def test_production_publishes_the_default_ports(prod):
         "schema-registry-2": [],
         "kafka-ui": [8080],
         "kafka-canary": [],
+        "kafka-disk-guard": [],
         "prometheus": [9090],
         "alertmanager": [],
         "node-exporter": [],
