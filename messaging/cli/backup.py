@@ -45,6 +45,10 @@ def create(
             parser=amounts.seconds(0), metavar="DURATION", help="How long to wait for open transactions."
         ),
     ] = WAIT_SECONDS,
+    skip_damaged: Annotated[
+        bool,
+        typer.Option("--skip-damaged", help="Leave out batches that are damaged in Kafka, and name them."),
+    ] = False,
     dry_run: DryRun = False,
     yes: Yes = False,
 ) -> None:
@@ -62,7 +66,9 @@ def create(
         counts = snapshot.plan(connection, file, topic or ())
         consent.show_result(f"would save {counts['topics']} topics in {file}", file=str(file), **counts)
         return
-    summary = snapshot.create(connection, file, topic or (), records=records, wait=wait)
+    summary = snapshot.create(
+        connection, file, topic or (), records=records, wait=wait, skips_damaged=skip_damaged
+    )
     size = file.stat().st_size
     lacks = (
         f", without {summary['lost']:,} offsets: `messaging backup inspect` names them"
@@ -72,7 +78,7 @@ def create(
     consent.show_result(
         f"{file}: {summary['topics']} topics, {size:,} bytes{lacks}", file=str(file), bytes=size, **summary
     )
-    if summary["lost"] or summary.get("lostSchemas"):
+    if summary["lost"] or summary.get("lostSchemas") or summary.get("unconfirmed"):
         raise typer.Exit(INCOMPLETE)
 
 
@@ -88,5 +94,5 @@ def inspect(file: File) -> None:
     output.note(f"created at {contents['madeAt']}; all checksums are correct; {counts}")
     for gap in contents["lost"]:
         output.note(explain(gap))
-    for warning in contents["lostSchemas"]:
+    for warning in (*contents["lostSchemas"], *contents["unconfirmed"]):
         output.note(warning)

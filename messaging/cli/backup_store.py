@@ -9,6 +9,8 @@ import typer
 from messaging.admin import formats
 from messaging.backup import missing_types
 from messaging.backup import store as stores
+from messaging.backup.log.damage import RUNBOOK
+from messaging.backup.log.views import UNCONFIRMED
 from messaging.backup.rounds import seen_restores
 from messaging.backup.store import DamagedError, Notes, Point, Store, marks, restores
 from messaging.backup.store.restores import TopicRestore
@@ -49,6 +51,8 @@ def status(
     complete = min((span.complete_at for span in newest.spans), default=newest.time)
     unsaved = [f"{span.topic}-{span.partition}" for span in newest.spans if not span.complete_at]
     damage = [fault.text for fault in newest.damage if not 0 < fault.until <= time.time() * 1000]
+    damaged_batches = newest.notes.get(Notes.DAMAGED_BATCHES, [])
+    unconfirmed = newest.notes.get(Notes.UNCONFIRMED, [])
     lost_schemas = _lost_schemas(store, newest)
     later = _later_restores(ctx, location, newest)
     complete_point, incomplete = _completeness(store, newest, oldest, later)
@@ -74,6 +78,9 @@ def status(
                 "behind": is_behind,
                 "unsaved": unsaved,
                 "damage": damage,
+                "damagedBatches": damaged_batches,
+                "unconfirmed": unconfirmed,
+                "history": [earlier.facts() for earlier in newest.history],
                 "points": report.points,
                 "bytes": report.bytes,
                 "topics": topics,
@@ -92,8 +99,16 @@ def status(
             *([("complete up to", _when(complete))] if 0 < complete < newest.time else []),
             *(("restore", text) for text in incomplete),
             *([("behind", behind)] if is_behind else []),
-            *(("not saved", f"{name}: a transaction is open, or it has no leader") for name in unsaved),
+            *(("stopped", f"{text}. Rebuild that replica: {RUNBOOK}") for text in damaged_batches),
+            *([("not confirmed", f"{short_list(unconfirmed)}: {UNCONFIRMED}")] if unconfirmed else []),
+            *(
+                ("not saved", f"{name}: a transaction is open, or it has no leader")
+                for name in unsaved
+                if name not in unconfirmed
+                and not any(text.startswith(f"{name} ") for text in damaged_batches)
+            ),
             ("oldest point", f"{_when(oldest.time)} (number {oldest.number})"),
+            *(("history", marks.history_remark(earlier)) for earlier in newest.history),
             ("topics", str(len(topics))),
             ("size", formats.size(report.bytes)),
             *([("gap", str(gap)) for gap in report.gaps] or [("gaps", "none")]),
@@ -101,7 +116,8 @@ def status(
             *(("damage", text) for text in damage),
         ]
         output.say("\n".join(f"{name:<16}{text}" for name, text in lines))
-    if damage or report.gaps or unsaved or lost_schemas or is_behind or lacks_restore:
+    is_stopped = damaged_batches or unconfirmed
+    if damage or report.gaps or unsaved or lost_schemas or is_behind or lacks_restore or is_stopped:
         raise typer.Exit(DAMAGED if damage else HAS_GAPS)
 
 

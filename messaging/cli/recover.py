@@ -10,6 +10,7 @@ from typing import Annotated, Any, NamedTuple
 
 import typer
 
+from messaging.backup.log.batches import UnreadableError
 from messaging.backup.restore.source import Source
 from messaging.backup.store import DamagedError, Store
 from messaging.cli import context, output, recover_by_hand, recover_result
@@ -208,7 +209,7 @@ def _continue(
 def _damage_explained() -> Iterator[None]:
     try:
         yield
-    except DamagedError as error:
+    except (DamagedError, UnreadableError) as error:
         raise CommandError(run.with_damage_advice(error)) from None
 
 

@@ -40,7 +40,7 @@ def begin(
             )
             decided, state = planned.recovery, planned.state
             for heading, line in planned.lines():
-                if heading in {"logins", "hosts", "removed", "program", "new backup"}:
+                if heading in {"history", "logins", "hosts", "removed", "program", "new backup"}:
                     output.note(f"{heading:<12}{line}")
         else:
             decided, state = by_hand.without_store(program, stack, containers, exported or {})

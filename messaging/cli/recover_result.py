@@ -7,6 +7,7 @@ import typer
 from messaging.backup.store import Store
 from messaging.cli.backup import INCOMPLETE
 from messaging.cli.consent import Consent
+from messaging.conventions import history
 from messaging.operations.recovery import (
     addresses,
     extent,
@@ -41,6 +42,7 @@ def show(stack: Stack, store: Store, outcome: run.Outcome, consent: Consent, fac
     else:
         reason = "it has later points" if has_later else "no other backup has all that it has"
         lines.append(f"keep {done.location}: {reason}")
+    lines += extent.earlier_history_advice(done)
     lines += filter(None, [facts["notRetired"]])
     deployed = stack.reloaded()
     lines += addresses.last_lines(done.former_addresses, deployed.outputs, stack.name)
@@ -51,6 +53,7 @@ def show(stack: Stack, store: Store, outcome: run.Outcome, consent: Consent, fac
         "clusterId": deployed.outputs["clusterId"],
         "newAddresses": addresses.are_new(done.former_addresses, deployed.outputs),
     }
+    facts = facts | {"history": [each.facts() for each in history.read(done.history)]}
     consent.show_result("\n".join(lines), **facts, **result, newPoint=outcome.new_point, oldStoreMayGo=may_go)
     if done.missing or outcome.findings:
         raise typer.Exit(INCOMPLETE)

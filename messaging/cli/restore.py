@@ -18,6 +18,7 @@ from messaging.admin.lookup import deadline
 from messaging.backup import checkpoints
 from messaging.backup.archive.archive import ArchiveReader
 from messaging.backup.contents import SKIP_DAMAGED
+from messaging.backup.log.batches import UnreadableError
 from messaging.backup.restore import occupied, overlaps, points, restoring, selection, source, unfilled
 from messaging.backup.restore.held_topics import Scope
 from messaging.backup.store import DamagedError, Point, Store, marks
@@ -149,7 +150,7 @@ def restore(
             )
             mixed = overlaps.advice(error.overlaps, partial(_command, ctx))
             raise CommandError("\n".join((str(error), advice, *mixed))) from None
-        except DamagedError as error:
+        except (DamagedError, UnreadableError) as error:
             raise CommandError(f"{error}. {SKIP_DAMAGED}") from None
     consent.show_steps(steps, none="nothing to restore: the cluster already has everything")
     if lacks:
@@ -173,7 +174,7 @@ def _note_point(store: Store, point: Point, moment: int | None) -> None:
         else points.distance(store, point, moment)
     ):
         output.note(remark)
-    for remark in marks.remarks(store):
+    for remark in (*marks.remarks(store), *map(marks.history_remark, point.history)):
         output.note(remark)
 
 

@@ -8,7 +8,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Self
 
-from messaging.conventions import cluster_ids
+from messaging.conventions import cluster_ids, history
+from messaging.conventions.history import HistoryStore
 from messaging.conventions.naming import Owner
 
 NAMESPACE = "messaging"
@@ -26,6 +27,8 @@ class Recovered:
     new_store: str = ""
     """Where the backup goes while a user's program still names `instead_of`."""
     instead_of: str = ""
+    history: tuple[HistoryStore, ...] = ()
+    """Where this recovery and earlier ones have left older messages behind."""
 
     @classmethod
     def find(cls, entries: object, owner: Owner) -> Self | None:
@@ -42,12 +45,17 @@ class Recovered:
                 f"{path_of(owner)} has no clusterId of 22 characters. `messaging recover` writes this "
                 "entry: take it from the history of the stack's file"
             )
-        found = cls(**{field: str(entry.get(name) or "") for field, name in _NAMES.items()})
+        texts = {field: str(entry.get(name) or "") for field, name in _NAMES.items()}
+        found = cls(**texts, history=history.read(entry.get("history")))
         return found if owner.has_had(found.cluster_id) else None
 
     def by_path(self, owner: Owner) -> dict[str, str]:
         """Return the values by their keys for `pulumi config set --path`; empty ones, too."""
-        return {f"{path_of(owner)}.{name}": getattr(self, field) for field, name in _NAMES.items()}
+        return {f"{path_of(owner)}.{name}": getattr(self, field) for field, name in _NAMES.items()} | {
+            f"{path_of(owner)}.history[{index}].{name}": value
+            for index, store in enumerate(self.history)
+            for name, value in store.members().items()
+        }
 
 
 def path_of(owner: Owner) -> str:

@@ -66,6 +66,7 @@ class BackupProgram:
             keep=settings.keep,
             declared=settings.declared,
             behind=settings.behind,
+            history_stores=settings.history,
         )
         self._is_writing = False
         self._verify_due = 0.0

@@ -8,12 +8,15 @@
     keepSeconds: 1209600
     behindSeconds: 600
     declared: [_audit]    # topics of the catalogue that are saved although their names begin with _
+    history: [{store: s3://acme-kafka/old, at: "2026-01-31T12:00:00.000Z", topics: "orders, metrics"}]
 """
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from messaging.conventions import history
+from messaging.conventions.history import HistoryStore
 from messaging.security.client_settings import Access
 from messaging.services.settings_file import SettingsFile
 
@@ -41,6 +44,7 @@ class BackupProgramSettings:
     behind: float
     declared: tuple[str, ...]
     secrets_file: Path | None = None
+    history: tuple[HistoryStore, ...] = ()
 
 
 def read(environment: Mapping[str, str]) -> BackupProgramSettings:
@@ -63,6 +67,7 @@ def of_file(file: SettingsFile) -> BackupProgramSettings:
         keep=file.seconds("keepSeconds", 14 * 86400),
         behind=file.seconds("behindSeconds", 600),
         declared=file.names("declared"),
+        history=history.read(file.members.get("history")),
         secrets_file=file.path.with_name(SECRETS_FILE),
     )
     file.check()

@@ -9,7 +9,7 @@ from prometheus_client import CollectorRegistry, ProcessCollector
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-from messaging.backup.store import Damage, Point, restores
+from messaging.backup.store import Damage, Notes, Point, restores
 from messaging.backup.store.layout import SECRETS
 from messaging.services.http_server import Pages, health_response, json_response, metrics_response
 
@@ -78,6 +78,7 @@ class BackupState(Collector):
             "behind": is_behind,
             "gaps": self._gaps(point)[-_LISTED:],
             "damage": self._damage(point)[:_LISTED],
+            "damagedBatches": point.notes.get(Notes.DAMAGED_BATCHES, [])[:_LISTED],
             "retired": self.retired or None,
             "error": errors[0] if errors else None,
         }
@@ -94,6 +95,10 @@ class BackupState(Collector):
             "behind_limit_seconds": ("Age from which the backup is behind.", self.limit),
             "gaps": ("Gaps that were noticed in the last 24 hours.", len(self._gaps(point))),
             "damaged": ("Faults of the store that the service knows of.", len(self._damage(point))),
+            "damaged_partitions": (
+                "Partitions that are saved only up to a batch that is damaged in Kafka.",
+                len(point.notes.get(Notes.DAMAGED_BATCHES, ())),
+            ),
             "retired": ("1 if a recovery has replaced this platform.", int(bool(self.retired))),
             "round_seconds": ("Duration of the last round that wrote a point.", self.seconds),
         }

@@ -69,6 +69,8 @@ class Recovery:
     """Where applications reached the lost platform, as far as that is known."""
     starts: Sequence[Sequence[Any]] = ()
     """Topic, partition and first offset, wherever ``--recent`` leaves older messages in the old store."""
+    history: Sequence[Mapping[str, str]] = ()
+    """The stores in which this recovery and earlier ones leave older messages, the oldest first."""
 
     @classmethod
     def of_outputs(cls, outputs: Mapping[str, Any]) -> Self | None:

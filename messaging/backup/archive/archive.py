@@ -126,7 +126,7 @@ class ArchiveReader:
 
     def __init__(self, file: Path, *, skips_damaged: bool = False) -> None:
         """Opens the file and compares it with its checksums. With `skips_damaged`, its records may differ."""
-        self._skips_damaged = skips_damaged
+        self.skips_damaged = skips_damaged
         self.damaged: set[str] = set()
         """The members with records that have changed."""
         if not file.exists() and file.with_name(f"{file.name}.partial").exists():
@@ -160,7 +160,7 @@ class ArchiveReader:
             if hashlib.sha256(self.read(name)).hexdigest() != checksum:
                 if not name.startswith(f"{RECORDS}/"):
                     return f"is not as it was written: {name} has changed"
-                if not self._skips_damaged:
+                if not self.skips_damaged:
                     return f"is not as it was written: {name} has changed. {SKIP_DAMAGED}"
                 self.damaged.add(name)
         return ""

@@ -3,7 +3,7 @@
 import logging
 import time
 from collections.abc import Callable, Collection, Sequence
-from contextlib import closing, suppress
+from contextlib import closing
 from functools import cache
 from typing import Any
 
@@ -12,7 +12,8 @@ from messaging.admin.model import PartitionId
 from messaging.admin.timed_reads import Deadline
 from messaging.backup.archive.archive import RECORDS, ArchiveWriter
 from messaging.backup.log import batches
-from messaging.backup.log.reader import GoneError, LogReader, watermarks
+from messaging.backup.log.damage import RUNBOOK
+from messaging.backup.log.reader import DamagedReplicaError, GoneError, LogReader, watermarks
 from messaging.errors import MessagingError
 
 log = logging.getLogger(__name__)
@@ -21,6 +22,8 @@ LACKS = "lacks"
 """Empty members whose names say which offsets were not read."""
 _OPEN = "open"
 """Empty members that mark those of LACKS whose cause is an open transaction."""
+_DAMAGED = "damaged"
+"""The same for a damaged batch. The name ends with the broker's id."""
 _ENDS = "ends"
 """Empty members whose names give the offset up to which a compacted partition must be read."""
 MEMBER_BYTES = 32 * 1024 * 1024
@@ -33,12 +36,15 @@ _PAUSE_SECONDS = 0.2
 def lost(names: Collection[str]) -> list[dict[str, Any]]:
     """Return the offsets that a backup lacks, from the names of its members."""
     gaps = []
+    marks = (name.partition("/")[2].rpartition("/") for name in names if name.startswith(f"{_DAMAGED}/"))
+    brokers = {rest: int(broker) for rest, _, broker in marks}
     for name in names:
         folder, _, rest = name.partition("/")
         if folder == LACKS:
             topic, number, offsets = rest.split("/")
             start, end = map(int, offsets.split("-"))
             gap = {"topic": topic, "partition": int(number), "from": start, "to": end - 1}
+            gap |= {"damagedOnBroker": brokers[rest]} if rest in brokers else {}
             gaps.append(gap | {"openTransaction": True} if f"{_OPEN}/{rest}" in names else gap)
     return gaps
 
@@ -50,12 +56,19 @@ def explain(gap: dict[str, Any]) -> str:
         if gap.get("openTransaction")
         else "Kafka deleted them before they were read"
     )
+    if "damagedOnBroker" in gap:
+        reason = f"they are damaged on broker {gap['damagedOnBroker']}. See {RUNBOOK}"
     where = f"{gap['topic']}-{gap['partition']}"
     return f"{where} lacks offsets {gap['from']} to {gap['to']} in the backup: {reason}"
 
 
 def copy(
-    cluster: KafkaReader, writer: ArchiveWriter, ranges: Sequence[Sequence[Any]], wait: float = WAIT_SECONDS
+    cluster: KafkaReader,
+    writer: ArchiveWriter,
+    ranges: Sequence[Sequence[Any]],
+    wait: float = WAIT_SECONDS,
+    *,
+    skips_damaged: bool = False,
 ) -> None:
     """Copy each range (topic, partition, first offset, end), continuing after what the writer has.
 
@@ -76,7 +89,17 @@ def copy(
             )
             if partition.is_open and topic not in cluster.metadata(Deadline(_SECONDS), fresh=True).topics:
                 partition.skip(partition.end, partition.end)
-            _read(cluster, reader, partition, deadline)
+            while partition.is_open:
+                try:
+                    _read(cluster, reader, partition, deadline)
+                except DamagedReplicaError as error:
+                    if not skips_damaged:
+                        raise MessagingError(
+                            f"{error}. Then run the same command again. To save all other messages now, "
+                            "add --skip-damaged"
+                        ) from None
+                    following = reader.after_damage(error.damage, partition.end)
+                    partition.skip(following, following, damaged_on=error.damage.broker)
             if partition.at > start:
                 log.info("%s-%s: up to offset %s", topic, number, min(partition.at, partition.end))
 
@@ -108,10 +131,14 @@ class _Partition:
             self._writer.add(f"{_ENDS}/{self._folder}/{end}", b"")
             self.end = end
 
-    def skip(self, gone: int, following: int, *, in_open_transaction: bool = False) -> None:
+    def skip(
+        self, gone: int, following: int, *, in_open_transaction: bool = False, damaged_on: int | None = None
+    ) -> None:
         """Notes that the offsets before `gone` are missing, and continues at `following`."""
         self._flush()
         if (gone := min(gone, self.end)) > self.at:
+            if damaged_on is not None:
+                self._writer.add(f"{_DAMAGED}/{self._folder}/{self.at}-{gone}/{damaged_on}", b"")
             for folder in (_OPEN, LACKS) if in_open_transaction else (LACKS,):
                 self._writer.add(f"{folder}/{self._folder}/{self.at}-{gone}", b"")
         self._first = self.at = min(following, self.end)
@@ -163,6 +190,10 @@ def _after_gap(
                 f"{partition[0]}-{partition[1]} ends at {marks.high}, and its backup was at {missed}: "
                 "the topic was created again. Remove the .partial file and begin again"
             )
-        with suppress(GoneError):
+        try:
             stored = reader.read(partition, marks.low).committed()
-            return min([marks.low, *(batch.head.base_offset for batch in stored)]), marks.low
+        except GoneError:
+            continue
+        except DamagedReplicaError:  # the next read meets it again
+            stored = []
+        return min([marks.low, *(batch.head.base_offset for batch in stored)]), marks.low

@@ -13,12 +13,14 @@ from typing import Any
 from messaging.admin import formats, lookup
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import listed_groups
-from messaging.admin.model import TopicMetadata
+from messaging.admin.model import PartitionId, TopicMetadata, Watermarks
 from messaging.admin.timed_reads import Deadline
 from messaging.backup import contents, missing_types, quotas, replays
+from messaging.backup.archive import ends, members
 from messaging.backup.archive import records as partitions
-from messaging.backup.archive.archive import RECORDS, ArchiveReader, ArchiveWriter
-from messaging.backup.log.reader import watermarks
+from messaging.backup.archive.archive import RECORDS, ArchiveError, ArchiveReader, ArchiveWriter
+from messaging.backup.log.brokers import Ends
+from messaging.backup.log.damage import RUNBOOK
 from messaging.errors import CommandError, MessagingError
 from messaging.registry.client import RegistryClient, UnreachableError
 from messaging.registry.transport import OUTAGE_SECONDS
@@ -40,7 +42,13 @@ _SECONDS = 60.0
 
 
 def create(
-    connection: ClusterConnection, file: Path, chosen: Sequence[str], *, records: bool, wait: float
+    connection: ClusterConnection,
+    file: Path,
+    chosen: Sequence[str],
+    *,
+    records: bool,
+    wait: float,
+    skips_damaged: bool = False,
 ) -> dict[str, int]:
     """Write a backup, or continue an interrupted one. Return its numbers of topics and missing offsets."""
     platform, cluster = connection
@@ -49,7 +57,14 @@ def create(
         with platform.registry_client(OUTAGE_SECONDS) as registry, closing(ArchiveWriter(file)) as writer:
             try:
                 counts = take(
-                    cluster, registry, writer, chosen, records=records, declared=platform.topics, wait=wait
+                    cluster,
+                    registry,
+                    writer,
+                    chosen,
+                    records=records,
+                    declared=platform.topics,
+                    wait=wait,
+                    skips_damaged=skips_damaged,
                 )
             except UnreachableError as error:
                 raise CommandError(f"{error}. Run the same command again to finish {file}.partial") from None
@@ -92,8 +107,14 @@ def inspect(file: Path) -> dict[str, Any]:
     with closing(ArchiveReader(file)) as archive:
         description = about(archive)
         sizes: Counter[str] = Counter()
+        damage = []
         for name in archive.names(RECORDS):
             sizes[name.split("/")[1]] += archive.size(name)
+            scan = members.scan(name, archive.read(name), unpacks=True)
+            damage += [members.explain(name, damaged) for damaged in scan.damaged]
+        if damage:
+            advice = f"Kafka's replica may still have the damage: {RUNBOOK}. {contents.SKIP_DAMAGED}"
+            raise ArchiveError("\n  ".join((f"{file} has damaged batches:", *damage, advice)))
         return {
             "madeAt": formats.iso(description["madeAt"]),
             **description["asked"],
@@ -104,6 +125,7 @@ def inspect(file: Path) -> dict[str, Any]:
             "subjects": [schema["subject"] for schema in archive.document(SCHEMAS)],
             "groups": list(archive.document(GROUPS)),
             "lost": partitions.lost(archive.members),
+            "unconfirmed": [text for _, text in ends.doubts(description)],
             "lostSchemas": missing_types.warnings(archive.document(SCHEMAS), archive.document(DELETED, [])),
         }
 
@@ -127,12 +149,13 @@ def take(
     records: bool,
     declared: Collection[str] = (),
     wait: float = partitions.WAIT_SECONDS,
+    skips_damaged: bool = False,
 ) -> dict[str, int]:
     """Write or continue a backup. Return its numbers of topics, partitions and missing offsets.
 
     If no topics are `chosen`, it saves all, except those that begin with ``_`` and are not `declared`.
     """
-    metadata = cluster.metadata(Deadline(_SECONDS), fresh=True)
+    metadata = ends.current_metadata(cluster, chosen)
     options = {"clusterId": metadata.cluster_id, "chosen": sorted(chosen), "records": records}
     description = writer.documents.get(PLATFORM)
     if description is not None and description["asked"] != options:
@@ -156,12 +179,10 @@ def take(
         replayed = contents.of_each(cluster, wanted, lambda topic: replays.read(cluster, topic, committed))
         writer.add(GROUPS, committed)
         writer.add(REPLAYS, [*chain(*replayed)])
-        marks = (
-            watermarks(cluster, partition_ids)
-            if records
-            else cluster.watermarks(
-                [at for topic in wanted for at in topic.online_partitions], Deadline(_SECONDS)
-            )
+        online = [at for topic in wanted for at in topic.online_partitions]
+        saved_ends = ends.read(cluster, partition_ids) if records else {}
+        marks: Mapping[PartitionId, Ends | Watermarks] = saved_ends or cluster.watermarks(
+            online, Deadline(_SECONDS)
         )
         starts = (
             {(topic, number): start for topic, number, start, _ in description["partitions"]}
@@ -177,6 +198,7 @@ def take(
             "madeAt": int(time.time() * 1000),
             "asked": options,
             "partitions": ranges,
+            "unconfirmed": [partition for partition, end in saved_ends.items() if not end.is_confirmed],
         }
         description["topicIds"] = {topic.name: ids[topic.name] for topic in wanted if topic.name in ids}
         writer.add(PLATFORM, description)
@@ -196,7 +218,7 @@ def take(
         if name not in writer.names:
             writer.add(name, content())
     if records:
-        partitions.copy(cluster, writer, description["partitions"], wait)
+        partitions.copy(cluster, writer, description["partitions"], wait, skips_damaged=skips_damaged)
         current = contents.topic_ids(cluster)
         if recreated := [
             name for name, old in description.get("topicIds", {}).items() if current.get(name, old) != old
@@ -210,7 +232,9 @@ def take(
         log.info(partitions.explain(gap))
     gone = sum(gap["to"] - gap["from"] + 1 for gap in gaps)
     lost_schemas = missing_types.warnings(writer.documents[SCHEMAS], writer.documents[DELETED])
-    for warning in lost_schemas:
+    doubts = [text for _, text in ends.doubts(description)]
+    for warning in (*lost_schemas, *doubts):
         log.info(warning)
     counts = {"topics": len(wanted), "partitions": len(partition_ids), "lost": gone}
+    counts |= {"unconfirmed": len(doubts)} if doubts else {}
     return counts | ({"lostSchemas": len(lost_schemas)} if lost_schemas else {})

@@ -11,6 +11,7 @@ functions that a restore calls for every batch take the bytes of many, and read 
 import gzip
 import math
 import struct
+import zlib
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
@@ -22,6 +23,7 @@ from kafka.record.default_records import DefaultRecordBatch
 
 from messaging.backup.log import raw_records
 from messaging.backup.log.raw_records import ID_HEADERS, SCHEMA_HEADERS, Content
+from messaging.errors import MessagingError
 
 Headers = Sequence[tuple[str, bytes | None]]
 
@@ -53,6 +55,10 @@ _SNAPPY = DefaultRecordBatch.CODEC_SNAPPY
 _ZSTD = DefaultRecordBatch.CODEC_ZSTD
 
 
+class UnreadableError(MessagingError):
+    """A saved batch is damaged, so its messages cannot be restored."""
+
+
 @dataclass(frozen=True, slots=True)
 class Batch:
     """A record batch."""
@@ -79,7 +85,15 @@ class Batch:
 
     def content(self) -> bytes:
         """Return the bytes of its records, uncompressed."""
-        return bytes(_UNPACK[self.head.compression_type](self.data[_HEAD.size :]))
+        return unpacked(self.head.attributes, self.data[_HEAD.size :])
+
+
+def unpacked(attributes: int, packed: bytes) -> bytes:
+    """Return the records of a batch with these attributes, uncompressed."""
+    try:
+        return bytes(_UNPACK[attributes & _CODEC](packed))
+    except (cramjam.DecompressionError, OSError, EOFError, zlib.error, struct.error, IndexError) as error:
+        raise UnreadableError(f"a batch cannot be decompressed ({error})") from None
 
 
 def split(data: bytes) -> Iterator[Batch]:
@@ -197,7 +211,7 @@ def pooled(data: bytes) -> Iterator[Batch]:
     content = bytearray()
     total = 0
     for at, end, (_, _, attributes, _, _, _, count) in _heads(data):
-        content += _UNPACK[attributes & _CODEC](data[at + _HEAD.size : end])
+        content += unpacked(attributes, data[at + _HEAD.size : end])
         total += count
         if len(content) >= _LARGE:
             yield from split(_built(0, bytes(content), total, 0, 0))
@@ -235,7 +249,7 @@ def pieces(
                     continue
             content = data[at + _HEAD.size : end]
             if codec := attributes & _CODEC:
-                content = bytes(_UNPACK[codec](content))
+                content = unpacked(codec, content)
             records = raw_records.only_body(content) if count == 1 else raw_records.bodies(content)
             for offset, delta, body in records:
                 if base + offset >= start and (full := joined.add(stamp or first + delta, body, codec)):
@@ -349,7 +363,7 @@ def _snappy(content: bytes) -> bytes:
     at = 16
     parts = []
     while at < len(content):
-        (length,) = struct.unpack_from(">i", content, at)
+        (length,) = struct.unpack_from(">I", content, at)
         parts.append(bytes(cramjam.snappy.decompress_raw(content[at + 4 : at + 4 + length])))
         at += 4 + length
     return b"".join(parts)

@@ -5,57 +5,49 @@ the others.
 """
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
-from dataclasses import dataclass
 from typing import Any, NamedTuple
-from uuid import UUID
 
-from kafka.protocol import admin, consumer, metadata
+from kafka.protocol import admin, consumer
 
 from messaging.admin.cluster import KafkaReader
-from messaging.admin.model import PartitionId, PartitionMetadata, TopicMetadata
+from messaging.admin.model import PartitionId
 from messaging.admin.timed_reads import Deadline
-from messaging.backup.log import batches
-from messaging.backup.log.batches import Batch
+from messaging.backup.log import fetched as answers
+from messaging.backup.log import hidden, survey
+from messaging.backup.log.connections import Connections
+from messaging.backup.log.fetched import Fetched
+from messaging.backup.log.views import Layout
 from messaging.kafka.protocol import Address, NodeConnection, NodeError, error_name, first_answer
+
+__all__ = [
+    "BYTES",
+    "NO_EPOCH",
+    "SECONDS",
+    "Brokers",
+    "Ends",
+    "FetchPosition",
+    "Fetched",
+    "Layout",
+    "TopicSettings",
+]
 
 SECONDS = 10.0
 BYTES = 4 * 1024 * 1024
 """Limit of one response, and so of a piece; a larger batch still comes as a whole."""
 NO_EPOCH = -1
-TEMPORARY = frozenset({3, 5, 6, 7, 9, 14, 15, 16, 19, 20, 56, 74, 75, 76, 78, 100, 103})
-"""Kafka's errors for no leader, a new leader, a topic that is not known yet, or too few in-sync replicas."""
+_SURVEY_SECONDS = 4.0
+"""How long a broker that hangs holds up the comparison of all views."""
 _FEWEST_BYTES = 1024
 _EARLIEST = -2
 _LATEST = -1
 _UNCOMMITTED = 0
 _COMMITTED = 1
-_OUT_OF_RANGE = 1
 _BY_ID = 13
 """The first version of Fetch that names topics by their ids."""
 _TOPIC, _OF_TOPIC = 2, 1
 """Kafka's numbers for a topic as a resource, and as the source of a setting."""
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class Layout:
-    """The cluster's topics and the leaders of their partitions, at one moment."""
-
-    cluster_id: str
-    brokers: Mapping[int, Address]
-    topics: Mapping[str, TopicMetadata]
-    ids: Mapping[str, UUID | None]
-    """The id of each topic; None in a cluster that has no topic ids."""
-
-    def by_leader(self, partitions: Iterable[PartitionId]) -> dict[Address, list[PartitionId]]:
-        """Group partitions by their leaders; those without one are left out."""
-        groups = defaultdict(list)
-        for name, number in partitions:
-            known = self.topics[name].partitions if name in self.topics else ()
-            if number < len(known) and (leader := known[number].leader) is not None:
-                groups[self.brokers[leader]].append((name, number))
-        return groups
 
 
 class Ends(NamedTuple):
@@ -65,6 +57,8 @@ class Ends(NamedTuple):
     stable: int
     """Where the first open transaction begins."""
     high: int
+    is_confirmed: bool = True
+    """Whether the broker that gave them is known to be the leader still."""
 
 
 class FetchPosition(NamedTuple):
@@ -73,29 +67,6 @@ class FetchPosition(NamedTuple):
     offset: int
     epoch: int = NO_EPOCH
     """The leader epoch of the batch before the offset. Kafka uses it to detect log truncation."""
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class Fetched:
-    """A leader's answer for one partition."""
-
-    stored: tuple[Batch, ...] = ()
-    """All batches, with transaction markers and aborted records."""
-    aborted: tuple[tuple[int, int], ...] = ()
-    stable: int = -1
-    is_out_of_range: bool = False
-    has_diverged: bool = False
-    """Whether the log was truncated before the position, even if it has grown past it again."""
-    error: str = ""
-    is_temporary: bool = False
-
-    def committed(self) -> list[Batch]:
-        """Return the batches that consumers see."""
-        return list(batches.committed(self.stored, self.aborted))
-
-    def following(self, offset: int) -> int:
-        """Return the next offset to read, given the one that was asked for."""
-        return int(self.stored[-1].head.next_offset) if self.stored else offset
 
 
 class TopicSettings(NamedTuple):
@@ -112,32 +83,31 @@ class Brokers:
         """Does not connect yet. A broker has `seconds` for each answer."""
         self.cluster = cluster
         self._seconds = seconds
-        self._connections: dict[Address, NodeConnection] = {}
+        self._connections = Connections(seconds)
+        self._surveyed = Connections(min(seconds, _SURVEY_SECONDS), retries_slow=False)
         self._bytes = BYTES
+        self._next_bases: dict[PartitionId, int | None] = {}
+        """The batch that each partition's last answer ended before."""
 
     def close(self) -> None:
         """Close the connections."""
-        while self._connections:
-            self._connections.popitem()[1].close()
+        self._connections.close()
+        self._surveyed.close()
 
     def layout(self) -> Layout:
-        """Return all topics that this client may see."""
-        answer = first_answer(
-            self.cluster.addresses(Deadline(self._seconds)),
-            lambda broker: self.ask(
-                broker,
-                metadata.MetadataRequest(topics=None, allow_auto_topic_creation=False, version=10),
-                metadata.MetadataResponse,
-            ),
-        )
-        login = self.cluster.login
-        brokers = {at.node_id: Address(host=at.host, port=at.port, login=login) for at in answer.brokers}
-        return Layout(
-            cluster_id=answer.cluster_id or "",
-            brokers=brokers,
-            topics={topic.name: _topic(topic, brokers) for topic in answer.topics},
-            ids={topic.name: topic.topic_id or None for topic in answer.topics},
-        )
+        """Return all topics that this client may see, as the broker with the newest metadata has them."""
+        addresses = self.cluster.addresses(Deadline(self._seconds))
+        unasked = list(addresses)
+
+        def view(broker: Address) -> tuple[Address, Layout]:
+            unasked.remove(broker)
+            return broker, self.view(broker)
+
+        return survey.newest(self._surveyed.ask, *first_answer(addresses, view), unasked)
+
+    def view(self, broker: Address) -> Layout:
+        """Return the same as one broker has it, which may be outdated."""
+        return survey.view(self.ask, broker)
 
     def settings(self, layout: Layout, topics: Iterable[str]) -> dict[str, TopicSettings]:
         """Return the settings of topics, without the topics that were deleted or may not be described."""
@@ -175,7 +145,12 @@ class Brokers:
                 stables = self._offsets(leader, led, _LATEST, _COMMITTED)
                 highs = self._offsets(leader, led, _LATEST, _UNCOMMITTED)
                 for partition in lows.keys() & stables.keys() & highs.keys():
-                    ends[partition] = Ends(lows[partition], stables[partition], highs[partition])
+                    ends[partition] = Ends(
+                        lows[partition],
+                        stables[partition],
+                        highs[partition],
+                        partition not in layout.unconfirmed,
+                    )
         return ends
 
     def fetch(
@@ -187,8 +162,50 @@ class Brokers:
     ) -> dict[PartitionId, Fetched]:
         """Read partitions of one leader, in their order, until the response has `most` bytes or one batch.
 
-        The answer is empty while a quota throttles the client.
+        The answer is empty while a quota throttles the client. It has no batch that is damaged, or that
+        follows one.
         """
+        fetched = self._fetch(layout, leader, positions, most)
+        # Kafka returns at least one batch of the first partition that has some, however large it is.
+        is_empty = not any(each.stored or each.damaged for each in fetched.values())
+        for partition, answer in fetched.items():
+            offset = positions[partition].offset
+            fault = hidden.NOTHING if is_empty and offset < answer.stable else ""
+            # A request for a single batch names an offset inside it, and does not continue a copy.
+            if most > 1 and answer.stored and answer.stored[0].head.base_offset != offset:
+                fault = self._hidden_damage(layout, leader, partition, offset, answer)
+            if fault:
+                fetched[partition] = answer.damaged_at(offset, fault)
+            self._next_bases[partition] = fetched[partition].next_base
+        return fetched
+
+    def _hidden_damage(
+        self, layout: Layout, leader: Address, partition: PartitionId, offset: int, answer: Fetched
+    ) -> str:
+        """Return why an answer that does not begin at `offset` is wrong; empty if it is right."""
+
+        def read(at: int, broker: Address = leader, most: int = BYTES) -> Fetched:
+            return self._fetch(layout, broker, {partition: FetchPosition(at)}, most).get(partition, Fetched())
+
+        def of_followers() -> Iterator[Fetched]:
+            for follower in followers:
+                with suppress(NodeError):
+                    yield read(offset, follower, 1)
+
+        if fault := hidden.by_neighbours(answer, offset, read, self._next_bases.get(partition)):
+            return fault
+        known = layout.partition(partition)
+        in_sync = {layout.brokers.get(number) for number in known.isr} if known else set()
+        followers = [broker for broker in in_sync if broker and broker != leader]
+        if not followers or answer.stored[0].head.base_offset < offset:
+            return ""
+        settings = self.settings(layout, partition[:1]).get(partition[0])
+        is_whole = settings and settings.effective.get("cleanup.policy") == "delete"
+        return hidden.by_replicas(answer, of_followers()) if is_whole else ""
+
+    def _fetch(
+        self, layout: Layout, leader: Address, positions: Mapping[PartitionId, FetchPosition], most: int
+    ) -> dict[PartitionId, Fetched]:
         kind = consumer.FetchRequest.FetchTopic
         topics = [
             kind(
@@ -223,15 +240,17 @@ class Brokers:
         self._bytes = max(_FEWEST_BYTES, min(wanted, BYTES))
         if request.version >= _BY_ID:
             names = {layout.ids[name]: name for name, _ in positions}
-            answers = {names[topic.topic_id]: topic for topic in answer.responses}
+            by_name = {names[topic.topic_id]: topic for topic in answer.responses}
         else:  # the name may belong to another topic by now
-            ids = self.layout().ids
-            answers = {topic.topic: topic for topic in answer.responses}
-            if changed := [name for name in answers if ids.get(name) != layout.ids[name]]:
+            ids = self.view(leader).ids
+            by_name = {topic.topic: topic for topic in answer.responses}
+            if changed := [name for name in by_name if ids.get(name) != layout.ids[name]]:
                 raise NodeError(f"{', '.join(changed)}: deleted while it was read")
         return {
-            (name, partition.partition_index): _fetched(partition)
-            for name, topic in answers.items()
+            (name, partition.partition_index): answers.of_answer(
+                partition, positions[name, partition.partition_index].offset
+            )
+            for name, topic in by_name.items()
             for partition in topic.partitions
         }
 
@@ -265,22 +284,7 @@ class Brokers:
 
     def ask(self, broker: Address, request: Any, response: Any) -> Any:
         """Return a broker's response. The request may reach it twice."""
-        if kept := self._connections.pop(broker, None):
-            try:
-                answer = kept.ask(request, response)
-            except NodeError:  # brokers close idle connections, and those whose login has expired
-                kept.close()
-            else:
-                self._connections[broker] = kept
-                return answer
-        connection = NodeConnection(broker, self._seconds)
-        try:
-            answer = connection.ask(request, response)
-        except NodeError:
-            connection.close()
-            raise
-        self._connections[broker] = connection
-        return answer
+        return self._connections.ask(broker, request, response)
 
 
 def _by_topic(partitions: Iterable[PartitionId]) -> dict[str, list[int]]:
@@ -288,30 +292,3 @@ def _by_topic(partitions: Iterable[PartitionId]) -> dict[str, list[int]]:
     for name, number in partitions:
         numbers[name].append(number)
     return numbers
-
-
-def _topic(topic: Any, brokers: Mapping[int, Address]) -> TopicMetadata:
-    partitions = (
-        PartitionMetadata(
-            id=partition.partition_index,
-            leader=partition.leader_id if partition.leader_id in brokers else None,
-            replicas=tuple(partition.replica_nodes),
-            isr=tuple(partition.isr_nodes),
-        )
-        for partition in sorted(topic.partitions, key=lambda partition: partition.partition_index)
-    )
-    return TopicMetadata(name=topic.name, partitions=tuple(partitions))
-
-
-def _fetched(answer: Any) -> Fetched:
-    if answer.error_code == _OUT_OF_RANGE:
-        return Fetched(is_out_of_range=True)
-    if answer.error_code:
-        return Fetched(error=error_name(answer.error_code), is_temporary=answer.error_code in TEMPORARY)
-    if answer.diverging_epoch and answer.diverging_epoch.end_offset >= 0:
-        return Fetched(has_diverged=True)
-    return Fetched(
-        stored=tuple(batches.split(bytes(answer.records))) if answer.records else (),
-        aborted=tuple((each.producer_id, each.first_offset) for each in answer.aborted_transactions or ()),
-        stable=answer.last_stable_offset,
-    )

@@ -70,5 +70,7 @@ def _prepared(data: bytes) -> tuple[float, float]:
     """Return the seconds, and the bytes for Kafka, that a stored byte takes."""
     began = time.perf_counter()
     data = batches.beginning(data, _JOINED_BYTES)
-    size = sum(len(batch) for batch, _ in batches.pieces([data], 0, {}, {}))
+    size = len(data)
+    with suppress(batches.UnreadableError):
+        size = sum(len(batch) for batch, _ in batches.pieces([data], 0, {}, {}))
     return (time.perf_counter() - began) / len(data), size / len(data)

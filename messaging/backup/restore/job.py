@@ -22,7 +22,7 @@ from messaging.backup.restore.schema_ids import NewIds, SchemaIds, subjects_of
 from messaging.backup.restore.schemas import SchemaRestore
 from messaging.backup.restore.selection import PARTS, choice
 from messaging.backup.restore.settings_check import SettingsCheck
-from messaging.backup.restore.source import SavedTopic, Source
+from messaging.backup.restore.source import SavedTopic, Source, describe_damage
 from messaging.backup.restore.target import TargetTopic
 from messaging.conventions.cluster_ids import are_of_one_platform
 from messaging.errors import MessagingError
@@ -91,7 +91,10 @@ class RestoreJob:
     def _used_by(self, name: str) -> tuple[set[int], set[int], set[int]]:
         contents = (data for saved in self.saved(name).logs.values() for data in saved.contents())
         stored = (batch for data in contents for batch in batches.pooled(data))
-        return self._ids.used(self.names[name], stored)
+        try:
+            return self._ids.used(self.names[name], stored)
+        except batches.UnreadableError as error:
+            raise batches.UnreadableError(f"{name} cannot be read: {error}") from None
 
     @cached_property
     def notes(self) -> dict[str, dict[int, checkpoints.RestoreCheckpoint]]:
@@ -139,14 +142,18 @@ class RestoreJob:
         """Yield a description and the length of each range of offsets that is left out."""
         for number, saved in self.saved(name).logs.items():
             for first, following in saved.damaged:
-                offsets = f"offsets {first} to {following - 1} of {self.names[name]}-{number}"
-                yield f"{offsets}, which are damaged in the backup", following - first
+                yield describe_damage((self.names[name], number), first, following), following - first
 
     def count_expired(self, name: str) -> int:
         """Return how many records are older than their topic's retention allows."""
         kept = retention.of_topic(self.cluster, name, self.topics[name]["config"])
         limit = int(time.time() * 1000) - kept
         return sum(saved.count_older(limit) for saved in self.saved(name).logs.values()) if kept >= 0 else 0
+
+    def unread_expired(self, name: str) -> dict[str, int]:
+        """Return how many of the records of `count_expired` each group has not read."""
+        kept = retention.of_topic(self.cluster, name, self.topics[name]["config"])
+        return self.saved(name).unread_older(int(time.time() * 1000) - kept) if kept >= 0 else {}
 
     def move(self, name: str) -> moving.KeyPlacement | None:
         """Return how to repartition a topic; None if its keys keep their ids or it has one partition."""

@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 from messaging.admin.alter import groups
 from messaging.admin.lookup import deadline
 from messaging.backup import contents
-from messaging.backup.restore import new_topics, occupied
+from messaging.backup.restore import new_topics, occupied, retention
 from messaging.backup.restore.job import RestoreJob
 from messaging.backup.restore.schema_ids import subjects_of
 
@@ -125,6 +125,8 @@ class RestorePlanner:
             steps += [RestoreStep("records", f"leave out {text}", count) for text, count in job.damaged(name)]
             old = job.count_expired(name)
             steps.append(RestoreStep("records", self._expiry_step(name), old))
+            for group, count in job.unread_expired(name).items() if old and not job.keeps_old else ():
+                log.info(retention.unread_warning(name, group, count))
             if any(left.values()) and name not in job.occupied:
                 faults += job.settings.faults(job.topics[name], has_old=bool(old))
             if move := job.move(name):

@@ -21,6 +21,14 @@ def of_topic(cluster: KafkaReader, name: str, config: Mapping[str, str]) -> int:
     return int(config.get(_SETTING, -1)) if "delete" in config.get("cleanup.policy", "delete") else -1
 
 
+def unread_warning(topic: str, group: str, count: int) -> str:
+    """Say that retention will take messages that a group has not read."""
+    return (
+        f"the group {group} has not read {count:,} of the messages of {topic} that are past its retention. "
+        "Kafka may delete them within minutes, and the group then skips them: --keep-old keeps them"
+    )
+
+
 def of_brokers(cluster: KafkaReader) -> dict[str, str]:
     """Return the cleanup policy and the limits that a new topic inherits, as topic settings."""
     brokers = [broker.id for broker in cluster.metadata(deadline()).brokers]

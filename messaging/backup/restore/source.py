@@ -6,17 +6,19 @@ from collections import deque
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass, field
-from functools import cached_property, partial
+from functools import cache, cached_property, partial
 from itertools import groupby
 from operator import itemgetter
 from typing import Any
 
 from messaging.admin.model import PartitionId
-from messaging.backup.archive import records, snapshot
+from messaging.backup.archive import ends, members, records, snapshot
 from messaging.backup.archive.archive import RECORDS, ArchiveReader
 from messaging.backup.log import batches
-from messaging.backup.log.batches import Batch
+from messaging.backup.log.batches import Batch, UnreadableError
+from messaging.backup.log.damage import RUNBOOK
 from messaging.messages.replay.ledger import Ledger
+from messaging.texts.text import counted
 
 CUT = " from:"
 """Marks the origin of a topic that is restored without its older messages."""
@@ -128,17 +130,29 @@ class SavedLog:
             count -= within
         return self.start
 
+    def count_older_from(self, timestamp: int, offset: int) -> int:
+        """Count those of the records of `count_older` that are at `offset` or later."""
+        total = 0
+        for chunk, count in self._older(timestamp):
+            if self._first(chunk) >= offset:
+                total += count
+            elif count and offset < min(chunk.next, self.end):
+                unread = batches.within(self._read(chunk), offset, chunk.next)
+                total += batches.count_in(unread, older_than=timestamp)
+        return total
+
     def count_older(self, timestamp: int) -> int:
         """Count the records older than `timestamp`. Like retention, stop at the first chunk without any."""
-        total = 0
+        return sum(count for _, count in self._older(timestamp))
+
+    def _older(self, timestamp: int) -> Iterator[tuple[Chunk, int]]:
         for chunk, within in zip(self._chunks, self._counts, strict=True):
             if not within or (chunk.latest is not None and chunk.latest < timestamp):
-                total += within
-                continue
-            if not (count := batches.count_in(self._read(chunk), older_than=timestamp)):
-                break
-            total += count
-        return total
+                yield chunk, within
+            elif count := batches.count_in(self._read(chunk), older_than=timestamp):
+                yield chunk, count
+            else:
+                return
 
     def _first(self, chunk: Chunk) -> int:
         return max(self.start, chunk.first)
@@ -165,6 +179,21 @@ class SavedTopic:
     is_moved: bool = False
     ids: tuple[Mapping[int, int], Mapping[int, int]] = ({}, {})
     """Maps old schema ids to new ones, for keys and for values."""
+
+    def unread_older(self, timestamp: int) -> dict[str, int]:
+        """Return how many records older than `timestamp` each group has not read, without those with none."""
+        count = cache(lambda number, offset: self.logs[number].count_older_from(timestamp, offset))
+        counts = {
+            group: sum(count(number, offsets.get(number, 0)) for number in self.logs)
+            for group, offsets in self.groups.items()
+        }
+        return {group: unread for group, unread in counts.items() if unread}
+
+
+def describe_damage(partition: PartitionId, first: int, following: int) -> str:
+    """Describe a range of offsets that ``--skip-damaged`` leaves out. Not each offset must have a message."""
+    offsets = f"offsets {first} to {following - 1} of {partition[0]}-{partition[1]}"
+    return f"{offsets}, which are damaged in the backup: up to {counted(following - first, 'message')}"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -227,11 +256,22 @@ def of_archive(archive: ArchiveReader) -> Source:
     """Return the content of a backup's file."""
     about = snapshot.about(archive)
     lock = threading.Lock()
+    intact: set[str] = set()
+    left_out: dict[str, list[tuple[int, int]]] = {}
     starts = {(topic, number): start for topic, number, start, _ in about["partitions"]}
 
     def read(name: str) -> bytes:
         with lock:
-            return archive.read(name)
+            data = archive.read(name)
+        if name not in intact:
+            scan = members.scan(name, data, unpacks=archive.skips_damaged)
+            if scan.damaged and not archive.skips_damaged:
+                raise UnreadableError(f"{members.explain(name, scan.damaged[0])}. See {RUNBOOK}")
+            left_out[name] = [(damaged.first, damaged.next or 0) for damaged in scan.damaged]
+            if scan.intact != data:
+                return scan.intact
+            intact.add(name)
+        return data
 
     # Earlier releases left out a partition that had no leader.
     topics = archive.document(snapshot.TOPICS)
@@ -243,17 +283,22 @@ def of_archive(archive: ArchiveReader) -> Source:
         (name, f"{name}-{number} is not in the backup: it had no leader") for name, number in sorted(absent)
     ]
 
+    warnings += ends.doubts(about)
+
     def log(partition: PartitionId) -> SavedLog:
         chunks: list[Chunk] = []
         damaged = []
         end = 0
         for name in archive.names(f"{RECORDS}/{partition[0]}/{partition[1]}"):
-            first, following = map(int, name.rpartition("/")[2].split("-"))
+            first, following = members.offsets(name)
             if name in archive.damaged:
                 damaged.append((first, following))
             else:  # the first batch after a gap may begin before its member's name says
                 size = archive.size(name)
                 chunks.append(Chunk(first=end, next=following, size=size, read=partial(read, name)))
+                if archive.skips_damaged and name not in left_out:
+                    read(name)
+                damaged += left_out.get(name, ())
             end = following
         return SavedLog(starts[partition], end, chunks, damaged)
 

@@ -183,7 +183,11 @@ class TargetTopic:
             try:
                 running = [pool.submit(self._fill, filling, number, stop, progress) for number in numbers]
                 for future in as_completed(running):
-                    future.result()
+                    try:
+                        future.result()
+                    except batches.UnreadableError as error:
+                        name = f"{self._name}-{numbers[running.index(future)]}"
+                        raise batches.UnreadableError(f"{name} is not restored in full: {error}") from None
             finally:
                 stop.set()  # after an error or Ctrl-C, the other partitions do not go on
 

@@ -11,8 +11,10 @@ from messaging.admin.model import PartitionId
 from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.backup.log import batches
 from messaging.backup.log.brokers import NO_EPOCH, Brokers, Fetched, FetchPosition, Layout
+from messaging.backup.log.damage import RUNBOOK, ReplicaDamage
+from messaging.backup.log.views import UNCONFIRMED
 from messaging.backup.rounds import partition
-from messaging.backup.rounds.partition import NewPiece, PartitionCopy
+from messaging.backup.rounds.partition import LastBatch, NewPiece, PartitionCopy
 from messaging.backup.store import DamagedError, Piece, Store
 from messaging.backup.store.layout import cover
 from messaging.kafka.protocol import Address, NodeConnection, NodeError
@@ -27,6 +29,8 @@ THROTTLED_SECONDS = 60.0
 """The same for responses that a quota holds back."""
 _THROTTLED = "a quota lets nothing through: raise consumer_byte_rate for the backup's user"
 _PAUSE_SECONDS = 0.1
+_DAMAGED_READS = 3
+"""How often a round reads a damaged batch. Each time, its partition may fill the whole response."""
 _WRITERS = 8
 _IN_REQUEST = 500
 """Partitions in one request."""
@@ -50,6 +54,8 @@ class Copier:
         self._brokers = brokers
         self._store = store
         self._layout = layout
+        self._current: Layout | None = None
+        """A layout that was read after the last response."""
         self._number = number
         self._clean = known.clean
         self._compared = known.compared
@@ -68,6 +74,7 @@ class Copier:
                 has_moved = False
                 for leader, asked in self._requests(waiting):
                     answers = self._fetch(leader, asked)
+                    self._current = None
                     # A partition's pieces are written in order, so that a kill leaves no hole.
                     self._finish(writing)
                     for copy in asked:
@@ -77,7 +84,11 @@ class Copier:
                         if copy.span != before:
                             has_moved = True
                             waiting[copy.id] = waiting.pop(copy.id)  # the others come first next time
-                waiting = {key: copy for key, copy in waiting.items() if not copy.is_done}
+                waiting = {
+                    key: copy
+                    for key, copy in waiting.items()
+                    if not copy.is_done and copy.damaged_reads < _DAMAGED_READS
+                }
                 if has_moved:
                     progress_at = time.monotonic()
                 elif waiting and not self._wait(waiting, time.monotonic() - progress_at):
@@ -117,7 +128,10 @@ class Copier:
             fetched = self._one_batch(leader, copy, FetchPosition(last.next - 1))
             if fetched.error:
                 return fetched
-            if fetched.stable < last.next:  # the log is shorter, or its leader has only just begun
+            if fetched.damaged and not fetched.stored:  # it is saved, and the leader epoch still counts
+                damage = ReplicaDamage(copy.id, self._layout.leader(copy.id), fetched.damaged)
+                log.warning("%s. The backup has read that batch before: %s", damage, RUNBOOK)
+            elif fetched.stable < last.next:  # the log is shorter, or its leader has only just begun
                 end = self._one_batch(leader, copy, copy.position)
                 unconfirmed = Fetched(error=f"its leader does not confirm offset {last.next - 1} yet")
                 return end if end.is_out_of_range or end.has_diverged else unconfirmed
@@ -143,35 +157,65 @@ class Copier:
         if waited >= (THROTTLED_SECONDS if _THROTTLED in errors else patience):
             return False
         time.sleep(_PAUSE_SECONDS)
-        if errors:
+        # A leader that has been replaced stands still, as if a transaction were open.
+        if errors or any(copy.span.end < copy.ends.stable for copy in waiting.values()):
             layout = self._brokers.layout()
             for key in [key for key in waiting if layout.ids.get(key[0]) != self._layout.ids[key[0]]]:
                 waiting.pop(key).error = "its topic was deleted during the round"
-            self._layout = replace(self._layout, brokers=layout.brokers, topics=layout.topics)
+            self._layout = replace(layout, ids=self._layout.ids)
         return True
 
     def _take(self, copy: PartitionCopy, fetched: Fetched) -> NewPiece | None:
         if fetched.error:
             copy.error = fetched.error
         elif fetched.is_out_of_range or fetched.has_diverged:
-            ends = self._brokers.ends(self._layout, [copy.id]).get(copy.id)
-            if ends is None:
-                copy.error = "its leader does not answer"
-            elif ends.low > copy.span.end:
-                return copy.skip(ends.low)
-            elif copy.position == (ends.low, NO_EPOCH):
-                copy.error = f"its leader refuses its first offset, {ends.low}"
-            else:
-                copy.ends = ends
-                copy.target = ends.high
-                copy.has_lost = True
-                self._begin_again(copy)
+            return self._lose_position(copy)
         elif copy.may_lack_tombstones(fetched):
             log.info("%s-%s is read again: compaction may have removed tombstones that it lacks", *copy.id)
             self._begin_again(copy)
         else:
-            return copy.take(fetched)
+            piece = copy.take(fetched)
+            if fetched.damaged and not copy.is_done:
+                copy.damage = ReplicaDamage(copy.id, self._layout.leader(copy.id), fetched.damaged)
+                copy.error = str(copy.damage)
+                copy.is_blocked = False
+                copy.damaged_reads += 1
+            return piece
         return None
+
+    def _lose_position(self, copy: PartitionCopy) -> NewPiece | None:
+        """Find out why the leader's log does not continue the span, and go on accordingly."""
+        ends = self._brokers.ends(self._layout, [copy.id]).get(copy.id)
+        if ends is None:
+            copy.error = "its leader does not answer"
+        elif ends.low > copy.span.end:
+            return copy.skip(ends.low)
+        elif copy.position == (ends.low, NO_EPOCH):
+            copy.error = f"its leader refuses its first offset, {ends.low}"
+        elif self._has_wrong_epoch(copy):
+            copy.advance(copy.span.end, NO_EPOCH)
+        elif not self._is_still_leader(copy.id):  # the log of a former leader is shorter
+            copy.error = UNCONFIRMED
+        else:
+            copy.ends = ends
+            copy.target = ends.high
+            copy.has_lost = True
+            self._begin_again(copy)
+        return None
+
+    def _has_wrong_epoch(self, copy: PartitionCopy) -> bool:
+        """Return whether the leader has the last batch, but refuses its epoch, which has no checksum."""
+        if not (last := copy.last) or copy.span.epoch == NO_EPOCH:
+            return False
+        (leader,) = self._layout.by_leader([copy.id])
+        stored = self._one_batch(leader, copy, FetchPosition(last.next - 1)).stored[:1]
+        return any(
+            LastBatch.of(batch) == last and batch.head.leader_epoch == copy.span.epoch for batch in stored
+        )
+
+    def _is_still_leader(self, key: PartitionId) -> bool:
+        current = self._current = self._current or self._brokers.layout()
+        return current.leader(key) == self._layout.leader(key) and key not in current.unconfirmed
 
     def _begin_again(self, copy: PartitionCopy) -> None:
         """Continue in this point's own folder, from the first offset of the log."""

@@ -6,6 +6,7 @@ from typing import NamedTuple
 from messaging.admin.model import PartitionId
 from messaging.backup.log import batches
 from messaging.backup.log.brokers import NO_EPOCH, Ends, Fetched, FetchPosition
+from messaging.backup.log.damage import ReplicaDamage
 from messaging.backup.store import Gap, Span
 
 _LAST = "last"
@@ -64,6 +65,9 @@ class PartitionCopy:
     has_lost: bool = False
     """Whether Kafka has lost records that were saved."""
     error: str = ""
+    damage: ReplicaDamage | None = None
+    """The damaged batch at which the copy stands."""
+    damaged_reads: int = 0
 
     def __post_init__(self) -> None:
         self.target = self.ends.high
@@ -102,6 +106,7 @@ class PartitionCopy:
         first = self.span.end
         self.is_confirmed = True
         self.error = ""
+        self.damage = None
         self.tombstones_expired &= self.span.start < first  # a copy from the start has no stale keys
         if batches.lack_offsets(fetched.stored, first):
             # The record that replaced a removed one may be younger than the round, but it is stable.

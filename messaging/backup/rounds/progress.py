@@ -14,6 +14,8 @@ from uuid import UUID
 from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.backup import contents
 from messaging.backup.log.brokers import SECONDS, Brokers, FetchPosition, Layout
+from messaging.backup.log.damage import ReplicaDamage
+from messaging.backup.log.reader import DamagedReplicaError
 from messaging.backup.store import Gap
 from messaging.backup.store.layout import Notes, Point, topic_id
 from messaging.conventions.naming import REPLAYS_TOPIC
@@ -101,13 +103,16 @@ class Replays:
         """The topic's id and the connection to its leader: a restart may have truncated the log."""
         self._position = FetchPosition(0)
         self._records: dict[bytes | None, dict[str, Any]] = {}
+        self.error = ""
+        """Why the last reading failed."""
 
     def read(self, layout: Layout, topics: Sequence[str], groups: Collection[str]) -> Rows | None:
         """Return the ledgers of the queues among these topics; None if they cannot be read now."""
         try:
             self._follow(layout)
             return [row for queue in topics if stream_of(queue) for row in self._rows(layout, queue, groups)]
-        except (NodeError, ReadError):
+        except (NodeError, ReadError) as error:
+            self.error = str(error) if isinstance(error, DamagedReplicaError) else "its topic cannot be read"
             return None
 
     def _rows(self, layout: Layout, queue: str, groups: Collection[str]) -> Rows:
@@ -144,6 +149,8 @@ class Replays:
             if fetched and (fetched.is_out_of_range or fetched.has_diverged):
                 self._position = FetchPosition(0)
                 self._records = {}
+            if fetched and fetched.damaged:
+                raise DamagedReplicaError(ReplicaDamage(_LEDGER, layout.leader(_LEDGER), fetched.damaged))
             if not fetched or fetched.stable < 0:
                 raise NodeError(f"{REPLAYS_TOPIC} cannot be read")
             for batch in fetched.committed():

@@ -7,6 +7,8 @@ from dataclasses import dataclass, field, replace
 from messaging.admin import formats
 from messaging.admin.model import PartitionId
 from messaging.backup.log.brokers import Brokers, Ends, Layout, TopicSettings
+from messaging.backup.log.damage import ReplicaDamage
+from messaging.backup.log.views import UNCONFIRMED
 from messaging.backup.rounds import partition
 from messaging.backup.rounds.copying import LEADER_SECONDS, Copier, Known
 from messaging.backup.rounds.partition import PartitionCopy
@@ -30,6 +32,8 @@ class Copied:
     gaps: list[Gap] = field(default_factory=list)
     unfinished: dict[PartitionId, str] = field(default_factory=dict)
     """Why a partition lacks records from before the round; empty for an open transaction."""
+    damaged: dict[PartitionId, ReplicaDamage] = field(default_factory=dict)
+    """The damaged batches that keep partitions from being copied."""
     has_moved: bool = False
     records: int = 0
     bytes: int = 0
@@ -57,15 +61,18 @@ class Records:
         missing = {(name, each.id) for name in topics for each in layout.topics[name].partitions}
         ends = self._brokers.ends(layout, missing)
 
+        def unsure() -> set[PartitionId]:
+            return {key for key in missing if key not in ends or not ends[key].is_confirmed}
+
         def ask_again() -> bool:
             current = self._brokers.layout()
             missing.difference_update(
                 [key for key in missing if current.ids.get(key[0]) != layout.ids[key[0]]]
             )
-            ends.update(self._brokers.ends(current, missing - ends.keys()))
-            return missing <= ends.keys()
+            ends.update(self._brokers.ends(current, unsure()))
+            return not unsure()
 
-        if missing - ends.keys():
+        if unsure():
             until(ask_again, seconds=LEADER_SECONDS)
         return ends
 
@@ -107,6 +114,7 @@ class Records:
                 renewed.setdefault(key, partition.begin(copy.span, number, copy.ends.low, now))
         renewals = [*map(copy_of, renewed.values())]
         copier.run(renewals, self._every / 2)
+        copied.damaged = {copy.id: copy.damage for copy in (*renewals, *copies.values()) if copy.damage}
         for renewal in renewals:
             if (renewal.is_done or renewal.is_blocked) and renewal.span.end >= copies[renewal.id].span.end:
                 copies[renewal.id] = renewal
@@ -152,6 +160,9 @@ class Records:
                 return before  # the old folder has more than a half-filled new one
         span = copy.span
         copied.has_moved |= span.end != before.end
+        if not copy.ends.is_confirmed:
+            copied.unfinished[key] = UNCONFIRMED
+            return span
         # With a transactional producer some transaction is always open, so a later round completes this one.
         marks = [*self._marks.get(span.folder, ())[: _MARKS - 1], (now, copy.target)]
         reached = [at for at, end in marks if end <= span.end and copy.is_confirmed]

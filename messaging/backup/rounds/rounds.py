@@ -17,12 +17,15 @@ from messaging.admin.cluster import KafkaReader
 from messaging.admin.model import PartitionId
 from messaging.backup import contents, quotas
 from messaging.backup.log.brokers import Ends, Layout, TopicSettings
+from messaging.backup.log.damage import RUNBOOK
+from messaging.backup.log.views import UNCONFIRMED
 from messaging.backup.rounds import history, progress, seen_restores
 from messaging.backup.rounds.own_brokers import OwnBrokers
-from messaging.backup.rounds.records import Records
+from messaging.backup.rounds.records import Copied, Records
 from messaging.backup.rounds.schema_reader import SchemaReader
 from messaging.backup.store import Damage, Notes, Point, Store, StoreError, marks, restores
 from messaging.backup.store.layout import SECRETS, point_name, topic_id
+from messaging.conventions.history import HistoryStore, written
 from messaging.conventions.naming import SETTING_GROUP_PREFIX
 from messaging.errors import MessagingError
 from messaging.registry.client import RegistryClient
@@ -65,6 +68,7 @@ class Rounds:
         keep: float,
         declared: Collection[str] = (),
         behind: float | None = None,
+        history_stores: Sequence[HistoryStore] = (),
     ) -> None:
         """Does not connect yet. Of the topics that begin with ``_``, only the `declared` ones are saved."""
         self._brokers = OwnBrokers(cluster)
@@ -75,6 +79,7 @@ class Rounds:
         self._records = Records(self._brokers, store, every=every, keep=keep)
         self._groups = progress.HeldGroups()
         self._behind = behind
+        self._history_stores = history_stores
         self._keep = keep
         self._is_current = False
         self.is_ours = False
@@ -174,7 +179,7 @@ class Rounds:
         )
         replays = self._replays.read(layout, names, listed)
         if replays is None:
-            problems.append("the record of replays is not backed up: its topic cannot be read")
+            problems.append(f"the record of replays is not backed up: {self._replays.error}")
         settings = self._brokers.settings(layout, names)
         if hidden := [name for name in names if name not in settings]:
             problems.append(
@@ -183,13 +188,14 @@ class Rounds:
         ends = self._records.ends(layout, names)
         restores_after = seen_restores.read(self._brokers.cluster, layout)
         copied = self._records.copy(layout, previous, ends, settings, names, now=now, damage=damage)
-        problems = [*_unfinished(copied.unfinished), *problems]
+        problems = [*_unfinished(copied), *problems]
         complete_at = min((span.complete_at for span in copied.spans), default=now)
         held, groups_at = self._groups.of_point(_within(groups, ends), now, complete_at, previous)
         notes = history.notes(layout) | ({Notes.GROUPS_AT: groups_at} if groups_at != now else {})
         notes[Notes.DAMAGE] = [asdict(fault) for fault in damage if not 0 < fault.until <= now][:_MOST_NOTED]
         notes[Notes.REGISTRY] = previous.notes.get(Notes.REGISTRY, {})
         notes[Notes.BEHIND] = self._behind
+        notes |= _stop_notes(copied) | {Notes.HISTORY: written(self._history_stores)}
         seen = seen_restores.follow(
             restores.listed_in(previous), restores_before, restores_after, now=now, keep=self._keep
         )
@@ -263,10 +269,10 @@ def _within(
     groups: Mapping[str, progress.Rows], ends: Mapping[PartitionId, Ends]
 ) -> dict[str, progress.Rows]:
     """Return the groups' offsets. One past its partition's end becomes 0: that log has been lost."""
+    highs = {key: end.high for key, end in ends.items() if end.is_confirmed}
     return {
         group: [
-            [topic, number, 0 if (topic, number) in ends and at > ends[topic, number].high else at]
-            for topic, number, at in rows
+            [topic, number, 0 if at > highs.get((topic, number), at) else at] for topic, number, at in rows
         ]
         for group, rows in groups.items()
     }
@@ -285,12 +291,26 @@ def _replays(
     return held + [row for row in current or () if not is_held(row[0])]
 
 
-def _unfinished(reasons: Mapping[PartitionId, str]) -> list[str]:
+def _stop_notes(copied: Copied) -> dict[str, list[str]]:
+    """Return a point's notes on the partitions that a damaged batch or a doubtful leader holds back."""
+    doubtful = [key for key, reason in copied.unfinished.items() if reason == UNCONFIRMED]
+    return {
+        Notes.DAMAGED_BATCHES: [str(copied.damaged[key]) for key in sorted(copied.damaged)[:_MOST_NOTED]],
+        Notes.UNCONFIRMED: [f"{topic}-{number}" for topic, number in sorted(doubtful)[:_MOST_NOTED]],
+    }
+
+
+def _unfinished(copied: Copied) -> list[str]:
     """Return a sentence for each reason, except open transactions, which are normal until they are old."""
     names: dict[str, list[str]] = {}
-    for (topic, number), reason in sorted(reasons.items()):
-        names.setdefault(reason, []).append(f"{topic}-{number}")
-    return [
+    for (topic, number), reason in sorted(copied.unfinished.items()):
+        if (topic, number) not in copied.damaged:
+            names.setdefault(reason, []).append(f"{topic}-{number}")
+    stopped = [
+        f"{copied.damaged[key]}. Its backup goes on once that replica is rebuilt: {RUNBOOK}"
+        for key in sorted(copied.damaged)
+    ]
+    return stopped + [
         f"the backup of {_first_names(partitions)} is not up to date: {reason}"
         for reason, partitions in names.items()
         if reason

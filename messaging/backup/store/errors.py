@@ -1,5 +1,8 @@
 """The errors of a store. Each message is one sentence that names the store."""
 
+from collections.abc import Sequence
+
+from messaging.backup.log.damage import DamagedRange
 from messaging.errors import MessagingError
 
 
@@ -17,6 +20,9 @@ class ConflictError(StoreError):
 
 class DamagedError(StoreError):
     """An object has changed since it was written, or is missing."""
+
+    batches: Sequence[DamagedRange] = ()
+    """For a piece that is as it was written: the batches that were damaged before."""
 
 
 class MissingError(DamagedError):

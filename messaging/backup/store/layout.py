@@ -22,6 +22,11 @@ from enum import StrEnum
 from typing import Any, NamedTuple, Self
 from uuid import UUID
 
+from messaging.backup.log.damage import RUNBOOK, DamagedRange
+from messaging.conventions import history
+from messaging.conventions.history import HistoryStore
+from messaging.texts.text import short_list
+
 FORMAT = 1
 MOST_GAPS = 10
 """Limit of the gaps of one partition in a point: a partition can get a gap in every round."""
@@ -52,6 +57,12 @@ class Notes(StrEnum):
     """The age at which the service reports the backup as behind."""
     RESTORES = "restores"
     """The restores into the platform, which make this point or earlier ones incomplete."""
+    DAMAGED_BATCHES = "damagedBatches"
+    """A sentence for each partition that is saved only up to a batch that is damaged in Kafka."""
+    UNCONFIRMED = "unconfirmed"
+    """The partitions whose leader may have been replaced."""
+    HISTORY = "history"
+    """The stores that alone have the platform's older messages."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,9 +81,14 @@ class Damage:
         return self.text
 
     @classmethod
-    def of_piece(cls, span: "Span", piece: "Piece") -> Self:
-        """Return the damage of a piece that differs from its checksum."""
-        where = f"{span.topic}-{span.partition}: offsets {piece.first} to {piece.next - 1}"
+    def of_piece(cls, span: "Span", piece: "Piece", batches: Sequence[DamagedRange] = ()) -> Self:
+        """Return the damage of a piece that differs from its checksum, or has these damaged `batches`."""
+        name = f"{span.topic}-{span.partition}"
+        if batches:
+            where = short_list([damaged.offsets for damaged in batches])
+            text = f"{name} was saved with damage at {where}, in {piece.name}: {batches[0].reason}"
+            return cls(f"{text}. Kafka's replica may still have it: {RUNBOOK}", span.folder, piece.name)
+        where = f"{name}: offsets {piece.first} to {piece.next - 1}"
         return cls(f"{where} are damaged in {piece.name}", span.folder, piece.name)
 
 
@@ -210,6 +226,11 @@ class Point:
     def saved_at(self) -> int:
         """The time from which the backup's age counts; for a partition never saved, its first round."""
         return min((span.complete_at or span.begun_at for span in self.spans), default=self.time)
+
+    @property
+    def history(self) -> Sequence[HistoryStore]:
+        """The stores in which recoveries have left older messages behind."""
+        return history.read(self.notes.get(Notes.HISTORY))
 
     @property
     def damage(self) -> list[Damage]:

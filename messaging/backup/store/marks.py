@@ -17,6 +17,8 @@ from messaging.backup.store import layout
 from messaging.backup.store.errors import MissingError, StoreError
 from messaging.backup.store.layout import Point, Span
 from messaging.backup.store.store import Store
+from messaging.conventions.history import HistoryStore
+from messaging.texts.text import short_list
 
 FOLDER = "retired"
 _FOR_EVER = 9_999_999_999_999
@@ -102,6 +104,14 @@ def remarks(store: Store) -> list[str]:
             later = f"the old site has saved more since, up to {formats.iso(newest.time)}: {OLD_SITE_RUNBOOK}"
             return [f"this store is retired: {mark}", *([later] if mark.newest.precedes(newest) else [])]
     return []
+
+
+def history_remark(earlier: HistoryStore) -> str:
+    """Say that a retired store must stay, because a recovery has left older messages in it."""
+    return (
+        f"keep {earlier.store}: only it has the older messages of {short_list(earlier.topics)}, which the "
+        f"recovery of its point of {earlier.at} left behind"
+    )
 
 
 def _decode(members: Any) -> Mark:

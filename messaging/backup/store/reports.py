@@ -102,12 +102,15 @@ def _still_needed(store: Store, newest: Point) -> tuple[dict[str, Span], set[str
 def _faults(
     store: Store, newest: Point, span: Span, pieces: Sequence[Piece], holes: Sequence[tuple[int, int]]
 ) -> Iterator[Damage]:
-    """Yield the damage in a folder: pieces that differ from their checksums, and holes that stay."""
+    """Yield the damage in a folder: pieces or batches that fail their checksums, and holes that stay."""
     where = f"{span.topic}-{span.partition}"
     is_suspect = bool(holes)
     for piece in pieces:
         try:
-            store.read(piece)
+            # Batches that no point needs any more stay in a piece until all of it has expired.
+            damaged = [each for each in store.damaged_batches(piece) if (each.next or 0) > span.start]
+            if damaged:
+                yield Damage.of_piece(span, piece, damaged)
         except MissingError:
             is_suspect = True
         except DamagedError:

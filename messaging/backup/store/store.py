@@ -8,7 +8,8 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from typing import Any
 
-from messaging.backup.log import batches
+from messaging.backup.log import batches, damage
+from messaging.backup.log.damage import DamagedRange, Scan
 from messaging.backup.store import layout
 from messaging.backup.store.errors import ConflictError, DamagedError, MissingError, StoreError
 from messaging.backup.store.layout import Piece, Point, Span
@@ -32,7 +33,7 @@ class Store:
         self.location = objects.location
         self._oldest = 0
         """No point has a lower number."""
-        self._last_read: tuple[Piece, bytes] | None = None
+        self._last_read: tuple[Piece, Scan] | None = None
 
     @classmethod
     def open(cls, location: Location, *, seconds: float = 20) -> "Store":
@@ -206,30 +207,39 @@ class Store:
             first = max(at, piece.first)
             at = min(piece.next, span.end)
             try:
-                self.read(part := self._part(piece, first, at))
-                pieces.append(part)
+                left_out = _within(self.damaged_batches(piece), first, at)
+                edges = [first, *(edge for each in left_out for edge in each[:2] if edge is not None), at]
+                parts = zip(edges[::2], edges[1::2], strict=True)
+                pieces += [self._part(piece, low, high) for low, high in parts if low < high]
+                damaged += zip(edges[1:-1:2], edges[2::2], strict=True)
             except DamagedError:
                 damaged.append((first, at))
         return pieces, sorted(damaged)
 
+    def damaged_batches(self, piece: Piece) -> list[DamagedRange]:
+        """Return the batches of a stored piece that fail Kafka's checksum, or cannot be decompressed."""
+        scan = damage.of_saved(self._content(piece), piece.first, piece.next, unpacks=True)
+        self._last_read = piece, scan
+        return scan.damaged
+
     def read(self, piece: Piece) -> bytes:
         """Return the verified batches of a piece, also if it was joined with others since it was listed."""
-        if not piece.size and piece.checksum == layout.checksum(b""):
-            return b""
-        try:
-            if piece.within:
-                return _cut(self._whole(piece.within), piece.first, piece.next)
-            return self._verified(piece.name)
-        except MissingError:
-            for _ in range(_LISTINGS):
-                with suppress(MissingError):
-                    data = b"".join(
-                        _cut(self._whole(stored), first, following)
-                        for stored, first, following in self._parts(piece.folder, piece.first, piece.next)
-                    )
-                    if layout.checksum(data) == piece.checksum:
-                        return data
-            raise
+        if piece.within:
+            scan = self._whole(piece.within)
+            data = _cut(scan.intact, piece.first, piece.next)
+        else:
+            scan = damage.of_saved(self._content(piece), piece.first, piece.next)
+            data = scan.intact
+        if damaged := _within(scan.damaged, piece.first, piece.next):
+            _, topic, _, partition = piece.folder.split("/")
+            error = DamagedError(
+                f"the backup store {self.location} has a damaged batch of {topic}-"
+                f"{partition.partition('-')[0]} at {damaged[0].offsets}, in {(piece.within or piece).name}: "
+                f"{damaged[0].reason}. It was saved like that, see {damage.RUNBOOK}"
+            )
+            error.batches = damaged
+            raise error
+        return data
 
     @contextmanager
     def hold(self, point: Point) -> Iterator[None]:
@@ -265,7 +275,7 @@ class Store:
     def _part(self, stored: Piece, first: int, following: int) -> Piece:
         if (first, following) == (stored.first, stored.next):
             return stored
-        data = _cut(self._whole(stored), first, following)
+        data = _cut(self._whole(stored).intact, first, following)
         records = sum(batches.count_before(batch, first, following) for batch in batches.split(data))
         checksum = layout.checksum(data)
         return Piece(stored.folder, first, following, records, _latest(data), checksum, len(data), stored)
@@ -287,18 +297,52 @@ class Store:
             yield piece, start, min(piece.next, end)
             start = piece.next
 
-    def _whole(self, piece: Piece) -> bytes:
+    def _whole(self, piece: Piece) -> Scan:
         """Return a piece of which parts are needed, and remember it for the next part."""
         known = self._last_read
         if not known or known[0] != piece:
-            known = self._last_read = piece, self._verified(piece.name)
+            known = self._last_read = piece, damage.of_saved(self._content(piece), piece.first, piece.next)
         return known[1]
+
+    def _content(self, piece: Piece) -> bytes:
+        """Return the bytes of a stored piece, from the joined one if it is gone."""
+        if not piece.size and piece.checksum == layout.checksum(b""):
+            return b""
+        try:
+            return self._verified(piece.name)
+        except MissingError:
+            for _ in range(_LISTINGS):
+                with suppress(MissingError):
+                    data = b"".join(
+                        _cut(self._joined(stored), first, following)
+                        for stored, first, following in self._parts(piece.folder, piece.first, piece.next)
+                    )
+                    if layout.checksum(data) == piece.checksum:
+                        return data
+            raise
+
+    def _joined(self, piece: Piece) -> bytes:
+        """Return the intact batches of a piece that has replaced others, and remember it."""
+        known = self._last_read
+        if not known or known[0] != piece:
+            known = piece, damage.of_saved(self._verified(piece.name), piece.first, piece.next)
+            self._last_read = known
+        return known[1].intact
 
     def _verified(self, name: str) -> bytes:
         data = self.objects.get(name)
         if not name.endswith(layout.checksum(data)):
             raise self.objects.error(f"has a damaged {name}: its checksum differs", DamagedError)
         return data
+
+
+def _within(ranges: Sequence[DamagedRange], first: int, following: int) -> list[DamagedRange]:
+    """Return the parts of damaged ranges that lie from `first` to before `following`."""
+    return [
+        DamagedRange(low, high, damaged.reason)
+        for damaged in ranges
+        if (low := max(damaged.first, first)) < (high := min(damaged.next or following, following))
+    ]
 
 
 def _cut(data: bytes, first: int, following: int) -> bytes:

@@ -112,8 +112,8 @@ def join(
 def _read(store: Store, span: Span, report: Callable[[Damage], object], piece: Piece) -> bytes:
     try:
         return store.read(piece)
-    except DamagedError:
-        report(Damage.of_piece(span, piece))
+    except DamagedError as error:
+        report(Damage.of_piece(span, piece, error.batches))
         raise
 
 

@@ -4,7 +4,7 @@ import socket
 from collections.abc import Mapping
 from typing import Any
 
-from messaging.conventions import cluster_ids
+from messaging.conventions import cluster_ids, history
 from messaging.operations.recovery import first_state, other_resources, remains, run, stack_file
 from messaging.operations.recovery.own_program import Program
 from messaging.stack import Stack, platforms, recovery, state_edits
@@ -30,6 +30,7 @@ def without_store(
         former_to="",
         machine=socket.gethostname(),
         cluster_id=cluster_ids.successor(stack.owner.cluster_id()),
+        history=history.written(stack.recovered.history if stack.recovered else ()),
     )
     kept = state_edits.without_platform(deployment, stack.component, lost)
     return decided, first_state.export_of(exported, kept)

@@ -11,7 +11,9 @@ from messaging.backup.restore import estimate
 from messaging.backup.restore.estimate import Estimate
 from messaging.backup.restore.progress import duration
 from messaging.backup.restore.recent import Cut, History, Share
-from messaging.backup.store import Point, Store
+from messaging.backup.store import Point, Store, marks
+from messaging.conventions import history
+from messaging.conventions.history import HistoryStore
 from messaging.errors import CommandError
 from messaging.operations.recovery import disks
 from messaging.operations.recovery.disks import Disk, Folders
@@ -160,6 +162,29 @@ def refuse_change(unfinished: Recovery, options: RecoveryOptions) -> None:
             "nothing was changed: --recent and --whole cannot change once the platform exists, and "
             f"{unfinished.refusal}. To begin again, see docs/restore.md#when-a-recovery-stops"
         )
+
+
+def history_stores(store: Store, point: Point, starts: Sequence[Sequence[Any]]) -> list[HistoryStore]:
+    """Return the stores that have older messages once a point is recovered from these `starts` on."""
+    topics = tuple(sorted({topic for topic, *_ in starts}))
+    own = HistoryStore(store=store.location.to, at=str(formats.iso(point.time)), topics=topics)
+    return [*point.history, own] if topics else [*point.history]
+
+
+def earlier_history_advice(recovery: Recovery) -> list[str]:
+    """Say which stores of earlier recoveries must stay, and how to read them."""
+    stores = history.read(recovery.history)
+    return [reading_advice(each, recovery.stack) for each in (stores[:-1] if recovery.starts else stores)]
+
+
+def reading_advice(earlier: HistoryStore, stack: str) -> str:
+    """Say that a store must stay, and how to read the older messages in it."""
+    topic = next(iter(earlier.topics), "TOPIC")
+    words = [earlier.store, "-t", f"{topic}:{topic}-history", "--at", f"@{earlier.at}", "--stack", stack]
+    return (
+        f"{marks.history_remark(earlier)}. To read them, restore a topic beside the live one: "
+        f"`messaging restore {shlex.join(words)} --execute`"
+    )
 
 
 def history_advice(store: Store, done: Recovery) -> str:

@@ -6,8 +6,10 @@ from dataclasses import dataclass
 from typing import Any
 
 from messaging.admin import formats
-from messaging.backup.restore.source import Source
-from messaging.backup.store import Point
+from messaging.backup.restore import retention
+from messaging.backup.restore.source import Source, describe_damage
+from messaging.backup.store import Point, marks
+from messaging.conventions import history
 from messaging.operations.recovery.extent import Extent
 from messaging.stack.recovery import Recovery
 from messaging.stack.state import DockerObject
@@ -60,6 +62,7 @@ class RecoveryPlan:
             "hosts": list(self.hosts),
             "removed": [f"{item.kind} {item.name}" for item in self.leftovers],
             "newStore": self.recovery.to or None,
+            "history": [store.facts() for store in history.read(self.recovery.history)],
             "precautions": list(self.precautions),
             "otherResources": list(self.others),
             **self.extent.facts(),
@@ -72,6 +75,7 @@ class RecoveryPlan:
         yield "point", f"number {self.point.number} of {facts['point']['time']} ({age}) in {facts['store']}"
         yield "comes back", f"{amounts(facts['saved'])}; {formats.size(facts['saved']['bytes'])} in the store"
         yield from self.extent.lines()
+        yield from (("history", marks.history_remark(store)) for store in self.point.history)
         yield from (("lost", text) for text in facts["lost"])
         if self.secrets:
             yield "logins", _SECRETS[self.secrets]
@@ -103,18 +107,23 @@ def other_partitions(source: Source, declared: Mapping[str, int], where: str) ->
 
 
 def expired(source: Source, now: int) -> Iterator[str]:
-    """Yield a sentence for each topic with saved messages that its retention has passed."""
+    """Yield a sentence for each topic with saved messages that its retention has passed.
+
+    Another follows for each group that has not read them all.
+    """
     for topic in source.topics:
         settings = topic.get("inherited", {}) | topic["config"]
         kept = int(settings.get("retention.ms", -1))
         if kept >= 0 and "delete" in settings.get("cleanup.policy", "delete"):
-            logs = source.topic(topic["name"]).logs.values()
-            if old := sum(log.count_older(now - kept) for log in logs):
+            saved = source.topic(topic["name"])
+            if old := sum(log.count_older(now - kept) for log in saved.logs.values()):
                 yield f"{old:,} messages of {topic['name']} are past its retention: --keep-old keeps them"
+                for group, count in saved.unread_older(now - kept).items():
+                    yield retention.unread_warning(topic["name"], group, count)
 
 
 def damaged(source: Source) -> Iterator[str]:
     """Yield a sentence for each range of offsets that ``--skip-damaged`` leaves out."""
     for topic, number in source.partitions:
         for first, following in source.log((topic, number)).damaged:
-            yield f"offsets {first} to {following - 1} of {topic}-{number}, which are damaged in the backup"
+            yield describe_damage((topic, number), first, following)

@@ -11,7 +11,7 @@ from messaging.admin import formats
 from messaging.backup.restore import points
 from messaging.backup.store import Point, Store, restores
 from messaging.config.environments import ENVIRONMENT_DEFAULTS
-from messaging.conventions import cluster_ids
+from messaging.conventions import cluster_ids, history
 from messaging.engine.stack_engine import is_remote
 from messaging.errors import CommandError
 from messaging.operations.recovery import (
@@ -86,6 +86,7 @@ def make(
         cluster_id=cluster_id,
         former_addresses=addresses.former(resources, deployment["resources"]),
         starts=chosen.starts,
+        history=history.written(extent.history_stores(store, point, chosen.starts)),
     )
     _refuse_missing_parent(decided.to, containers)
     later = [f"what the later points have, up to {formats.iso(newest.time)}"] if point != newest else []

@@ -15,6 +15,7 @@ from typing import Any
 
 from messaging.admin.backup_status import BackupStatus
 from messaging.backup import checkpoints
+from messaging.backup.log.batches import UnreadableError
 from messaging.backup.restore.source import Source
 from messaging.backup.store import DamagedError
 from messaging.backup.store.layout import RECORDS
@@ -129,7 +130,8 @@ def _as_recovery(unfinished: Recovery) -> Iterator[None]:
 
 def with_damage_advice(error: MessagingError) -> str:
     """Return an error's text. If messages of the backup are damaged, it says how to do without them."""
-    is_of_messages = isinstance(error, DamagedError) and f"{RECORDS}/" in str(error)
+    is_of_piece = isinstance(error, DamagedError) and f"{RECORDS}/" in str(error)
+    is_of_messages = is_of_piece or isinstance(error, UnreadableError)
     return f"{error}. To recover all other messages, add --skip-damaged" if is_of_messages else str(error)
 
 

@@ -15,7 +15,7 @@ from messaging.backup import quotas, replays
 from messaging.backup.archive import records, snapshot
 from messaging.backup.archive.archive import ArchiveReader, ArchiveWriter
 from messaging.backup.log import batches
-from messaging.backup.log.reader import LogReader, watermarks
+from messaging.backup.log.reader import LogReader
 from messaging.errors import MessagingError
 from messaging.kafka import cluster as nodes
 from messaging.kafka import protocol
@@ -190,11 +190,11 @@ def test_backup_fails_if_its_topic_is_recreated_meanwhile(kafka, monkeypatch):
     copy = records.copy
     kafka.write(topic, [{"value": b"old"}])
 
-    def copies_the_new_one(*given):
+    def copies_the_new_one(*given, **options):
         kafka.delete(topic)
         kafka.topic(name=topic)
         kafka.write(topic, [{"value": b"new"}] * 2)
-        copy(*given)
+        copy(*given, **options)
 
     monkeypatch.setattr(records, "copy", copies_the_new_one)
     with pytest.raises(MessagingError, match="created again"):
@@ -229,12 +229,14 @@ def test_backup_saves_the_replay_state_from_before_it_read_the_end_offsets(kafka
     kafka.write(queue, [{"value": b"letter"}] * 3)
     replays.write(kafka.cluster, {(queue, 0): (0, [True, False, False])})
 
+    read_ends = snapshot.ends.read
+
     def replays_after_the_ends(*given):
-        marks = watermarks(*given)
+        marks = read_ends(*given)
         replays.write(kafka.cluster, {(queue, 0): (0, [True, True, False])})
         return marks
 
-    monkeypatch.setattr(snapshot, "watermarks", replays_after_the_ends)
+    monkeypatch.setattr(snapshot.ends, "read", replays_after_the_ends)
     file = kafka.back_up(queue)
     kafka.delete(queue)
 

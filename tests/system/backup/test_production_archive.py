@@ -279,10 +279,10 @@ def test_a_backup_keeps_a_key_whose_old_record_is_compacted_away_while_it_runs(
         kafka.write(topic, [{"key": b"other", "value": b"closes a segment"}])
         return b"old" not in [record[2] for record in kafka.stored(topic)]
 
-    def copies_late(*given):
+    def copies_late(*given, **options):
         kafka.write(topic, [{"key": b"a", "value": b"new"}])
         harness.wait_for(is_compacted, "the compaction", 180, pause=2)
-        copy(*given)
+        copy(*given, **options)
 
     monkeypatch.setattr(partitions, "copy", copies_late)
     file = kafka.back_up(topic)

@@ -90,3 +90,18 @@ def test_a_killed_recovery_keeps_its_cut_and_its_advice_reads_the_history(site, 
     assert "may delete" not in done.text
     site.shell(re.search(r"`(messaging restore .+)`", done.out)[1])
     assert values("quiet-history") == OLD
+
+    second = Stack(site.root, site.stack).section("backup")["to"]
+    assert [each["store"] for each in run("backup status -o json", check=False).json()["history"]] == [
+        store.location.to
+    ]
+    site.remove()
+    again = run(f"recover {second} --yes", check=False)
+
+    assert again.code in {0, 3}, again.text
+    assert again.out.count(f"keep {store.location.to}: ") == 2  # in the plan, and in the last lines
+    (kept,) = Stack(site.root, site.stack).recovered.history
+    assert (kept.store, kept.topics) == (store.location.to, ("quiet", "read", "unread"))
+    assert f"keep {store.location.to}: " in run("backup status", check=False).out
+    site.shell(re.search(r"`(messaging restore .+)`", again.out)[1].replace("quiet-history", "quiet-again"))
+    assert values("quiet-again") == OLD

@@ -35,6 +35,9 @@ class Leader(Brokers):
     def layout(self):
         return LAYOUT
 
+    def view(self, broker):
+        return LAYOUT
+
     def ends(self, layout, partitions):
         return {("t", 0): Ends(0, len(self.log), len(self.log))}
 

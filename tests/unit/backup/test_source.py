@@ -7,7 +7,8 @@ import pytest
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
 from messaging.backup.log import batches
-from messaging.backup.restore.source import Chunk, SavedLog
+from messaging.backup.restore.source import Chunk, SavedLog, SavedTopic
+from tests.support.stores import batch
 from tests.unit.backup.log_batches import read
 
 OLD_ID = b"\0\0\0\0\7"
@@ -88,3 +89,16 @@ def test_counting_reads_only_the_chunk_that_an_offset_is_in():
     assert (saved.total, reads) == (len(records), {})
     saved.counts_before([0, middle.first + 1, middle.first + 2, saved.end])
     assert reads == {middle.first: 1}
+
+
+def test_unread_messages_past_retention_are_counted_for_each_group():
+    old = b"".join(batch(first, [b"x", b"y"], timestamp=1000) for first in (0, 2, 4))
+    mixed = batch(6, [b"x", b"y"], timestamp=1000) + batch(8, [b"x", b"y"], timestamp=9000)
+    chunks = [
+        Chunk(first=0, next=6, size=len(old), read=lambda: old, count=6, latest=1000),
+        Chunk(first=6, next=10, size=len(mixed), read=lambda: mixed, count=4, latest=9000),
+    ]
+    groups = {"behind": {0: 3}, "near": {0: 7}, "ahead": {0: 8}, "new": {1: 0}}
+    saved = SavedTopic(logs={0: SavedLog(1, 10, chunks)}, groups=groups, ledgers={}, origin="", moment=None)
+
+    assert saved.unread_older(5000) == {"behind": 5, "near": 1, "new": 7}
