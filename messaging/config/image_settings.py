@@ -31,7 +31,7 @@ class Images:
     ui_proxy: str = ""
     """HAProxy in front of Kafka UI; empty with another web page."""
     services: str = ""
-    """Runs the backup, the canary and the bridge; empty if none of them runs."""
+    """Runs the backup, the canary, the disk guard and the bridge; empty if none of them runs."""
     mosquitto: str = ""
     python: str = ""
     """The public image on which ``pulumi up`` builds the project's own; empty if it builds none."""

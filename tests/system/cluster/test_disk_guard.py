@@ -40,6 +40,7 @@ def site(tmp_path_factory, disk):
             "security.profile": "tls+scram",
             "cluster.dataFolder": str(disk),
             "cluster.readyTimeout": "10m",
+            'cluster.settings["log.segment.bytes"]': str(1024 * MIB),  # as in production
             "docker.freeDisk": "500m",
             "diskGuard.enabled": "true",
             "monitoring.enabled": "true",
@@ -118,11 +119,12 @@ def test_a_runaway_producer_is_held_back_and_named_while_the_broker_serves(site,
         assert [message.error() for message in messages] == [None] * 100
         assert {name for quota in saved for name in quota["entity"].values()} == {USER}
 
-        follow_runbook(site, "--add-config", USER=RUNAWAY)
+        follow_runbook(site, "--add-config producer_byte_rate", USER=RUNAWAY)
         follow_runbook(site, "topic trim", TOPIC=TOPIC, TIME="end")
+        follow_runbook(site, "--add-config segment.ms", TOPIC=TOPIC)
         harness.wait_for(lambda: not hold(site), "the hold ends", PATIENCE)
         assert flood.acknowledged_bytes - held_at < 20 * MIB
-        follow_runbook(site, "--delete-config", USER=RUNAWAY)
+        follow_runbook(site, "--delete-config producer_byte_rate", USER=RUNAWAY)
         wait_for_writes(flood, 20, "the producer goes on")
 
     assert site.workspace.container(BROKER).attrs["RestartCount"] == 0
