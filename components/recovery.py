@@ -49,6 +49,8 @@ def applied_to(settings: Settings) -> Settings:
             f"program, in place of {last.instead_of}"
         )
         backup = replace(backup, store=replace(backup.store, to=last.new_store))
+    if last and backup:
+        backup = replace(backup, history=last.history)
     return replace(settings, owner=owner, backup=backup)
 
 

@@ -9,6 +9,7 @@ from components.plan.topology import Topology
 from messaging.config.backup_settings import BackupSettings, StoreAccess
 from messaging.config.hosts import Host
 from messaging.config.settings import Settings
+from messaging.conventions import history
 from messaging.conventions.naming import BACKUP
 from messaging.security import own_users
 from messaging.services.settings_file import PORT
@@ -89,4 +90,5 @@ def _files(
         # The service finds all other topics by itself, so a new one does not replace it.
         "declared": sorted(topic for topic in topics if topic.startswith("_")),
     }
-    return service_settings.files(values)
+    stores = {"history": history.written(backup.history)} if backup.history else {}
+    return service_settings.files(values | stores)

@@ -33,6 +33,8 @@ class BackupStatus:
     gaps: tuple[str, ...] = ()
     """The gaps that were noticed in the last 24 hours."""
     damage: tuple[str, ...] = ()
+    damaged_batches: tuple[str, ...] = ()
+    """A sentence for each partition that is saved only up to a batch that is damaged in Kafka."""
     retired: str = ""
     """Describes the recovery that has replaced this platform."""
     error: str = ""
@@ -55,6 +57,7 @@ class BackupStatus:
                 has_secrets=members.get("hasSecrets", False),
                 gaps=tuple(members["gaps"]),
                 damage=tuple(members["damage"]),
+                damaged_batches=tuple(members.get("damagedBatches", ())),
                 retired=members.get("retired") or "",
                 error=members["error"] or "",
             )

@@ -11,6 +11,7 @@ from typing import Any
 from messaging.config.existing_cluster import certificate_file
 from messaging.config.fields import Fields, Section
 from messaging.config.keys import S3
+from messaging.conventions.history import HistoryStore
 from messaging.texts.phrases import phrase, set_secret, stack_key
 
 SECRET = "backupSecret"  # noqa: S105 - the name of the key
@@ -51,6 +52,8 @@ class BackupSettings:
     memory_mib: int
     host: str = ""
     """The name of the host on which the service runs; empty for the first host."""
+    history: tuple[HistoryStore, ...] = ()
+    """The stores in which recoveries have left older messages. It comes from ``messaging:recovered``."""
 
 
 def read_backup(section: Section, secret: str, config: Fields, root: Path) -> BackupSettings | None:

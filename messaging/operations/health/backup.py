@@ -20,6 +20,8 @@ from messaging.stack import Stack
 from messaging.stack.state import DockerObject
 from messaging.texts.text import short_list
 
+_DAMAGED_BATCH_RUNBOOK = "docs/runbooks.md#a-batch-is-damaged"
+
 
 def ask(stack: Stack, container: DockerObject) -> BackupStatus:
     """Returns the status of the service in a container."""
@@ -81,13 +83,19 @@ def judge(
             cause=f"this site is retired: {status.retired}",
             advice=f"Shut it off, and get the messages that only it has: {OLD_SITE_RUNBOOK}",
         )
+    for text in status.damaged_batches:
+        yield finding(
+            kind="backup-stopped",
+            cause=f"{text}. The backup saves nothing of that partition from there on",
+            advice=f"Rebuild that replica, and the backup goes on by itself: {_DAMAGED_BATCH_RUNBOOK}",
+        )
     if status.is_behind:
         saved = "it has made no complete point since it started"
         if status.complete_at:
             saved = f"all partitions were last saved {_ago(status.complete_at)}"
         cause = ": ".join(filter(None, (f"the backup is behind, {saved}", status.error)))
         yield finding(kind="backup-behind", cause=cause, advice=f"{logs} shows its rounds")
-    elif status.error:
+    elif status.error and not any(text in status.error for text in status.damaged_batches):
         yield finding(kind="backup-failing", cause=f"the backup reports a fault: {status.error}")
     if status.gaps:
         advice = f"The newest point lacks these messages; `{answers.command('backup status')}` lists all gaps"

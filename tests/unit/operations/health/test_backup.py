@@ -39,6 +39,11 @@ def test_health_shows_the_age_of_the_last_point():
         (replace(WELL, is_behind=True, error=REFUSED), "backup-behind", REFUSED),
         (BackupStatus(is_behind=True), "backup-behind", "no complete point"),
         (replace(WELL, error=REFUSED), "backup-failing", REFUSED),
+        (
+            replace(WELL, damaged_batches=("t-3 is damaged",), error="t-3 is damaged."),
+            "backup-stopped",
+            "t-3",
+        ),
         (replace(WELL, gaps=("orders-3 lacks 5 to 9",)), "backup-gap", "orders-3"),
         (replace(WELL, damage=("points/7 is missing",)), "backup-damaged", "verify --deep --stack prod"),
         (NoAnswer("it is not running", OSError()), "backup-failing", "docker logs kafka-backup"),
