@@ -125,7 +125,8 @@ class Client(pulumi.ComponentResource):
 
         def variables(connection: client.ClientAddresses) -> pulumi.Output[dict[str, str]]:
             values = pulumi.Output.all(applications.trust, login)
-            chosen = values.apply(lambda both: client.variables(connection, *both))
+            named = {"KAFKA_CLIENT_ID": service}
+            chosen = values.apply(lambda both: client.variables(connection, *both) | named)
             return pulumi.Output.secret(chosen.apply(_known))
 
         self._variables = variables(applications.inside)

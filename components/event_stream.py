@@ -6,7 +6,7 @@ a schema later stays the same resource and keeps its messages, without aliases.
 
 import json
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 import pulumi
@@ -56,6 +56,8 @@ class StreamTarget:
     """The brokers' settings as deployed and as planned; None if somebody else sets them."""
     overrides: Collection[str] = ()
     """The changes that the stack allows, although they lose data."""
+    users: Mapping[str, str] = field(default_factory=dict)
+    """The service of each user, if the platform issues logins. A service's quota applies to its users."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -99,19 +101,7 @@ class EventStream(pulumi.ComponentResource):
         checks, types = self._declare_first(name, args)
         topics = [self._declare_topic(topic, target, checks) for topic in args.topics]
         for quota in args.stream.quotas:
-            kafka.Quota(
-                f"{target.prefix + args.topic if args.topic else name}-{quota.client}-quota",
-                entity_name=quota.client,
-                entity_type="client-id",
-                config=dict(quota.config),
-                # The Kafka provider erases a quota that it updates in place.
-                opts=pulumi.ResourceOptions(
-                    parent=self,
-                    depends_on=checks if args.topic else None,
-                    deleted_with=target.identity,
-                    delete_before_replace=True,
-                ),
-            )
+            self._declare_quota(target.prefix + args.topic if args.topic else name, quota, args, checks)
         # Subjects come after the topics. Pulumi runs a limited number of operations at once, and subjects
         # that wait for the registry would block the topics.
         options = pulumi.ResourceOptions(
@@ -134,6 +124,29 @@ class EventStream(pulumi.ComponentResource):
             outputs[route.OUTPUT] = json.dumps(plain)
         # Stack policies see outputs, not inputs.
         self.register_outputs(outputs | {key: summary[key] for key in ("queues", "topic") if key in summary})
+
+    def _declare_quota(
+        self, stream: str, quota: model.Quota, args: EventStreamArgs, checks: Sequence[pulumi.Resource]
+    ) -> None:
+        """Limits the client id, and each user of the service with that name, whatever its client id is."""
+        entities = {f"{stream}-{quota.client}-quota": ("client-id", quota.client)}
+        for user, service in args.target.users.items():
+            if service == quota.client:
+                entities[f"{stream}-quota-of-user-{user}"] = ("user", user)
+        for name, (entity_type, entity_name) in entities.items():
+            kafka.Quota(
+                name,
+                entity_name=entity_name,
+                entity_type=entity_type,
+                config=dict(quota.config),
+                # The Kafka provider erases a quota that it updates in place.
+                opts=pulumi.ResourceOptions(
+                    parent=self,
+                    depends_on=checks if args.topic else None,
+                    deleted_with=args.target.identity,
+                    delete_before_replace=True,
+                ),
+            )
 
     def _declare_topic(
         self, topic: model.TopicSpec, target: StreamTarget, checks: Sequence[pulumi.Resource]

@@ -62,7 +62,7 @@ class MqttArgs(TypedDict, total=False):
 
 
 class QuotaArgs(TypedDict, total=False):
-    """Kafka's quota for one ``client.id``. It applies on each broker, to all topics that the client uses."""
+    """Kafka's quota for one service or ``client.id``. It applies on each broker, to all topics."""
 
     produce: str
     """The bytes that the client may write per second, such as ``"10m"`` for 10 MiB."""
@@ -138,7 +138,7 @@ class StreamArgs(TypedDict, total=False):
     inherit: Sequence[Literal["cleanup.policy", "compression.type", "min.insync.replicas", "retention.ms"]]
     """The topic settings for which the cluster's defaults apply, instead of the platform's values."""
     quotas: Mapping[str, QuotaArgs]
-    """Throughput limits by ``client.id``, such as ``{"checkout": {"produce": "10m"}}``."""
+    """Throughput limits by service or ``client.id``, such as ``{"checkout": {"produce": "10m"}}``."""
     dead_letters: DeadLetterArgs
     """The dead letter queues. Default: four queues, each with the stream's partitions and retention."""
     mqtt: MqttArgs

@@ -130,6 +130,7 @@ def declare(settings: Settings, catalogue: Catalogue, scope: Scope) -> Parts:
         prefix=prefix,
         brokers=deployed_comparison.brokers_settings(settings, prefix),
         overrides=settings.overrides,
+        users=users,
     )
     make_streams(catalogue, plan.streams, target, parent)
     return Parts(

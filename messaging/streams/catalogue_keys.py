@@ -148,9 +148,9 @@ _SHARED = (
                 Key("produce", size(), "how much it may write per second", 0),
                 Key("consume", size(), "how much it may read per second", 0),
             ),
-            r"[A-Za-z0-9][A-Za-z0-9._-]*", "client id, such as sensor-gateway",
+            r"[A-Za-z0-9][A-Za-z0-9._-]*", "service or client id, such as sensor-gateway",
         ),
-        "how much each client may write and read, by its `client.id`", ""),
+        "how much each service or `client.id` may write and read on each broker", ""),
 )
 """Keys that streams and plain topics have in common."""
 _PRODUCE = Key("produce", _SERVICES, "who writes to it", "")

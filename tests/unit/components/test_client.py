@@ -62,6 +62,7 @@ def test_without_uploads_the_variables_are_complete_settings_of_librdkafka(engin
         profile == "tls+scram",
         profile == "mtls",
     )
+    assert settings["client.id"] == "app"
     confluent_kafka.Producer(settings)
     assert rpc.is_rpc_secret(engine.named("application").inputs["envs"])
 
@@ -84,6 +85,32 @@ def test_an_application_waits_for_rights_login_topics_and_schemas_but_for_no_con
     needed = engine.named("application").depends_on()
     assert needed >= {"shop-app-write-topic-orders", "shop-app-credential", "shop-orders-value-subject"}
     assert not needed & engine.mocks.inputs("Container").keys()
+
+
+@pytest.mark.parametrize(
+    ("security", "users"),
+    [
+        ({"profile": "tls+scram", "users": {"app-2": {"as": "app"}}}, ["app", "app-2"]),
+        ({"profile": "mtls"}, ["app"]),
+        ({"profile": "tls"}, []),
+    ],
+)
+def test_a_quota_limits_the_client_id_and_each_user_of_its_service(engine, security, users):
+    def program():
+        kafka, _ = declare(None, security=security)
+        quotas = {"app": {"produce": "1m"}, "no-service": {"produce": "1m"}}
+        Stream("raw", {"platform": kafka, "owner": "shop", "purpose": "Bytes.", "quotas": quotas})
+
+    engine.run(program)
+
+    quotas = engine.mocks.inputs("Quota")
+    assert sorted((quota["entityType"], quota["entityName"]) for quota in quotas.values()) == [
+        ("client-id", "app"),
+        ("client-id", "no-service"),
+        *(("user", user) for user in users),
+    ]
+    assert all(quota["config"] == {"producer_byte_rate": "1048576"} for quota in quotas.values())
+    assert quotas["shop-raw-app-quota"]["entityType"] == "client-id", "released stacks have this name"
 
 
 def test_consumer_of_two_streams_and_a_user_acting_as_it_get_the_same_acls(engine):
