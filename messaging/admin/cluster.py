@@ -11,7 +11,7 @@ from concurrent.futures import Future, ThreadPoolExecutor, as_completed
 from contextlib import closing, suppress
 from typing import Any
 
-from confluent_kafka import KafkaError, KafkaException, TopicPartition
+from confluent_kafka import KafkaError, KafkaException, TopicCollection, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource, ConfigSource, OffsetSpec, ResourceType
 
 from messaging.admin import model
@@ -93,6 +93,18 @@ class KafkaReader:
                 return self.metadata(deadline, fresh=True)
             self._known = (time.monotonic() + METADATA_SECONDS, known)
         return known
+
+    def leaders(self, topic: str, deadline: Deadline) -> dict[PartitionId, str]:
+        """Returns the address of each partition's leader, empty for none, as a random broker knows it.
+
+        `metadata` asks the same broker each time, even one that is cut off from the others.
+        """
+        (future,) = self._ask("describe_topics", deadline, TopicCollection([topic])).values()
+        return {
+            (topic, partition.id): f"{leader.host}:{leader.port}" if leader and leader.host else ""
+            for partition in _answer(future, deadline).partitions
+            for leader in [partition.leader]
+        }
 
     def topic_config(self, topic: str, deadline: Deadline) -> Settings:
         """Return the effective configuration of `topic`, by name; a NotFoundError if no broker knows it."""

@@ -1,5 +1,6 @@
 """``messaging client-config``: the settings with which an application connects to a platform."""
 
+from dataclasses import replace
 from typing import Annotated, Literal
 
 import typer
@@ -8,6 +9,8 @@ from messaging.cli import context, output
 from messaging.operations.client_config import formats, settings
 
 app = typer.Typer(add_completion=False)
+
+_APP = "app"
 
 
 @app.command("client-config")
@@ -21,12 +24,17 @@ def client_config(
             "or kafka-tools for commands that run Kafka's own tools in a broker's container.",
         ),
     ] = "python",
-    user: Annotated[str, typer.Option(help="The user to connect as, if the brokers need credentials.")] = "",
+    user: Annotated[
+        str,
+        typer.Option(
+            help="The service or user to connect as. It sets the credentials, if any, and the client.id."
+        ),
+    ] = "",
     *,
     in_network: Annotated[
         bool, typer.Option("--in-network", help="Addresses for a container in the platform's Docker network.")
     ] = False,
-    service: Annotated[str, typer.Option(help="With --for compose: the service that connects.")] = "app",
+    service: Annotated[str, typer.Option(help="With --for compose: the service that connects.")] = _APP,
 ) -> None:
     """Print a client's settings for a stack, ready to be pasted or saved.
 
@@ -39,6 +47,8 @@ def client_config(
         output.note("these commands have all rights. For those of a service, add --user NAME")
         return
     config = settings.for_application(platform, stack, user)
+    if client == "compose" and service != _APP:
+        config = replace(config, settings={"client.id": service, **config.settings})
     if in_network or client == "compose":
         config = settings.in_network(config, platform, stack)
     if client == "kafka-tools":

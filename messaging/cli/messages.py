@@ -85,7 +85,16 @@ def consume(
             raise CommandError(f"{error}\n{_ABOUT_GROUP}") from None
     with decoder(platform) as codec, suppress(KeyboardInterrupt):
         messages = read(
-            cluster, partitions, codec, match, offset=offset, group=group, tail=tail, follow=follow, raw=raw
+            cluster,
+            partitions,
+            codec,
+            match,
+            offset=offset,
+            group=group,
+            tail=tail,
+            follow=follow,
+            added=not partition,
+            raw=raw,
         )
         print_messages(itertools.islice(messages, most or None), codec, raw=raw)
     for hint in match.hints():

@@ -12,20 +12,20 @@ import threading
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
-from itertools import groupby
 from typing import Any
 
 import confluent_kafka
 from confluent_kafka import KafkaError, KafkaException, TopicPartition
 
-from messaging.client import refusals, settings
+from messaging.client import added_partitions, fetching, refusals, settings
 from messaging.client.breaker import Breaker
 from messaging.client.codec import Codec
+from messaging.client.damage import DamageGate
 from messaging.client.errors import SettingsError
 from messaging.client.known_brokers import BrokerWatcher
-from messaging.client.login import LoginWatcher
+from messaging.client.login import LoginWatcher, create_admin
 from messaging.client.message import Message
-from messaging.client.partition import PARTITION_END, AssignedPartition
+from messaging.client.partition import AssignedPartition
 from messaging.client.processor import Work, reason_of
 from messaging.client.producer import Producer
 from messaging.client.queues import Queues
@@ -35,6 +35,7 @@ from messaging.client.results import Caller
 from messaging.client.rules import Event, Rules
 from messaging.client.start import StartCheck
 from messaging.client.threads import in_thread
+from messaging.kafka.cut_off_broker import CutOffWatcher
 
 log = logging.getLogger("messaging.client")
 
@@ -44,14 +45,6 @@ BATCH_SECONDS = 0.5
 """How long to wait for a full partition's current batch before pausing it, which drops prefetched records."""
 DRAIN_SECONDS = 300.0
 """How long to wait for a revoked partition's current message, unless `max.poll.interval.ms` is longer."""
-_FATAL_ERRORS = (
-    KafkaError._FATAL,  # noqa: SLF001 - librdkafka's own codes begin like this
-    KafkaError.TOPIC_AUTHORIZATION_FAILED,
-    KafkaError.GROUP_AUTHORIZATION_FAILED,
-    KafkaError.INVALID_GROUP_ID,
-    KafkaError.INVALID_SESSION_TIMEOUT,
-)
-"""Errors after which a consumer would never receive messages again."""
 _REVOKED_ERRORS = (KafkaError._STATE, KafkaError._UNKNOWN_PARTITION, KafkaError._ASSIGNMENT_LOST)  # noqa: SLF001
 
 
@@ -91,7 +84,8 @@ class Consumer:
                 environment variables, or else the development platform.
             registry: the Schema Registry's `url` and login. Without `url`, the consumer uses the
                 `SCHEMA_REGISTRY_*` environment variables, or else the development platform.
-            service: the application's name, which its dead letters carry in the header `dlq.service`.
+            service: the application's name, which its dead letters carry in the header `dlq.service`. It is
+                also the `client.id`, unless the settings have one.
             attempts: how many times a message is tried before it becomes a dead letter.
             retry_delay: seconds between two attempts, up to 3600, or a list such as `(1, 10, 60)` whose last
                 delay repeats. The partition's later messages wait meanwhile. By default, the delay doubles
@@ -136,6 +130,7 @@ class Consumer:
         self._rules.check_types("Consumer(topics, group, handle, ...)")
         self._topics = [topics] if isinstance(topics, str) else list(topics)
         kafka, registry = settings.complete(kafka, registry)
+        kafka = {"client.id": service, **kafka} if service else kafka
         patterns = [topic for topic in self._topics if topic.startswith("^")]
         settings.check(
             kafka,
@@ -149,6 +144,8 @@ class Consumer:
         self._login = LoginWatcher(self._kafka)
         self._brokers = BrokerWatcher(self._kafka)
         self._topic_watcher = TopicWatcher(self._kafka)
+        self._cut_off = CutOffWatcher(partial(create_admin, kafka), self._kafka)
+        self._partition_counts: Mapping[str, int] = {}
         self._dead_letter_settings = settings.dead_letter_producer(kafka)
         self._registry = registry
         self._reading = Reading(Codec(settings.registry(registry)), plain=plain)
@@ -238,6 +235,8 @@ class Consumer:
                     if self._brokers.take_loss():
                         log.warning("librdkafka has forgotten all brokers, and another consumer takes over")
                         self._reconnect(work)
+                    if self._cut_off.is_due:
+                        self._leave_cut_off_broker(work)
             except (Exception, SystemExit) as error:
                 refusal = None
                 if isinstance(error, KafkaException) and error.args and isinstance(error.args[0], KafkaError):
@@ -263,8 +262,10 @@ class Consumer:
         producer = cleanup.enter_context(Producer(self._dead_letter_settings, self._registry))
         self._consumer = self._create_consumer()
         cleanup.callback(self._close)
+        cleanup.callback(self._cut_off.close)
         start = StartCheck(self._consumer, self._login, self._kafka, lambda: self._should_stop)
         absent = start.check(self._topics, self._reading, dead_letters=rules.dead_letters)
+        self._partition_counts = start.partition_counts
         return Work(
             rules=rules,
             breaker=Breaker(rules.breaker),
@@ -274,8 +275,9 @@ class Consumer:
             write_dead_letter=Queues(producer, rules, absent).write,
         )
 
-    def _create_consumer(self) -> Any:
+    def _create_consumer(self, servers: str = "") -> Any:
         kafka = self._login.settings() | self._brokers.settings() | self._topic_watcher.settings()
+        kafka["bootstrap.servers"] = servers or kafka["bootstrap.servers"]
         return settings.create_client(confluent_kafka.Consumer, kafka)
 
     def _subscribe(self, work: Work) -> None:
@@ -283,9 +285,16 @@ class Consumer:
             self._topics, on_assign=partial(self._assigned, work), on_revoke=self._revoked, on_lost=self._lost
         )
 
-    def _reconnect(self, work: Work) -> None:
-        """Continues with a new consumer, from `bootstrap.servers` and the committed offsets."""
-        successor = self._create_consumer()
+    def _leave_cut_off_broker(self, work: Work) -> None:
+        if len({self._topic_watcher.brokers.get(partition) for partition in self._partitions}) > 1:
+            self._cut_off.postpone()  # librdkafka asks each of them for metadata
+        elif servers := self._cut_off.other_brokers(self._consumer, self._topics[0]):
+            log.warning("the consumer's broker has left the cluster, and another consumer takes over")
+            self._reconnect(work, servers)
+
+    def _reconnect(self, work: Work, servers: str = "") -> None:
+        """Continues with a new consumer, from the committed offsets, and `servers` or `bootstrap.servers`."""
+        successor = self._create_consumer(servers)
         self._close()
         self._partitions.clear()
         self._consumer = successor
@@ -323,12 +332,9 @@ class Consumer:
         received = (first, *self._consumer.consume(BATCH - 1, 0))
         if self._topic_watcher.recreated:
             return  # they may be from the middle of the new topic; the next consumer reads them
-        for topic_partition, records in groupby(received, _topic_partition):
-            if topic_partition is None:
-                for record in records:
-                    _raise_or_log(record.error())
-            elif topic_partition in self._partitions:
-                self._partitions[topic_partition].put(list(records))
+        if first.error() is None:
+            self._cut_off.postpone()
+        fetching.hand_out(received, self._partitions, self._topic_watcher.brokers)
 
     def _apply_backpressure(self) -> None:
         """Pauses full partitions, after a short wait: most catch up in it, which is cheaper than a pause."""
@@ -337,15 +343,10 @@ class Consumer:
             if time.monotonic() > deadline or not self._freed.wait(deadline - time.monotonic()):
                 break
             self._freed.clear()
-        for topic_partition, partition in self._partitions.items():
+        for partition in self._partitions.values():
             if partition.crash is not None:
                 raise partition.crash
-            if partition.holds() and not partition.paused:
-                _call_twice(self._consumer.pause, topic_partition)
-                partition.paused = True
-            elif partition.paused and not partition.holds(0.25):
-                _call_twice(self._consumer.resume, topic_partition)
-                partition.paused = False
+        fetching.pause_or_resume(self._consumer, self._partitions, self._topic_watcher.brokers)
 
     def _store_offsets(self, partitions: Mapping[tuple[str, int], AssignedPartition]) -> None:
         for topic_partition, partition in partitions.items():
@@ -360,13 +361,15 @@ class Consumer:
                     raise
 
     def _assigned(self, work: Work, _: Any, topic_partitions: Sequence[Any]) -> None:
+        from_beginning = added_partitions.starts_at_beginning(self._kafka)
         for topic_partition in topic_partitions:
             self._partitions[topic_partition.topic, topic_partition.partition] = AssignedPartition(
-                work, self._freed, self._stopping
+                work, self._freed, self._stopping, DamageGate(starts_at_beginning=from_beginning)
             )
         if topic_partitions:
             # a partition that was paused when it was revoked would return paused, and never receive messages
             self._consumer.resume(topic_partitions)
+        added_partitions.assign(self._consumer, self._kafka, topic_partitions, self._partition_counts)
 
     def _revoked(self, _: Any, topic_partitions: Sequence[Any]) -> None:
         """Waits for the current messages, or another member would process them at the same time."""
@@ -393,21 +396,3 @@ class Consumer:
         for topic_partition in topic_partitions:
             if partition := self._partitions.pop((topic_partition.topic, topic_partition.partition), None):
                 partition.leave()
-
-
-def _call_twice(method: Callable[[list[TopicPartition]], None], topic_partition: tuple[str, int]) -> None:
-    """Pauses or resumes a partition. librdkafka drops such a call if a rebalance begins just then."""
-    for _ in range(2):
-        method([TopicPartition(*topic_partition)])
-
-
-def _topic_partition(record: Any) -> tuple[str, int] | None:
-    """The partition of a record or of an end-of-partition event; None for an error."""
-    error = record.error()
-    return None if error and error.code() != PARTITION_END else (record.topic(), record.partition())
-
-
-def _raise_or_log(error: Any) -> None:
-    if error.fatal() or error.code() in _FATAL_ERRORS:
-        raise KafkaException(error)
-    log.warning("Kafka: %s", error.str())

@@ -4,9 +4,10 @@ from collections.abc import Mapping
 from typing import Any
 
 from confluent_kafka import KafkaError
+from confluent_kafka.admin import AdminClient
 
 from messaging.client.refusals import RefusedClient, login_refused
-from messaging.client.settings import oauth_account
+from messaging.client.settings import admin, create_client, oauth_account
 from messaging.security.oauth import TokenRefusedError, tokens_of
 from messaging.security.oauth_logins import TokenCallback
 from messaging.security.oauth_settings import OF_KAFKA
@@ -60,6 +61,11 @@ class LoginWatcher:
         tokens_of(self._tokens.account.grant).renew_early()
         where = f"Kafka at {self._kafka.get('bootstrap.servers')}"
         return f"{self._tokens.account.refusal(where)} ({error.str().partition(' (after ')[0]})"
+
+
+def create_admin(kafka: Mapping[str, Any]) -> Any:
+    """Creates an admin client with a consumer's connection and login."""
+    return create_client(AdminClient, LoginWatcher(admin(kafka)).settings())
 
 
 def _is_about_login(error: Any) -> bool:

@@ -8,6 +8,7 @@ from typing import Any
 from confluent_kafka import KafkaError
 
 from messaging.client.batches import Collector
+from messaging.client.damage import DamageGate
 from messaging.client.errors import Abandoned
 from messaging.client.processor import Processor, Work
 
@@ -23,7 +24,9 @@ BATCHES_HELD = 4
 class AssignedPartition:
     """An assigned partition with its fetched records."""
 
-    def __init__(self, work: Work, freed: threading.Event, stopping: threading.Event) -> None:
+    def __init__(
+        self, work: Work, freed: threading.Event, stopping: threading.Event, gate: DamageGate | None = None
+    ) -> None:
         """Starts the partition's thread, which sets `freed` whenever it has made room for more records.
 
         Once `stopping` is set, the thread calls the handler no more.
@@ -44,6 +47,7 @@ class AssignedPartition:
         self.crash: BaseException | None = None
         """The error that ends the consumer."""
         self.paused = False
+        self.gate = gate or DamageGate(starts_at_beginning=True)
         self.is_deleted = False
         """Whether its topic was replaced by a new one, in which its offsets must not be stored."""
         self._thread = threading.Thread(target=self._run, name="messaging-partition", daemon=True)

@@ -18,6 +18,7 @@ log = logging.getLogger("messaging.client")
 
 _CHANGED_ID = re.compile(r"Topic (\S+) changed id from (?!A{22})\S+ to (?!A{22})")
 """An id that is not known yet is zero, which Base64 writes as 22 times A."""
+_DELEGATED = re.compile(r" (\S+) \[(\d+)\]: delegating to broker \S+/(\d+) ")
 _LEVELS = {
     **dict.fromkeys("012", logging.CRITICAL),
     "3": logging.ERROR,
@@ -36,6 +37,8 @@ class TopicWatcher:
         self._level = logging.DEBUG if self._debug else _LEVELS.get(str(kafka.get("log_level")), logging.INFO)
         self.recreated: set[str] = set()
         """The topics whose id has changed since the last `rewind`."""
+        self.brokers: dict[tuple[str, int], int] = {}
+        """The broker from which each partition is fetched: its leader, or a replica in the client's rack."""
 
     def settings(self) -> dict[str, Any]:
         """The settings to add to the consumer's."""
@@ -43,8 +46,11 @@ class TopicWatcher:
 
     def log(self, level: int, template: str, *arguments: object) -> None:
         """Receives a line from librdkafka."""
-        if changed := _CHANGED_ID.search(template % arguments):
+        line = template % arguments
+        if changed := _CHANGED_ID.search(line):
             self.recreated.add(changed[1])
+        elif delegated := _DELEGATED.search(line):
+            self.brokers[delegated[1], int(delegated[2])] = int(delegated[3])
         if level >= self._level:
             self._logger.log(level, template, *arguments)
 

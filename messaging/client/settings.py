@@ -12,7 +12,7 @@ import confluent_kafka
 
 from messaging.client.errors import SettingsError
 from messaging.conventions import client_addresses
-from messaging.conventions.client_timeouts import FETCH_BYTES, TIMEOUTS
+from messaging.conventions.client_timeouts import FETCH_BYTES, METADATA, REFRESH, TIMEOUTS
 from messaging.registry.client import RegistryClient, UnreachableError
 from messaging.security import oauth_logins, oauth_settings
 from messaging.security.credentials import Credentials, Files, NoCredentialsError
@@ -27,6 +27,7 @@ _KAFKA_VARIABLES = {
     f"KAFKA_{name.replace('.', '_').upper()}": name
     for name in (
         "bootstrap.servers",
+        "client.id",
         "security.protocol",
         "sasl.mechanism",
         "sasl.username",
@@ -57,6 +58,7 @@ DEAD_LETTER_PRODUCER: dict[str, Any] = PRODUCER | {"linger.ms": 0}
 """Overrides the application's settings: a dead letter must be durable before the offset is stored."""
 CONSUMER: dict[str, Any] = {
     **TIMEOUTS,
+    "check.crcs": True,
     "auto.offset.reset": "earliest",
     # What was processed since the last commit is processed again after a crash.
     "auto.commit.interval.ms": 1000,
@@ -146,7 +148,8 @@ def consumer(kafka: Mapping[str, Any], group: str) -> dict[str, Any]:
     shared = {} if own.get("group.protocol") == "consumer" else cooperative
     # librdkafka refuses a fetch.max.bytes below message.max.bytes.
     fetches = {} if "message.max.bytes" in own else {"fetch.max.bytes": FETCH_BYTES}
-    return CONSUMER | fetches | shared | own | FIXED | {"group.id": group}
+    metadata = {} if REFRESH in own else dict(METADATA)
+    return CONSUMER | fetches | metadata | shared | own | FIXED | {"group.id": group}
 
 
 def other_group(kafka: Mapping[str, Any], group: str) -> str:
@@ -160,6 +163,13 @@ def dead_letter_producer(kafka: Mapping[str, Any]) -> dict[str, Any]:
     """Derives the dead letter producer's settings from the consumer's."""
     own = {name: value for name, value in kafka.items() if name not in _OF_CONSUMERS}
     return producer(own | DEAD_LETTER_PRODUCER)
+
+
+def admin(kafka: Mapping[str, Any]) -> dict[str, Any]:
+    """Derives the settings of a silent admin client from the consumer's, which reports any outage itself."""
+    noisy = {"debug", "logger", "error_cb", "stats_cb", "throttle_cb", "statistics.interval.ms", "on_commit"}
+    own = {name: value for name, value in kafka.items() if name not in noisy | _OF_CONSUMERS | _OF_PRODUCERS}
+    return {**TIMEOUTS, **own, "log_level": 0}
 
 
 def registry(config: Mapping[str, str]) -> RegistryClient:

@@ -32,6 +32,8 @@ class StartCheck:
         self._login = login
         self._kafka = kafka
         self._should_stop = should_stop
+        self.partition_counts: dict[str, int] = {}
+        """The number of partitions of each topic that `check` has seen."""
 
     def check(self, names: Sequence[str], reading: Reading, *, dead_letters: bool) -> set[str]:
         """Returns the optional queues that do not exist, and tells `reading` which topics may be plain.
@@ -43,6 +45,7 @@ class StartCheck:
             topics = self._list_topics()  # only the brokers know whether a topic may be plain
         if topics is None:
             return set()
+        self.partition_counts = {name: len(topics[name].partitions) for name in names if name in topics}
         streams = {letters.stream_of(name) for name in names}
         needed = set(names)
         absent: set[str] = set()

@@ -12,3 +12,12 @@ TIMEOUTS: Mapping[str, int] = {REQUEST: 5000, "socket.connection.setup.timeout.m
 """One message may hit two timeouts in a row. A producer must be idempotent, or its retries duplicate it."""
 FETCH_BYTES = 1024 * 1024
 """A consumer's `fetch.max.bytes`. On a slow network, the default of 50 MiB would time out again and again."""
+REFRESH = "topic.metadata.refresh.interval.ms"
+REFRESH_MS = 2000
+"""How often a consumer asks for the leaders and the number of partitions; by default, every 5 minutes.
+
+A broker that is cut off from its peers goes on answering, so no request fails. It may get the question, too:
+the interval allows for several tries.
+"""
+METADATA: Mapping[str, int] = {REFRESH: REFRESH_MS, "metadata.max.age.ms": 900_000}
+"""The second is librdkafka's default. It would shrink to three intervals, which a short outage outlasts."""

@@ -3,11 +3,11 @@
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 
-from messaging.admin import lookup
+from messaging.admin import following, lookup
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.codec import TopicCodec
 from messaging.admin.messages import newest
-from messaging.admin.model import Offsets, PartitionId
+from messaging.admin.model import Offsets, PartitionId, Record
 from messaging.admin.positions import parse_range
 from messaging.admin.record import document
 from messaging.admin.scan import scan
@@ -23,13 +23,19 @@ def read(
     group: str = "",
     tail: int = 0,
     follow: bool = False,
+    added: bool = False,
     raw: bool = False,
 ) -> Iterator[dict[str, Any]]:
-    """Yield matching messages: from an `offset`, from a `group`'s offsets, or the newest `tail`."""
+    """Yield matching messages: from an `offset`, from a `group`'s offsets, or the newest `tail`.
 
-    def between(begin: Offsets, end: Offsets | None) -> Iterator[dict[str, Any]]:
-        records = scan(cluster.client, begin, end)
+    With `added`, `follow` also reads the partitions that the topic gets meanwhile.
+    """
+
+    def matching(records: Iterator[Record]) -> Iterator[dict[str, Any]]:
         return filter(match, (document(record, codec, raw=raw) for record in records))
+
+    def between(begin: Offsets, end: Offsets) -> Iterator[dict[str, Any]]:
+        return matching(scan(cluster.client, begin, end))
 
     marks = lookup.watermarks(cluster, partitions)
     begin, end = (lookup.offsets(cluster, marks, position) for position in parse_range(offset))
@@ -42,4 +48,4 @@ def read(
     else:
         yield from between(begin, end)
     if follow:
-        yield from between(end, None)
+        yield from matching(following.follow(cluster, end, added=added))

@@ -49,6 +49,11 @@ class Broker:
         """Creates a topic before its first use."""
         _call("rd_kafka_mock_topic_create", self._cluster, topic.encode(), partitions, 1)
 
+    def advertise(self, address):
+        """Sends clients to another address, such as a relay's."""
+        host, _, port = address.rpartition(":")
+        _call("rd_kafka_mock_broker_set_host_port", self._cluster, _BROKER, host.encode(), int(port))
+
     def stop(self):
         """Closes the broker's connections, and refuses new ones."""
         _call("rd_kafka_mock_broker_set_down", self._cluster, _BROKER)

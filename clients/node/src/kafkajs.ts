@@ -70,7 +70,7 @@ function translated(connections: Connection[], usual: Connection): Settings {
   }
   const settings: Settings = {
     "bootstrap.servers": connections.map(({ host, port }) => `${host}:${port}`).join(","),
-    "client.id": clientId,
+    ...(clientId !== usual.clientId && { "client.id": clientId }),
     "security.protocol": `${sasl ? "sasl_" : ""}${ssl ? "ssl" : "plaintext"}`,
     ...(ssl && certificates(ssl === true ? {} : ssl)),
     ...(sasl && login(sasl)),

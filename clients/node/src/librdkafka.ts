@@ -27,6 +27,9 @@ export interface Report {
   offset: number;
   opaque: unknown;
 }
+interface Metadata {
+  topics: { name: string; partitions: unknown[] }[];
+}
 type Done<Result = unknown> = (error: KafkaError | null | undefined, result: Result) => void;
 
 export interface Client {
@@ -37,7 +40,7 @@ export interface Client {
   on(event: "event.stats", listener: (statistics: { message: string }) => void): this;
   connect(options: object, done: Done): void;
   disconnect(done: Done): void;
-  getMetadata(options: object, done: Done<{ topics: { name: string }[] }>): void;
+  getMetadata(options: object, done: Done<Metadata>): void;
   isConnected(): boolean;
   removeAllListeners(event: "event.log"): void;
 }
@@ -63,6 +66,8 @@ export interface KafkaConsumer extends Client {
   resume(places: TopicPartition[]): void;
   offsetsStore(places: TopicPartition[]): void;
   commit(places: TopicPartition[]): void;
+  committed(places: TopicPartition[], timeout: number, done: Done<TopicPartition[]>): void;
+  seek(place: Required<TopicPartition>, timeout: number, done: Done): void;
   rebalanceProtocol(): string;
   assign(places: TopicPartition[]): void;
   unassign(): void;
@@ -179,10 +184,21 @@ export function hasEnded(statistics: string): boolean {
   return statistics.includes('"fatal":') && !/"(?:outbuf|waitresp)_msg_cnt": ?[1-9]/.test(statistics);
 }
 
-/** The topics that a client may see. */
-export async function topicsOf(client: Client, timeout: number): Promise<Set<string>> {
-  const { topics } = await answer<{ topics: { name: string }[] }>((done) => client.getMetadata({ timeout }, done));
-  return new Set(topics.map(({ name }) => name));
+/** The topics that a client may see, each with the number of its partitions. */
+export async function topicsOf(client: Client, timeout: number): Promise<Map<string, number>> {
+  const { topics } = await answer<Metadata>((done) => client.getMetadata({ timeout }, done));
+  return new Map(topics.map(({ name, partitions }) => [name, partitions.length]));
+}
+
+/** Returns the group's offset in a partition, if it has one. */
+export async function committed(consumer: KafkaConsumer, { topic, partition }: TopicPartition, timeout: number): Promise<number | undefined> {
+  const [found] = await answer<TopicPartition[]>((done) => consumer.committed([{ topic, partition }], timeout, done));
+  return found?.offset !== undefined && found.offset >= 0 ? found.offset : undefined;
+}
+
+/** Moves an assigned partition to an offset, and drops what was fetched for it. */
+export async function seek(consumer: KafkaConsumer, place: Required<TopicPartition>, timeout: number): Promise<void> {
+  await answer((done) => consumer.seek(place, timeout, done));
 }
 
 /** Why a consumer may not see topics, by Kafka's codes; undefined if nobody says so. */

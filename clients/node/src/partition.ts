@@ -3,6 +3,7 @@
 import { setImmediate as breathe } from "node:timers/promises";
 
 import { Collector } from "./collector";
+import type { DamageGate } from "./damage";
 import type { TopicPartition } from "./librdkafka";
 import { Signal } from "./signal";
 import type { Rec, Take, TakeBatches } from "./transport";
@@ -40,6 +41,7 @@ export class Partition {
     private readonly take: Take | TakeBatches,
     private readonly rested: () => void,
     private readonly all: { size: number },
+    readonly gate: DamageGate,
   ) {
     this.#overhead = typeof take === "function" ? OVERHEAD : Math.min(OVERHEAD, Math.floor(BATCH_OVERHEAD / take.size));
   }

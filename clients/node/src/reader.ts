@@ -5,21 +5,21 @@
 
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 
+import { startsAtBeginning, withStarts } from "./addedPartitions";
+import { CutOffWatcher, REFRESH } from "./cutOffBroker";
+import { CORRUPT_MESSAGE, DamageGate, fetchIn, isDamage, RUNBOOK } from "./damage";
+import { handOut, handOutDamage, hasRoom, nameOf, pauseOrResume, receive } from "./fetching";
 import { BrokerWatcher } from "./knownBrokers";
 import * as librdkafka from "./librdkafka";
-import type { Consumed, KafkaConsumer, Log, TopicPartition, RawHeaders } from "./librdkafka";
+import type { KafkaConsumer, Log, TopicPartition } from "./librdkafka";
 import { Partition } from "./partition";
 import { recreatedTopic, withTopicLog } from "./recreatedTopics";
 import { hiddenTopics, refusedConsumer } from "./refusals";
 import { Signal } from "./signal";
-import type { Header, KafkaError, Reader, Rec, Settings, Take, TakeBatches } from "./transport";
+import type { KafkaError, Reader, Settings, Take, TakeBatches } from "./transport";
 
 const REVOKE_PARTITIONS = -174;
 
-/** Records that are asked for at once. */
-const BATCH = 500;
-/** Bytes that may wait in a partition before no more are fetched for it. */
-const MOST_HELD = 8_000_000;
 /** How long the loop rests at most. */
 const REST_MS = 100;
 /** How long brokers may take to say which topics there are, before they are asked again. */
@@ -31,8 +31,6 @@ const STATISTICS_MS = 2_000;
 /** How long a closing consumer is given to tell of another change. */
 const LAST_CHANGE_MS = 50;
 
-const NONE: Header[] = [];
-
 /** What the group has decided. librdkafka waits until it is carried out. */
 interface Change {
   isRevoked: boolean;
@@ -43,6 +41,9 @@ interface Change {
 export class LibrdkafkaReader implements Reader {
   #consumer: KafkaConsumer;
   readonly #brokers = new BrokerWatcher();
+  readonly #cutOff: CutOffWatcher;
+  /** The number of partitions that each topic had at the start. */
+  #partitionCounts = new Map<string, number>();
   /** Why the consumer must be replaced. While there is a reason, its records are not handed out. */
   readonly #replacementReasons = new Set<string>();
   #isDisconnecting = false;
@@ -73,6 +74,7 @@ export class LibrdkafkaReader implements Reader {
     private readonly log: Log,
   ) {
     this.#consumer = this.#createConsumer();
+    this.#cutOff = new CutOffWatcher(Number(settings[REFRESH]));
     this.#ended.catch(() => undefined);
   }
 
@@ -89,6 +91,8 @@ export class LibrdkafkaReader implements Reader {
       if (this.#brokers.showsLoss(message)) this.#replacementReasons.add("librdkafka has forgotten all brokers");
     });
     consumer.on("event.log", ({ message }) => {
+      const fetch = fetchIn(message);
+      if (fetch) this.#partitions.get(nameOf(fetch))?.gate.noteFetch(fetch);
       const topic = recreatedTopic(message);
       if (topic) this.#rewind(topic);
     });
@@ -106,8 +110,8 @@ export class LibrdkafkaReader implements Reader {
   /** Those of these topics that cannot be seen. Waits until a broker answers. */
   hidden(topics: string[]): Promise<string[]> {
     return this.#answer(async () => {
-      const seen = await librdkafka.topicsOf(this.#consumer, ANSWER_MS);
-      return topics.filter((topic) => !seen.has(topic));
+      this.#partitionCounts = await librdkafka.topicsOf(this.#consumer, ANSWER_MS);
+      return topics.filter((topic) => !this.#partitionCounts.has(topic));
     });
   }
 
@@ -143,8 +147,10 @@ export class LibrdkafkaReader implements Reader {
 
   /** Closes the consumer once all handlers have ended. Pending rebalances come first, or closing would never end. */
   async #disconnect(): Promise<void> {
+    await this.#cutOff.finish();
     // The binding tells of a change only after the records that came with it.
     await nextTurn();
+    await this.#findStarts();
     this.#carryOut();
     this.#store();
     this.#isDisconnecting = true;
@@ -174,14 +180,19 @@ export class LibrdkafkaReader implements Reader {
     // Tells a producer without work that the process has some.
     const work = setInterval(() => undefined, 60_000);
     while (!this.#isOver) {
-      const records = await this.#consume();
+      const singly = [...this.#partitions.values()].some(({ gate }) => gate.needsSingleEvents);
+      const { records, error } = await receive(this.#consumer, singly);
       this.#rested.clear();
-      if (!this.#stopping && !this.#replacementReasons.size) this.#handOut(records);
+      if (!this.#stopping && !this.#replacementReasons.size) handOut(records, this.#ends.splice(0), this.#partitions);
+      if (error) this.#onError(error);
+      if (records.length) this.#cutOff.postpone();
+      else if (this.#topics.length) this.#cutOff.askIfDue(() => librdkafka.errorsOf(this.#consumer, this.#topics, ANSWER_MS));
+      await this.#findStarts();
       this.#carryOut();
       this.#store();
       // Records that wait for long cost more than they need, so the next ones come when a partition has none left.
       await (records.length ? this.#rested : this.#news).wait(REST_MS);
-      this.#applyBackpressure();
+      await this.#applyBackpressure();
       if (this.#replacementReasons.size && this.#topics.length && !this.#stopping) await this.#reconnect().catch(this.#fail);
     }
     clearInterval(work);
@@ -239,44 +250,30 @@ export class LibrdkafkaReader implements Reader {
     return [];
   }
 
-  #consume(): Promise<Consumed[]> {
-    return new Promise((resolve) => {
-      this.#consumer.consume(BATCH, (error, records) => {
-        if (error) this.#complain(error);
-        resolve(error ? [] : records);
-      });
-    });
+  #onError(error: KafkaError): void {
+    if (isDamage(error)) handOutDamage(error, this.#partitions);
+    else if (error.code === CORRUPT_MESSAGE) this.#complain({ ...error, message: `a broker cannot read a partition's log: see ${RUNBOOK}` });
+    else this.#complain(error);
   }
 
-  #handOut(records: Consumed[]): void {
-    // librdkafka gives many of a partition in a row.
-    const rows: Rec[][] = [];
-    let last: Consumed | undefined;
-    for (const record of records) {
-      if (record.partition !== last?.partition || record.topic !== last.topic) rows.push([]);
-      last = record;
-      const { topic, partition, offset, timestamp, key, value, headers } = record;
-      rows.at(-1)!.push({ topic, partition, offset, timestamp, key, value, headers: headers ? pairs(headers) : NONE });
-    }
-    for (const row of rows) this.#partitions.get(nameOf(row[0]!))?.add(row);
-    for (const end of this.#ends.splice(0)) this.#partitions.get(nameOf(end))?.reachEnd(end.offset);
-  }
-
-  /** Fetches no more for partitions that have enough. */
-  #applyBackpressure(): void {
+  /** Fetches no more for partitions that have enough, or that wait at a damaged batch. */
+  async #applyBackpressure(): Promise<void> {
     for (const partition of this.#partitions.values()) {
       if (partition.error !== undefined) this.#fail(partition.error);
-      if (!partition.isPaused && partition.held > MOST_HELD) this.#setPaused(partition, true);
-      else if (partition.isPaused && partition.held < MOST_HELD / 4) this.#setPaused(partition, false);
+      partition.gate.endLongTry();
+      partition.gate.warnOfSilence(partition.isPaused);
+      if (partition.isPaused && partition.gate.isDue && hasRoom(partition)) await partition.gate.reopen(this.#consumer);
+      pauseOrResume(this.#consumer, partition);
     }
   }
 
-  /** Asks twice: librdkafka drops such a call without an error if a rebalance begins at the same moment. */
-  #setPaused(partition: Partition, isPaused: boolean): void {
-    const method = isPaused ? "pause" : "resume";
-    this.#consumer[method]([partition.place]);
-    this.#consumer[method]([partition.place]);
-    partition.isPaused = isPaused;
+  /** Gives the added partitions of waiting assignments their first offset. */
+  async #findStarts(): Promise<void> {
+    for (const change of this.#changes) {
+      if (change.isRevoked || change.isReady) continue;
+      change.places = await withStarts(this.#consumer, change.places, this.#partitionCounts);
+      change.isReady = true;
+    }
   }
 
   #store(): void {
@@ -296,9 +293,13 @@ export class LibrdkafkaReader implements Reader {
       this.#releaseAllSoon();
       return;
     }
-    const change = { isRevoked, places, isReady: !isRevoked };
+    const change = { isRevoked, places, isReady: !isRevoked && startsAtBeginning(this.settings) };
     this.#changes.push(change);
-    const leaving = isRevoked ? places.map((place) => this.#partitions.get(nameOf(place))?.leave()) : [];
+    if (!isRevoked) {
+      this.#news.give();
+      return;
+    }
+    const leaving = places.map((place) => this.#partitions.get(nameOf(place))?.leave());
     const patience = Math.max(PATIENCE_MS, Number(this.settings["max.poll.interval.ms"] ?? 0));
     const isTooLong = sleep(patience, true, { ref: false });
     void Promise.race([Promise.all(leaving), isTooLong]).then((ended) => {
@@ -320,7 +321,8 @@ export class LibrdkafkaReader implements Reader {
         else this.#consumer.unassign();
       } else {
         for (const place of places) {
-          this.#partitions.set(nameOf(place), new Partition(place, this.#take, () => this.#goOn(), this.#partitions));
+          const gate = new DamageGate(place, this.log);
+          this.#partitions.set(nameOf(place), new Partition(place, this.#take, () => this.#goOn(), this.#partitions, gate));
         }
         // A partition that was paused when it was revoked returns paused. Resume it before the assignment: afterwards,
         // the call races with the start of its fetcher, and librdkafka may drop either one.
@@ -342,12 +344,4 @@ export class LibrdkafkaReader implements Reader {
     else if (error.message !== this.#complaint) this.log(4, error.message);
     this.#complaint = error.message;
   }
-}
-
-function pairs(headers: RawHeaders): Header[] {
-  return headers.flatMap((header) => Object.entries(header));
-}
-
-function nameOf({ topic, partition }: TopicPartition): string {
-  return `${topic}|${partition}`;
 }

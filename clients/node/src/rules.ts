@@ -24,7 +24,7 @@ export interface RuleOptions {
   enableRetries?: boolean;
   /** Whether the handler is paused for a while after `breaker` outages in a row. Default: true. */
   enableCircuitBreaker?: boolean;
-  /** The application's name, for its dead letters. */
+  /** The application's name, for its dead letters. It is also the `client.id`, unless the settings have one. */
   service?: string;
   /** How often a message is tried before it is a dead letter. Default: 5. */
   attempts?: number;

@@ -102,7 +102,8 @@ export class ErrorHandlingService {
     let letters: LibrdkafkaWriter | undefined;
     let reader: LibrdkafkaReader | undefined;
     try {
-      const { kafka, registry, log } = await this.#connection;
+      const { kafka: given, registry, log } = await this.#connection;
+      const kafka = { ...(rules.service && { "client.id": rules.service }), ...given };
       const codec = new Reading(new Codec(registry, undefined, logicalTypes, this.#stopped.signal), plain);
       letters = rules.enableDLQ ? new LibrdkafkaWriter(ofLetters(kafka), log) : undefined;
       reader = new LibrdkafkaReader(ofConsumer({ ...kafka, ...translated(consumer) }, groupId), log);

@@ -3,6 +3,7 @@
 import type { Kafka } from "kafkajs";
 
 import { readPem } from "./authorities";
+import { REFRESH, REFRESH_MS } from "./cutOffBroker";
 import { SettingsError } from "./errors";
 import { FIXED, refuseIgnored } from "./ignored";
 import { isKafka, settingsOf } from "./kafkajs";
@@ -33,6 +34,7 @@ const BROKERS = "localhost:9092";
 const REGISTRY = "http://localhost:8081";
 const VARIABLES = {
   "bootstrap.servers": "KAFKA_BOOTSTRAP_SERVERS",
+  "client.id": "KAFKA_CLIENT_ID",
   "security.protocol": "KAFKA_SECURITY_PROTOCOL",
   "sasl.mechanism": "KAFKA_SASL_MECHANISM",
   "sasl.username": "KAFKA_SASL_USERNAME",
@@ -52,6 +54,11 @@ const SECRET = /\.(password|secret|token)$/;
 const TIMEOUTS = { "socket.timeout.ms": 5000, "socket.connection.setup.timeout.ms": 5000 };
 /** On a slow network, the default of 50 MiB would time out again and again. */
 const FETCHES = { "fetch.max.bytes": 1024 * 1024 };
+/**
+ * Finds new leaders and partitions soon. The second setting is librdkafka's default, which would shrink to three
+ * intervals: a short outage outlasts those.
+ */
+const METADATA = { [REFRESH]: REFRESH_MS, "metadata.max.age.ms": 900_000 };
 const PRODUCER = {
   "enable.idempotence": true,
   acks: "all",
@@ -62,6 +69,7 @@ const PRODUCER = {
   "linger.ms": 5,
 };
 const CONSUMER = {
+  "check.crcs": true,
   "auto.offset.reset": "earliest",
   // What was processed since the last commit is processed again after a crash.
   "auto.commit.interval.ms": 1000,
@@ -148,7 +156,8 @@ export function ofConsumer(kafka: Settings, group: string): Settings {
   const classic = kafka["group.protocol"] === "consumer" ? {} : CLASSIC;
   // librdkafka refuses a fetch.max.bytes below message.max.bytes.
   const fetches = "message.max.bytes" in kafka ? {} : FETCHES;
-  return { ...CONSUMER, ...TIMEOUTS, ...fetches, ...classic, ...kafka, ...FIXED, "group.id": group };
+  const metadata = REFRESH in kafka ? {} : METADATA;
+  return { ...CONSUMER, ...TIMEOUTS, ...fetches, ...metadata, ...classic, ...kafka, ...FIXED, "group.id": group };
 }
 
 function addressed(given: Partial<RegistrySettings & RegistryAddress>): RegistrySettings {

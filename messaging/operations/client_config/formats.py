@@ -8,7 +8,7 @@ from typing import Any
 import yaml
 
 from messaging.conventions import client_addresses
-from messaging.conventions.client_timeouts import FETCH_BYTES, REQUEST, TIMEOUTS
+from messaging.conventions.client_timeouts import FETCH_BYTES, METADATA, REFRESH_MS, REQUEST, TIMEOUTS
 from messaging.errors import CommandError
 from messaging.security import client_files, oauth_settings
 from messaging.security.client_settings import CONNECTION
@@ -18,6 +18,9 @@ Setting = str | int | bool
 
 _MURMUR = {"partitioner": "murmur2_random"}
 """The partitioner of Java's clients. librdkafka's default differs."""
+_CHECKSUMS = {"check.crcs": True}
+_OWN = (*CONNECTION, "client.id")
+"""The settings that the platform's own clients read from the environment."""
 _AUDIENCE = "sasl.oauthbearer.audience"
 _ENDPOINT = "sasl.oauthbearer.token.endpoint.url"
 _KAFKAJS_MARGIN_MS = 1000
@@ -56,7 +59,7 @@ class ClientConfig:
     @property
     def kafka(self) -> dict[str, Setting]:
         """The connection settings; the platform's own clients choose all others themselves."""
-        return {name: self.settings[name] for name in CONNECTION if name in self.settings}
+        return {name: self.settings[name] for name in _OWN if name in self.settings}
 
     @property
     def family(self) -> dict[str, str]:
@@ -67,14 +70,13 @@ class ClientConfig:
     def consumer(self) -> dict[str, Setting]:
         """What a consumer needs beside the connection settings."""
         timeouts = {name: self.settings[name] for name in TIMEOUTS if name in self.settings}
-        return timeouts | {"fetch.max.bytes": FETCH_BYTES} if timeouts else {}
+        return _CHECKSUMS | (timeouts | {"fetch.max.bytes": FETCH_BYTES} if timeouts else {})
 
 
 def _variables(config: ClientConfig) -> dict[str, str]:
     registry = config.registry
     values = {
-        f"KAFKA_{name.replace('.', '_').upper()}": str(config.settings.get(name, "")).strip()
-        for name in CONNECTION
+        f"KAFKA_{name.replace('.', '_').upper()}": str(config.settings.get(name, "")).strip() for name in _OWN
     }
     values["SCHEMA_REGISTRY_URL"] = registry.url
     values["SCHEMA_REGISTRY_BASIC_AUTH_USER_INFO"] = registry.user_info
@@ -136,7 +138,7 @@ def _refuse_audience(config: ClientConfig, client: str) -> None:
 def _java(config: ClientConfig) -> str:
     _refuse_audience(config, "Kafka's Java client")
     registry = config.registry
-    lines = java({**config.settings, **config.consumer})
+    lines = java({**config.settings, **config.consumer, "metadata.max.age.ms": REFRESH_MS})
     extra = {"schema.registry.url": registry.url} if registry.url else {}
     if registry.is_like_brokers:
         extra |= {
@@ -157,7 +159,7 @@ def _java(config: ClientConfig) -> str:
 
 def _kcat(config: ClientConfig) -> str:
     _refuse_audience(config, "kcat")
-    settings = config.settings
+    settings = {**config.settings, **METADATA, **_CHECKSUMS}
     # kcat takes no newline in a value, so each certificate is a file of its own.
     texts = {name: str(value).strip() for name, value in settings.items() if name.endswith(".pem")}
     lines = {name: str(value) for name, value in settings.items() if name not in texts}
@@ -180,7 +182,7 @@ def _python(config: ClientConfig) -> str:
         f"kafka = {{\n{_entries(config.kafka)}}}",
         "# confluent-kafka:",
         f"producer = {{\n    **kafka,\n{_entries(more | config.family)}}}",
-        f"consumer = {{\n    **kafka,\n{_entries({**config.consumer, **config.family})}}}",
+        f"consumer = {{\n    **kafka,\n{_entries({**config.consumer, **METADATA, **config.family})}}}",
     ]
     if _AUDIENCE in settings:
         lines[2:] = ["# confluent-kafka alone cannot ask for an audience: it needs an oauth_cb"]
@@ -215,6 +217,8 @@ def _nodejs(config: ClientConfig) -> str:
         "brokers": str(settings["bootstrap.servers"]).split(","),
         "retry": {"initialRetryTime": 100, "retries": 8},
     }
+    if "client.id" in settings:
+        client["clientId"] = settings["client.id"]
     if REQUEST in settings:
         client["requestTimeout"] = int(settings[REQUEST]) + _KAFKAJS_MARGIN_MS
     names = {"ca": "ssl.ca.pem", "cert": "ssl.certificate.pem", "key": "ssl.key.pem"}
@@ -234,6 +238,7 @@ def _nodejs(config: ClientConfig) -> str:
     parts: dict[str, Any] = {
         "client": client,
         "producer": {"idempotent": is_durable, "maxInFlightRequests": in_flight},
+        "consumerOptions": {"metadataMaxAge": REFRESH_MS},
         "send": {"acks": -1 if is_durable else 1},
         "schemaRegistry": {"host": registry.url, **registry.bearer} | access,
         "librdkafka": config.kafka,

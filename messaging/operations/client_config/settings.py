@@ -15,6 +15,7 @@ from messaging.security.own_users import OPERATOR
 from messaging.stack import Stack
 from messaging.stack.connection import ClusterAccess
 from messaging.stack.existing import registry_trust
+from messaging.stack.project import mapping
 from messaging.workspace.stack_files import short_name
 
 _PRODUCER: Mapping[str, Mapping[str, Setting]] = {
@@ -39,6 +40,8 @@ def for_application(platform: ClusterAccess, stack: Stack | None, user: str) -> 
     if login and isinstance(login.account, TokenAccount):
         raise CommandError("this login has no settings to print: an application gets its tokens by code")
     settings: dict[str, Setting] = {"bootstrap.servers": platform.brokers}
+    if user:
+        settings["client.id"] = _service_of(stack, user)
     if stack is None:
         settings |= {**_PRODUCER["prod"], **(login.settings() if login else {})}
         return ClientConfig(settings=settings, registry=_named_registry(platform, settings))
@@ -67,6 +70,12 @@ def for_application(platform: ClusterAccess, stack: Stack | None, user: str) -> 
     group = max(names, key=lambda name: (f"{name}-*" in groups, name == user), default="")
     others = tuple(name for name in groups if name not in {group, f"{group}-*"})
     return ClientConfig(settings=settings, registry=registry, group=group, other_groups=others)
+
+
+def _service_of(stack: Stack | None, user: str) -> str:
+    """Returns the service whose rights a user has."""
+    users = mapping(stack.section("security").get("users")) if stack else {}
+    return str(mapping(users.get(user)).get("as") or user)
 
 
 def in_network(config: ClientConfig, platform: ClusterAccess, stack: Stack | None) -> ClientConfig:

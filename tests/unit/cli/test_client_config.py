@@ -97,7 +97,7 @@ def test_env_sets_the_login_of_each_security_profile(printed, profile):
 
     environment = variables(printed("--for", "env", "--user", "billing", login=login, **stack))
 
-    assert environment == BROKERS | wanted
+    assert environment == BROKERS | wanted | {"KAFKA_CLIENT_ID": "billing"}
 
 
 def test_nodejs_output_keeps_its_constants_and_includes_librdkafka_settings(printed):
@@ -191,6 +191,42 @@ def test_short_request_timeout_is_printed_only_for_idempotent_producers(printed,
     assert setting in durable.output
     assert "ssl." not in durable.output
     assert setting not in printed("--for", language, bootstrapServers=CLOSED_ADDRESS)
+
+
+@pytest.mark.parametrize(
+    ("language", "patterns"),
+    [
+        ("python", [r"refresh.interval.ms': 2000", r"'check.crcs': True", r"'client.id': 'billing'"]),
+        ("kcat", [r"refresh.interval.ms=2000", r"check.crcs=true", r"client.id=billing"]),
+        ("java", [r"metadata.max.age.ms=2000\n", r"check.crcs=true", r"client.id=billing"]),
+        ("nodejs", [r'"metadataMaxAge": 2000', r'"clientId": "billing"', r'"client.id": "billing"']),
+    ],
+)
+def test_other_clients_get_fresh_metadata_checksums_and_the_services_name(printed, language, patterns):
+    text = printed("--for", language, "--user", "billing", bootstrapServers=CLOSED_ADDRESS)
+
+    assert [pattern for pattern in patterns if not re.search(pattern, text)] == []
+
+
+def test_the_client_id_of_a_second_user_is_its_service_and_reaches_our_clients(printed, project, monkeypatch):
+    security = {"messaging:security": {"users": {"billing-2": {"as": "billing"}}}}
+    (project.folder / "Pulumi.dev.yaml").write_text(json.dumps({"config": security}))
+
+    text = printed("--for", "env", "--user", "billing-2", bootstrapServers=CLOSED_ADDRESS)
+
+    for name, value in variables(text).items():
+        monkeypatch.setenv(name, value)
+    assert settings.complete(None, None)[0]["client.id"] == "billing"
+    assert settings.complete({"client.id": "own"}, None)[0]["client.id"] == "own"
+
+
+def test_a_consumers_own_settings_for_metadata_and_checksums_win():
+    own = {"topic.metadata.refresh.interval.ms": 60_000, "check.crcs": False}
+
+    chosen = settings.consumer(own, "billing")
+
+    assert chosen.items() >= own.items()
+    assert "metadata.max.age.ms" not in chosen, "librdkafka derives it from the interval"
 
 
 def test_platforms_producer_defaults_to_a_short_timeout_only_if_idempotent():
