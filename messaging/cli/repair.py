@@ -7,9 +7,12 @@ import typer
 from messaging.cli import context, output
 from messaging.cli.consent import Consent, DryRun, Yes
 from messaging.errors import CommandError
+from messaging.kafka.findings import Severity
+from messaging.operations.health import reachability
 from messaging.operations.health.diagnosis import diagnose
-from messaging.operations.repair import plan, run
+from messaging.operations.repair import plan, replicas, run
 from messaging.operations.repair.holds import Holds
+from messaging.stack import Stack
 from messaging.stack.containers import unanswered
 from messaging.texts.text import short_list
 
@@ -20,6 +23,16 @@ WithoutSchemas = Annotated[
     bool,
     typer.Option("--without-schemas", help="Register no lost schema, so that a restore can keep the ids."),
 ]
+Replica = Annotated[
+    str | None,
+    typer.Option(
+        metavar="TOPIC-PARTITION",
+        help="Only read all replicas of this partition, and rebuild the damaged ones from a good one.",
+    ),
+]
+Broker = Annotated[
+    int | None, typer.Option(metavar="ID", help="With --replica: rebuild this broker's replica in any case.")
+]
 
 
 @app.command()
@@ -28,11 +41,30 @@ def repair(
     dry_run: DryRun = False,
     accept_loss: AcceptLoss = False,
     without_schemas: WithoutSchemas = False,
+    replica: Replica = None,
+    broker: Broker = None,
     yes: Yes = False,
 ) -> None:
-    """Fix what `health` finds: containers that are stopped, gone or hang, and changes made by hand."""
+    """Fix what `health` finds: stopped, gone or unreachable nodes, damaged files, and changes by hand."""
     consent = Consent(dry_run=dry_run, yes=yes)
+    if broker is not None and replica is None:
+        raise typer.BadParameter("name the partition, too: --replica TOPIC-PARTITION", param_hint="--broker")
     stack = context.stack(ctx)
+    if replica is None:
+        _repair_all(stack, consent, accept_loss=accept_loss, without_schemas=without_schemas)
+        return
+    with stack.containers() as containers:
+        steps = replicas.prepare(replica, broker, stack, containers, accept_loss=accept_loss)
+        for step in steps if consent.acts else ():
+            run.apply(step, stack, containers)
+    changes = list(plan.describe(*steps))
+    text = "\n".join(f"would {change}" if dry_run else change for change in changes)
+    consent.show_result(
+        text or f"nothing to repair: no replica of {replica} is damaged", steps=changes, findings=[]
+    )
+
+
+def _repair_all(stack: Stack, consent: Consent, *, accept_loss: bool, without_schemas: bool) -> None:
     with stack.containers(partly=True) as containers:
         with output.working("asking the platform"):
             # A run that was killed before its first broker has left nothing to diagnose.
@@ -57,7 +89,7 @@ def repair(
                     f"`messaging health --stack {stack.name}` says how to get them back"
                 )
     changes = list(plan.describe(*steps))
-    text = "\n".join(f"would {change}" if dry_run else change for change in changes)
+    text = "\n".join(f"would {change}" if consent.dry_run else change for change in changes)
     nothing = f"nothing to repair{' on the hosts that answer' if containers.silent else ''}"
     findings = diagnosis.findings if diagnosis else ()
     if findings and not steps:
@@ -77,3 +109,6 @@ def repair(
             f"{'; '.join(unanswered(containers.silent))}. If that machine is lost, set up another one with "
             "the same address, SSH access and Docker, and run the repair again"
         )
+    for finding in findings if not steps else ():
+        if finding.kind in reachability.UNREACHED and finding.status is Severity.CRITICAL:
+            raise CommandError(f"{finding.subject} was not taken out. {finding.advice}")

@@ -6,7 +6,7 @@ its own state does not matter.
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from messaging.conventions.naming import CANARY_TOPIC
 from messaging.texts.text import short_list
@@ -35,6 +35,13 @@ class Partition:
     in_sync: tuple[int, ...]
     min_in_sync: int
     """The topic's min.insync.replicas, which may exceed its replicas: Kafka then requires all of them."""
+    epoch: int = field(default=0, compare=False)
+    """Grows with each change of the leader."""
+
+    @property
+    def key(self) -> tuple[str, int]:
+        """The topic and the number."""
+        return self.topic, self.number
 
     @property
     def name(self) -> str:
@@ -75,6 +82,8 @@ class Quorum:
     """:data:`NO_LEADER` during an election."""
     voters: Mapping[int, int]
     """By id: when each voter last caught up with the leader, in ms by the leader's clock; -1 for never."""
+    epoch: int = field(default=0, compare=False)
+    """Grows with each election."""
 
     @property
     def behind(self) -> list[int]:

@@ -5,7 +5,7 @@ own client would choose a node by itself, perhaps the one that is down.
 """
 
 import struct
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from types import SimpleNamespace
@@ -89,6 +89,7 @@ def read_view(address: Address, *, cluster_id: str = "") -> View:
             replicas=tuple(partition.replica_nodes),
             in_sync=tuple(partition.isr_nodes),
             min_in_sync=int(values[MIN_IN_SYNC]),
+            epoch=partition.leader_epoch,
         )
         for name, values in least.items()
         for partition in topics[name]
@@ -111,7 +112,9 @@ def quorum(address: Address) -> Quorum:
     partition = answer.topics[0].partitions[0]
     _raise(address, "has no answer about the quorum yet", partition)
     voters = {voter.replica_id: voter.last_caught_up_timestamp for voter in partition.current_voters}
-    return Quorum(leader_id=partition.leader_id, voters=dict(sorted(voters.items())))
+    return Quorum(
+        leader_id=partition.leader_id, voters=dict(sorted(voters.items())), epoch=partition.leader_epoch
+    )
 
 
 def check_cluster_id(address: Address, cluster_id: str, *, timeout: float = ANSWER_SECONDS) -> None:
@@ -314,19 +317,31 @@ def eligible(address: Address, topics: Iterable[str]) -> dict[tuple[str, int], t
 
     These are the replicas that have every message; if Kafka knows of none, the last leader.
     """
-    eligible: dict[tuple[str, int], tuple[int, ...]] = {}
+    return {
+        key: tuple(partition.eligible_leader_replicas or partition.last_known_elr or ())
+        for key, partition in _described(address, topics)
+    }
+
+
+def complete_replicas(address: Address, topics: Iterable[str]) -> dict[tuple[str, int], tuple[int, ...]]:
+    """Returns the brokers with every acknowledged message: those in sync, and the eligible leaders."""
+    return {
+        key: (*partition.isr_nodes, *(partition.eligible_leader_replicas or ()))
+        for key, partition in _described(address, topics)
+    }
+
+
+def _described(address: Address, topics: Iterable[str]) -> Iterator[tuple[tuple[str, int], Any]]:
     query = [(name,) for name in sorted(topics)]
     cursor = None
     while query:
         answer = call(address, "DescribeTopicPartitions", topics=query, cursor=cursor, version=0)
         for topic in answer.topics:
             for partition in topic.partitions:
-                brokers = partition.eligible_leader_replicas or partition.last_known_elr or ()
-                eligible[topic.name, partition.partition_index] = tuple(brokers)
+                yield (topic.name, partition.partition_index), partition
         if answer.next_cursor is None:
             break
         cursor = (answer.next_cursor.topic_name, answer.next_cursor.partition_index)
-    return eligible
 
 
 def create(address: Address, topics: Iterable[str], config: Mapping[str, str]) -> None:

@@ -57,11 +57,22 @@ def newest(
         for name, fact in facts.items()
         if isinstance(fact.quorum, Quorum) and fact.quorum.leader_id != NO_LEADER
     }
-    quorum = max(led.values(), key=lambda quorum: max(quorum.voters.values(), default=0), default=None)
+    quorum = max(
+        led.values(), key=lambda quorum: (quorum.epoch, max(quorum.voters.values(), default=0)), default=None
+    )
     leader = next((node.name for node in nodes if quorum and node.id == quorum.leader_id), "")
     views = {name: fact.view for name, fact in facts.items() if isinstance(fact.view, View)}
-    best = min(views, key=lambda name: (name not in led, name != leader), default="")
+    outdated = outdated_partitions(views)
+    best = min(views, key=lambda name: (outdated[name], name not in led, name != leader), default="")
     return views.get(best), quorum
+
+
+def outdated_partitions(views: Mapping[str, View]) -> dict[str, int]:
+    """Counts for each view the partitions of which another one knows a later leader."""
+    latest: dict[tuple[str, int], int] = {}
+    for view in views.values():
+        latest |= {part.key: max(part.epoch, latest.get(part.key, part.epoch)) for part in view.partitions}
+    return {name: sum(part.epoch < latest[part.key] for part in views[name].partitions) for name in views}
 
 
 def judge_container(name: str, container: NodeContainer, repair: str) -> Finding | None:
@@ -71,6 +82,13 @@ def judge_container(name: str, container: NodeContainer, repair: str) -> Finding
         return finding(kind="gone", cause=f"{name} is missing")
     if container.state == "paused":
         return finding(kind="paused", cause=f"{name} is paused")
+    if container.lacking_room:
+        advice = (
+            "Free space on the disk of its volume, or enlarge that disk, and Kafka starts by itself; "
+            "delete no file of Kafka's: see docs/runbooks.md#a-disk-is-full"
+        )
+        cause = f"{name} is out of disk space: {container.lacking_room}"
+        return finding(kind="out-of-disk", cause=cause, advice=advice)
     if container.is_out_of_disk:
         advice = "Free space on the disk of its volume first, or enlarge that disk; delete no file of Kafka's"
         return finding(kind="out-of-disk", cause=f"{name} is out of disk space", advice=advice)

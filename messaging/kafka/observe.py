@@ -3,7 +3,7 @@
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, as_completed, wait
 from contextlib import suppress
 from dataclasses import replace
 from typing import Any
@@ -13,11 +13,13 @@ from messaging.engine.data_folders import missing_folder
 from messaging.engine.docker_engine import DockerEngineError, address_of, connected
 from messaging.kafka import cluster
 from messaging.kafka.cluster import View
+from messaging.kafka.node_findings import outdated_partitions
 from messaging.kafka.protocol import Address, NodeError, NotListeningError, SlowError
 from messaging.kafka.roll import MISSING, NodeContainer, NodeFacts
 from messaging.security.credentials import Login
 
 _NANO = 10**9
+_STRAGGLER_SECONDS = 0.5
 _NO_LISTENER = "it has no listener for clients"
 _ADVERTISED = re.compile(r"(EXTERNAL|CLIENT|OPERATOR)://([^:,]+):(\d+)")
 
@@ -59,6 +61,33 @@ def _ask(candidates: Sequence[Address], cluster_id: str) -> NodeFacts:
     is_closed = any(isinstance(error, NotListeningError) for error in errors)
     is_slow = any(isinstance(error, SlowError) for error in errors)
     return NodeFacts(container=None, view=reason, quorum=reason, is_closed=is_closed, is_slow=is_slow)
+
+
+def newest_view(addresses: Mapping[str, Address]) -> tuple[Address, View]:
+    """Returns the first broker with the most recent view, and that view; raises a NodeError without one.
+
+    A broker that is cut off from its peers still answers, with what it knew before. So most must answer.
+    """
+    pool = ThreadPoolExecutor(len(addresses) + 1)
+    asked = {name: pool.submit(cluster.read_view, address) for name, address in addresses.items()}
+    pool.shutdown(wait=False)
+    answered = 0
+    for question in as_completed(asked.values()):
+        answered += question.exception() is None
+        if 2 * answered > len(asked):
+            wait(asked.values(), _STRAGGLER_SECONDS)
+            break
+    views = {}
+    errors = []
+    for name in (name for name in asked if asked[name].done()):
+        try:
+            views[name] = asked[name].result()
+        except NodeError as error:
+            errors.append(str(error))
+    if not views:
+        raise NodeError("; ".join(errors))
+    best = min(views, key=outdated_partitions(views).__getitem__)
+    return addresses[best], views[best]
 
 
 def candidate_addresses(

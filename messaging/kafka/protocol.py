@@ -68,6 +68,8 @@ class Address:
     port: int
     login: Credentials | Login | None = field(default=None, compare=False)
     """For a listener with TLS or a login; None for a plain one."""
+    patience: float = field(default=0, compare=False, repr=False)
+    """The least seconds to wait for each answer from there."""
 
     def __str__(self) -> str:
         return f"{self.host}:{self.port}"
@@ -147,6 +149,7 @@ class NodeConnection:
     def __init__(self, address: Address, timeout: float = ANSWER_SECONDS) -> None:
         """Connects, or raises a :class:`NodeError`."""
         self._address = address
+        timeout = max(timeout, address.patience)
         self._throttled_until = 0.0
         self._is_connected = False
         self._offered: versions.Offered | None = None

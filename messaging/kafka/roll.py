@@ -69,6 +69,8 @@ class NodeContainer:
     exceeded_memory: int = 0
     """Its memory limit in MiB if it was killed for exceeding it; otherwise 0."""
     is_out_of_disk: bool = False
+    lacking_room: str = ""
+    """What its disk lacks, while Kafka waits for room in the running container."""
     missing_folder: str = ""
     """Its data folder, if its last start failed for lack of it."""
     settings: Mapping[str, str] = field(default_factory=dict, compare=False, repr=False)

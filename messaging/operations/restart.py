@@ -1,7 +1,7 @@
 """Restarts Kafka's nodes one after another without a change, by the rules of an update's gates."""
 
 import logging
-from collections.abc import Collection, Iterator
+from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager, suppress
 from http import HTTPStatus
 
@@ -25,8 +25,15 @@ _TURN_SECONDS = 2 * GRACE_SECONDS
 class RollingRestart:
     """The restart of some nodes, or of all."""
 
-    def __init__(self, stack: Stack, containers: StackContainers, names: Collection[str]) -> None:
+    def __init__(
+        self,
+        stack: Stack,
+        containers: StackContainers,
+        names: Collection[str],
+        while_stopped: Callable[[], None] | None = None,
+    ) -> None:
         """Raises a CommandError if an update runs, or if a node is unknown or stopped."""
+        self._while_stopped = while_stopped
         state = stack.read_unlocked()
         containers.confirm(state)
         self._stack = stack
@@ -67,7 +74,7 @@ class RollingRestart:
     def _try_restart(self, name: str) -> bool:
         refusal = f"{name} was not restarted: that would interrupt clients now"
         self._watcher.wait([name], maintenance.may_replace, f"waiting to restart {name}", refusal)
-        with _turn(self._containers) as is_ours:
+        with turn(self._containers) as is_ours:
             if not is_ours:
                 return False
             # An update or another restart may have waited for the same moment.
@@ -76,8 +83,14 @@ class RollingRestart:
             if not verdict.passes:
                 return False
             log.info("restarting %s", ": ".join((name, *verdict.reasons)))
-            # One request, so that Docker starts the node again even if this command is killed.
-            self._containers.engine(name).client.restart(name, timeout=GRACE_SECONDS)
+            client = self._containers.engine(name).client
+            if self._while_stopped:
+                client.stop(name, GRACE_SECONDS)
+                self._while_stopped()
+                client.start(name)
+            else:
+                # One request, so that Docker starts the node again even if this command is killed.
+                client.restart(name, timeout=GRACE_SECONDS)
         return True
 
     def _wait_until_back(self, name: str) -> None:
@@ -115,7 +128,7 @@ def _ready_timeout(stack: Stack) -> float:
 
 
 @contextmanager
-def _turn(containers: StackContainers) -> Iterator[bool]:
+def turn(containers: StackContainers) -> Iterator[bool]:
     """Yields whether this is the only command that may stop a node now.
 
     The lock is the name of a container that only sleeps. Operators on all machines see it, and it expires.

@@ -8,7 +8,7 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from time import sleep
 from typing import Any
 
@@ -17,10 +17,10 @@ from messaging.conventions.service_table import SERVICES, Stage
 from messaging.engine import data_folders
 from messaging.engine.docker_engine import health
 from messaging.errors import CommandError
-from messaging.kafka import cluster, observe
+from messaging.kafka import observe
 from messaging.kafka.cluster import View
 from messaging.kafka.node_findings import MOUNT_ADVICE, not_started
-from messaging.kafka.protocol import Address, NodeError, first_answer
+from messaging.kafka.protocol import Address, NodeError
 from messaging.kafka.roll import MISSING, NodeContainer, NodeFacts
 from messaging.stack import state as states
 from messaging.stack import stop_order
@@ -83,8 +83,16 @@ class KafkaNodes:
         return self.look()[0]
 
     def look(self) -> tuple[Address, View]:
-        """Returns a broker that answers, and its view of the cluster; or raises a NodeError."""
-        return first_answer(self.addresses.values(), lambda address: (address, cluster.read_view(address)))
+        """Returns a broker with the most recent view of the cluster, and that view; or raises a NodeError."""
+        return observe.newest_view(self.addresses)
+
+    def patient(self, seconds: float) -> "KafkaNodes":
+        """Returns these nodes with addresses at which each answer may take so long."""
+        containers = {
+            name: replace(node, advertised=node.advertised and replace(node.advertised, patience=seconds))
+            for name, node in self.containers.items()
+        }
+        return replace(self, containers=containers)
 
     def leads(self) -> dict[str, int]:
         """Counts the partitions that each broker leads."""

@@ -68,6 +68,9 @@ class FakeDocker:
     def exec_create(self, name, command):
         raise APIError("this engine runs no commands")
 
+    def create_host_config(self, **_):
+        raise APIError("this engine runs no commands")
+
     def logs(self, name, **_):
         return b""
 

@@ -6,8 +6,10 @@ from typing import Any, NamedTuple
 
 from messaging.admin.acls import Acl
 from messaging.kafka.cluster import Features
+from messaging.kafka.data_folder import DataFolder
 from messaging.kafka.findings import command
 from messaging.kafka.roll import NodeFacts
+from messaging.kafka.routes import Route
 from messaging.operations.health.hosts import InspectedContainer
 from messaging.operations.health.questions import NoAnswer
 from messaging.stack.declared import NOTHING, Declared
@@ -66,6 +68,14 @@ class Answers:
     facts: Mapping[str, NodeFacts] = field(default_factory=dict)
     is_late: bool = False
     """Whether the time ran out before any broker had answered or failed."""
+    routes: Mapping[Route, bool] = field(default_factory=dict)
+    """Whether each route to a broker's listener is open, as far as it was tried."""
+    eligible: Mapping[tuple[str, int], Sequence[int]] = field(default_factory=dict)
+    """The brokers with all acknowledged messages, for topics that are below their minimum somewhere."""
+    folders: Mapping[str, DataFolder] = field(default_factory=dict)
+    """The data folders that could be read, by node."""
+    damaged_batches: Mapping[tuple[str, int], tuple[int, range]] = field(default_factory=dict)
+    """By partition: the broker and the offsets of a damaged batch that a group has to read next."""
     features: Sequence[Features] = ()
     released: Mapping[str, int] = field(default_factory=dict)
     """The feature levels of the brokers' release."""
@@ -102,6 +112,11 @@ class Answers:
     """Maps each unanswered question to the reason."""
     seconds: float = 0
     """How long the questions were given."""
+
+    @property
+    def demoted(self) -> set[str]:
+        """The brokers whose partitions a repair has given to other leaders."""
+        return {name for name, folder in self.folders.items() if folder.is_demoted}
 
     def command(self, words: str) -> str:
         """Returns a command of `messaging` for this platform."""

@@ -57,9 +57,19 @@ def levels(stack: Stack, declared: Declared, names: Iterable[str]) -> dict[str, 
         return {name: client.compatibility(name) for name in names} if client else {}
 
 
-def lag(connect: Callable[[], ClusterConnection]) -> dict[str, int]:
+def consumer_groups(connect: Callable[[], ClusterConnection]) -> Sequence[groups.GroupLag]:
+    """Returns the consumer groups with their offsets."""
+    return groups.list_groups(connect().cluster, deadline(), most=10_000).rows
+
+
+def lagging(rows: Iterable[groups.GroupLag]) -> list[groups.PartitionLag]:
+    """Returns the positions at which consumers have more to read, the largest lag first."""
+    read = (part for row in rows if not row.group.id.startswith(_PROGRESS_GROUPS) for part in row.partitions)
+    return sorted((part for part in read if part.lag), key=lambda part: -(part.lag or 0))
+
+
+def lag(rows: Iterable[groups.GroupLag]) -> dict[str, int]:
     """Returns the consumer groups with the most lag."""
-    rows = groups.list_groups(connect().cluster, deadline(), most=10_000).rows
     lags = {row.group.id: row.lag for row in rows if row.lag and not row.internal}
     names = sorted(
         (name for name in lags if not name.startswith(_PROGRESS_GROUPS)), key=lambda name: -lags[name]

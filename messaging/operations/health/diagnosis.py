@@ -10,7 +10,17 @@ from messaging.kafka.availability import Quorum
 from messaging.kafka.cluster import METADATA_VERSION, View
 from messaging.kafka.findings import Finding, Severity, worst
 from messaging.kafka.node_findings import judge_nodes, newest
-from messaging.operations.health import access, by_hand, cluster, old_site, secrets_copy, services
+from messaging.operations.health import (
+    access,
+    by_hand,
+    clocks,
+    cluster,
+    old_site,
+    reachability,
+    secrets_copy,
+    services,
+    stored_data,
+)
 from messaging.operations.health.answers import Answers
 from messaging.operations.health.questions import NoAnswer
 from messaging.operations.health.service_checks import check_of, judge_services
@@ -149,11 +159,16 @@ def diagnose(
     return judge(Survey(stack, connect or stack.connect, seconds).answers())
 
 
+def diagnose_nodes(stack: Stack) -> Diagnosis:
+    """Returns the part of the diagnosis that is about the nodes of a stack's own cluster."""
+    return judge(Survey(stack, stack.connect, PATIENT_SECONDS).of_nodes())
+
+
 def judge(answers: Answers) -> Diagnosis:
     """Turns answers into findings. Pure."""
     view, quorum = newest(answers.nodes, answers.facts)
     return Diagnosis(
-        findings=tuple(_in_recovery(answers, _findings(answers, view, quorum))),
+        findings=tuple(_in_recovery(answers, clocks.without_effects(_findings(answers, view, quorum)))),
         answers=answers,
         view=view,
         quorum=quorum,
@@ -195,14 +210,19 @@ def _findings(answers: Answers, view: View | None, quorum: Quorum | None) -> lis
             )
         ]
     nodes = answers.nodes if answers.is_own else ()
-    causes = [
-        *services.judge_hosts(answers),
-        *judge_nodes(nodes, answers.facts, stack=answers.stack, platform=answers.platform),
-        *services.judge_containers(answers, view),
-    ]
-    at_fault = {finding.subject for finding in causes}
+    of_nodes = judge_nodes(nodes, answers.facts, stack=answers.stack, platform=answers.platform)
+    of_hosts = [*services.judge_hosts(answers)]
+    of_containers = [*services.judge_containers(answers, view)]
+    at_fault = {finding.subject for finding in (*of_hosts, *of_nodes, *of_containers)}
+    if answers.is_own:
+        of_nodes = stored_data.judge(
+            answers, view, quorum, reachability.judge(answers, view, quorum, of_nodes)
+        )
     return [
-        *causes,
+        *of_hosts,
+        *clocks.judge(answers),
+        *of_nodes,
+        *of_containers,
         *by_hand.judge_settings(answers, answers.facts.keys() - at_fault),
         *by_hand.judge_levels(answers),
         *cluster.judge_cluster(answers, view, quorum),

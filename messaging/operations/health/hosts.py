@@ -1,6 +1,7 @@
 """Asks a Docker host about a stack's containers."""
 
 import re
+import time
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -10,22 +11,28 @@ from typing import Any
 import docker
 
 from messaging.conventions import naming
+from messaging.engine.node_files import DATA_FOLDER
 from messaging.kafka import observe
 from messaging.kafka.roll import NodeContainer, Probe
 from messaging.stack import engines
 from messaging.stack.containers import KAFKA_ROLES
 
-DATA_FOLDER = "/var/lib/kafka/data"
 _LEAST_PROBE_SECONDS = 3
 _PROBE_SHARE = 0.25
 """A process hangs if it does not answer within this share of the diagnosis's timeout."""
 _PROBED = (*KAFKA_ROLES, naming.SCHEMA_REGISTRY, naming.LOAD_BALANCER)
-_TIMED_OUT = 124
+TIMED_OUT = 124
 _FULL_BYTES = 1024 * 1024
 _ROOM_BYTES = 100 * 1024 * 1024
 """The free space that a node needs: at its start it deletes some files, and needs that space again."""
 _NO_SPACE = b"No space left on device"
 _LOG_TAIL_SECONDS = 30
+_WAITS_FILE = "/dev/shm/waits-for-disk"  # noqa: S108 - in the node's container
+_AROUND_CHECK = (
+    f'date "+clock %s.%N"; df -Pk {DATA_FOLDER}; '
+    f'[ ! -s {_WAITS_FILE} ] || echo "waits $(cat {_WAITS_FILE})"; '
+    '"$@"; code=$?; echo; date "+clock %s.%N"; exit $code'
+)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -43,6 +50,8 @@ class InspectedContainer:
     """Free and total bytes of the disk of a Kafka node's data."""
     ended_at: float = 0
     """When its process last ended, in seconds since 1970 by its host's clock."""
+    clock: tuple[float, float] | None = None
+    """The least and the most seconds by which a Kafka node's clock is ahead of this machine's."""
 
 
 def containers(
@@ -85,7 +94,7 @@ def examine(seen: InspectedContainer, address: str, timeout: float) -> Inspected
     with engines.client_of(address) as client:
         if seen.container.state == "running":
             with suppress(docker.errors.APIError):  # it has just ended
-                seen = _probed(client, seen, max(_LEAST_PROBE_SECONDS, round(timeout * _PROBE_SHARE)))
+                seen = _probed(client, seen, probe_seconds(timeout))
         if seen.role in KAFKA_ROLES:
             with suppress(docker.errors.APIError):  # it has just been removed
                 container = replace(seen.container, is_out_of_disk=_is_out_of_disk(client, seen))
@@ -93,17 +102,27 @@ def examine(seen: InspectedContainer, address: str, timeout: float) -> Inspected
     return seen
 
 
+def probe_seconds(timeout: float) -> int:
+    """Returns how long a process or a port may take to answer, in a diagnosis with this timeout."""
+    return max(_LEAST_PROBE_SECONDS, round(timeout * _PROBE_SHARE))
+
+
 def _probed(client: docker.APIClient, inspected: InspectedContainer, seconds: int) -> InspectedContainer:
     """Runs the health check now: Docker calls a container unhealthy only after a minute of failed checks."""
     command = ["timeout", str(seconds), *(inspected.check or ["true"])]
     if inspected.role in KAFKA_ROLES:
-        command = ["sh", "-c", f'df -Pk {DATA_FOLDER}; exec "$@"', "-", *command]
+        command = ["sh", "-c", _AROUND_CHECK, "-", *command]
+    before = time.time()
     code, text = run(client, inspected.name, command)
+    after = time.time()
+    times = [float(shown) for shown in re.findall(r"(?m)^clock (\d+\.\d+)$", text)]
+    waits = re.search(r"(?m)^waits (.+)", text)
     sizes = re.search(r"(\d+) +\d+ +(\d+) +\d+%", text)
-    probe = {0: Probe.ANSWERS, _TIMED_OUT: Probe.HANGS}.get(code, Probe.FAILS) if inspected.check else None
+    probe = {0: Probe.ANSWERS, TIMED_OUT: Probe.HANGS}.get(code, Probe.FAILS) if inspected.check else None
     return replace(
         inspected,
-        container=replace(inspected.container, probe=probe),
+        container=replace(inspected.container, probe=probe, lacking_room=waits[1] if waits else ""),
+        clock=(times[-1] - after, times[0] - before) if times else None,
         disk=(int(sizes[2]) * 1024, int(sizes[1]) * 1024) if sizes else None,
     )
 
@@ -111,6 +130,8 @@ def _probed(client: docker.APIClient, inspected: InspectedContainer, seconds: in
 def _is_out_of_disk(client: docker.APIClient, inspected: InspectedContainer) -> bool:
     """Whether a node's disk is full, or was full when the node exited and has too little room still."""
     container = inspected.container
+    if container.lacking_room:
+        return True
     free = inspected.disk[0] if inspected.disk else None
     if free is not None and not _FULL_BYTES <= free < _ROOM_BYTES:
         return free < _FULL_BYTES

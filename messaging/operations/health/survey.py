@@ -13,17 +13,16 @@ from messaging.kafka import cluster, observe, protocol
 from messaging.kafka.node_findings import newest
 from messaging.kafka.protocol import Address, NotListeningError, SlowError
 from messaging.kafka.roll import MISSING, NodeContainer, NodeFacts
-from messaging.operations.health import access, checks, hosts, old_site, secrets_copy
+from messaging.operations.health import access, checks, hosts, inside, old_site, release_levels, secrets_copy
 from messaging.operations.health.answers import Answers, ServiceAnswer, SurveyedNode
 from messaging.operations.health.hosts import InspectedContainer
 from messaging.operations.health.questions import DiagnosisDeadline, NoAnswer, Question
 from messaging.operations.health.service_checks import check_of
-from messaging.operations.upgrade import released_levels
 from messaging.security.credentials import Login
 from messaging.stack import Stack, engines, platforms
 from messaging.stack import state as states
 from messaging.stack.connection import ClusterConnection
-from messaging.stack.containers import KAFKA_ROLES, StackContainers
+from messaging.stack.containers import KAFKA_ROLES
 from messaging.stack.recovery import Recovery
 from messaging.stack.state import StackState
 from messaging.stack.state_file import operator_url
@@ -38,12 +37,6 @@ _HOSTS_SHARE = 0.35
 _ELECTION_SECONDS = 12.0
 """How long brokers are asked again for the active controller. After it fails, they need about 10 s."""
 _LEVEL_READERS = 4
-_ONCE = (
-    "f=/tmp/messaging-release; [ -s $f ] || "
-    '{ mkdir $f.$(($(date +%s) / 300)) && "$@" >$f.$$ && mv $f.$$ $f; }; cat $f'
-)
-"""Keeps a tool's answer in the container, whose image never changes. The tool is a JVM that shares the
-broker's memory and outlives the deadline on a busy host, so it starts at most once in 5 minutes."""
 _NO_LISTENER = "it has no listener for clients"
 
 
@@ -78,7 +71,7 @@ class Survey:
             has_outdated_secrets=state.there and secrets_copy.is_outdated(stack),
             seconds=self._deadline.seconds,
         )
-        lag = self._ask(checks.lag, self._connect)
+        lag = self._ask(checks.consumer_groups, self._connect)
         returned = self._ask(old_site.ask, stack, lag.answer) if state.there else None
         restores = self._ask(self._after_lag, checks.partly_restored, lag)
         blocked = self._ask(self._after_lag, checks.blocked, lag)
@@ -92,7 +85,11 @@ class Survey:
         # If a broker does not answer, the groups would arrive late: do not wait for them.
         all_brokers_answer = all(answers.facts[node.name].answers for node in answers.nodes if node.broker)
         share = 1.0 if all_brokers_answer else 0.0
-        if all_brokers_answer and not isinstance(lag.answer(), NoAnswer):
+        groups = lag.answer(share)
+        if not isinstance(groups, NoAnswer) and answers.is_own:
+            damaged = inside.damaged_batches(self._deadline, answers, checks.lagging(groups))
+            answers = replace(answers, damaged_batches=damaged)
+        if all_brokers_answer and not isinstance(groups, NoAnswer):
             answers = replace(
                 answers,
                 missing_acls=self._known("the ACLs", acls, []),
@@ -101,7 +98,7 @@ class Survey:
         return replace(
             answers,
             managed_prefixes=access.managed_prefixes(resources),
-            lag=lag.answer(share),
+            lag=groups if isinstance(groups, NoAnswer) else checks.lag(groups),
             partly_restored=restores.answer_or((), share),
             blocked=blocked.answer_or((), share),
             old_site=returned.answer(share) if returned else None,
@@ -109,8 +106,16 @@ class Survey:
             is_late=self._is_late,
         )
 
+    def of_nodes(self) -> Answers:
+        """Asks only Kafka's nodes and their hosts, which answer at once even while clients stand still."""
+        protocol.import_library()
+        state = states.of(self._stack.resources)
+        answers = Answers(stack=self._stack.name, declared=state.declared, seconds=self._deadline.seconds)
+        is_shared = len(platforms.names(self._stack.all_resources)) > 1
+        return self._own_cluster(replace(answers, platform=self._stack.component if is_shared else ""), state)
+
     def _after_lag(
-        self, check: Callable[[Callable[[], ClusterConnection]], list[Any]], lag: Question[dict[str, int]]
+        self, check: Callable[[Callable[[], ClusterConnection]], list[Any]], lag: Question[Any]
     ) -> list[Any]:
         """Asks after the lag, which has fetched the login and shown that the group coordinators answer."""
         return [] if isinstance(lag.answer(), NoAnswer) else check(self._connect)
@@ -196,14 +201,18 @@ class Survey:
         early = _by_name(
             [inspected for listed in lists.values() for inspected in listed.answer_or((), share)]
         )
-        addresses = _addresses(early, state)
+        patience = hosts.probe_seconds(self._deadline.seconds)
+        addresses = {name: replace(at, patience=patience) for name, at in _addresses(early, state).items()}
         nodes = _nodes(early, state)
+        within = inside.InsideSurvey(self._deadline, early, places)
         brokers = {node.name: (node.id, addresses[node.name]) for node in nodes if node.name in addresses}
         details = {name: self._ask(_settings_and_features, *broker) for name, broker in brokers.items()}
         moves = {name: self._ask(cluster.reassignments, address) for name, address in addresses.items()}
         resources = access.in_cluster(stack.all_resources, stack.resources) if state.there else ()
         logins = {name: self._ask(access.missing_logins, addresses[name], resources) for name in brokers}
-        facts = self._after_election(nodes, self._facts(nodes, addresses))
+        facts = self._facts(nodes, addresses)
+        led = [name for name in brokers if not isinstance(facts[name].quorum, str) and facts[name].answers]
+        facts = self._after_election(nodes, facts, lambda: within.with_quorum(nodes, declared.voters, facts))
         serving = [name for name in brokers if facts[name].answers]
         known = {
             name: answer
@@ -214,7 +223,7 @@ class Survey:
         # This starts a tool in a broker's container, so it is skipped if the cluster is in trouble.
         is_whole = len(known) == len(brokers) and known.keys() <= early.keys()
         place = {name: places[inspected.host] for name, inspected in early.items()}
-        release = self._ask(_released, stack, place, features if is_whole else {})
+        release = self._ask(release_levels.ask, stack, place, features if is_whole else {})
 
         silent = {host: why for host in lists if isinstance(why := lists[host].answer(), NoAnswer)}
         if len(silent) == len(lists) and all(why.error for why in silent.values()):
@@ -233,12 +242,12 @@ class Survey:
             )
         if isinstance(released := release.answer(), NoAnswer):
             log.info("an unfinished upgrade may go unnoticed: %s", released.reason)
-        led = [name for name in serving if not isinstance(facts[name].quorum, str)]
         moving = self._known("the partition reassignments", moves[led[0]], {}) if led else {}
         return replace(
             answers,
             hosts={host: _why_silent(places[host], silent.get(host)) for host in places},
             containers=containers,
+            **within.answers(nodes, facts, self._unknown),
             nodes=nodes,
             facts={
                 name: replace(fact, container=containers[name].container if name in containers else None)
@@ -289,13 +298,18 @@ class Survey:
         }
 
     def _after_election(
-        self, nodes: Sequence[SurveyedNode], facts: dict[str, NodeFacts]
+        self,
+        nodes: Sequence[SurveyedNode],
+        facts: dict[str, NodeFacts],
+        by_metrics: Callable[[], dict[str, NodeFacts]],
     ) -> dict[str, NodeFacts]:
         """Asks again while no broker knows an active controller, so that an election is not an outage."""
         serving = {name: fact.address for name, fact in facts.items() if fact.answers and fact.address}
 
         def ask() -> dict[str, NodeFacts]:
             quorums = {name: self._ask(cluster.quorum, address) for name, address in serving.items()}
+            if is_led(measured := by_metrics()):
+                return measured
             return facts | {name: replace(facts[name], quorum=_or_reason(quorums[name])) for name in serving}
 
         def is_led(known: Mapping[str, NodeFacts]) -> bool:
@@ -377,15 +391,3 @@ def _settings_and_features(
         address, cluster.BROKER, [cluster.WHOLE_CLUSTER], dynamic=True
     ).values()
     return defaults, cluster.own_settings(address, broker), cluster.features(address)
-
-
-def _released(
-    stack: Stack, places: Mapping[str, str], features: Mapping[str, cluster.Features]
-) -> dict[str, int]:
-    def run(name: str, command: Sequence[str], variables: Mapping[str, str]) -> str:
-        with engines.client_of(places[name]) as client:
-            return StackContainers([engines.DockerEngine(client=client)], stack.owner).run(
-                name, ["bash", "-c", _ONCE, "-", *command], variables
-            )
-
-    return released_levels(run, features)

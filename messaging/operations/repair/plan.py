@@ -6,13 +6,13 @@ from dataclasses import dataclass, replace
 from messaging.conventions.naming import BROKER, CONTROLLER, SCHEMA_REGISTRY, SCHEMAS_TOPIC, data_volume
 from messaging.errors import CommandError
 from messaging.kafka.findings import Finding, ManualChange
-from messaging.operations.health import access
+from messaging.operations.health import access, reachability, stored_data
 from messaging.operations.health.diagnosis import Diagnosis
 from messaging.operations.repair.loss import Loss, explain, summary
 from messaging.stack.state import DockerObject, StackState
-from messaging.texts.text import counted
+from messaging.texts.text import counted, short_list
 
-RESTARTED = frozenset({"hangs", "cut-off", "fenced"})
+RESTARTED = frozenset({"hangs", "cut-off", "fenced", reachability.CANNOT_FOLLOW})
 """The kinds of findings that a restart cures."""
 
 
@@ -57,6 +57,46 @@ class Restart(RepairStep):
 
     name: str
     kind: str
+
+
+@dataclass(frozen=True)
+class TakeOut(RepairStep):
+    """Lets other brokers lead in place of one that cannot be reached, if that is still needed and safe."""
+
+    name: str
+    kind: str
+
+
+@dataclass(frozen=True)
+class GiveBack(RepairStep):
+    """Lets a broker that was taken out lead its partitions again."""
+
+    name: str
+
+
+@dataclass(frozen=True)
+class MendFiles(RepairStep):
+    """Stops a node, replaces its damaged checkpoint and index files, and starts it."""
+
+    name: str
+    paths: Sequence[str]
+    is_serving: bool
+
+
+@dataclass(frozen=True)
+class RebuildReplica(RepairStep):
+    """Replaces a broker's replica of a partition with a copy from the broker `source`."""
+
+    partition: str
+    name: str
+    source: str
+
+
+@dataclass(frozen=True)
+class FinishRebuild(RepairStep):
+    """Gives a broker back the replicas that an interrupted rebuild has taken from it."""
+
+    name: str
 
 
 @dataclass(frozen=True)
@@ -184,7 +224,31 @@ def cures(diagnosis: Diagnosis) -> list[RepairStep]:
         elif finding.change:
             revert = RevertLevel if finding.kind == "level" else RevertSetting
             steps.append(revert(finding.subject, finding.change))
-    return steps
+        elif step := _of_node(finding, diagnosis, steps):
+            steps.append(step)
+    # Writes wait for these.
+    return sorted(steps, key=lambda step: not isinstance(step, Reconnect | TakeOut))
+
+
+def _of_node(finding: Finding, diagnosis: Diagnosis, planned: Sequence[RepairStep]) -> RepairStep | None:
+    """Returns the step for a node that cannot be reached or has damaged files, unless it is `planned`."""
+    name = finding.subject
+    answers = diagnosis.answers
+    step: RepairStep | None = None
+    if finding.kind in reachability.UNREACHED:
+        is_planned = any(isinstance(other, TakeOut) and other.name == name for other in planned)
+        step = None if is_planned else TakeOut(name, finding.kind)
+    elif finding.kind == reachability.DEMOTED:
+        step = GiveBack(name)
+    elif finding.kind == stored_data.REBUILD_UNFINISHED:
+        step = FinishRebuild(name)
+    elif finding.kind in {stored_data.DAMAGED_FILE, stored_data.DAMAGED_INDEX}:
+        folder = answers.folders[name]
+        is_serving = stored_data.is_serving(name, answers)
+        step = MendFiles(
+            name, (*folder.unreadable, *(folder.damaged_indexes if is_serving else ())), is_serving
+        )
+    return None if step in planned else step
 
 
 def _is_partly_lost_login(finding: Finding) -> bool:
@@ -197,7 +261,9 @@ def leaves(finding: Finding, *, accept_loss: bool) -> bool:
         return not accept_loss
     if _is_partly_lost_login(finding):
         return False
-    return finding.kind in {"few-replicas", *access.KINDS} or bool(finding.advice and not finding.cure)
+    return finding.kind in {"few-replicas", "damaged-batch", *access.KINDS} or bool(
+        finding.advice and not finding.cure
+    )
 
 
 def plan_repair(state: StackState, damage: StackDamage, *, accept_loss: bool = False) -> list[RepairStep]:
@@ -205,9 +271,12 @@ def plan_repair(state: StackState, damage: StackDamage, *, accept_loss: bool = F
     # Reconnect first: no container gets healthy off its network. Restart last, when the other nodes are back.
     has_network = all(item.kind != "network" for item in damage.missing)
     first = [step for step in damage.cures if isinstance(step, Reconnect) and has_network]
-    last = [step for step in damage.cures if step not in first]
+    # Nor does a node start with a damaged file. It may need the stopped ones to get healthy.
+    mended = [step for step in damage.cures if isinstance(step, MendFiles) and not step.is_serving]
+    wait = [WaitUntilHealthy([step.name for step in mended])] if mended else []
+    last = [step for step in damage.cures if step not in (*first, *mended)]
     stranded = [RemoveStranded(damage.stranded)] if damage.stranded else []
-    return [*first, *stranded, *_bring_back(state, damage, accept_loss=accept_loss), *last]
+    return [*first, *mended, *stranded, *_bring_back(state, damage, accept_loss=accept_loss), *wait, *last]
 
 
 def _bring_back(state: StackState, damage: StackDamage, *, accept_loss: bool) -> list[RepairStep]:
@@ -243,7 +312,7 @@ def _quorum(state: StackState, missing: Sequence[DockerObject]) -> Iterator[Wait
         yield WaitForQuorum(survivors, majority)
 
 
-def describe(*steps: RepairStep) -> Iterator[str]:  # noqa: C901 - one case for each kind of step
+def describe(*steps: RepairStep) -> Iterator[str]:  # noqa: C901, PLR0912 - one case for each kind of step
     """Yields a line for each change that the steps make."""
     for step in steps:
         match step:
@@ -260,6 +329,16 @@ def describe(*steps: RepairStep) -> Iterator[str]:  # noqa: C901 - one case for 
                 yield f"connect {name} to the network {', '.join(networks)}"
             case Restart(name, kind):
                 yield f"restart {name} ({kind})"
+            case TakeOut(name, kind):
+                yield f"let other brokers lead in place of {name} ({kind}), and restart it if that is safe"
+            case GiveBack(name):
+                yield f"let {name} lead its partitions again"
+            case MendFiles(name, paths):
+                yield f"restart {name} without its damaged files: {short_list(paths)}"
+            case RebuildReplica(partition, name, source):
+                yield f"rebuild the replica of {partition} on {name} from that on {source}"
+            case FinishRebuild(name):
+                yield f"finish the rebuild of a replica on {name}"
             case RestartExporters(names):
                 yield from (f"restart {name}, so that it measures the mounted disk" for name in names)
             case RevertSetting(subject, change) | RevertLevel(subject, change):

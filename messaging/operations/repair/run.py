@@ -19,12 +19,15 @@ from messaging.kafka.protocol import NodeError
 from messaging.operations import maintenance
 from messaging.operations.repair import (
     curing,
+    damaged_files,
     killed_run,
+    leaders,
     lost_acls,
     lost_folders,
     lost_hosts,
     passwords,
     plan,
+    replicas,
 )
 from messaging.operations.repair.loss import Key, Loss, assess, electable, leaderless
 from messaging.operations.repair.remounted_disks import stale_exporters
@@ -125,6 +128,25 @@ def apply(step: plan.RepairStep, stack: Stack, containers: StackContainers) -> N
             curing.revert_level(subject, change, stack)
         case plan.SetPasswords(users):
             passwords.set_again(users, stack, containers)
+        case _:
+            _mend_node(step, stack, containers)
+
+
+def _mend_node(step: plan.RepairStep, stack: Stack, containers: StackContainers) -> None:
+    match step:
+        case plan.TakeOut(name):
+            leaders.take_out(name, stack, containers)
+        case plan.GiveBack(name):
+            leaders.give_back(name, stack, containers)
+        case plan.MendFiles(name, paths, is_serving=True):
+            indexes = [path for path in paths if path.endswith("index")]
+            damaged_files.mend_in_restart(name, indexes, stack, containers)
+        case plan.MendFiles(name):
+            damaged_files.mend_and_start(name, containers)
+        case plan.RebuildReplica():
+            replicas.rebuild(step, containers)
+        case plan.FinishRebuild(name):
+            replicas.finish(name, containers)
         case _:
             _bring_back(step, containers)
 

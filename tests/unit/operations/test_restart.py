@@ -36,7 +36,7 @@ def test_refused_restart_stops_no_further_node_and_names_the_remaining_ones(
     watcher.wait.side_effect = waits
     watcher.judge.return_value = Verdict(passes=passes)
     monkeypatch.setattr(restart, "NodeWatcher", lambda *_: watcher)
-    monkeypatch.setattr(restart, "_turn", lambda _: nullcontext(has_turn))
+    monkeypatch.setattr(restart, "turn", lambda _: nullcontext(has_turn))
     stack = MagicMock(resources=())
     stack.read_unlocked.side_effect = [None, state]
     containers = MagicMock()

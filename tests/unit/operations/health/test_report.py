@@ -12,7 +12,7 @@ from messaging.kafka import cluster
 from messaging.kafka.availability import NO_LEADER, Quorum
 from messaging.kafka.cluster import Features, View
 from messaging.kafka.protocol import Address, NodeError
-from messaging.operations.health import survey
+from messaging.operations.health import release_levels, survey
 from messaging.operations.health.diagnosis import diagnose
 from messaging.operations.upgrade import finish, released_levels
 from messaging.stack import Stack, engines
@@ -186,7 +186,7 @@ def test_health_warns_if_the_release_levels_are_unreadable(report, monkeypatch, 
     def silent(*_):
         raise CommandError("kafka-dev says nothing")
 
-    monkeypatch.setattr(survey, "released_levels", silent)
+    monkeypatch.setattr(release_levels, "released_levels", silent)
 
     assert "kafka-dev says nothing" in report()[1]
 

@@ -1,0 +1,86 @@
+"""Compares the clocks of Kafka's nodes with each other and with this machine's. Pure."""
+
+from collections.abc import Iterator, Sequence
+
+from messaging.kafka.findings import Finding, Severity
+from messaging.operations.health.answers import Answers
+
+KIND = "clock"
+THIS_MACHINE = "this machine"
+TOLERATED_SECONDS = 30
+"""A preview refuses hosts whose clocks differ by more."""
+_REFUSING_SECONDS = 3600
+"""Beyond it, a broker refuses new certificates, and messages as coming from the future."""
+_RUNBOOK = "docs/runbooks.md#a-clock-is-wrong"
+_SET = f"`timedatectl set-ntp true` there sets it; see {_RUNBOOK}"
+_UNITS = (("days", 86400), ("hours", 3600), ("minutes", 60), ("seconds", 1))
+
+Bounds = tuple[float, float]
+"""The least and the most seconds by which a clock is ahead of this machine's."""
+
+
+def judge(answers: Answers) -> Iterator[Finding]:
+    """Yields the clocks that differ from those of most machines."""
+    clocks = {name: seen.clock for name, seen in sorted(answers.containers.items()) if seen.clock}
+    hosts = {name: answers.containers[name].host for name in clocks}
+    clocks[THIS_MACHINE] = (0.0, 0.0)
+
+    def agreeing(name: str) -> list[str]:
+        return [other for other in clocks if not _ahead(clocks[other], clocks[name])]
+
+    def votes(name: str) -> int:
+        return len({hosts.get(other) for other in agreeing(name)})
+
+    right = max(clocks, key=lambda name: (votes(name), name == THIS_MACHINE))
+    wrong = {name: ahead for name in clocks if (ahead := _ahead(clocks[name], clocks[right]))}
+    if THIS_MACHINE in wrong:
+        yield Finding(
+            kind=KIND,
+            subject=THIS_MACHINE,
+            status=Severity.HEALTHY,
+            cause=f"the clock of this machine is {_difference(wrong.pop(THIS_MACHINE))} those of the hosts",
+            advice="Set it: the times and the certificates' days that commands show depend on it",
+        )
+    for name, ahead in wrong.items():
+        yield _of_node(name, hosts[name], ahead, agreeing(right))
+
+
+def _of_node(name: str, host: str, ahead: float, others: Sequence[str]) -> Finding:
+    effect = "it deletes messages too early" if ahead > 0 else "it keeps messages too long"
+    if ahead < -_REFUSING_SECONDS:
+        effect = "it refuses new messages and certificates"
+    advice = f"Correct the clock of {f'host {host}' if host else 'its Docker host'}: {_SET}"
+    if others == [THIS_MACHINE]:
+        effect = f"unless this machine's is wrong, {effect}"
+    return Finding(
+        kind=KIND,
+        subject=name,
+        status=Severity.CRITICAL if abs(ahead) > _REFUSING_SECONDS else Severity.DEGRADED,
+        cause=f"the clock of {name} is {_difference(ahead)} that of {', '.join(others)}: {effect}",
+        advice=advice,
+    )
+
+
+def without_effects(findings: Sequence[Finding]) -> list[Finding]:
+    """Leaves out what only follows from a wrong clock, by which a certificate is not valid."""
+    wrong = {finding.subject for finding in findings if finding.kind == KIND}
+
+    def follows(finding: Finding) -> bool:
+        if finding.kind == "certificate":
+            return THIS_MACHINE in wrong
+        is_refusal = finding.kind in {"unreachable", "unknown"} and "certificate" in finding.cause
+        return is_refusal and not wrong.isdisjoint({finding.subject, THIS_MACHINE})
+
+    return [finding for finding in findings if not follows(finding)]
+
+
+def _ahead(clock: Bounds, reference: Bounds) -> float:
+    """Returns about how far a clock is ahead; 0 unless it is certain to be off by more than is tolerated."""
+    least = clock[0] - reference[1]
+    most = clock[1] - reference[0]
+    return (least + most) / 2 if least > TOLERATED_SECONDS or most < -TOLERATED_SECONDS else 0
+
+
+def _difference(ahead: float) -> str:
+    unit, length = next((unit, length) for unit, length in _UNITS if round(abs(ahead) / length, 1) >= 2)  # noqa: PLR2004
+    return f"{abs(ahead) / length:.0f} {unit} {'ahead of' if ahead > 0 else 'behind'}"
