@@ -109,6 +109,14 @@ def test_repair_ends_the_outage_of_a_broker_that_applications_cannot_reach(produ
     assert (stretch.lost, traffic.gone()) == (0, 0), stretch
 
 
+def test_repair_restarts_a_follower_that_reaches_no_leader(production, nodes):
+    network.drop(nodes[1], "output", f"tcp dport {INTERNAL_PORT} oif != lo")
+
+    cure(production, wait_for_finding(production, "cannot-follow", "kafka-2", lambda each: each["cure"]))
+
+    wait_until_healthy(production)
+
+
 def test_health_finds_the_new_controller_while_brokers_still_wait_for_the_old_one(production, nodes):
     leader = kafka.quorum(cluster.broker(production, 1)).leader_id
     other = leader % 3 + 1
