@@ -450,6 +450,17 @@ tests:
       - expr: count by (alertname) (ALERTS{alertname=~"Backup.+", alertstate="firing"})
         eval_time: 55m
         exp_samples: [{labels: '{alertname="BackupDamaged"}', value: 1}]
+  - name: the backup stands at a damaged batch until the replica is rebuilt
+    interval: 1m
+    input_series:
+      - {series: 'messaging_backup_damaged_partitions{job="backup", instance="b"}', values: "0x4 1x4 0x5"}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertname=~"Backup.+", alertstate="firing"})
+        eval_time: 7m
+        exp_samples: [{labels: '{alertname="BackupStoppedAtDamage"}', value: 1}]
+      - expr: count by (alertname) (ALERTS{alertname=~"Backup.+", alertstate="firing"})
+        eval_time: 12m
+        exp_samples: []
   - name: a retired site stops calling the dead man's switch, also when its backup service ends
     interval: 1m
     input_series:

@@ -240,6 +240,13 @@ groups:
           summary: "The backup is damaged: a restore may fail"
           action: "`messaging backup verify --deep` names the missing and changed objects"
           runbook: docs/runbooks.md#the-backup-is-damaged
+      - alert: BackupStoppedAtDamage
+        expr: messaging_backup_damaged_partitions > 0
+        labels: {severity: critical}
+        annotations:
+          summary: A batch is damaged on a broker, so the backup saves no later message of its partition
+          action: "`messaging health` names the partition, the offset and the broker. Rebuild that replica"
+          runbook: docs/runbooks.md#a-batch-is-damaged
       - alert: SiteRetired
         # The last value of a day: it still counts while the service is down.
         expr: last_over_time(messaging_backup_retired[1d]) > 0

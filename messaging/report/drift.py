@@ -23,6 +23,10 @@ _NO_DRIFT = {
     "monitoring",
     "backend",
     "starting",
+    "clock",
+    "stray",
+    "damaged-batch",
+    "damaged-index",
 }
 """Kinds of findings that a platform can have while it is exactly as declared."""
 

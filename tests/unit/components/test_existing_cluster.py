@@ -136,6 +136,7 @@ UI_AND_MONITORING = {"ui": '{"product": "console"}', "monitoring": '{"enabled": 
 ALERTS_WITHOUT_BROKER_METRICS = {
     "BackupBehind",
     "BackupDamaged",
+    "BackupStoppedAtDamage",
     "BackupGap",
     "BackupSchemasBehind",
     "CanaryFails",
