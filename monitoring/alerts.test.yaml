@@ -333,6 +333,43 @@ tests:
       - expr: count by (instance) (ALERTS{alertname=~"DiskGuardFails", alertstate="firing"})
         eval_time: 36m
         exp_samples: [{labels: '{instance="g"}', value: 1}]
+  - name: the clock of Prometheus' own host is two hours behind, and another host answers slowly
+    interval: 1m
+    input_series:
+      - {series: 'node_time_seconds{job="host", instance="own"}', values: "0+60x20"}
+      - {series: 'up{job="host", instance="own"}', values: "1x20"}
+      - {series: 'node_time_seconds{job="host", instance="second"}', values: "7200+60x20"}
+      - {series: 'up{job="host", instance="second"}', values: "1x20"}
+      - {series: 'node_time_seconds{job="host", instance="slow"}', values: "7209+60x20"}
+      - {series: 'up{job="host", instance="slow"}', values: "1x20"}
+    promql_expr_test:
+      - expr: count by (instance) (count_over_time(ALERTS{alertname=~"ClocksDiffer", alertstate="firing"}[20m]))
+        eval_time: 20m
+        exp_samples: [{labels: '{instance="own"}', value: 1}]
+  - name: the clocks of a broker and a controller jump at minute 10; two other nodes only get no metadata any more
+    interval: 1m
+    input_series:
+      - {series: 'node_time_seconds{job="host", instance="host"}', values: "0+60x20"}
+      - {series: 'up{job="host", instance="host"}', values: "1x20"}
+      - {series: 'up{job="kafka", instance="broker"}', values: "1x20"}
+      - {series: 'kafka_server_broker_metadata_metrics_last_applied_record_timestamp{job="kafka", instance="broker"}', values: "0+60000x20"}
+      - {series: 'kafka_server_broker_metadata_metrics_last_applied_record_lag_ms{job="kafka", instance="broker"}', values: "200x9 172800000x10"}
+      - {series: 'up{job="kafka", instance="controller"}', values: "1x20"}
+      - {series: 'kafka_controller_kafkacontroller_value{job="kafka", instance="controller", name="LastAppliedRecordTimestamp"}', values: "0+60000x20"}
+      - {series: 'kafka_controller_kafkacontroller_value{job="kafka", instance="controller", name="LastAppliedRecordLagMs"}', values: "200x9 -7200000x10"}
+      - {series: 'up{job="kafka", instance="cut-off-broker"}', values: "1x20"}
+      - {series: 'kafka_server_broker_metadata_metrics_last_applied_record_timestamp{job="kafka", instance="cut-off-broker"}', values: "0x20"}
+      - {series: 'kafka_server_broker_metadata_metrics_last_applied_record_lag_ms{job="kafka", instance="cut-off-broker"}', values: "0+60000x20"}
+      - {series: 'up{job="kafka", instance="cut-off-controller"}', values: "1x20"}
+      - {series: 'kafka_controller_kafkacontroller_value{job="kafka", instance="cut-off-controller", name="LastAppliedRecordTimestamp"}', values: "0x20"}
+      - {series: 'kafka_controller_kafkacontroller_value{job="kafka", instance="cut-off-controller", name="LastAppliedRecordLagMs"}', values: "0+60000x20"}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname=~"ClocksDiffer", alertstate="firing"})
+        eval_time: 9m
+        exp_samples: []
+      - expr: count by (instance) (ALERTS{alertname=~"ClocksDiffer", alertstate="firing"})
+        eval_time: 12m
+        exp_samples: [{labels: '{instance="broker"}', value: 1}, {labels: '{instance="controller"}', value: 1}]
   - name: a certificate comes near its end
     interval: 1m
     input_series:

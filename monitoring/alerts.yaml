@@ -369,6 +369,15 @@ groups:
           or sum by (instance) (kafka_server_broker_metadata_metrics_last_applied_record_timestamp
           + kafka_server_broker_metadata_metrics_last_applied_record_lag_ms) / 1000)
           - max by (instance) (timestamp(up{job=~"host|kafka"}))
+      - alert: ClocksDiffer
+        # Compared with the median, because the wrong clock may be Prometheus' own. A slow scrape adds up to 10 s.
+        expr: abs(instance:node_clock_ahead:seconds - scalar(quantile(0.5, instance:node_clock_ahead:seconds))) > 30
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} differs from the others by {{ $value | humanizeDuration }}: a broker with a wrong clock deletes or refuses messages"
+          action: "`messaging health` names the host. Stop its broker if the clock is ahead, and then set the clock"
+          runbook: docs/runbooks.md#a-clock-is-wrong
       - alert: CertificateEnds
         expr: (messaging_certificate_end_seconds - time()) / 86400 < 21
         labels: {severity: warning}

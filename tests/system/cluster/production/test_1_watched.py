@@ -50,6 +50,44 @@ def test_every_panel_has_data(shared_production: Workspace) -> None:
     dashboards.wait_for_data(f"http://localhost:{shared_production.port(9090)}", names)
 
 
+def test_the_series_that_keep_alerts_from_being_blind_exist(shared_production: Workspace) -> None:
+    expected = {
+        "abs(instance:node_clock_ahead:seconds) < 30": 4,  # three Kafka nodes and their host
+        'resource:node_filesystem_free{resource="space"} > 0': 1,
+        'kafka_topic_partitions{topic="sensor-data"} and on () kafka_brokers == 3': 1,
+    }
+
+    wait_for(
+        lambda: {query: len(query_prometheus(shared_production, query)) for query in expected} == expected,
+        "the series",
+        120,
+    )
+
+
+def test_bytes_are_traced_to_their_topic_and_to_a_busy_client_only(shared_production: Workspace) -> None:
+    topic = "traced.by-name"
+    shared_production.command("messaging", "topic", "create", topic, "--stack", "prod")
+    sizes = {"busy client": 50_000, "quiet": 1}
+    producers = {
+        name: Producer({"bootstrap.servers": entry(shared_production), "client.id": name}) for name in sizes
+    }
+
+    def is_traced() -> bool:
+        for name, producer in producers.items():
+            producer.produce(topic, bytes(sizes[name]))
+            assert producer.flush(30) == 0
+        rates = query_prometheus(shared_production, "kafka_server_client_produce_bytes_per_second")
+        clients = {series["metric"].get("client_id") for series in rates}
+        counted = query_prometheus(shared_production, f'kafka_server_topic_bytes_in_total{{topic="{topic}"}}')
+        return clients & sizes.keys() == {"busy client"} and bool(counted)
+
+    try:
+        wait_for(is_traced, "the topic's and the client's series", 120, pause=1)
+        assert not query_prometheus(shared_production, 'kafka_server_brokertopicmetrics_count{topic!=""}')
+    finally:
+        shared_production.command("messaging", "topic", "delete", topic, "--yes", "--stack", "prod")
+
+
 def test_the_link_of_each_alert_opens_its_runbook(shared_production: Workspace) -> None:
     address = f"http://localhost:{shared_production.port(9090)}/api/v1/rules?type=alert"
     groups = requests.get(address, timeout=10).json()["data"]["groups"]
