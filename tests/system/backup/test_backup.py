@@ -13,7 +13,7 @@ from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
-from messaging.admin.alter import topic_setting
+from messaging.admin.alter import groups, topic_setting
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.model import TopicMetadata
 from messaging.admin.timed_reads import Deadline
@@ -280,19 +280,22 @@ def test_restore_brings_back_json_and_protobuf_schemas(run, registry, topic, tmp
 
 
 def test_restoring_records_older_than_the_retention_is_refused_without_keep_old(
-    run, producer, topic, tmp_path
+    run, cluster, producer, topic, tmp_path
 ):
     run("topic", "config", topic, "--set", "retention.ms=-1")
     then = int(time.time() * 1000) - 10 * DAY
     for number in range(100):
         producer.produce(topic, f"{number}", timestamp=then + number)
     producer.flush()
+    groups.commit(cluster, f"{topic}-reader", {(topic, 0): 60})
     file = str(tmp_path / "old.backup")
     run("backup", "create", file, "--records", "-t", topic)
     run("topic", "delete", topic, "--yes")
     run("topic", "create", topic, "-p", "1", "-c", f"retention.ms={7 * DAY}")
 
-    assert "--keep-old" in run("restore", file, "--only", "records", "--execute", fails=True)
+    refusal = run("restore", file, "--only", "records", "--execute", fails=True)
+    assert "--keep-old" in refusal
+    assert f"{topic}-reader has not read 40 " in refusal
     plan = run("restore", file, "--only", "records", "--accept-loss")
     run("restore", file, "--only", "records", "--keep-old", "--execute")
 

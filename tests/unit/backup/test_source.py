@@ -2,12 +2,14 @@
 
 import random
 from collections import Counter
+from types import SimpleNamespace
 
 import pytest
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
 from messaging.backup.log import batches
 from messaging.backup.restore.source import Chunk, SavedLog, SavedTopic
+from messaging.operations.recovery import plan
 from tests.support.stores import batch
 from tests.unit.backup.log_batches import read
 
@@ -102,3 +104,6 @@ def test_unread_messages_past_retention_are_counted_for_each_group():
     saved = SavedTopic(logs={0: SavedLog(1, 10, chunks)}, groups=groups, ledgers={}, origin="", moment=None)
 
     assert saved.unread_older(5000) == {"behind": 5, "near": 1, "new": 7}
+    topics = [{"name": "t", "config": {"retention.ms": "4000"}}]
+    lines = [*plan.expired(SimpleNamespace(topics=topics, topic=lambda _: saved), 9000)]
+    assert [line.split(" of ")[0] for line in lines[:2]] == ["7 messages", "the group behind has not read 5"]
