@@ -1,7 +1,7 @@
 """Asks the brokers for their disks and quotas, on connections that stay open."""
 
 from collections.abc import Mapping, Sequence
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
 from contextlib import suppress
 from dataclasses import replace
 from typing import Any
@@ -9,11 +9,12 @@ from typing import Any
 from kafka.protocol import admin, metadata
 
 from messaging.conventions.disk_guard import PRODUCE_RATE, Entity
-from messaging.kafka.protocol import Address, NodeConnection, NodeError, error_name, first_answer
+from messaging.kafka.protocol import Address, ClosedError, NodeConnection, NodeError, error_name, first_answer
 from messaging.services.disk_guard.disks import Disk
 
-_ANSWER_SECONDS = 2.0
-_CHANGE_SECONDS = 5.0
+_ANSWER_SECONDS = 8.0
+"""Long, because a broker that is flooded answers slowly."""
+_STRAGGLERS_SECONDS = 0.5
 
 
 class Brokers:
@@ -22,25 +23,38 @@ class Brokers:
     def __init__(self, bootstrap: Sequence[Address]) -> None:
         self._bootstrap = bootstrap
         self._addresses: dict[int, Address] = {}
-        self._connections: dict[Address, NodeConnection] = {}
+        self._connections: dict[tuple[Address, str], NodeConnection] = {}
+        self._disk_requests: dict[int, Future[list[Any]]] = {}
         self._preferred = bootstrap[0]
         """The address that has answered last, so that a silent broker delays only one request."""
-        self._pool = ThreadPoolExecutor(8)
+        self._pool = ThreadPoolExecutor(64)
 
     def disks(self) -> dict[int, Disk | None]:
-        """Returns the disk of each broker that is in the cluster; None if it does not say."""
+        """Returns the disk of each broker that is in the cluster; None if it has not said yet.
+
+        A slow broker delays no other: a later call returns its answer.
+        """
         request = metadata.MetadataRequest(topics=[], allow_auto_topic_creation=False, version=7)
         answer = self._ask_any(request, metadata.MetadataResponse)
         self._addresses = {
             broker.node_id: replace(self._bootstrap[0], host=broker.host, port=broker.port)
             for broker in answer.brokers
         }
-        return {broker: _fullest(folders) for broker, folders in self._folders([]).items()}
+        pending = self._disk_requests = {
+            broker: self._disk_requests.get(broker) or self._pool.submit(self._folders, address, [])
+            for broker, address in self._addresses.items()
+        }
+        wait(pending.values(), return_when=FIRST_COMPLETED)
+        done, _ = wait(pending.values(), _STRAGGLERS_SECONDS)
+        return {
+            broker: _fullest(pending.pop(broker).result()) if pending[broker] in done else None
+            for broker in self._addresses
+        }
 
     def topic_sizes(self) -> dict[str, int]:
         """Returns the bytes of each topic, without its copies."""
         partitions: dict[tuple[str, int], int] = {}
-        for folders in self._folders(None).values():
+        for folders in self._pool.map(lambda address: self._folders(address, None), self._addresses.values()):
             for topic in (topic for folder in folders for topic in folder.topics):
                 for partition in topic.partitions:
                     key = (topic.name, partition.partition_index)
@@ -71,12 +85,7 @@ class Brokers:
 
         def send(address: Address) -> None:
             request = admin.AlterClientQuotasRequest(entries=entries, validate_only=False, version=0)
-            # The broker waits for the controller, which takes longer than its own answers.
-            connection = NodeConnection(address, _CHANGE_SECONDS)
-            try:
-                answer = connection.ask(request, admin.AlterClientQuotasResponse)
-            finally:
-                connection.close()
+            answer = self._ask(address, request, admin.AlterClientQuotasResponse)
             for entry in answer.entries:
                 if entry.error_code:
                     raise NodeError(
@@ -86,16 +95,12 @@ class Brokers:
 
         first_answer(self._candidates(), send)
 
-    def _folders(self, topics: list[Any] | None) -> dict[int, list[Any]]:
-        """Returns the log folders of each broker; none for one that does not answer."""
-
-        def ask(address: Address) -> list[Any]:
-            request = admin.DescribeLogDirsRequest(topics=topics, version=4)
-            with suppress(NodeError):
-                return list(self._ask(address, request, admin.DescribeLogDirsResponse).results)
-            return []
-
-        return dict(zip(self._addresses, self._pool.map(ask, self._addresses.values()), strict=True))
+    def _folders(self, address: Address, topics: list[Any] | None) -> list[Any]:
+        """Returns a broker's log folders with these topics, or with all; none if it does not answer."""
+        request = admin.DescribeLogDirsRequest(topics=topics, version=4)
+        with suppress(NodeError):
+            return list(self._ask(address, request, admin.DescribeLogDirsResponse).results)
+        return []
 
     def _candidates(self) -> list[Address]:
         return list(dict.fromkeys((self._preferred, *self._addresses.values(), *self._bootstrap)))
@@ -109,13 +114,23 @@ class Brokers:
         return first_answer(self._candidates(), ask)
 
     def _ask(self, address: Address, request: Any, response: Any) -> Any:
-        connection = self._connections.pop(address, None) or NodeConnection(address, _ANSWER_SECONDS)
+        """Sends a request on a connection that no other thread uses meanwhile."""
+        key = (address, request.name)
+        if connection := self._connections.pop(key, None):
+            with suppress(ClosedError):  # the broker may have restarted, or closed an idle connection
+                return self._ask_on(connection, key, request, response)
+        return self._ask_on(NodeConnection(address, _ANSWER_SECONDS), key, request, response)
+
+    def _ask_on(
+        self, connection: NodeConnection, key: tuple[Address, str], request: Any, response: Any
+    ) -> Any:
         try:
             answer = connection.ask(request, response)
         except NodeError:
             connection.close()
             raise
-        self._connections[address] = connection
+        if self._connections.setdefault(key, connection) is not connection:
+            connection.close()
         return answer
 
 

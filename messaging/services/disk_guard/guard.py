@@ -127,7 +127,8 @@ class Guard:
     def _measure_topics(self) -> None:
         """Notes which topic grows fastest. During a hold, that stays the one that has led to it."""
         self._sized_at = time.monotonic()
-        self._growth.add(self._sized_at, self._brokers.topic_sizes())
+        if sizes := self._brokers.topic_sizes():
+            self._growth.add(self._sized_at, sizes)
         if not (self._holds and self._growing):
             self._growing = self._growth.fastest()
 

@@ -62,8 +62,15 @@ def settings_of(site, user):
 
 
 def hold(site):
-    findings = site.messaging("health", "-o", "json", "--timeout", "60", check=False).json()["findings"]
-    return next((finding for finding in findings if finding["kind"] == "disk-guard-holds"), None)
+    """Returns health's finding about the hold. Without one, it fails with all that health says."""
+    health = site.messaging("health", "-o", "json", "--timeout", "60", check=False).json()
+    holds = [finding for finding in health["findings"] if finding["kind"] == "disk-guard-holds"]
+    assert holds, (health["problems"], health.get("disk-guard"))
+    return holds[0]
+
+
+def has_ended(site):
+    return not site.messaging("health", "-o", "json", check=False).json()["disk-guard"]["holds"]
 
 
 def wait_for_writes(flood, mib, what):
@@ -122,7 +129,7 @@ def test_a_runaway_producer_is_held_back_and_named_while_the_broker_serves(site,
         follow_runbook(site, "--add-config producer_byte_rate", USER=RUNAWAY)
         follow_runbook(site, "topic trim", TOPIC=TOPIC, TIME="end")
         follow_runbook(site, "--add-config segment.ms", TOPIC=TOPIC)
-        harness.wait_for(lambda: not hold(site), "the hold ends", PATIENCE)
+        harness.wait_for(lambda: has_ended(site), "the hold ends", PATIENCE)
         assert flood.acknowledged_bytes - held_at < 20 * MIB
         follow_runbook(site, "--delete-config producer_byte_rate", USER=RUNAWAY)
         wait_for_writes(flood, 20, "the producer goes on")

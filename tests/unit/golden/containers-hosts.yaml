@@ -658,7 +658,7 @@ node-exporter-c:
   image: i/monitoring:1
   ports: ''
 prometheus:
-  built-from: 92af0c889dcaa0b3
+  built-from: f0043baec786fc02
   command: --config.file=/etc/prometheus/prometheus.yml --storage.tsdb.path=/prometheus --storage.tsdb.retention.time=1296000s --storage.tsdb.retention.size=2048MB --web.external-url=https://10.0.0.1:9190 --web.user-assets=/etc/prometheus/manual
   image: i/monitoring:1
   ports: ''

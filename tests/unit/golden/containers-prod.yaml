@@ -566,7 +566,7 @@ node-exporter:
   image: i/monitoring:1
   ports: ''
 prometheus:
-  built-from: 69cc5f63dbec4422
+  built-from: 1c8889c758f445a2
   command: --config.file=/etc/prometheus/prometheus.yml --storage.tsdb.path=/prometheus --storage.tsdb.retention.time=1296000s --storage.tsdb.retention.size=2048MB --web.external-url=http://localhost:9090 --web.user-assets=/etc/prometheus/manual
   image: i/monitoring:1
   ports: 9090:9090
