@@ -11,7 +11,8 @@ from messaging.kafka.protocol import error_name
 TEMPORARY = frozenset({3, 5, 6, 7, 9, 14, 15, 16, 19, 20, 56, 74, 75, 76, 78, 100, 103})
 """Kafka's errors for no leader, a new leader, a topic that is not known yet, or too few in-sync replicas."""
 _OUT_OF_RANGE = 1
-_CORRUPT = 2
+_UNREADABLE = frozenset({-1, 2, 87})
+"""Kafka's errors for a batch whose header it cannot parse: unknown, corrupt message and invalid record."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -51,8 +52,9 @@ def of_answer(answer: Any, offset: int) -> Fetched:
     """Return one partition's part of a Fetch response, for a request that began at `offset`."""
     if answer.error_code == _OUT_OF_RANGE:
         return Fetched(is_out_of_range=True)
-    if answer.error_code == _CORRUPT:
-        return Fetched().damaged_at(offset, "the broker reports a corrupt batch")
+    if answer.error_code in _UNREADABLE:
+        reason = f"the broker fails to read its log there, with the error {error_name(answer.error_code)}"
+        return Fetched().damaged_at(offset, reason)
     if answer.error_code:
         return Fetched(error=error_name(answer.error_code), is_temporary=answer.error_code in TEMPORARY)
     if answer.diverging_epoch and answer.diverging_epoch.end_offset >= 0:

@@ -102,3 +102,45 @@ def test_new_point_matches_the_log_after_any_truncation(tmp_path, later, is_kill
     if before:
         assert text(store, before) == "abcd"
         assert (after.spans[0].folder == before.spans[0].folder) == (later[0] == "abcd")
+
+
+class DamagedLeader(Leader):
+    """Changes a bit of the value at offset 2. With an `error`, it refuses to read from there."""
+
+    error = 0
+
+    def ask(self, broker, request, response):
+        answered = super().ask(broker, request, response)
+        answer = answered.responses[0].partitions[0]
+        intact = batch(2, 0, "c")
+        answer.records = bytes(answer.records).replace(intact, intact[:-2] + b"b\0")
+        if request.topics[0].partitions[0].fetch_offset == 2:
+            answer.error_code = self.error
+        return answered
+
+
+@pytest.mark.parametrize("error", [0, -1])
+def test_a_damaged_batch_is_not_saved_and_the_copy_continues_once_it_is_intact(tmp_path, error):
+    store = Store.open(Location(str(tmp_path)))
+    before = back_up(store, "ab")
+    leader = DamagedLeader([(0, value) for value in "abcd"])
+    leader.error = error
+    records = Records(leader, store, every=60, keep=3600)
+
+    copied = records.copy(LAYOUT, before, records.ends(LAYOUT, ["t"]), {}, ["t"], now=9, damage=())
+
+    assert (copied.damaged["t", 0].broker, copied.damaged["t", 0].damaged.first) == (1, 2)
+    assert (copied.spans[0].end, copied.spans[0].complete_at) == (2, before.time)
+    assert text(store, back_up(store, "abcd")) == "abcd"
+
+
+def test_an_unconfirmed_leader_is_copied_but_does_not_complete_the_partition(tmp_path):
+    store = Store.open(Location(str(tmp_path)))
+    before = back_up(store, "ab")
+    records = Records(Leader([(0, value) for value in "abc"]), store, every=60, keep=3600)
+    ends = {("t", 0): Ends(0, 3, 3, is_confirmed=False)}
+
+    copied = records.copy(LAYOUT, before, ends, {}, ["t"], now=9, damage=())
+
+    assert (copied.spans[0].end, copied.spans[0].complete_at) == (3, before.time)
+    assert ("t", 0) in copied.unfinished
