@@ -3,6 +3,7 @@
 import logging
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from typing import Any
 
@@ -20,7 +21,8 @@ from messaging.services.settings_file import SettingsFile
 
 EVERY_SECONDS = 0.5
 _SIZES_SECONDS = 15.0
-_STUCK_SECONDS = 120.0
+_STUCK_SECONDS = 180.0
+_LAST_CHANGE_SECONDS = 30.0
 
 log = logging.getLogger("disk-guard")
 
@@ -78,7 +80,17 @@ class Guard:
         }
 
     def run(self, stop: threading.Event) -> None:
-        """Guards until ``stop`` is set. Then removes its quotas, which nobody else would."""
+        """Guards until ``stop`` is set, in another thread: silent brokers must not delay the end for long."""
+        worker = ThreadPoolExecutor(1)
+        work = worker.submit(self._guard, stop)
+        worker.shutdown(wait=False)
+        work.add_done_callback(lambda _: stop.set())
+        stop.wait()
+        with suppress(TimeoutError):
+            work.result(0 if self._holds is None else _LAST_CHANGE_SECONDS)
+
+    def _guard(self, stop: threading.Event) -> None:
+        """Checks the disks again and again. At the end, removes the quotas, which nobody else would."""
         while not stop.is_set():
             self._last_round = time.monotonic()
             try:
