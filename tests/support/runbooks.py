@@ -1,0 +1,27 @@
+"""Runs the commands of a runbook as the manual prints them, on a test's own containers."""
+
+from __future__ import annotations
+
+import os
+import re
+import textwrap
+from typing import TYPE_CHECKING
+
+from tests.support import harness
+
+if TYPE_CHECKING:
+    from tests.support.harness import Run, Workspace
+
+
+def blocks(heading: str) -> list[str]:
+    """Returns the shell blocks of a section of the runbooks, in order."""
+    page = (harness.ROOT / "docs" / "runbooks.md").read_text()
+    section = page.partition(f"# {heading}\n")[2].partition("\n#")[0]
+    return [textwrap.dedent(block) for block in re.findall(r"(?s)```sh\n(.+?) *```", section)]
+
+
+def run(production: Workspace, block: str) -> Run:
+    """Runs a block in one shell, which ends at the first command that fails."""
+    script = re.sub(r"(?<![\w-])kafka-\d\b", lambda node: production.name(node[0]), block)
+    path = f"{production.programs}{os.pathsep}{os.environ['PATH']}"
+    return production.command("/bin/bash", "-ec", script, environment={"PATH": path}, timeout=1200)
