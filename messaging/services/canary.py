@@ -22,6 +22,7 @@ from prometheus_client import disable_created_metrics
 
 from messaging.client import settings
 from messaging.conventions.naming import CANARY_CLIENT, CANARY_TOPIC
+from messaging.kafka import damaged_batches
 from messaging.services import program
 from messaging.services.http_server import (
     Pages,
@@ -208,7 +209,11 @@ class _Clients:
             message = self._consumer.poll(0.2)
             if message is None:
                 continue
-            if message.error():
+            if damaged_batches.is_damage(message):
+                self._canary.warn(
+                    damaged_batches.description(message, self._canary.leaders.get(message.partition()))
+                )
+            elif message.error():
                 self._on_error(message.error())
             elif message.key() == self._key:
                 self._probes.read(message.partition(), int(message.value()))

@@ -11,7 +11,7 @@ from tests.support.kafka_relay import KafkaRelay
 FETCH = 1
 MAGIC = 16
 HEADER = 61
-PLACES = {"magic": MAGIC, "checksum": 17, "attributes": 22, "count": 60, "payload": HEADER + 12}
+PLACES = {"length": 9, "magic": MAGIC, "checksum": 17, "attributes": 22, "count": 60, "payload": HEADER + 12}
 """Bytes of a batch, by their distance from its start."""
 
 

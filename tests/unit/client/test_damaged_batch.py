@@ -67,6 +67,18 @@ def test_a_partition_waits_at_the_batch_until_it_is_intact(compression, place, o
     )
 
 
+def test_a_batch_that_seems_incomplete_causes_a_warning_and_is_not_skipped(monkeypatch, caplog):
+    monkeypatch.setattr(damage, "SILENCE_SECONDS", 0.3)
+    with DamagedLog() as log:
+        log.damage(9, "length")
+        with consuming(log) as handled:
+            wait_for(lambda: "payments-0 at offset 9 on broker 1" in caplog.text, "a warning", 20, pause=0.02)
+            log.mend()
+            wait_for(lambda: len(handled[0]) >= 30, "all messages", 20, pause=0.02)
+
+    assert handled[0] == [log.value(0, number) for number in range(30)]
+
+
 @pytest.mark.parametrize("place", ["payload", "magic", "checksum", "count"])
 def test_a_command_ends_at_the_batch_and_says_where_it_is(place):
     with DamagedLog() as log:
