@@ -66,21 +66,21 @@ def test_backup_follows_the_new_leader_and_does_not_trust_the_old_one(production
     with closing(ArchiveWriter(tmp_path / "file")) as writer:
         counts = snapshot.take(site.cluster, None, writer, [topic], records=True)
         writer.complete()
-    site.write(topic, numbered(9, 12), others)
-    for node in nodes[1:]:
-        network.refuse_applications(node)
-    doubtful = rounds.take()
-    network.heal(*nodes)
-    cluster.wait_until_healthy(production, 180)
-    healed = rounds.take().point
-
     assert (site.values(complete, topic), span_of(complete, topic).complete_at) == (values, complete.time)
     with closing(ArchiveReader(tmp_path / "file")) as archive:
         assert source.of_archive(archive).log((topic, 0)).total == len(values)
     assert "unconfirmed" not in counts
+
+    site.write(topic, numbered(9, 12), others)
+    for node in nodes[1:]:
+        network.refuse_applications(node)
+    doubtful = site.start(bootstrap=str(cluster.broker(production, 1))).take()
     assert span_of(doubtful.point, topic) == span_of(complete, topic)
     assert doubtful.point.notes[Notes.UNCONFIRMED] == [f"{topic}-0"]
     assert any(UNCONFIRMED in problem for problem in doubtful.problems)
+
+    network.heal(*nodes[1:])
+    healed = rounds.take().point
     assert (site.values(healed, topic), healed.gaps) == (numbered(0, 12), ())
 
 
