@@ -46,7 +46,7 @@ def is_readable(name: str, content: bytes) -> bool:
         return all(re.search(rb"(?m)^%b=[\w-]+$" % key, content) for key in (b"cluster.id", b"node.id"))
     if name == VOTE_FILE:
         try:
-            return {"data_version", "leaderEpoch"} <= json.loads(content).keys()
+            return {"data_version", "leaderEpoch"} <= {*json.loads(content).keys()}
         except (ValueError, AttributeError):
             return False
     if not content:

@@ -91,7 +91,7 @@ class InsideSurvey:
         short = {part.topic for part in view.partitions if part.is_under_min} if view else ()
         eligible = self._ask(cluster.complete_replicas, best, short) if best and short else None
         folders = self._tried_folders(serving)
-        is_open = {}
+        is_open: dict[routes.Route, bool] = {}
         for name, tried in self._routes:
             if not isinstance(answer := tried.answer(), NoAnswer):
                 is_open |= answer

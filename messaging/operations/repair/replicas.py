@@ -37,7 +37,10 @@ def prepare(
     partition = _served(name, containers)
     if broker is not None and broker not in partition.replicas:
         brokers = ", ".join(map(str, partition.replicas))
-        raise CommandError(f"broker {broker} has no replica of {name}. Its brokers are {brokers}")
+        raise CommandError(
+            f"broker {broker} has no replica of {name}. Its brokers are {brokers}. If a rebuild was "
+            f"interrupted, `messaging health --stack {stack.name}` says how to finish it"
+        )
     nodes = replica_order.nodes_of(containers)
     names = {number: node for node, number in nodes.brokers.items()}
     offsets = replica_reads.ends(nodes.addresses[names[partition.leader]], partition.key)
