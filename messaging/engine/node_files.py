@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import io
+import secrets
 import tarfile
+import time
 from collections.abc import Generator, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
@@ -16,6 +18,7 @@ if TYPE_CHECKING:
 
 DATA_FOLDER = "/var/lib/kafka/data"
 _DONE = b"done"
+_ABANDONED_SECONDS = 300
 _UNFINISHED = "messaging-upload"
 # Docker's upload belongs to root. The copy belongs to Kafka's user.
 _REPLACE = 'cat "$1" >"$1.new" && sync "$1.new" && mv -f -- "$1.new" "$2" && rm -f "$1" && sync -f .'
@@ -58,6 +61,7 @@ class NodeFiles:
         import docker
 
         client = self.client
+        prefix = f"{self.node}-files-"
         settings = client.create_host_config(
             volumes_from=[self.node],
             network_mode="none",
@@ -66,8 +70,17 @@ class NodeFiles:
         )
         # Docker forgets the exit code with the container, so the command reports it.
         entrypoint = ["bash", "-c", f'"$@" && echo {_DONE.decode()} >&2', "bash", *command]
+        # One that a killed command has created and not started would keep the volume from being removed.
+        for left in client.containers(all=True, filters={"name": f"^/{prefix}", "status": "created"}):
+            if time.time() - left["Created"] > _ABANDONED_SECONDS:
+                with suppress(docker.errors.APIError):
+                    client.remove_container(left["Id"], v=True)
         helper = client.create_container(
-            details["Image"], entrypoint=entrypoint, user=details["Config"].get("User"), host_config=settings
+            details["Image"],
+            name=prefix + secrets.token_hex(4),
+            entrypoint=entrypoint,
+            user=details["Config"].get("User"),
+            host_config=settings,
         )
         try:
             chunks = client.attach(helper, stream=True, demux=True)

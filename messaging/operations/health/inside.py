@@ -25,6 +25,7 @@ log = logging.getLogger(__name__)
 
 _MOST_POSITIONS = 64
 """Of how many lagging consumers a broker is asked for the next batches."""
+_HELPER_SECONDS = 2
 _AHEAD_BYTES = 32 * 1024
 
 
@@ -56,10 +57,12 @@ class InsideSurvey:
             for route in wanted
             if route.source == routes.THIS_MACHINE
         ]
+        # A command that ends while it creates a container for a stopped node would leave that behind.
+        readable = nodes if deadline.left() > _HELPER_SECONDS else self._running
         is_stopped = all(seen.container.state == "exited" for seen in containers.values())
         self._folders = {
             name: self._ask(read_folder, name, self._engines[name])
-            for name, seen in nodes.items()
+            for name, seen in readable.items()
             if not (is_stopped or seen.container.state == "paused" or seen.container.missing_folder)
         }
 

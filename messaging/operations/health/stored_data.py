@@ -113,5 +113,5 @@ def _of_strays(answers: Answers, view: View | None) -> Iterator[Finding]:
                 status=Severity.DEGRADED if is_needed else Severity.HEALTHY,
                 cause=f"folders named -stray on {name} hold {formats.size(sum(strays.values()))} of messages "
                 f"that Kafka does not serve: {short_list(list(strays))}",
-                advice="Before you delete them, see docs/runbooks.md#stray-folders-hold-messages",
+                advice="Copy them before it restarts: see docs/runbooks.md#stray-folders-hold-messages",
             )
