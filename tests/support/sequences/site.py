@@ -130,6 +130,7 @@ def _project(folder: Path) -> harness.Workspace:
     settings = cluster.SMALL["settings"] | _KAFKA_SETTINGS
     cluster.change(workspace, "cluster", {"heap": "384m", "memory": "768m", "settings": settings})
     cluster.change(workspace, "security", {"profile": "tls+scram"})
+    cluster.change(workspace, "canary", {"enabled": True})
     schemas = workspace.root / "schemas"
     catalogue = yaml.safe_load((schemas / "streams.yaml").read_text())
     size = {"partitions": 3, "retention": "7d"}
