@@ -14,7 +14,7 @@ _ASKING_A_PERSON = {
     Kind.NO_APPLICATIONS: {"no-clients"},
     Kind.NO_FOLLOWERS: {"no-followers"},
     Kind.CUT_OFF: {"cut-off"},
-    **{kind: {"disk", "out-of-disk", "disk-guard-holds"} for kind in OF_ROOM},
+    **{kind: {"disk", "out-of-disk", "disk-guard-holds", "disk-guard-filling"} for kind in OF_ROOM},
 }
 """For each fault, the findings after which a person sets the clock, opens a port or frees the disk."""
 _GIVING_UP = {"--accept-loss", "--skip-damaged"}

@@ -87,10 +87,13 @@ def draw(seed: int) -> Sequence:
         Fault(kind=kind, place=place, amount=chance.choice(_AMOUNTS[kind][1]) if kind in _AMOUNTS else 0)
         for kind, place in zip(kinds, chance.sample(range(BROKERS), len(kinds)), strict=True)
     )
+    event = chance.choice([*Event, None, None, None])
+    if event is Event.CRASH_OF_ALL and Kind.CHANGED_BIT in kinds:
+        event = Event.CRASH  # docs/guarantees.md: after a crash of all, Kafka can elect the damaged replica
     return Sequence(
         seed=seed,
         faults=faults,
-        event=chance.choice([*Event, None, None, None]),
+        event=event,
         event_place=chance.randrange(BROKERS),
         gap_seconds=chance.randint(2, 20),
     )

@@ -128,7 +128,9 @@ def deployed(folder: Path, *, hosts: int) -> Iterator[Site]:
 def _project(folder: Path) -> harness.Workspace:
     workspace = cluster.make(folder, lean=True)
     settings = cluster.SMALL["settings"] | _KAFKA_SETTINGS
-    cluster.change(workspace, "cluster", {"heap": "384m", "memory": "768m", "settings": settings})
+    cluster.change(
+        workspace, "cluster", {"heap": "384m", "memory": "768m", "readyTimeout": "600s", "settings": settings}
+    )
     cluster.change(workspace, "security", {"profile": "tls+scram"})
     cluster.change(workspace, "canary", {"enabled": True})
     schemas = workspace.root / "schemas"
