@@ -1,4 +1,4 @@
-"""Moves the wall clock of all processes in one container. Needs root, gcc, and an image with glibc.
+"""Moves the wall clock of all processes in one container. Needs root, gcc, overlay2, and an image with glibc.
 
 A restart keeps the moved clock. A container that replaces this one has the right time again.
 """
@@ -6,10 +6,8 @@ A restart keeps the moved clock. A container that replaces this one has the righ
 from __future__ import annotations
 
 import functools
-import io
 import struct
 import subprocess
-import tarfile
 import tempfile
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -24,10 +22,13 @@ _SECONDS = "opt/moved-clock/seconds"
 
 
 def prepare(container: Container) -> None:
-    """Makes a container's clock movable from its next start on. Call it once: it replaces the files."""
-    _put(
-        container, {_LIBRARY: _library(), _SECONDS: bytes(8), "etc/ld.so.preload": f"/{_LIBRARY}\n".encode()}
-    )
+    """Makes a container's clock movable from its next start on."""
+    files = {_LIBRARY: _library(), _SECONDS: bytes(8), "etc/ld.so.preload": f"/{_LIBRARY}\n".encode()}
+    for name, content in files.items():
+        file = _own_layer(container) / name
+        if not file.exists():
+            file.parent.mkdir(parents=True, exist_ok=True)
+            file.write_bytes(content)
 
 
 def is_movable(container: Container) -> bool:
@@ -37,23 +38,15 @@ def is_movable(container: Container) -> bool:
 
 def move(container: Container, seconds: int) -> None:
     """Sets how far a prepared container's clock is ahead, or behind if negative. 0 is the right time."""
-    content = struct.pack("q", seconds)
-    try:
-        # In place: running processes have mapped this file.
-        with (first_process(container) / "root" / _SECONDS).open("r+b") as file:
-            file.write(content)
-    except ProcessLookupError:
-        _put(container, {_SECONDS: content})
+    file = _own_layer(container) / _SECONDS
+    if seconds or file.exists():
+        with file.open("r+b") as content:  # in place: running processes have mapped it
+            content.write(struct.pack("q", seconds))
 
 
-def _put(container: Container, files: dict[str, bytes]) -> None:
-    archive = io.BytesIO()
-    with tarfile.open(fileobj=archive, mode="w") as packed:
-        for name, content in files.items():
-            member = tarfile.TarInfo(name)
-            member.size = len(content)
-            packed.addfile(member, io.BytesIO(content))
-    container.put_archive("/", archive.getvalue())
+def _own_layer(container: Container) -> Path:
+    """Returns the folder with a container's own files. Docker copies none into one that is read-only."""
+    return Path(container.attrs["GraphDriver"]["Data"]["UpperDir"])
 
 
 @functools.cache

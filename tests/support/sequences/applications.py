@@ -36,6 +36,7 @@ class Application:
         self._variables = os.environ | variables
         self._process: subprocess.Popen[bytes] | None = None
         self._started_at = 0.0
+        self._position = 0
         self._lock = threading.RLock()
         self.restarts = 0
 
@@ -67,8 +68,13 @@ class Application:
                 process.kill()
                 process.wait()
 
-    def events(self) -> list[dict[str, Any]]:
-        return [json.loads(line) for line in self._log.read_text().split("\n")[:-1]]
+    def new_events(self) -> list[dict[str, Any]]:
+        """Returns what it has reported since the last call."""
+        with self._log.open("rb") as log:
+            log.seek(self._position)
+            lines = log.read().split(b"\n")[:-1]
+        self._position += sum(len(line) + 1 for line in lines)
+        return list(map(json.loads, lines))
 
 
 class Traffic:
@@ -82,6 +88,8 @@ class Traffic:
             for group in (STEADY, LATE)
         }
         self._since: dict[str, float] = {}
+        self._written: dict[str, dict[Name, float]] = defaultdict(dict)
+        self._read: dict[str, list[tuple[Stored, float]]] = defaultdict(list)
         self._stop = threading.Event()
         self._supervisor = threading.Thread(target=self._supervise, name="supervisor")
 
@@ -108,22 +116,17 @@ class Traffic:
                 reader.revive()
 
     def writes(self) -> Writes:
-        times: dict[str, dict[Name, float]] = defaultdict(dict)
-        for event in self.writer.events():
-            times[event["event"]][Name(self._run, event["number"])] = event["at"]
-        return Writes(**times)
+        for event in self.writer.new_events():
+            self._written[event["event"]][Name(self._run, event["number"])] = event["at"]
+        return Writes(**{kind: dict(times) for kind, times in self._written.items()})
 
     def groups(self) -> dict[str, Reads]:
-        return {
-            group: Reads(
-                since=self._since[group],
-                messages=[
-                    (Stored(event["partition"], event["offset"], name_of(event["value"])), event["at"])
-                    for event in reader.events()
-                ],
+        for group, reader in self.readers.items():
+            self._read[group] += (
+                (Stored(event["partition"], event["offset"], name_of(event["value"])), event["at"])
+                for event in reader.new_events()
             )
-            for group, reader in self.readers.items()
-        }
+        return {group: Reads(since=self._since[group], messages=[*got]) for group, got in self._read.items()}
 
 
 class HealthWatch:

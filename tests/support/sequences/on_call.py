@@ -20,10 +20,8 @@ if TYPE_CHECKING:
 IDLE_SECONDS = 150
 """How long the operator waits for a platform to recover while `health` advises nothing new."""
 LIMIT_SECONDS = 600
-MOST_TRIES = 4
+MOST_TRIES = 6
 """How often the operator runs the same command."""
-MOVING_SECONDS = 5
-"""A client that has waited longer than this is not at work again yet."""
 
 
 class Operator:
@@ -39,6 +37,7 @@ class Operator:
         self._traffic = traffic
         self._health = health
         self._note = note
+        self._has_tried = False
 
     def restore_service(self, injections: Iterable[Injection]) -> bool:
         """Returns whether the advice was enough."""
@@ -53,7 +52,7 @@ class Operator:
         return False
 
     def _follow(self, report: Report, injections: list[Injection]) -> bool:
-        """Frees the disk first. Opens a port last, so that a command has to work while the fault lasts."""
+        """Frees a disk at once. Other faults outlast the first command, to show what that achieves."""
         named = [
             injection
             for injection in injections
@@ -61,7 +60,10 @@ class Operator:
         ]
         self._undo(injection for injection in named if injection.fault.kind in OF_ROOM)
         has_run = any(self._run(command) for command in advice.commands(report))  # then it asks again
-        self._undo(injection for injection in named if not injection.outcome)
+        is_first_try = has_run and not self._has_tried
+        self._has_tried |= has_run
+        if not is_first_try:
+            self._undo(injection for injection in named if not injection.outcome)
         return has_run or bool(named)
 
     def _undo(self, injections: Iterable[Injection]) -> None:
@@ -85,4 +87,4 @@ class Operator:
     def _are_clients_moving(self) -> bool:
         writes, groups, now = self._traffic.writes(), self._traffic.groups(), time.time()
         waits = judging.waits(writes, groups, now)
-        return not any(wait.ended == now and wait.seconds > MOVING_SECONDS for wait in waits)
+        return not any(wait.ended == now and wait.seconds > judging.STILL_SECONDS for wait in waits)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import datetime as dt
+import os
 import time
 import traceback
 import uuid
@@ -237,6 +238,7 @@ class Trial:
         self._outcome.parts += [
             f"{figures.of_traffic(record)}; consumers restarted {restarts} times",
             f"health found: {figures.of_health(record.reports, since=since, prefix=prefix)}",
+            f"load of the machine: {os.getloadavg()[1]:.0f}",
             f"ran: {', '.join(commands) or 'nothing'}",
             ", ".join(f"{fault.fault.kind}: {fault.outcome}" for fault in self._injections),
         ]
