@@ -38,7 +38,8 @@ class Application:
         self._started_at = 0.0
         self._position = 0
         self._lock = threading.RLock()
-        self.restarts = 0
+        self.exit_codes: list[int] = []
+        """Those of its failures; a negative one is a signal."""
 
     def start(self) -> None:
         with self._lock, self._log.open("ab") as out, self._log.with_suffix(".log").open("ab") as err:
@@ -54,7 +55,7 @@ class Application:
     def revive(self) -> None:
         with self._lock:
             if self.has_failed and time.monotonic() > self._started_at + RESTART_SECONDS:
-                self.restarts += 1
+                self.exit_codes.append(self._process.returncode)
                 self.start()
 
     def stop(self, seconds: float = 30) -> None:

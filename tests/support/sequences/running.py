@@ -87,7 +87,7 @@ class Trial:
             is_recovered = self._recover()
             record = self._observe()
         losses = [*judging.losses(record), *self._verify_backup()]
-        self._outcome.failures += [*losses, *judging.false_health(record), *self._faults_of_commands()]
+        self._outcome.failures += [*losses, *judging.false_health(record), *self._faults_of_programs()]
         for fault in self._injections:
             fault.end(NEVER_FOUND)
         self._describe(record)
@@ -214,12 +214,17 @@ class Trial:
         self._note(run.text)
         return [f"`backup verify --deep` ended with {run.code}"] if run.code else []
 
-    def _faults_of_commands(self) -> list[str]:
+    def _faults_of_programs(self) -> list[str]:
         failures = [f"health advised `{command}`, which gives up data" for command in self._operator.refused]
         failures += [
             f"`{' '.join(run.arguments)}` ended in a traceback"
             for run in self._operator.runs
             if "Traceback" in run.text
+        ]
+        failures += [
+            f"the consumer of {group} was ended by signal {-min(reader.exit_codes)}"
+            for group, reader in self._traffic.readers.items()
+            if min(reader.exit_codes, default=0) < 0
         ]
         if count := sum(report.status == "failed" for report in self._health.reports):
             failures.append(f"health gave no diagnosis {count} times")
@@ -234,7 +239,7 @@ class Trial:
             )
             for run in self._operator.runs
         ]
-        restarts = sum(reader.restarts for reader in self._traffic.readers.values())
+        restarts = sum(len(reader.exit_codes) for reader in self._traffic.readers.values())
         self._outcome.parts += [
             f"{figures.of_traffic(record)}; consumers restarted {restarts} times",
             f"health found: {figures.of_health(record.reports, since=since, prefix=prefix)}",
