@@ -286,9 +286,10 @@ class Consumer:
         )
 
     def _leave_cut_off_broker(self, work: Work) -> None:
+        topic = next((topic for topic, _ in self._partitions), self._topics[0])  # that may be a pattern
         if len({self._topic_watcher.brokers.get(partition) for partition in self._partitions}) > 1:
             self._cut_off.postpone()  # librdkafka asks each of them for metadata
-        elif servers := self._cut_off.other_brokers(self._consumer, self._topics[0]):
+        elif servers := self._cut_off.other_brokers(self._consumer, topic):
             log.warning("the consumer's broker has left the cluster, and another consumer takes over")
             self._reconnect(work, servers)
 

@@ -3,6 +3,8 @@
 librdkafka asks the broker that it has used last for metadata. So a consumer that fetches from one broker
 alone never hears of new leaders from another one. An admin client does: it asks the broker that the last
 answer has called the controller, and KRaft names a random one. The others do not list a fenced broker.
+
+It asks about a topic. With `describe_cluster`, librdkafka aborts the process if the answer has no broker.
 """
 
 import time
@@ -11,7 +13,7 @@ from concurrent.futures import Future
 from contextlib import suppress
 from typing import Any
 
-from confluent_kafka import KafkaException, TopicPartition
+from confluent_kafka import KafkaException, TopicCollection, TopicPartition
 
 from messaging.conventions.client_timeouts import REFRESH
 from messaging.errors import MessagingError
@@ -25,7 +27,7 @@ _MOST_FAILURES = 3
 
 
 class CutOffWatcher:
-    """Compares the broker that informs an idle consumer with the cluster's present brokers."""
+    """Compares the broker that informs an idle consumer with its topic's present brokers."""
 
     def __init__(self, create_admin: Callable[[], Any], kafka: Mapping[str, Any]) -> None:
         """Asks as often as the consumer with the settings `kafka` refreshes its metadata."""
@@ -56,20 +58,24 @@ class CutOffWatcher:
     def other_brokers(self, consumer: Any, topic: str) -> str:
         """Returns bootstrap servers if only a new consumer can leave a cut-off broker; otherwise nothing.
 
-        It blocks only after the cluster's brokers have changed.
+        It blocks only after the topic's brokers have changed.
         """
-        brokers = self._present_brokers()
+        replicas = self._replicas(topic)
+        brokers = {broker: address for broker, address in replicas.items() if address}
         if not brokers or brokers == self._compared:
             return ""
         try:
-            is_informed = len(brokers) == 1 or _inform(consumer, topic, brokers)
+            is_informed = len(replicas) == 1 or _inform(consumer, topic, brokers)
         except KafkaException:
             return ""  # librdkafka itself leaves a broker that does not answer
         self._compared = brokers if is_informed else {}
         return "" if is_informed else ",".join(brokers.values())
 
-    def _present_brokers(self) -> dict[int, str]:
-        """Returns the addresses by broker id from the answer that has arrived, or else asks for them."""
+    def _replicas(self, topic: str) -> dict[int, str]:
+        """Returns the topic's brokers by id from the answer that has arrived, or else asks for them.
+
+        A broker that has left the cluster has an empty address.
+        """
         question = self._question
         self.postpone()
         try:
@@ -77,9 +83,11 @@ class CutOffWatcher:
                 if self._admin is None:  # an idle client is falsy
                     self._admin = self._create_admin()
                 self._admin.poll(0)
-                self._question = self._admin.describe_cluster(request_timeout=_ANSWER_SECONDS)
+                topics = TopicCollection([topic])
+                self._question = self._admin.describe_topics(topics, request_timeout=_ANSWER_SECONDS)[topic]
                 return {}
-            brokers = {node.id: f"{node.host}:{node.port}" for node in question.result().nodes}
+            nodes = (node for partition in question.result().partitions for node in partition.replicas)
+            brokers = {node.id: f"{node.host}:{node.port}" if node.host else "" for node in nodes}
         except (KafkaException, MessagingError):  # the consumer itself reports outages and refused logins
             brokers = {}
         self._failures = 0 if brokers else self._failures + 1
