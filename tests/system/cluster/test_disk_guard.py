@@ -55,6 +55,12 @@ def site(tmp_path_factory, disk):
         workspace.remove()
 
 
+@pytest.fixture(autouse=True)
+def room_afterwards(disk):
+    yield
+    disk_faults.free(disk)
+
+
 def settings_of(site, user):
     names = {}
     exec(site.messaging("client-config", "--for", "python", "--user", user).out, names)  # noqa: S102
@@ -109,7 +115,9 @@ def java_flood(site):
 
 
 def test_a_runaway_producer_is_held_back_and_named_while_the_broker_serves(site, disk):
-    with flooding(settings_of(site, RUNAWAY)["producer"], TOPIC) as flood:
+    disk_faults.fill_bytes(disk, leave=330 * MIB)  # the hold begins at 230
+    with flooding(settings_of(site, RUNAWAY)["producer"], TOPIC, bytes_a_second=3e6) as flood:
+        harness.wait_for(lambda: disk_faults.free_bytes(disk) < 230 * MIB, "the disk fills", PATIENCE)
         harness.wait_for(lambda: RUNAWAY in hold(site)["cause"], "health names the writer", PATIENCE)
         held_at = flood.acknowledged_bytes
         finding = hold(site)
@@ -128,7 +136,9 @@ def test_a_runaway_producer_is_held_back_and_named_while_the_broker_serves(site,
 
         follow_runbook(site, "--add-config producer_byte_rate", USER=RUNAWAY)
         follow_runbook(site, "topic trim", TOPIC=TOPIC, TIME="end")
-        follow_runbook(site, "--add-config segment.ms", TOPIC=TOPIC)
+        follow_runbook(site, "--add-config segment.bytes", TOPIC=TOPIC)
+        site.messaging("topic", "produce", TOPIC, "-k", "a", "-v", '{"id": "the next write"}', "--yes")
+        follow_runbook(site, "topic trim", TOPIC=TOPIC, TIME="end")
         harness.wait_for(lambda: has_ended(site), "the hold ends", PATIENCE)
         assert flood.acknowledged_bytes - held_at < 20 * MIB
         follow_runbook(site, "--delete-config producer_byte_rate", USER=RUNAWAY)

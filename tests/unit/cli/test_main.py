@@ -151,7 +151,8 @@ MODULES_OF_TOPIC_LIST = """
     admin.alter.groups admin.alter.results admin.alter.topics admin.cluster admin.dead_letters admin.failover
     admin.formats admin.groups admin.lookup admin.model admin.positions admin.scan admin.timed_reads
     admin.topics cli.amounts cli.consent cli.context cli.main cli.output cli.repeats cli.topics
-    conventions.cluster_ids conventions.naming conventions.recovered
+    conventions.client_timeouts conventions.cluster_ids conventions.history conventions.naming
+    conventions.recovered kafka.damaged_batches
     conventions.tokens errors kafka.protocol kafka.versions operations.groups operations.topics
     report.redact report.retention security.credentials security.oauth security.oauth_logins
     security.tls stack.connection stack.platforms stack.project stack.pulumi_cli stack.renaming

@@ -49,7 +49,7 @@ class Broker(StreamRequestHandler):
 
 
 def test_the_question_survives_an_answer_without_brokers():
-    """Kafka gives it while all brokers are fenced. librdkafka aborts the process if it has no topic either."""
+    """Kafka gives it while all brokers are fenced. librdkafka aborts if it has no topic either."""
     with ThreadingTCPServer(("127.0.0.1", 0), Broker) as server:
         host, port = server.server_address
         server.brokers = [(1, host, port, None)]

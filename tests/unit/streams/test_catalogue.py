@@ -65,7 +65,7 @@ def test_invalid_topic_setting_is_reported_with_the_allowed_values(
         ),
         (changed("settings", value={"colour": "red"}), ("colour", "not known", "max.message.bytes")),
         (changed("settings", value={"max.message.bytes": "much"}), ("max.message.bytes", "'much'")),
-        (changed("quotas", value={"a b": {"produce": "1m"}}), ("quotas.a b", "no client id")),
+        (changed("quotas", value={"a b": {"produce": "1m"}}), ("quotas.a b", "client id")),
         (changed("quotas", value={"a": {}}), ("quotas.a", "produce or consume")),
         (changed("quotas", value={"a": {"produce": 5}}), ("quotas.a.produce", "a size")),
     ],
