@@ -73,7 +73,7 @@ def follow(platform, block):
     block = re.sub(r"kafka-1( kafka-2 kafka-3)?", platform.name("kafka-dev"), block)
     block = block.replace("--stack prod", "--stack dev")
     block = re.sub(r"(?<=instance: )rescue|(?<= )rescue(?=-)", rescue_instance(platform), block)
-    return runbooks.run(platform, block.replace("portOffset: 3000", f"portOffset: {harness.free_offset()}"))
+    return runbooks.run(platform, block.replace("portOffset: 4000", f"portOffset: {harness.free_offset()}"))
 
 
 def test_the_runbook_restores_messages_schemas_and_offsets_from_stray_folders(platform):
