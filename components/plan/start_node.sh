@@ -52,7 +52,8 @@ wait_for_room() {
     sleep 1 &
     wait $!
   done
-  rm -f "$waiting"
+  # The empty file tells `health` that the container has not restarted for a crash.
+  [[ ! -e $waiting ]] || : >"$waiting"
 }
 
 # A node that uses its reserve gets it back once the disk has twice that room.

@@ -30,7 +30,7 @@ _LOG_TAIL_SECONDS = 30
 _WAITS_FILE = "/dev/shm/waits-for-disk"  # noqa: S108 - in the node's container
 _AROUND_CHECK = (
     f'date "+clock %s.%N"; df -Pk {DATA_FOLDER}; '
-    f'[ ! -s {_WAITS_FILE} ] || echo "waits $(cat {_WAITS_FILE})"; '
+    f'[ ! -e {_WAITS_FILE} ] || echo "waits $(cat {_WAITS_FILE})"; '
     '"$@"; code=$?; echo; date "+clock %s.%N"; exit $code'
 )
 
@@ -116,12 +116,15 @@ def _probed(client: docker.APIClient, inspected: InspectedContainer, seconds: in
     code, text = run(client, inspected.name, command)
     after = time.time()
     times = [float(shown) for shown in re.findall(r"(?m)^clock (\d+\.\d+)$", text)]
-    waits = re.search(r"(?m)^waits (.+)", text)
+    waits = re.search(r"(?m)^waits (.*)", text)
+    container = inspected.container
+    if waits:  # it waits for room, or has done so since its last restart: that was no crash
+        container = replace(container, lacking_room=waits[1], restarts=0)
     sizes = re.search(r"(\d+) +\d+ +(\d+) +\d+%", text)
     probe = {0: Probe.ANSWERS, TIMED_OUT: Probe.HANGS}.get(code, Probe.FAILS) if inspected.check else None
     return replace(
         inspected,
-        container=replace(inspected.container, probe=probe, lacking_room=waits[1] if waits else ""),
+        container=replace(container, probe=probe),
         clock=(times[-1] - after, times[0] - before) if times else None,
         disk=(int(sizes[2]) * 1024, int(sizes[1]) * 1024) if sizes else None,
     )

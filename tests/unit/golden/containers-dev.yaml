@@ -25,7 +25,7 @@ kafka-dev:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '1'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '1'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: e665f5a0e7d050e3
+  built-from: 26cec2cd1247902e
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     scratch=${NODE_SCRATCH:-/dev/shm}
@@ -98,7 +98,7 @@ kafka-dev:
 
     done
 
-    rm -f "$waiting"
+    [[ ! -e $waiting ]] || : >"$waiting"
 
     }
 

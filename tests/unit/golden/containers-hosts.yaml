@@ -62,7 +62,7 @@ kafka-1:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: 666640450d46199b
+  built-from: 31b2bf1ff94d3dd0
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     scratch=${NODE_SCRATCH:-/dev/shm}
@@ -135,7 +135,7 @@ kafka-1:
 
     done
 
-    rm -f "$waiting"
+    [[ ! -e $waiting ]] || : >"$waiting"
 
     }
 
@@ -261,7 +261,7 @@ kafka-2:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: 059c1de8c1941051
+  built-from: 3e8cc5be8a57a222
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     scratch=${NODE_SCRATCH:-/dev/shm}
@@ -334,7 +334,7 @@ kafka-2:
 
     done
 
-    rm -f "$waiting"
+    [[ ! -e $waiting ]] || : >"$waiting"
 
     }
 
@@ -460,7 +460,7 @@ kafka-3:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: c234d7a305ef88da
+  built-from: 8480169c7658f90b
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     scratch=${NODE_SCRATCH:-/dev/shm}
@@ -533,7 +533,7 @@ kafka-3:
 
     done
 
-    rm -f "$waiting"
+    [[ ! -e $waiting ]] || : >"$waiting"
 
     }
 

@@ -40,7 +40,7 @@ kafka-1:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: ddae588e20c83ce1
+  built-from: 71c796a8b895df3a
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     scratch=${NODE_SCRATCH:-/dev/shm}
@@ -113,7 +113,7 @@ kafka-1:
 
     done
 
-    rm -f "$waiting"
+    [[ ! -e $waiting ]] || : >"$waiting"
 
     }
 
@@ -217,7 +217,7 @@ kafka-2:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: df6fceeb48316172
+  built-from: a0019c5fcb1c066e
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     scratch=${NODE_SCRATCH:-/dev/shm}
@@ -290,7 +290,7 @@ kafka-2:
 
     done
 
-    rm -f "$waiting"
+    [[ ! -e $waiting ]] || : >"$waiting"
 
     }
 
@@ -394,7 +394,7 @@ kafka-3:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: 337b9c70478d74e7
+  built-from: 34ab1f920ab53f5d
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     scratch=${NODE_SCRATCH:-/dev/shm}
@@ -467,7 +467,7 @@ kafka-3:
 
     done
 
-    rm -f "$waiting"
+    [[ ! -e $waiting ]] || : >"$waiting"
 
     }
 

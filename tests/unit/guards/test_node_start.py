@@ -69,7 +69,7 @@ def test_kafka_starts_only_once_the_disk_has_room(node, disk, shortage):
     node.set_disk(free_mib=248, free_inodes=2000)
 
     node.wait_for("started")
-    assert not (node.folder / "waits-for-disk").exists()
+    assert (node.folder / "waits-for-disk").read_text() == ""
 
 
 def test_each_partition_needs_more_room(node):

@@ -6,7 +6,7 @@ import docker
 import pytest
 
 from messaging.conventions.naming import BROKER
-from messaging.kafka.node_findings import judge_container
+from messaging.kafka.node_findings import judge_container, not_ready
 from messaging.kafka.roll import NodeContainer
 from messaging.operations.health import hosts
 from messaging.stack import engines
@@ -69,3 +69,15 @@ def test_node_that_waits_for_room_is_out_of_disk_and_says_what_it_lacks(monkeypa
     finding = judge_container("k", hosts.examine(inspected, "", timeout=8).container, "repair")
 
     assert (finding.kind, finding.cause) == ("out-of-disk", "k is out of disk space: 3 inodes are free")
+
+
+def test_node_that_starts_after_it_has_waited_for_room_has_not_crashed(monkeypatch):
+    engine = Engine(400_000)
+    engine.exec_start = lambda _: b"disk 9000000 1 400000 1% /data\nwaits \n"
+    monkeypatch.setattr(engines, "client_of", lambda _: nullcontext(engine))
+    container = NodeContainer(state="running", built_from="", restarts=1)
+    inspected = hosts.InspectedContainer(name="k", role=BROKER, host="", container=container, check=["check"])
+
+    examined = hosts.examine(inspected, "", timeout=8).container
+
+    assert (judge_container("k", examined, "repair"), not_ready("k", examined).kind) == (None, "starting")
