@@ -142,7 +142,9 @@ def test_stop_stops_services_before_the_brokers_of_all_hosts(machines):
 
     assert result["stopped"][0] == "page"
     assert {*result["stopped"][1:]} == {"kafka-1", "kafka-2", "kafka-3"}
-    assert [name for _, name, _ in machines.calls] == result["stopped"]
+    calls = [name for _, name, _ in machines.calls]
+    # The last two brokers stop together, in either order.
+    assert (calls[:2], sorted(calls[2:])) == (result["stopped"][:2], sorted(result["stopped"][2:]))
 
 
 @pytest.mark.usefixtures("silent_kafka")
