@@ -18,6 +18,8 @@ from host.daemon import Daemon
 from host.tunnel import Tunnel
 
 if TYPE_CHECKING:
+    from io import BufferedReader
+
     from docker import APIClient
 
 SOCKET = "unix:///var/run/docker.sock"
@@ -105,6 +107,20 @@ def address(configured: str = "") -> str:
     return configured or os.environ.get("DOCKER_HOST") or SOCKET
 
 
+class _BufferedSocket:
+    """A socket that first returns the bytes which were read together with the response's headers.
+
+    Docker's library reads a command's output from the bare socket. On a busy machine, it loses the beginning.
+    """
+
+    def __init__(self, socket: Any, buffer: BufferedReader) -> None:
+        self._socket = socket
+        self.recv = buffer.read1
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._socket, name)
+
+
 def connect(configured: str = "", *, seconds: int) -> APIClient:
     """A client for an engine that has answered; without an address, for the environment's engine.
 
@@ -135,6 +151,10 @@ def connect(configured: str = "", *, seconds: int) -> APIClient:
             # REQUESTS_CA_BUNDLE, which is for the web, would have priority over the engine's own CA.
             verify = self.verify if verify is None else verify
             return super().merge_environment_settings(url, proxies, stream, verify, cert)
+
+        def _get_raw_response_socket(self, response: Any) -> Any:
+            socket = super()._get_raw_response_socket(response)  # type: ignore[misc]
+            return _BufferedSocket(socket, response.raw._fp.fp)  # noqa: SLF001 - as the library finds it
 
     # Certificates are only for engines on other machines, whatever the environment says.
     known = {} if url.startswith("unix://") else os.environ

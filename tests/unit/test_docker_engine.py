@@ -3,6 +3,9 @@
 import contextlib
 import datetime as dt
 import ssl
+import struct
+import threading
+from http.server import BaseHTTPRequestHandler, HTTPServer
 from ipaddress import ip_address
 
 import docker.errors
@@ -211,3 +214,29 @@ def test_api_version_is_capped_unless_the_engine_requires_a_newer_one(monkeypatc
 
     with connected("unix:///nowhere/docker.sock") as client:
         assert client.api_version == spoken
+
+
+class HastyEngine(BaseHTTPRequestHandler):
+    """Sends a command's output in one packet with the headers, as a busy client finds them."""
+
+    def do_GET(self):
+        self.wfile.write(b'HTTP/1.0 200 OK\r\n\r\n{"ApiVersion": "1.44", "MinAPIVersion": "1.24"}')
+
+    def do_POST(self):
+        self.rfile.read(int(self.headers["Content-Length"]))
+        frames = (struct.pack(">BxxxI", 1, len(part)) + part for part in (b"first ", bytes(20_000), b" last"))
+        self.wfile.write(b"HTTP/1.1 101 UPGRADED\r\nUpgrade: tcp\r\n\r\n" + b"".join(frames))
+
+
+def test_a_commands_output_is_complete_if_it_arrives_with_the_headers(monkeypatch):
+    for name in ("DOCKER_TLS_VERIFY", "DOCKER_CERT_PATH"):
+        monkeypatch.delenv(name, raising=False)
+    with HTTPServer(("127.0.0.1", 0), HastyEngine) as engine:
+        threading.Thread(target=engine.serve_forever, args=(0.01,)).start()
+        try:
+            with connected(f"tcp://127.0.0.1:{engine.server_port}") as client:
+                output = client.exec_start("command")
+        finally:
+            engine.shutdown()
+
+    assert output == b"first " + bytes(20_000) + b" last"
