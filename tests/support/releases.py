@@ -2,6 +2,7 @@
 
 import shutil
 import subprocess
+from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
 
@@ -19,7 +20,7 @@ COMMITS = versions.released()
 *_, LAST_RELEASE = COMMITS.values()
 """The gate upgrades from it."""
 WITH_TODAYS_KAFKA = [commit for version, commit in COMMITS.items() if versions.in_order(version) >= (0, 4)]
-"""The releases whose brokers an upgrade does not restart."""
+"""The releases whose brokers run the Kafka release of today."""
 
 
 def install(release: str, folder: Path, today: Workspace) -> Workspace:
@@ -43,3 +44,13 @@ def install(release: str, folder: Path, today: Workspace) -> Workspace:
     (folder / ".site.yaml").write_text(yaml.safe_dump(site))
     variables = today.environment | {"PULUMI_BACKEND_URL": today.root.as_uri()}
     return replace(today, root=folder, environment=variables)
+
+
+def assert_restarted_once(workspace: Workspace, before: Mapping[str, str]) -> None:
+    """Checks that one update has replaced these brokers, given with their former ids, and that none crashed.
+
+    The brokers of all earlier versions lack the script that guards their disks.
+    """
+    for name, former in before.items():
+        container = workspace.container(name)
+        assert (container.id != former, container.attrs["RestartCount"]) == (True, 0), name

@@ -10,7 +10,7 @@ from images.catalogue import IMAGES
 from messaging.kafka.cluster import METADATA_VERSION, features
 from messaging.kafka.release import kafka_release
 from tests.support import cluster
-from tests.support.cluster import BROKERS, UP_SECONDS, assert_unnoticed, ids
+from tests.support.cluster import BROKERS, UP_SECONDS, assert_unnoticed
 from tests.support.releases import COMMITS, install
 from tests.support.traffic import Traffic
 
@@ -38,12 +38,11 @@ def test_a_kafka_upgrade_is_previewed_can_be_rolled_back_and_loses_nothing(tmp_p
         before, after = kafka_release(old), kafka_release(new)
         (earlier.root / ".site.yaml").write_text((today.root / ".site.yaml").read_text().replace(new, old))
         earlier.up("--skip-preview", timeout=UP_SECONDS)
-        brokers = ids(today)
 
         assert f"upgrading Kafka {before} -> {after}" in today.pulumi("preview").text
         cluster.change(today, "images", {"kafka": old})
         today.up("--skip-preview", timeout=UP_SECONDS)
-        assert ids(today) == brokers, "images.kafka keeps the old one"
+        assert images_of(today) == {old}, "images.kafka keeps the old one"
 
         with Traffic(today, cluster.bootstrap(today), list(BROKERS)) as traffic:
 

@@ -10,7 +10,7 @@ from messaging.conventions import tokens
 from messaging.security.own_users import ANCHOR
 from tests.support import backends, cluster, harness
 from tests.support.recovery_site import Application, Site, bucket
-from tests.support.releases import COMMITS, install
+from tests.support.releases import COMMITS, assert_restarted_once, install
 
 pytestmark = backends.NEEDS_S3
 KEPT = {
@@ -32,16 +32,14 @@ def upgrade(workspace):
     return [event["resOutputsEvent"]["metadata"] for event in events if "resOutputsEvent" in event]
 
 
-def broker_starts(workspace):
-    return [workspace.container(name).attrs["State"]["StartedAt"] for name in cluster.BROKERS]
-
-
 def application(site, user, role):
     return Application(site.run("client-config", "--for", "env", "--user", user).out, "steady.py", role, user)
 
 
 @pytest.mark.parametrize("version", ["0.6.1", "0.10.6"])
-def test_an_upgrade_replaces_no_volume_topic_subject_or_credential_and_restarts_no_broker(tmp_path, version):
+def test_an_upgrade_replaces_no_volume_topic_subject_or_credential_and_restarts_brokers_once(
+    tmp_path, version
+):
     with bucket() as s3:
         site = Site(tmp_path, "prod", s3)
         today = site.workspace
@@ -49,7 +47,7 @@ def test_an_upgrade_replaces_no_volume_topic_subject_or_credential_and_restarts_
             earlier = install(COMMITS[version], tmp_path / "released", today)
             shutil.copy(today.root / "schemas/streams.yaml", earlier.root / "schemas")
             earlier.up("--skip-preview", timeout=cluster.UP_SECONDS)
-            starts = broker_starts(today)
+            brokers = {name: today.container(name).id for name in cluster.BROKERS}
             schemas = site.run("schema", "list", "-o", "json").json()
             reader = application(site, "alerting", "read")
             with application(site, "sensor-gateway", "write") as writer:
@@ -62,12 +60,14 @@ def test_an_upgrade_replaces_no_volume_topic_subject_or_credential_and_restarts_
             kept = [step for step in steps if step["type"] in KEPT]
             assert {step["type"] for step in kept} == KEPT
             changed = [step for step in kept if step["op"] not in {"same", "update"}]
-            assert [(step["op"], step["urn"].rpartition("::")[2]) for step in changed] == [
+            assert {(step["op"], step["urn"].rpartition("::")[2]) for step in changed} == {
                 ("create", f"{ANCHOR}-password"),
                 ("create", f"{ANCHOR}-credential"),
-            ]
+                ("create", today.name("kafka-disk-guard-certificate")),
+                ("create", today.name("kafka-disk-guard-secrets")),
+            }
             assert {step["op"] for step in steps if step["type"] == tokens.ACL} <= {"same", "create"}
-            assert broker_starts(today) == starts
+            assert_restarted_once(today, brokers)
             assert site.run("schema", "list", "-o", "json").json() == schemas
             stored = Counter(site.sensors())
             assert {stored[sensor] for sensor in writer.reported} == {1}

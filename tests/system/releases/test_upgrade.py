@@ -12,7 +12,14 @@ from typing import TYPE_CHECKING
 import pytest
 
 from tests.support import cluster, harness
-from tests.support.releases import COMMITS, LAST_RELEASE, OWN_ENGINE, PULUMI_CLI, WITH_TODAYS_KAFKA, install
+from tests.support.releases import (
+    COMMITS,
+    LAST_RELEASE,
+    OWN_ENGINE,
+    PULUMI_CLI,
+    assert_restarted_once,
+    install,
+)
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -55,8 +62,7 @@ def test_upgrading_a_stack_of_an_earlier_release_keeps_its_messages(release: str
             today.pulumi("refresh", "--yes")
         today.up()
 
-        if release in WITH_TODAYS_KAFKA:
-            assert today.container("kafka-dev").id == broker
+        assert_restarted_once(today, {"kafka-dev": broker})
         today.pulumi("preview", "--expect-no-changes")
         assert "written before" in today.command("messaging", "topic", "consume", TOPIC).out
         today.command("messaging", "health")
@@ -69,7 +75,7 @@ def test_upgrading_a_stack_of_an_earlier_release_keeps_its_messages(release: str
 @pytest.mark.parametrize(
     "release", [pytest.param(COMMITS["0.4.0"], id="0.4.0"), pytest.param(LAST_RELEASE, id="last_release")]
 )
-def test_released_production_is_upgraded_without_a_restart_and_can_shrink(
+def test_released_production_is_upgraded_with_one_restart_and_can_shrink(
     release: str, tmp_path: Path
 ) -> None:
     today = cluster.make(tmp_path)
@@ -78,11 +84,12 @@ def test_released_production_is_upgraded_without_a_restart_and_can_shrink(
     try:
         install(release, tmp_path / "released", today).up("--skip-preview", timeout=cluster.UP_SECONDS)
         today.command(*messaging, "topic", "produce", TOPIC, "--raw", text="written before\n")
-        brokers, fourth = cluster.ids(today), today.container("kafka-4").id
+        earlier = {name: today.container(name).id for name in (*cluster.BROKERS, "kafka-4")}
 
         today.up(timeout=cluster.UP_SECONDS)
 
-        assert (cluster.ids(today), today.container("kafka-4").id) == (brokers, fourth)
+        assert_restarted_once(today, earlier)
+        brokers = cluster.ids(today)
         quiet = today.pulumi("preview", "--expect-no-changes")
         diagnostics = quiet.text.partition("Diagnostics:")[2].partition("Resources:")[0]
         remarks = [line for line in diagnostics.splitlines() if line.startswith("    ")]
