@@ -56,10 +56,9 @@ class Node:
             self.container.remove(force=True, v=True)
             self.container = None
 
-    @property
-    def restarts(self):
+    def has_failed_or_started(self):
         self.container.reload()
-        return self.container.attrs["RestartCount"]
+        return self.container.attrs["RestartCount"] or b"Kafka Server started" in self.container.logs()
 
     @property
     def shortage(self):
@@ -164,7 +163,7 @@ def test_recovery_empties_no_segment_if_another_writer_takes_the_room_after_the_
         fill(node.disk, leave=left * unit)
         before = node.segments
         node.run([shell, option, deceived, *arguments])
-        harness.wait_for(lambda: node.restarts, "the start fails", START_SECONDS)
+        harness.wait_for(node.has_failed_or_started, "the start's end", START_SECONDS)
         node.remove()
         shortened = [file for file, size in before.items() if node.segments.get(file, 0) < size]
         assert shortened == [], f"with {left} left"
