@@ -35,7 +35,7 @@ def brokers(tmp_path_factory):
 @pytest.fixture
 def site(brokers, tmp_path):
     with ExitStack() as stack:
-        yield Site(brokers, cluster.BROKERS, tmp_path, stack)
+        yield Site(brokers, tuple(hanging.BROKERS.values()), tmp_path, stack)
 
 
 def test_readers_leave_a_broker_that_is_cut_off_and_its_damaged_batch(site):
