@@ -22,10 +22,10 @@ _SECONDS = "opt/moved-clock/seconds"
 
 
 def prepare(container: Container) -> None:
-    """Makes a container's clock movable from its next start on."""
+    """Makes a running container's clock movable from its next start on."""
     files = {_LIBRARY: _library(), _SECONDS: bytes(8), "etc/ld.so.preload": f"/{_LIBRARY}\n".encode()}
     for name, content in files.items():
-        file = _own_layer(container) / name
+        file = _root(container) / name
         if not file.exists():
             file.parent.mkdir(parents=True, exist_ok=True)
             file.write_bytes(content)
@@ -42,6 +42,16 @@ def move(container: Container, seconds: int) -> None:
     if seconds or file.exists():
         with file.open("r+b") as content:  # in place: running processes have mapped it
             content.write(struct.pack("q", seconds))
+
+
+def _root(container: Container) -> Path:
+    """Returns a running container's files as its Docker engine has mounted them, which is writable.
+
+    A restart keeps that mount, which would not see a file that was added to the layer below it.
+    """
+    status = (first_process(container) / "status").read_text()
+    parent = status.partition("PPid:")[2].split()[0]
+    return Path(f"/proc/{parent}/root{container.attrs['GraphDriver']['Data']['MergedDir']}")
 
 
 def _own_layer(container: Container) -> Path:

@@ -137,6 +137,7 @@ def make_clocks_movable(site: Site) -> None:
         for node in nodes:
             clock.prepare(node)
         site.messaging("restart", *(node.name for node in nodes), "--yes")
+        assert all(clock.is_movable(site.node(broker)) for broker in (1, 2, 3))
 
 
 def strike(site: Site, event: Event, broker: int) -> None:

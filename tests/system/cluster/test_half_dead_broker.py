@@ -137,6 +137,7 @@ def test_health_finds_the_new_controller_while_brokers_still_wait_for_the_old_on
 def test_health_names_the_broker_whose_clock_is_wrong(production, nodes):
     clock.prepare(nodes[1])
     production.command("messaging", "restart", "kafka-2", "--stack", "prod")
+    assert clock.is_movable(nodes[1])
     clock.move(nodes[1], -7200)
     try:
         wrong = [finding for finding in findings(production) if finding["kind"] == "clock"]
