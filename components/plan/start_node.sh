@@ -123,12 +123,33 @@ require_file_descriptors() {
   fi
 }
 
+# A broker closes its listeners as soon as a controller has consented to its stop.
+waits_for_consent() {
+  [[ $KAFKA_LISTENERS =~ (CLIENT|HEALTH)://[^:]*:([0-9]+) ]] && : 2>/dev/null <>"/dev/tcp/127.0.0.1/${BASH_REMATCH[2]}"
+}
+
+# No consent comes without a quorum, as for the last broker of a destroy. Docker would kill it after a minute.
+# While there is a quorum, the metadata log grows twice a second.
+kill_without_quorum() {
+  local quiet_seconds=0 before= now
+  while ((quiet_seconds < 10)); do
+    sleep 1
+    waits_for_consent || return
+    now=$(wc -c "$data"/__cluster_metadata-0/*.log </dev/null 2>&1)
+    if [[ $now == "$before" ]]; then ((++quiet_seconds)); else quiet_seconds=0; fi
+    before=$now
+  done
+  echo "Kafka is killed, because it cannot stop cleanly without a quorum. It recovers its logs at the next start."
+  kill -KILL $kafka
+}
+
 # Passes `docker stop` on, also to a frozen Kafka. Docker kills the container when its time is up.
 end_with_kafka() {
   trap '' TERM INT
   kill $watcher 2>/dev/null
   kill -TERM $kafka
   kill -CONT $kafka
+  kill_without_quorum &
   wait $kafka
   exit $?
 }

@@ -24,7 +24,7 @@ kafka-dev:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '1'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '1'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: 610348fff401e58b
+  built-from: 3122e46bb8fcdaf5
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     scratch=${NODE_SCRATCH:-/dev/shm}
@@ -211,6 +211,36 @@ kafka-dev:
 
     }
 
+    waits_for_consent() {
+
+    [[ $KAFKA_LISTENERS =~ (CLIENT|HEALTH)://[^:]*:([0-9]+) ]] && : 2>/dev/null <>"/dev/tcp/127.0.0.1/${BASH_REMATCH[2]}"
+
+    }
+
+    kill_without_quorum() {
+
+    local quiet_seconds=0 before= now
+
+    while ((quiet_seconds < 10)); do
+
+    sleep 1
+
+    waits_for_consent || return
+
+    now=$(wc -c "$data"/__cluster_metadata-0/*.log </dev/null 2>&1)
+
+    if [[ $now == "$before" ]]; then ((++quiet_seconds)); else quiet_seconds=0; fi
+
+    before=$now
+
+    done
+
+    echo "Kafka is killed, because it cannot stop cleanly without a quorum. It recovers its logs at the next start."
+
+    kill -KILL $kafka
+
+    }
+
     end_with_kafka() {
 
     trap '''' TERM INT
@@ -220,6 +250,8 @@ kafka-dev:
     kill -TERM $kafka
 
     kill -CONT $kafka
+
+    kill_without_quorum &
 
     wait $kafka
 

@@ -62,7 +62,7 @@ kafka-1:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: 50cb3d8e62bcc177
+  built-from: 035a72eb39baf513
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     scratch=${NODE_SCRATCH:-/dev/shm}
@@ -249,6 +249,36 @@ kafka-1:
 
     }
 
+    waits_for_consent() {
+
+    [[ $KAFKA_LISTENERS =~ (CLIENT|HEALTH)://[^:]*:([0-9]+) ]] && : 2>/dev/null <>"/dev/tcp/127.0.0.1/${BASH_REMATCH[2]}"
+
+    }
+
+    kill_without_quorum() {
+
+    local quiet_seconds=0 before= now
+
+    while ((quiet_seconds < 10)); do
+
+    sleep 1
+
+    waits_for_consent || return
+
+    now=$(wc -c "$data"/__cluster_metadata-0/*.log </dev/null 2>&1)
+
+    if [[ $now == "$before" ]]; then ((++quiet_seconds)); else quiet_seconds=0; fi
+
+    before=$now
+
+    done
+
+    echo "Kafka is killed, because it cannot stop cleanly without a quorum. It recovers its logs at the next start."
+
+    kill -KILL $kafka
+
+    }
+
     end_with_kafka() {
 
     trap '''' TERM INT
@@ -258,6 +288,8 @@ kafka-1:
     kill -TERM $kafka
 
     kill -CONT $kafka
+
+    kill_without_quorum &
 
     wait $kafka
 
@@ -381,7 +413,7 @@ kafka-2:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: 2b2036185ac6f6f5
+  built-from: 221c8ee7b4af4d91
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     scratch=${NODE_SCRATCH:-/dev/shm}
@@ -568,6 +600,36 @@ kafka-2:
 
     }
 
+    waits_for_consent() {
+
+    [[ $KAFKA_LISTENERS =~ (CLIENT|HEALTH)://[^:]*:([0-9]+) ]] && : 2>/dev/null <>"/dev/tcp/127.0.0.1/${BASH_REMATCH[2]}"
+
+    }
+
+    kill_without_quorum() {
+
+    local quiet_seconds=0 before= now
+
+    while ((quiet_seconds < 10)); do
+
+    sleep 1
+
+    waits_for_consent || return
+
+    now=$(wc -c "$data"/__cluster_metadata-0/*.log </dev/null 2>&1)
+
+    if [[ $now == "$before" ]]; then ((++quiet_seconds)); else quiet_seconds=0; fi
+
+    before=$now
+
+    done
+
+    echo "Kafka is killed, because it cannot stop cleanly without a quorum. It recovers its logs at the next start."
+
+    kill -KILL $kafka
+
+    }
+
     end_with_kafka() {
 
     trap '''' TERM INT
@@ -577,6 +639,8 @@ kafka-2:
     kill -TERM $kafka
 
     kill -CONT $kafka
+
+    kill_without_quorum &
 
     wait $kafka
 
@@ -700,7 +764,7 @@ kafka-3:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: 7a241854ebce625e
+  built-from: fab4920be9a8acad
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     scratch=${NODE_SCRATCH:-/dev/shm}
@@ -887,6 +951,36 @@ kafka-3:
 
     }
 
+    waits_for_consent() {
+
+    [[ $KAFKA_LISTENERS =~ (CLIENT|HEALTH)://[^:]*:([0-9]+) ]] && : 2>/dev/null <>"/dev/tcp/127.0.0.1/${BASH_REMATCH[2]}"
+
+    }
+
+    kill_without_quorum() {
+
+    local quiet_seconds=0 before= now
+
+    while ((quiet_seconds < 10)); do
+
+    sleep 1
+
+    waits_for_consent || return
+
+    now=$(wc -c "$data"/__cluster_metadata-0/*.log </dev/null 2>&1)
+
+    if [[ $now == "$before" ]]; then ((++quiet_seconds)); else quiet_seconds=0; fi
+
+    before=$now
+
+    done
+
+    echo "Kafka is killed, because it cannot stop cleanly without a quorum. It recovers its logs at the next start."
+
+    kill -KILL $kafka
+
+    }
+
     end_with_kafka() {
 
     trap '''' TERM INT
@@ -896,6 +990,8 @@ kafka-3:
     kill -TERM $kafka
 
     kill -CONT $kafka
+
+    kill_without_quorum &
 
     wait $kafka
 

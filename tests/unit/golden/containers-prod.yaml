@@ -40,7 +40,7 @@ kafka-1:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: e6ad90da3f4d41cf
+  built-from: f9bc8be8ed4f456b
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     scratch=${NODE_SCRATCH:-/dev/shm}
@@ -227,6 +227,36 @@ kafka-1:
 
     }
 
+    waits_for_consent() {
+
+    [[ $KAFKA_LISTENERS =~ (CLIENT|HEALTH)://[^:]*:([0-9]+) ]] && : 2>/dev/null <>"/dev/tcp/127.0.0.1/${BASH_REMATCH[2]}"
+
+    }
+
+    kill_without_quorum() {
+
+    local quiet_seconds=0 before= now
+
+    while ((quiet_seconds < 10)); do
+
+    sleep 1
+
+    waits_for_consent || return
+
+    now=$(wc -c "$data"/__cluster_metadata-0/*.log </dev/null 2>&1)
+
+    if [[ $now == "$before" ]]; then ((++quiet_seconds)); else quiet_seconds=0; fi
+
+    before=$now
+
+    done
+
+    echo "Kafka is killed, because it cannot stop cleanly without a quorum. It recovers its logs at the next start."
+
+    kill -KILL $kafka
+
+    }
+
     end_with_kafka() {
 
     trap '''' TERM INT
@@ -236,6 +266,8 @@ kafka-1:
     kill -TERM $kafka
 
     kill -CONT $kafka
+
+    kill_without_quorum &
 
     wait $kafka
 
@@ -337,7 +369,7 @@ kafka-2:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: b0eb55366c5dd000
+  built-from: ad16923da8549571
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     scratch=${NODE_SCRATCH:-/dev/shm}
@@ -524,6 +556,36 @@ kafka-2:
 
     }
 
+    waits_for_consent() {
+
+    [[ $KAFKA_LISTENERS =~ (CLIENT|HEALTH)://[^:]*:([0-9]+) ]] && : 2>/dev/null <>"/dev/tcp/127.0.0.1/${BASH_REMATCH[2]}"
+
+    }
+
+    kill_without_quorum() {
+
+    local quiet_seconds=0 before= now
+
+    while ((quiet_seconds < 10)); do
+
+    sleep 1
+
+    waits_for_consent || return
+
+    now=$(wc -c "$data"/__cluster_metadata-0/*.log </dev/null 2>&1)
+
+    if [[ $now == "$before" ]]; then ((++quiet_seconds)); else quiet_seconds=0; fi
+
+    before=$now
+
+    done
+
+    echo "Kafka is killed, because it cannot stop cleanly without a quorum. It recovers its logs at the next start."
+
+    kill -KILL $kafka
+
+    }
+
     end_with_kafka() {
 
     trap '''' TERM INT
@@ -533,6 +595,8 @@ kafka-2:
     kill -TERM $kafka
 
     kill -CONT $kafka
+
+    kill_without_quorum &
 
     wait $kafka
 
@@ -634,7 +698,7 @@ kafka-3:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: 0969ddc00bec48d7
+  built-from: d80386f88393766c
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     scratch=${NODE_SCRATCH:-/dev/shm}
@@ -821,6 +885,36 @@ kafka-3:
 
     }
 
+    waits_for_consent() {
+
+    [[ $KAFKA_LISTENERS =~ (CLIENT|HEALTH)://[^:]*:([0-9]+) ]] && : 2>/dev/null <>"/dev/tcp/127.0.0.1/${BASH_REMATCH[2]}"
+
+    }
+
+    kill_without_quorum() {
+
+    local quiet_seconds=0 before= now
+
+    while ((quiet_seconds < 10)); do
+
+    sleep 1
+
+    waits_for_consent || return
+
+    now=$(wc -c "$data"/__cluster_metadata-0/*.log </dev/null 2>&1)
+
+    if [[ $now == "$before" ]]; then ((++quiet_seconds)); else quiet_seconds=0; fi
+
+    before=$now
+
+    done
+
+    echo "Kafka is killed, because it cannot stop cleanly without a quorum. It recovers its logs at the next start."
+
+    kill -KILL $kafka
+
+    }
+
     end_with_kafka() {
 
     trap '''' TERM INT
@@ -830,6 +924,8 @@ kafka-3:
     kill -TERM $kafka
 
     kill -CONT $kafka
+
+    kill_without_quorum &
 
     wait $kafka
 

@@ -2,6 +2,7 @@
 
 import os
 import signal
+import socket
 import subprocess
 from contextlib import suppress
 from pathlib import Path
@@ -31,6 +32,7 @@ class Node:
         stat.write_text(f'#!/bin/sh\ncat "{folder}/disk"\n')
         stat.chmod(0o755)
         self.log = folder / "log"
+        self.listeners = ""
         self.process = None
 
     def set_disk(self, *, size_mib=10_000, free_mib=5000, inodes=100_000, free_inodes=50_000):
@@ -43,6 +45,7 @@ class Node:
             "PATH": f"{self.folder}:{os.environ['PATH']}",
             "KAFKA_LOG_DIRS": str(self.data),
             "KAFKA_PROCESS_ROLES": roles,
+            "KAFKA_LISTENERS": self.listeners,
             "NODE_SCRATCH": str(self.folder),
         }
         command = ["bash", "-c", limit + broker_properties.start_script(), "{}", "bash", "-c", kafka]
@@ -154,6 +157,53 @@ def test_a_frozen_broker_stops_cleanly_with_its_container(node):
     (node.folder / "controller").touch()
 
     node.process.terminate()
+
+    assert node.process.wait(20) == 7
+
+
+@pytest.fixture
+def listener():
+    with socket.create_server(("127.0.0.1", 0), backlog=1000) as listener:
+        yield listener
+
+
+def stop_without_consent(node, listener, *, each_second=":", name="CLIENT"):
+    """Stops a broker that goes on waiting. The script's seconds pass at once, and each one is logged."""
+    node.listeners = f"INTERNAL://0.0.0.0:1,{name}://0.0.0.0:{listener.getsockname()[1]}"
+    (node.data / "__cluster_metadata-0").mkdir()
+    (node.data / "__cluster_metadata-0" / "0.log").touch()
+    clock = f"sleep() {{ if [[ $1 == 1 ]]; then echo second; {each_second}; fi; command sleep 0.01; }}\n"
+    node.set_disk()
+    node.start(limit=clock, kafka=WITHOUT_CONTROLLER)
+    node.wait_for("started")
+    node.process.terminate()
+
+
+@pytest.mark.parametrize("name", ["CLIENT", "HEALTH"])
+def test_a_broker_that_waits_for_a_quorum_that_is_gone_is_killed(node, listener, name):
+    stop_without_consent(node, listener, name=name)
+
+    assert node.process.wait(20) == 137
+    assert "quorum" in node.log.read_text()
+
+
+def test_a_broker_may_wait_for_consent_as_long_as_there_is_a_quorum(node, listener):
+    stop_without_consent(node, listener, each_second='echo >>"$data/__cluster_metadata-0/0.log"')
+    node.wait_for("second", times=30)
+
+    (node.folder / "controller").touch()
+
+    assert node.process.wait(20) == 7
+
+
+def test_a_broker_that_closes_its_logs_after_the_quorum_has_gone_is_not_killed(node, listener):
+    hold = 'until [[ -e $scratch/closed ]]; do command sleep 0.01; done; trap "echo watch-over" EXIT'
+    stop_without_consent(node, listener, each_second=hold)
+    listener.close()
+    (node.folder / "closed").touch()
+    node.wait_for("watch-over")
+
+    (node.folder / "controller").touch()
 
     assert node.process.wait(20) == 7
 
