@@ -296,6 +296,20 @@ def test_a_release_takes_no_result_from_other_source_even_if_the_shard_does_not_
         assert repository.ran == expected
 
 
+def test_a_release_runs_a_shard_with_release_guards_only_if_one_of_them_has_changed(repository):
+    table = TABLE.replace('formerly = ["earlier"]', 'release_guards = ["image"]')
+    (repository.root / "tests/shards.toml").write_text(table)
+    released = repository.git("rev-parse", "HEAD")
+    repository.write("CHANGELOG.md", f"## 1.0.0 (2027-01-01)\n\nCommit `{released}`.\n")
+    repository.write("CHANGELOG-0.9.md")
+    assert repository.chosen("proofs", "--release") == ["first"]
+    assert repository.chosen("proofs") == ["first", "second"]
+
+    repository.commit("image")
+
+    assert repository.chosen("proofs", "--release") == ["first", "second"]
+
+
 def test_a_damaged_record_of_a_proof_counts_as_none(repository):
     repository.write("build/tests/second.json", '{"verdict": "pas')
 

@@ -42,6 +42,8 @@ def choose(parser: argparse.ArgumentParser, options: argparse.Namespace) -> list
             known = " ".join(shard.name for shard in chosen)
             parser.error(f"there is no shard {' or '.join(unknown)}. `make {options.command}` has {known}")
         chosen = [*{named[name].name: named[name] for name in only}.values()]
+    elif options.release:
+        chosen = [shard for shard in chosen if shard.is_due_for_release()]
     if not options.changed:
         return chosen
     if options.command != "proofs":

@@ -37,6 +37,7 @@ class Shard:
     needs: Sequence[str] = ()
     guards: Sequence[str] = ()
     gate: bool = False
+    release_guards: Sequence[str] = ()
     parallel: bool = False
     repeats: Sequence[str] = ()
     seeds: int = 0
@@ -83,6 +84,14 @@ class Shard:
         changed = self.files("diff", "--name-only", "--no-renames", commit)
         changed = {name for name in changed if not _has_only_new_version(name, commit)}
         return bool(changed or self.files("ls-files", "--others", "--exclude-standard"))
+
+    def is_due_for_release(self) -> bool:
+        """Whether it has no `release_guards`, or one of these paths has changed since the last release."""
+        if not self.release_guards:
+            return True
+        *_, last_release = versions.released().values()
+        guards = [TABLE["paths"].get(guard, [guard]) for guard in self.release_guards]
+        return any(git("diff", "--name-only", last_release, "--", *paths) for paths in guards)
 
 
 SHARDS = [
