@@ -30,11 +30,14 @@ _RESTART_SECONDS = 10
 
 @contextmanager
 def bucket(address=""):
-    """An S3 server. Yields its keys, and in `url` the address at which containers reach it, too."""
+    """An S3 server. Yields its keys, and in `url` the address at which containers reach it, too.
+
+    `relay` can take that address away; `direct` then still leads to the server.
+    """
     with backends.s3() as variables:
         direct = variables["PULUMI_BACKEND_URL"].partition("endpoint=")[2].partition("&")[0]
         with Relay(urlsplit(direct).port, address) as relay:
-            yield variables | {"url": relay.url}
+            yield variables | {"url": relay.url, "relay": relay, "direct": direct}
 
 
 def killed_at(site, words, line, *, once=lambda: True, alone=False):
@@ -67,8 +70,8 @@ def store_at(location, s3):
     return Store.open(Location(location, endpoint=s3["url"], **keys))
 
 
-class Site:
-    """A project with one stream, a bridge and a backup. Its platform has logins."""
+class BackedUpSite:
+    """A project whose platform has logins, and backs up to the location `first`."""
 
     def __init__(self, folder, stack, s3, *, lean=False):
         if stack == "prod":
@@ -77,13 +80,8 @@ class Site:
             self.workspace = harness.new_workspace(folder)
         self._s3 = s3
         self.first = f"s3://{backends.BUCKET}/{self.workspace.instance}/live"
-        file = self.workspace.root / "schemas/streams.yaml"
-        catalogue = yaml.safe_load(file.read_text())
-        catalogue["streams"][STREAM]["mqtt"] = {"topic": devices.PATTERN}
-        file.write_text(yaml.safe_dump(catalogue))
         self.change("cluster", readyTimeout="300s")
         self.change("security", profile="tls+scram")
-        self.change("mqtt", enabled=True)
         self.change(
             "backup", to=self.first, endpoint=s3["url"], accessKey=s3["AWS_ACCESS_KEY_ID"], every="5s"
         )
@@ -121,6 +119,18 @@ class Site:
         self.workspace.remove()
         if state:
             shutil.rmtree(self.workspace.root / ".pulumi")
+
+
+class Site(BackedUpSite):
+    """Such a project with a bridge for one stream."""
+
+    def __init__(self, folder, stack, s3, *, lean=False):
+        super().__init__(folder, stack, s3, lean=lean)
+        file = self.workspace.root / "schemas/streams.yaml"
+        catalogue = yaml.safe_load(file.read_text())
+        catalogue["streams"][STREAM]["mqtt"] = {"topic": devices.PATTERN}
+        file.write_text(yaml.safe_dump(catalogue))
+        self.change("mqtt", enabled=True)
 
     def is_bridge_connected(self):
         return self.run("health", "-o", "json", check=False).json()["bridge"]["connected"]

@@ -1,7 +1,7 @@
 """A secured platform under load loses every volume; a new one is restored from the continuous backup.
 
-Before that, its brokers restart, its backup service is killed, and its store is away for a minute. The new
-platform has only the project and the store. It runs the commands of the runbook "Recovery by hand".
+The new platform has only the project and the store. It runs the commands of the runbook "Recovery by hand".
+In the soak, the old one's brokers first restart, its backup service is killed, and its store is away.
 
 Takes Docker on Linux, `weed`, 8 GB of memory and 10 to 30 minutes for each stack. `-s` shows the figures.
 """
@@ -15,7 +15,6 @@ import time
 from collections import defaultdict
 from contextlib import closing, contextmanager
 from typing import NamedTuple
-from urllib.parse import urlsplit
 
 import pytest
 from confluent_kafka import Consumer, Producer
@@ -23,13 +22,12 @@ from confluent_kafka import Consumer, Producer
 from messaging.admin.scan import scan
 from messaging.admin.timed_reads import Deadline
 from messaging.backup.log.reader import watermarks
-from messaging.backup.store import Location, Store
 from messaging.registry import wire
 from messaging.security import credentials
 from messaging.stack import Stack
-from tests.support import backends, cluster, harness, letters
+from tests.support import backends, harness, letters
 from tests.support.cluster import QUIET
-from tests.support.relay import Relay
+from tests.support.recovery_site import BackedUpSite, bucket, store_at
 from tests.support.restore_site import CHECK_OF_NEW_BACKUP, printed
 
 pytestmark = [
@@ -43,8 +41,6 @@ GROUP = "billing"
 QUEUE = f"{STREAM}.dlq.processing_error"
 RATE = 400
 """Messages a second."""
-EVERY = 5
-"""Seconds between restore points."""
 AWAY = 60
 """Seconds for which the store is unreachable."""
 TRIMMED = 50
@@ -60,28 +56,14 @@ class Message(NamedTuple):
     headers: tuple
 
 
-class Site:
-    """One platform with tls+scram that backs up to a prefix of the bucket."""
+class Site(BackedUpSite):
+    """Has a canary, and connections through which the test reads its Kafka and its store."""
 
-    def __init__(self, folder, stack, store, prefix):
+    def __init__(self, folder, stack, s3):
         folder.mkdir()
-        if stack == "prod":
-            self.workspace = cluster.make(folder)
-        else:
-            self.workspace = harness.new_workspace(folder)
-        self.to = f"s3://{backends.BUCKET}/{prefix}"
-        keys = {"access_key": store["AWS_ACCESS_KEY_ID"], "secret": store["AWS_SECRET_ACCESS_KEY"]}
-        self.store = Store.open(Location(self.to, endpoint=store["direct"], **keys))
-        self.change("cluster", readyTimeout="300s")
-        self.change("security", profile="tls+scram")
+        super().__init__(folder, stack, s3)
         self.change("canary", enabled=True)
-        self.change(
-            "backup", to=self.to, endpoint=store["url"], accessKey=keys["access_key"], every=f"{EVERY}s"
-        )
-        self.workspace.pulumi("config", "set", "--secret", "messaging:backupSecret", text=keys["secret"])
-
-    def change(self, key, **values):
-        self.workspace.change_settings(key, values)
+        self.own_store = store_at(self.first, s3 | {"url": s3["direct"]})
 
     def up(self):
         done = self.workspace.up("--skip-preview", timeout=1200)
@@ -106,15 +88,17 @@ class Site:
         self.workspace.instance, self.workspace.offset = old.workspace.instance, old.workspace.offset
         for line in printed("restore.md", "Recovery by hand"):
             if line == CHECK_OF_NEW_BACKUP:
-                self.wait_for_point()
-            own = line.replace("s3://acme-kafka/prod-2", self.to).replace("s3://acme-kafka/prod", old.to)
+                self.wait_for_own_point()
+            own = line.replace("s3://acme-kafka/prod-2", self.first).replace(
+                "s3://acme-kafka/prod", old.first
+            )
             own = own.replace(" prod", f" {stack}").replace("pulumi up", "pulumi up --yes")
             own = own.replace("--by-hand", "--by-hand --yes")
             with timed(line):
                 done = self.workspace.shell(own, timeout=1200)
             report(done.text if "restore" in line else "")
             if "--execute" in line:
-                assert self.store.newest() is None, "the new backup started too early"
+                assert self.own_store.newest() is None, "the new backup started too early"
         self.connect()
 
     def write_keys(self):
@@ -135,18 +119,15 @@ class Site:
         """Runs a command on the stack. `tests.support.letters` calls this, too."""
         return self.workspace.command(*words, "--stack", self.workspace.stack, **options)
 
-    def run(self, *words):
-        return self.command("messaging", *words, timeout=600)
-
     def service(self):
         filters = {"name": f"^/{self.workspace.instance}-kafka-backup"}
         (container,) = harness.client().containers.list(all=True, filters=filters)
         return container
 
-    def wait_for_point(self):
+    def wait_for_own_point(self):
         """Waits for a restore point that contains every message acknowledged so far."""
         now = time.time() * 1000
-        harness.wait_for(lambda: self.store.newest().time > now, "a new point", 180, pause=1)
+        harness.wait_for(lambda: self.own_store.newest().time > now, "a new point", 180, pause=1)
 
     def messages(self, *topics):
         """The messages of each partition, by offset."""
@@ -255,25 +236,17 @@ class Load:
 
 
 @pytest.fixture
-def store():
-    with backends.s3() as variables:
-        direct = variables["PULUMI_BACKEND_URL"].partition("endpoint=")[2].partition("&")[0]
-        with Relay(urlsplit(direct).port) as relay:
-            yield variables | {"direct": direct, "url": relay.url, "relay": relay}
+def s3():
+    with bucket() as s3:
+        yield s3
 
 
-@pytest.fixture(params=["dev", "prod"])
-def sites(request, tmp_path, store):
-    """Makes platforms that share neither state nor passwords."""
-    created = []
-
-    def make(prefix):
-        created.append(Site(tmp_path / prefix, request.param, store, prefix))
-        return created[-1]
-
-    yield make
-    for site in created:
-        site.workspace.remove()
+@pytest.fixture
+def sites(tmp_path, s3, stack):
+    """Two projects that share neither state nor passwords."""
+    old, new = (Site(tmp_path / name, stack, s3) for name in ("old", "new"))
+    with old.workspace, new.workspace:
+        yield old, new
 
 
 def report(line):
@@ -290,7 +263,7 @@ def timed(what):
 def prepare(site, load):
     """Makes offsets differ from counts, and adds a group that stands still, dead letters and a schema."""
     harness.wait_for(lambda: len(load.read) == 3 and min(load.read.values()) > 4 * TRIMMED, "traffic", 180)
-    site.wait_for_point()  # a trim of messages that the backup has not read yet leaves a gap
+    site.wait_for_own_point()  # a trim of messages that the backup has not read yet leaves a gap
     site.run("topic", "trim", RAW, "--before", str(TRIMMED), "--yes")
     site.run("group", "reset-offsets", "archive", "--to", str(TRIMMED + 37), "-t", RAW, "--execute")
     letters.write(site, STREAM, 8)
@@ -307,28 +280,28 @@ def prepare(site, load):
 
 
 def disturb(site, relay):
-    """Restarts the brokers, kills the service and takes the store away; returns what the canary saw."""
+    """Restarts the brokers, kills the service and takes the store away."""
     with timed("rolling restart"):
         site.change("cluster", heap="480m")
         canary = re.findall("canary during the .*", site.up())
     report(canary)
-    site.wait_for_point()
+    assert site.workspace.stack == "dev" or re.search(r"all [\d,]+ probes came back", canary[0]), canary
+    site.wait_for_own_point()
 
     service = site.service()
     service.kill()
     service.wait()
     service.start()
     with timed("next point after the kill"):
-        site.wait_for_point()
+        site.wait_for_own_point()
 
     with relay.away():
         back_at = time.monotonic() + AWAY
-        last = site.store.newest().number
+        last = site.own_store.newest().number
         harness.wait_for(lambda: time.monotonic() > back_at, "the end of the outage", 2 * AWAY)
-        assert site.store.newest().number <= last + 1
+        assert site.own_store.newest().number <= last + 1
     with timed("next point after the store was away"):
-        site.wait_for_point()
-    return canary
+        site.wait_for_own_point()
 
 
 def compare(new, load, point, restored):
@@ -353,32 +326,35 @@ def compare(new, load, point, restored):
     return needed, lost
 
 
-def test_a_new_platform_gets_back_all_that_was_acknowledged_before_the_last_point(sites, store):
-    old = sites("first")
+@pytest.mark.parametrize(
+    ("stack", "is_disturbed"),
+    [("prod", False), ("dev", True), ("prod", True)],
+    ids=["prod", "dev-disturbed", "prod-disturbed"],
+)
+def test_a_new_platform_gets_back_all_that_was_acknowledged_before_the_last_point(sites, s3, is_disturbed):
+    old, new = sites
     with timed("first platform"):
         old.up()
     old.run("topic", "create", RAW, "-p", "3")
     with Load(old) as load:
         prepare(old, load)
         keys = old.write_keys()
-        canary = disturb(old, store["relay"])
+        if is_disturbed:
+            disturb(old, s3["relay"])
         schemas = old.schemas()
         dead_letters = old.messages(QUEUE)
         to_replay = old.to_replay()
         load.wait_until_flowing()
-        old.wait_for_point()
+        old.wait_for_own_point()
         assert load.failed == []
         load.stop_reading()
         lost_at = time.time()
-        for container in harness.client().containers.list(filters={"name": f"^/{old.workspace.instance}-"}):
-            container.kill()
-        old.workspace.remove()
+        old.lose(state=False)
     assert old.workspace.remains() == []
-    point = old.store.newest()
+    point = old.own_store.newest()
 
-    new = sites("second")
     new.follow_runbook(old)
-    new.run("backup", "verify", old.to, "--deep")
+    new.run("backup", "verify", old.first, "--deep")
 
     restored = new.messages(STREAM, RAW)
     needed, lost = compare(new, load, point, restored)
@@ -390,12 +366,11 @@ def test_a_new_platform_gets_back_all_that_was_acknowledged_before_the_last_poin
         f"{needed:,} messages are back; the point was {lost_at - point.time / 1000:.1f} s old, {lost} lost"
     )
 
-    new.wait_for_point()
+    new.wait_for_own_point()
     new.run("backup", "verify", "--deep")
-    saved = sum(span.end - span.start for span in new.store.newest().spans if span.topic in (STREAM, RAW))
+    saved = sum(span.end - span.start for span in new.own_store.newest().spans if span.topic in (STREAM, RAW))
     assert saved == sum(map(len, restored.values())), "the new platform backs up what was restored"
     assert new.write_keys() == keys, "each key has its old bytes and partition"
     assert len(keys) == 8
-    assert old.store.newest() == point
+    assert old.own_store.newest() == point
     new.workspace.pulumi("preview", "--expect-no-changes", timeout=600)
-    assert old.workspace.stack == "dev" or re.search(r"all [\d,]+ probes came back", canary[0]), canary

@@ -43,7 +43,7 @@ def engine(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machine]:
 @pytest.fixture(scope="module")
 def production(engine: Machine, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Workspace]:
     """Production on the tests' own Docker engine."""
-    with cluster.deployed(tmp_path_factory.mktemp("production")) as workspace:
+    with cluster.deployed(tmp_path_factory.mktemp("production"), lean=True) as workspace:
         yield workspace
 
 

@@ -65,7 +65,10 @@ class Writer:
 
 @pytest.fixture
 def opened(tmp_path):
-    with cluster.deployed(tmp_path) as workspace:
+    """Three brokers without security. They keep their monitoring, which must follow each step."""
+    with cluster.make(tmp_path) as workspace:
+        cluster.keep_one_stream(workspace)
+        workspace.up(timeout=cluster.UP_SECONDS)
         yield workspace
 
 
@@ -76,9 +79,9 @@ def production(tmp_path_factory):
 
 
 @contextmanager
-def deployed_secured(folder):
+def deployed_secured(folder, *, lean=False):
     """Deploys three brokers that are secured from the start, and removes them afterwards."""
-    with cluster.make(folder) as workspace:
+    with cluster.make(folder, lean=lean) as workspace:
         secure(workspace)
         yield workspace
 
@@ -134,7 +137,7 @@ def test_a_running_cluster_is_secured_in_three_steps(opened):
 
 
 def test_a_secured_cluster_goes_back_in_three_steps(tmp_path):
-    with deployed_secured(tmp_path) as workspace:
+    with deployed_secured(tmp_path, lean=True) as workspace:
         secured, _ = login(workspace, "sensor-gateway")
         with Writer(secured):
             secure(workspace, transition="switch")
