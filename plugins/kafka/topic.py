@@ -19,8 +19,6 @@ _ABSENT = "UNKNOWN_TOPIC_OR_PART"
 _PRESENT = "TOPIC_ALREADY_EXISTS"
 _GROWN = "INVALID_PARTITIONS"
 """Kafka's error for a topic that already has this many partitions."""
-_PROPAGATION_SECONDS = 10
-"""How long the brokers may take to learn of a new topic."""
 
 
 class Topic(Entry):
@@ -92,7 +90,7 @@ class Topic(Entry):
         partitions = self._describe(identifier) or ()
         if len(partitions) != inputs["partitions"] or None in (partition.leader for partition in partitions):
             return False
-        config = self._config(identifier)
+        config = self._config(identifier) or {}
         # A throttle in the state may have been removed since, at the end of its reassignment.
         return all(
             key in THROTTLES or _same(config.get(key), value)
@@ -108,7 +106,7 @@ class Topic(Entry):
         # Values that Kafka spells differently keep their known form.
         config = {
             key: wanted[key] if _same(value, wanted.get(key)) else value
-            for key, value in self._config(identifier).items()
+            for key, value in (self._config(identifier) or {}).items()
             if key in wanted or key not in THROTTLES
         }
         outputs: Values = {
@@ -136,18 +134,25 @@ class Topic(Entry):
         """Whether an existing topic is as declared and never had a message.
 
         The client repeats a request that takes long, so the topic may be too new for some brokers to know it.
+        Those of an overloaded cluster learn of it late.
         """
         name = declared["name"]
 
         def judge() -> bool | None:
             existing = self.read(name, declared)
-            if not existing or (declared.get("config") and not existing.get("config")):
+            if not existing:
                 return None
+            if declared.get("config") and not existing.get("config"):
+                return False if self._config(name) == {} else None
             return not self.diff(existing, declared) and self._is_empty(name, declared["partitions"])
 
-        return bool(
-            until(judge, seconds=_PROPAGATION_SECONDS, pause=0.1, done=lambda verdict: verdict is not None)
-        )
+        verdict = until(judge, seconds=SECONDS, pause=0.1, done=lambda verdict: verdict is not None)
+        if verdict is None:
+            raise ProviderError(
+                f"the controller has topic {name}, but some brokers do not know it after {SECONDS} s: "
+                "see `messaging health`"
+            )
+        return verdict
 
     def _is_empty(self, name: str, partitions: int) -> bool | None:
         """Whether the topic never had a message; None if a partition's leader does not know it yet."""
@@ -213,13 +218,15 @@ class Topic(Entry):
         topics = self.system.ask(f"cannot describe topic {name}", "describe_topics", query, unless=_ABSENT)
         return topics and topics[name].partitions  # type: ignore[no-any-return]
 
-    def _config(self, name: str) -> dict[str, str]:
-        """The topic's own settings; empty if the broker does not know the topic yet."""
+    def _config(self, name: str) -> dict[str, str] | None:
+        """The topic's own settings; None if the broker does not know the topic yet."""
         from confluent_kafka.admin import ConfigResource, ConfigSource, ResourceType
 
         resource = ConfigResource(ResourceType.TOPIC, name)
         problem = f"cannot read the configuration of topic {name}"
-        configs = self.system.ask(problem, "describe_configs", [resource], unless=_ABSENT) or {resource: {}}
+        configs = self.system.ask(problem, "describe_configs", [resource], unless=_ABSENT)
+        if configs is None:
+            return None
         return {
             key: entry.value
             for key, entry in sorted(configs[resource].items())

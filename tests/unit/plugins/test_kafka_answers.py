@@ -8,6 +8,7 @@ import pytest
 from confluent_kafka import KafkaError, KafkaException
 
 from plugins.kafka import cluster
+from plugins.kafka import topic as topic_module
 from plugins.kafka.topic import Topic
 from plugins.provider.resource import AS_OFFICIAL, ProviderError
 
@@ -55,9 +56,22 @@ def test_a_topic_that_brokers_learn_of_late_is_adopted_unless_it_has_messages(en
     answers = {"create_topics": iter([None]), "list_offsets": iter([None, {0: SimpleNamespace(offset=end)}])}
     topic = Topic({}, SimpleNamespace(ask=lambda _, request, *__, **___: next(answers[request])))
     topic.read = lambda *_: next(shown)
+    topic._config = lambda _: None
     topic.diff = lambda old, new: old != new
 
     with pytest.raises(ProviderError, match="exists already") if end else nullcontext():
+        topic.request_change({}, declared)
+
+
+@pytest.mark.parametrize(("config", "error"), [(None, "do not know it"), ({}, "exists already")])
+def test_a_topic_that_a_broker_does_not_know_is_not_called_foreign(monkeypatch, config, error):
+    monkeypatch.setattr(topic_module, "SECONDS", 0.2)
+    declared = {"name": "orders", "partitions": 1, "replicationFactor": 3, "config": {"retention.ms": "1"}}
+    topic = Topic({}, SimpleNamespace(ask=lambda *_, **__: None))
+    topic.read = lambda *_: declared | {"config": {}}
+    topic._config = lambda _: config
+
+    with pytest.raises(ProviderError, match=error):
         topic.request_change({}, declared)
 
 
