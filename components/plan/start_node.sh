@@ -129,9 +129,10 @@ waits_for_consent() {
 }
 
 # No consent comes without a quorum, as for the last broker of a destroy. Docker would kill it after a minute.
-# While there is a quorum, the metadata log grows twice a second.
+# While there is a quorum, the metadata log grows twice a second, unless somebody has changed that interval.
 kill_without_quorum() {
   local quiet_seconds=0 before= now
+  [[ ! $KAFKA_METADATA_MAX_IDLE_INTERVAL_MS ]] || return
   while ((quiet_seconds < 10)); do
     sleep 1
     waits_for_consent || return

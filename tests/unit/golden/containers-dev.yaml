@@ -24,7 +24,7 @@ kafka-dev:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '1'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '1'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: 3122e46bb8fcdaf5
+  built-from: 83c990ece3f53018
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     scratch=${NODE_SCRATCH:-/dev/shm}
@@ -220,6 +220,8 @@ kafka-dev:
     kill_without_quorum() {
 
     local quiet_seconds=0 before= now
+
+    [[ ! $KAFKA_METADATA_MAX_IDLE_INTERVAL_MS ]] || return
 
     while ((quiet_seconds < 10)); do
 

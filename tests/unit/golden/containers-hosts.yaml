@@ -62,7 +62,7 @@ kafka-1:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: 035a72eb39baf513
+  built-from: 08b8072e2c71d27e
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     scratch=${NODE_SCRATCH:-/dev/shm}
@@ -258,6 +258,8 @@ kafka-1:
     kill_without_quorum() {
 
     local quiet_seconds=0 before= now
+
+    [[ ! $KAFKA_METADATA_MAX_IDLE_INTERVAL_MS ]] || return
 
     while ((quiet_seconds < 10)); do
 
@@ -413,7 +415,7 @@ kafka-2:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: 221c8ee7b4af4d91
+  built-from: 76ba3004640d84d1
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     scratch=${NODE_SCRATCH:-/dev/shm}
@@ -609,6 +611,8 @@ kafka-2:
     kill_without_quorum() {
 
     local quiet_seconds=0 before= now
+
+    [[ ! $KAFKA_METADATA_MAX_IDLE_INTERVAL_MS ]] || return
 
     while ((quiet_seconds < 10)); do
 
@@ -764,7 +768,7 @@ kafka-3:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: fab4920be9a8acad
+  built-from: f2a857dbcdd36579
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     scratch=${NODE_SCRATCH:-/dev/shm}
@@ -961,6 +965,8 @@ kafka-3:
 
     local quiet_seconds=0 before= now
 
+    [[ ! $KAFKA_METADATA_MAX_IDLE_INTERVAL_MS ]] || return
+
     while ((quiet_seconds < 10)); do
 
     sleep 1
@@ -1114,7 +1120,7 @@ node-exporter-c:
   image: i/monitoring:1
   ports: ''
 prometheus:
-  built-from: dd508d361dcbe63c
+  built-from: 97be5f61b88a1aea
   command: --config.file=/etc/prometheus/prometheus.yml --storage.tsdb.path=/prometheus --storage.tsdb.retention.time=1296000s --storage.tsdb.retention.size=2048MB --web.external-url=https://10.0.0.1:9190 --web.user-assets=/etc/prometheus/manual
   image: i/monitoring:1
   ports: ''

@@ -40,7 +40,7 @@ kafka-1:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: f9bc8be8ed4f456b
+  built-from: fd47c63b151f92eb
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     scratch=${NODE_SCRATCH:-/dev/shm}
@@ -236,6 +236,8 @@ kafka-1:
     kill_without_quorum() {
 
     local quiet_seconds=0 before= now
+
+    [[ ! $KAFKA_METADATA_MAX_IDLE_INTERVAL_MS ]] || return
 
     while ((quiet_seconds < 10)); do
 
@@ -369,7 +371,7 @@ kafka-2:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: ad16923da8549571
+  built-from: 6ae03305ae0f71d2
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     scratch=${NODE_SCRATCH:-/dev/shm}
@@ -565,6 +567,8 @@ kafka-2:
     kill_without_quorum() {
 
     local quiet_seconds=0 before= now
+
+    [[ ! $KAFKA_METADATA_MAX_IDLE_INTERVAL_MS ]] || return
 
     while ((quiet_seconds < 10)); do
 
@@ -698,7 +702,7 @@ kafka-3:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: d80386f88393766c
+  built-from: b98aaeafd840c906
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     scratch=${NODE_SCRATCH:-/dev/shm}
@@ -895,6 +899,8 @@ kafka-3:
 
     local quiet_seconds=0 before= now
 
+    [[ ! $KAFKA_METADATA_MAX_IDLE_INTERVAL_MS ]] || return
+
     while ((quiet_seconds < 10)); do
 
     sleep 1
@@ -1022,7 +1028,7 @@ node-exporter:
   image: i/monitoring:1
   ports: ''
 prometheus:
-  built-from: 02c17e2359e6fe0a
+  built-from: 6ad1446fbe39fa5c
   command: --config.file=/etc/prometheus/prometheus.yml --storage.tsdb.path=/prometheus --storage.tsdb.retention.time=1296000s --storage.tsdb.retention.size=2048MB --web.external-url=http://localhost:9090 --web.user-assets=/etc/prometheus/manual
   image: i/monitoring:1
   ports: 9090:9090
