@@ -264,7 +264,7 @@ groups:
         expr: messaging_backup_gaps > 0
         labels: {severity: warning}
         annotations:
-          summary: "The backup has a gap: its newest point lacks messages that Kafka lost or deleted"
+          summary: "The backup has a gap: its newest restore point lacks messages that Kafka lost or deleted"
           action: "`messaging backup status` names the partitions and offsets, and an earlier point that has them"
           runbook: docs/runbooks.md#the-backup-has-a-gap
       - alert: BackupDamaged

@@ -183,7 +183,7 @@ def alter(
         alter_topics.add_partitions(admin, topic, partitions, dry_run=dry_run)
         output.note("new messages of a key may go to another partition than the old ones")
         if name in platform.topics:
-            output.note("change schemas/streams.yaml, too, or `pulumi up` is refused")
+            output.note("change its entry in the catalogue, too, or `pulumi up` is refused")
     verb = "would have" if dry_run else "has"
     done = [f"{name} {verb} {partitions} partitions, {before} before"] if partitions else []
     text = "\n".join(done + _configure(connection, name, changes, dry_run=dry_run))

@@ -126,7 +126,7 @@ def find(
         entry = topic_entry(topic, owner, environment)
         reasons = [*obstacles(topic, entry, environment)]
         if name in catalogue.deleted_anywhere:
-            reasons.append("it is in the list `deleted` of schemas/streams.yaml")
+            reasons.append("it is in the catalogue's list `deleted`")
         if (queue := stream_of(name)) and streams.get(queue[0].lower()) == queue[0]:
             reasons = ["it is a dead letter queue. Set deadLetters.queues of its stream"]
         if reasons:
