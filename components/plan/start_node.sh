@@ -151,7 +151,7 @@ end_with_kafka() {
   kill -TERM $kafka
   kill -CONT $kafka
   kill_without_quorum &
-  wait $kafka
+  wait $kafka 2>/dev/null
   exit $?
 }
 

@@ -24,7 +24,7 @@ kafka-dev:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '1'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '1'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: 83c990ece3f53018
+  built-from: c46b5b824b3c03ac
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     scratch=${NODE_SCRATCH:-/dev/shm}
@@ -255,7 +255,7 @@ kafka-dev:
 
     kill_without_quorum &
 
-    wait $kafka
+    wait $kafka 2>/dev/null
 
     exit $?
 

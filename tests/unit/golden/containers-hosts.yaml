@@ -62,7 +62,7 @@ kafka-1:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: 08b8072e2c71d27e
+  built-from: 5d065b6fe37a4674
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     scratch=${NODE_SCRATCH:-/dev/shm}
@@ -293,7 +293,7 @@ kafka-1:
 
     kill_without_quorum &
 
-    wait $kafka
+    wait $kafka 2>/dev/null
 
     exit $?
 
@@ -415,7 +415,7 @@ kafka-2:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: 76ba3004640d84d1
+  built-from: cf24c46267b34b5f
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     scratch=${NODE_SCRATCH:-/dev/shm}
@@ -646,7 +646,7 @@ kafka-2:
 
     kill_without_quorum &
 
-    wait $kafka
+    wait $kafka 2>/dev/null
 
     exit $?
 
@@ -768,7 +768,7 @@ kafka-3:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: f2a857dbcdd36579
+  built-from: 8d941282a6ebebda
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     scratch=${NODE_SCRATCH:-/dev/shm}
@@ -999,7 +999,7 @@ kafka-3:
 
     kill_without_quorum &
 
-    wait $kafka
+    wait $kafka 2>/dev/null
 
     exit $?
 

@@ -40,7 +40,7 @@ kafka-1:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: fd47c63b151f92eb
+  built-from: 5ce9c4d76eec8ec6
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     scratch=${NODE_SCRATCH:-/dev/shm}
@@ -271,7 +271,7 @@ kafka-1:
 
     kill_without_quorum &
 
-    wait $kafka
+    wait $kafka 2>/dev/null
 
     exit $?
 
@@ -371,7 +371,7 @@ kafka-2:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: 6ae03305ae0f71d2
+  built-from: b111d603dd606040
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     scratch=${NODE_SCRATCH:-/dev/shm}
@@ -602,7 +602,7 @@ kafka-2:
 
     kill_without_quorum &
 
-    wait $kafka
+    wait $kafka 2>/dev/null
 
     exit $?
 
@@ -702,7 +702,7 @@ kafka-3:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: b98aaeafd840c906
+  built-from: 655863812e604efa
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     scratch=${NODE_SCRATCH:-/dev/shm}
@@ -933,7 +933,7 @@ kafka-3:
 
     kill_without_quorum &
 
-    wait $kafka
+    wait $kafka 2>/dev/null
 
     exit $?
 

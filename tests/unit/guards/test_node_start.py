@@ -184,7 +184,7 @@ def test_a_broker_that_waits_for_a_quorum_that_is_gone_is_killed(node, listener,
     stop_without_consent(node, listener, name=name)
 
     assert node.process.wait(20) == 137
-    assert "quorum" in node.log.read_text()
+    assert "quorum" in node.log.read_text().splitlines()[-1]
 
 
 def test_a_broker_may_wait_for_consent_as_long_as_there_is_a_quorum(node, listener):
