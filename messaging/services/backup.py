@@ -20,6 +20,7 @@ from messaging.errors import MessagingError
 from messaging.kafka import protocol
 from messaging.registry.client import RegistryClient, UnreachableError
 from messaging.services import backup_settings, program
+from messaging.services.backup_folder import MountedFolder
 from messaging.services.backup_last_point import LastPointFile
 from messaging.services.backup_settings import BackupProgramSettings
 from messaging.services.backup_status import BackupState, status_pages
@@ -50,6 +51,7 @@ class BackupProgram:
         access = settings.access
         self._settings = settings
         self._store = stores.Store.open(stores.Location(**settings.store))
+        self._folder = None if self._store.location.is_s3 else MountedFolder(self._store.location.to)
         registry = None
         if access.registry:
             registry = RegistryClient(
@@ -124,6 +126,7 @@ class BackupProgram:
         state = self.state
         began = time.monotonic()
         self._rounds.secrets = self._secrets()
+        moved = self._folder.problems() if self._folder else []
         try:
             outcome = self._rounds.take(state.damage)
         except Exception as error:  # noqa: BLE001 - the next round may succeed, and the status must say why not
@@ -131,7 +134,7 @@ class BackupProgram:
             losses = _reported(self._rounds.losses, state.losses)
             state.point = self._rounds.newest
             state.losses = losses
-            state.problems = _reported([_sentence(error)], state.problems)
+            state.problems = _reported([*moved, _sentence(error)], state.problems)
             return min(self._settings.every, RETRY_SECONDS)
         finally:
             self._note_retirement()
@@ -142,7 +145,7 @@ class BackupProgram:
         state.bytes += outcome.bytes
         if not self._is_writing:
             log.info("wrote restore point %s to %s", outcome.point.number, state.store)
-        problems = _reported([*outcome.problems], state.problems)
+        problems = _reported([*moved, *outcome.problems], state.problems)
         state.point = outcome.point
         state.problems = problems
         state.losses = _reported(self._rounds.losses, state.losses)

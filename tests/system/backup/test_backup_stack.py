@@ -105,6 +105,29 @@ def test_a_new_folder_is_created_and_its_files_belong_to_its_owner(platform, tmp
 
 
 @NEEDS_S3
+@pytest.mark.parametrize("is_deleted", [False, True])
+def test_health_names_a_folder_that_was_replaced_and_a_restart_ends_that(platform, tmp_path, is_deleted):
+    folder = tmp_path / "my backup"
+    choose(platform, {"to": str(folder)})
+    platform.up("--skip-preview")
+    wait_for_point(platform)
+
+    def health():
+        return platform.command("messaging", "health", check=False).text
+
+    platform.container(SERVICE).pause()
+    shutil.rmtree(folder) if is_deleted else folder.rename(tmp_path / "former")
+    folder.mkdir()
+    platform.container(SERVICE).unpause()
+    harness.wait_for(lambda: "moved or deleted" in health(), "the finding", 60, pause=1)
+
+    platform.container(SERVICE).restart()
+
+    wait_for_point(platform)
+    assert "moved or deleted" not in health()
+    assert platform.command("messaging", "backup", "status", "-o", "json", check=False).json()["newest"]
+
+
 def test_a_wrong_secret_is_refused_in_the_preview(platform, bucket):
     choose(platform, bucket, "a-wrong-secret")
 
