@@ -1,5 +1,6 @@
 """Which locks the `pulumi` command removes from a state in a folder."""
 
+import json
 from types import SimpleNamespace
 
 import pytest
@@ -24,13 +25,16 @@ def clear(tmp_path, monkeypatch):
     return run
 
 
-def test_only_a_lock_that_is_both_empty_and_unfinished_is_removed(locks, clear):
-    for name, content in {"a.json.1.tmp": "", "b.json.1.tmp": "{}", "c.json": "", "d.json": "{}"}.items():
+def test_only_a_lock_that_is_both_cut_off_and_unfinished_is_removed(locks, clear):
+    unfinished = {"a.json.1.tmp": "", "b.json.1.tmp": "{}", "e.json.1.tmp": '{"pid": 4'}
+    for name, content in (unfinished | {"c.json": "", "d.json": "{}", "d.json.attrs": ""}).items():
         (locks / name).write_text(content)
 
     clear()
 
     assert sorted(file.name for file in locks.iterdir()) == ["b.json.1.tmp", "c.json", "d.json"]
+    assert json.loads((locks / "c.json").read_text())["username"] == "unknown"
+    assert (locks / "d.json").read_text() == "{}"
 
 
 def test_a_lock_stays_if_its_run_fills_it_meanwhile(locks, clear):
