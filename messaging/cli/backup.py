@@ -11,6 +11,7 @@ from messaging.cli import amounts, context, output
 from messaging.cli.consent import Consent, DryRun, Yes
 from messaging.cli.output import Form, options
 from messaging.errors import CommandError
+from messaging.texts.text import counted
 
 app = output.verbs(
     "backup",
@@ -90,7 +91,7 @@ def inspect(file: File) -> None:
         output.show_json(contents)
         return
     output.show(contents["topics"])
-    counts = f"{len(contents['subjects'])} subjects, {len(contents['groups'])} groups"
+    counts = f"{counted(len(contents['subjects']), 'subject')}, {counted(len(contents['groups']), 'group')}"
     output.note(f"created at {contents['madeAt']}; all checksums are correct; {counts}")
     for gap in contents["lost"]:
         output.note(explain(gap))

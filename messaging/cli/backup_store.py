@@ -19,7 +19,7 @@ from messaging.cli.output import Form, options
 from messaging.cli.store_options import Authority, Endpoint, Region, Where, open_store
 from messaging.errors import MessagingError
 from messaging.stack import backup_limit
-from messaging.texts.text import short_list
+from messaging.texts.text import counted, short_list
 
 app = typer.Typer()
 
@@ -143,14 +143,12 @@ def verify(
     if not verdict.points:
         store.point_at()  # raises the error for a store without points
     counts = (
-        f"{verdict.points:,} restore points, {verdict.pieces:,} chunks, "
+        f"{counted(verdict.points, 'restore point')}, {counted(verdict.pieces, 'chunk')}, "
         f"{formats.size(verdict.bytes)} of records"
     )
     damage = [fault.text for fault in verdict.damage]
     if damage:
-        advice = (
-            "Restore points that need these objects cannot be restored in full: see docs/backup.md#damage"
-        )
+        advice = "Restore points that need what is lost cannot be restored in full: see docs/backup.md#damage"
         text = "\n".join([*damage, f"{store.location} is damaged ({counts}). {advice}"])
     else:
         result = "every byte is as it was written" if deep else "nothing is missing; --deep reads every byte"

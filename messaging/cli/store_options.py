@@ -34,6 +34,8 @@ def open_store(
     """
     resolved = Location(location) if location else _of_stack(context.stack(ctx))
     if resolved is None:
+        if not context.stack(ctx).component:
+            context.stack(ctx).require_file()
         raise CommandError(
             f"the stack {context.target(ctx).stack} has no continuous backup: set messaging:backup.to, "
             "or name a store: s3://BUCKET/PREFIX or a folder"

@@ -133,6 +133,10 @@ class ArchiveReader:
             raise ArchiveError(
                 f"{file} is not complete: its backup was interrupted. Run the same command again"
             )
+        if file.is_dir():
+            raise ArchiveError(
+                f"{file} is a folder, not an archive. Check a store with `messaging backup verify {file}`"
+            )
         try:
             self._tar = tarfile.open(file, "r:")  # noqa: SIM115 - the caller closes it
         except (OSError, tarfile.TarError) as error:

@@ -13,6 +13,7 @@ from messaging.cli.main import app
 from messaging.config.backup_settings import StoreAccess
 from messaging.conventions import tokens
 from messaging.errors import MessagingError
+from tests.support.harness import ROOT
 from tests.support.stores import MINUTE, steady
 
 
@@ -71,6 +72,12 @@ def test_status_of_the_stacks_store_ends_with_3_if_a_partition_is_older_than_the
     result = run("status", *([f"{folder}/"] if named else []), "-o", "json")
 
     assert (json.loads(result.stdout)["behind"], result.exit_code) == (is_behind, 3 if is_behind else 0)
+
+
+def test_a_mistyped_stack_is_not_said_to_have_no_backup(monkeypatch):
+    monkeypatch.chdir(ROOT)
+    with pytest.raises(MessagingError, match="no stack dve"):
+        run("status", "--stack", "dve")
 
 
 def test_verify_exits_4_for_a_missing_piece_and_with_deep_for_a_corrupt_one(tmp_path):
