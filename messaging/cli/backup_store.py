@@ -148,7 +148,7 @@ def verify(
     )
     damage = [fault.text for fault in verdict.damage]
     if damage:
-        advice = "Restore points that need what is lost cannot be restored in full: see docs/backup.md#damage"
+        advice = "The affected restore points cannot be restored in full: see docs/backup.md#damage"
         text = "\n".join([*damage, f"{store.location} is damaged ({counts}). {advice}"])
     else:
         result = "every byte is as it was written" if deep else "nothing is missing; --deep reads every byte"
