@@ -52,6 +52,8 @@ ROLL_SECONDS = 60
 """Shorter than a rolling restart on any machine, so that the kill always comes before its end."""
 PATIENCE = 120
 """Seconds that the stack waits without progress, in the test of the lagging replica."""
+RESERVE = 64 * MEGABYTE
+"""With less free space than this, a node on a small disk stops Kafka."""
 
 
 @pytest.fixture(autouse=True)
@@ -270,11 +272,6 @@ def small_disk(production: Workspace, tmp_path: Path) -> Iterator[SmallDisk]:
 def fill(workspace: Workspace, disk: SmallDisk, topic: str) -> None:
     """Writes to a topic with three copies until kafka-3 has stopped for lack of room."""
     workspace.container("kafka-disk-guard").stop()  # it would hold the producer back; `repair` starts it
-
-    def restarts() -> int:
-        return workspace.container("kafka-3").attrs["RestartCount"]
-
-    before = restarts()
     admin = AdminClient({"bootstrap.servers": bootstrap(workspace)} | QUIET)
     settings = {"min.insync.replicas": "2", "segment.bytes": "16777216"}
     admin.create_topics([NewTopic(topic, 1, 3, config=settings)])[topic].result(30)
@@ -283,10 +280,11 @@ def fill(workspace: Workspace, disk: SmallDisk, topic: str) -> None:
         for _ in range(10):
             producer.produce(topic, os.urandom(100_000))
         assert producer.flush(60) == 0
-        if restarts() > before:
-            assert disk.free < 70 * MEGABYTE, "it exited for another reason"
-            return
-    raise AssertionError(f"the broker still runs, with {disk.free} bytes free")
+        if disk.free < RESERVE:
+            break
+    harness.wait_for(
+        lambda: b"Kafka waits for room" in workspace.container("kafka-3").logs(), "its stop", 120
+    )
 
 
 @harness.needs("mount", "umount", root=True)
@@ -302,19 +300,13 @@ def test_a_full_disk_stops_one_broker_loses_nothing_and_is_repaired_once_there_i
         sick = health()
         full = small_disk.used
 
-        small_disk.grow(megabytes=600)
-        less = (
-            "--entity-type",
-            "topics",
-            "--entity-name",
-            "filler",
-            "--add-config",
-            "retention.bytes=16777216",
-        )
+        less = ("--topic", "filler", "--add-config", "retention.bytes=16777216")
         production.execute("kafka-1", "kafka-configs", *INSIDE, "--alter", *less)
+        small_disk.grow(megabytes=600)
         production.command("messaging", "repair", "--stack", "prod", timeout=UP_SECONDS)
 
     assert production.name("kafka-3") in sick.out, sick.text
+    assert production.container("kafka-3").attrs["RestartCount"] == 0, "it has crashed"
     assert_nothing_lost(stretch)
     assert_never_under_min(stretch)
     # Kafka checks retention 30 s after a start, then every 5 minutes, and deletes files a minute later.
