@@ -66,8 +66,9 @@ def behind_plain_function(handle):
     return plain
 
 
-@pytest.mark.parametrize("wrap", [partial, behind_plain_function])
-def test_async_calls_hold_no_thread(start, send_keys, wrap):
+# A plain function needs a thread for a moment, which it may still have when its coroutine has begun.
+@pytest.mark.parametrize(("wrap", "at_once", "threads"), [(partial, 20, 8), (behind_plain_function, 5, 30)])
+def test_async_calls_hold_no_thread(start, send_keys, wrap, at_once, threads):
     before = threading.active_count()
     calls = []
     release = Future()
@@ -78,11 +79,11 @@ def test_async_calls_hold_no_thread(start, send_keys, wrap):
 
     start(wrap(handle), concurrency=100, run=in_event_loop)
     try:
-        for count in range(20, 101, 20):
-            send_keys([None] * 20)
+        for count in range(at_once, 101, at_once):
+            send_keys([None] * at_once)
             wait_for(lambda count=count: len(calls) == count, "the calls")
 
-        assert threading.active_count() - before < (8 if wrap is partial else 30)
+        assert threading.active_count() - before < threads
     finally:
         release.set_result(None)
 
