@@ -299,6 +299,7 @@ def test_a_full_disk_stops_one_broker_loses_nothing_and_is_repaired_once_there_i
         harness.wait_for(lambda: health().code == 3, "the alarm")
         sick = health()
         full = small_disk.used
+        assert production.container("kafka-3").attrs["RestartCount"] == 0, "it has crashed"
 
         less = ("--topic", "filler", "--add-config", "retention.bytes=16777216")
         production.execute("kafka-1", "kafka-configs", *INSIDE, "--alter", *less)
@@ -306,7 +307,6 @@ def test_a_full_disk_stops_one_broker_loses_nothing_and_is_repaired_once_there_i
         production.command("messaging", "repair", "--stack", "prod", timeout=UP_SECONDS)
 
     assert production.name("kafka-3") in sick.out, sick.text
-    assert production.container("kafka-3").attrs["RestartCount"] == 0, "it has crashed"
     assert_nothing_lost(stretch)
     assert_never_under_min(stretch)
     # Kafka checks retention 30 s after a start, then every 5 minutes, and deletes files a minute later.
