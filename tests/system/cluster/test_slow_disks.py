@@ -93,7 +93,11 @@ def consumer_of(site):
 
 def wait_for_more(site, topic, partition):
     with consumer_of(site) as consumer:
-        end = lambda: consumer.get_watermark_offsets(TopicPartition(topic, partition), 10)[1]  # noqa: E731
+
+        def end():
+            consumer.list_topics(topic, 10)  # librdkafka would go on asking the killed leader that it knows
+            return consumer.get_watermark_offsets(TopicPartition(topic, partition), 10)[1]
+
         harness.wait_for(lambda: end() >= 0, "the partition")
         before = end()
         harness.wait_for(lambda: end() > before + 50, f"messages in partition {partition}")
