@@ -95,7 +95,7 @@ def wait_for_more(site, topic, partition):
     with consumer_of(site) as consumer:
 
         def end():
-            consumer.list_topics(topic, 10)  # librdkafka would go on asking the killed leader that it knows
+            consumer.list_topics(topic, 10)  # the leader that the consumer knows may have been killed
             return consumer.get_watermark_offsets(TopicPartition(topic, partition), 10)[1]
 
         harness.wait_for(lambda: end() >= 0, "the partition")
