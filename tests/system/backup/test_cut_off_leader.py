@@ -10,12 +10,13 @@ from messaging.backup.archive.archive import ArchiveReader, ArchiveWriter
 from messaging.backup.log.views import UNCONFIRMED
 from messaging.backup.restore import source
 from messaging.backup.store import Notes
-from messaging.kafka.cluster import read_view
+from messaging.kafka.cluster import quorum, read_view
 from tests.support import cluster, harness
 from tests.support.faults import files, network
 from tests.support.rounds import Site, numbered, span_of
 
 IS_LEAN = True
+NUMBERS = (1, 2, 3)
 pytestmark = [
     harness.needs("nft", root=True),
     pytest.mark.filterwarnings("ignore:(read|open)_text is deprecated"),  # kafka-python's
@@ -25,7 +26,7 @@ pytestmark = [
 @pytest.fixture
 def nodes(production):
     cluster.wait_until_healthy(production, 180)
-    containers = [production.container(f"kafka-{number}") for number in (1, 2, 3)]
+    containers = [production.container(f"kafka-{number}") for number in NUMBERS]
     yield containers
     network.heal(*containers)
 
@@ -37,29 +38,47 @@ def site(production, nodes, tmp_path):
         yield opened
 
 
-def led_by_first(site, settings=None):
-    """Creates a topic whose leader is broker 1."""
-    topic = NewTopic(site.prefix, 1, replica_assignment=[[1, 2, 3]], config=settings or {})
+def peers_of(number):
+    return [other for other in NUMBERS if other != number]
+
+
+def led_by(site, leader, settings=None):
+    """Creates a topic whose leader is that broker."""
+    topic = NewTopic(site.prefix, 1, replica_assignment=[[leader, *peers_of(leader)]], config=settings or {})
     site.admin.create_topics([topic])[site.prefix].result()
     return site.prefix
 
 
-def wait_for_new_leader(production, topic):
+def wait_for_new_leader(production, topic, old):
+    peers = peers_of(old)
+
     def leader():
-        partitions = read_view(cluster.broker(production, 2)).partitions
+        partitions = read_view(cluster.broker(production, peers[0])).partitions
         return next(each.leader for each in partitions if each.topic == topic)
 
-    harness.wait_for(lambda: leader() in {2, 3}, "a new leader", 120)
+    # For 30 s, a broker goes on passing requests to a controller that is cut off. The backup cannot have the
+    # new leader confirmed in that time, and says so.
+    def reach_controller():
+        return all(quorum(cluster.broker(production, peer)).leader_id in peers for peer in peers)
+
+    harness.wait_for(lambda: leader() in peers, "a new leader", 120)
+    harness.wait_for(reach_controller, "the controller's answer through each other broker", 120)
 
 
-def test_backup_follows_the_new_leader_and_does_not_trust_the_old_one(production, nodes, site, tmp_path):
-    topic = led_by_first(site)
+@pytest.mark.parametrize("is_controller", [True, False], ids=["active-controller", "other-node"])
+def test_backup_follows_the_new_leader_and_does_not_trust_the_old_one(
+    production, nodes, site, tmp_path, is_controller
+):
+    controller = quorum(cluster.broker(production, 1)).leader_id
+    old = controller if is_controller else peers_of(controller)[0]
+    peers = [nodes[number - 1] for number in peers_of(old)]
+    topic = led_by(site, old)
     values = site.write(topic, numbered(0, 5))
     rounds = site.start()
     rounds.take()
-    network.cut_off(nodes[0], nodes[1:])
-    wait_for_new_leader(production, topic)
-    others = {"bootstrap.servers": cluster.bootstrap(production).partition(",")[2]}
+    network.cut_off(nodes[old - 1], peers)
+    wait_for_new_leader(production, topic, old)
+    others = {"bootstrap.servers": ",".join(str(cluster.broker(production, peer)) for peer in peers_of(old))}
     values += site.write(topic, numbered(5, 9), others)
 
     complete = rounds.take().point
@@ -72,20 +91,20 @@ def test_backup_follows_the_new_leader_and_does_not_trust_the_old_one(production
     assert "unconfirmed" not in counts
 
     site.write(topic, numbered(9, 12), others)
-    for node in nodes[1:]:
+    for node in peers:
         network.refuse_applications(node)
-    doubtful = site.start(bootstrap=str(cluster.broker(production, 1))).take()
+    doubtful = site.start(bootstrap=str(cluster.broker(production, old))).take()
     assert span_of(doubtful.point, topic) == span_of(complete, topic)
     assert doubtful.point.notes[Notes.UNCONFIRMED] == [f"{topic}-0"]
     assert any(UNCONFIRMED in problem for problem in doubtful.problems)
 
-    network.heal(*nodes[1:])
+    network.heal(*peers)
     healed = rounds.take().point
     assert (site.values(healed, topic), healed.gaps) == (numbered(0, 12), ())
 
 
 def test_backup_notices_a_hidden_segment_and_goes_on_with_a_good_replica(production, nodes, site):
-    topic = led_by_first(site, {"compression.type": "uncompressed", "segment.bytes": str(1 << 20)})
+    topic = led_by(site, 1, {"compression.type": "uncompressed", "segment.bytes": str(1 << 20)})
     values = site.write(topic, numbered(0, 30, size=100_000), {"batch.num.messages": 1})
     batch = [each for each in files.batches(nodes[0], f"{topic}-0") if not each.position][1]
     files.change_bit(batch.segment, batch.position + 8)  # its length now reaches beyond the file
@@ -94,7 +113,7 @@ def test_backup_notices_a_hidden_segment_and_goes_on_with_a_good_replica(product
     stopped = rounds.take().point
     nodes[0].stop(timeout=120)
     try:
-        wait_for_new_leader(production, topic)
+        wait_for_new_leader(production, topic, 1)
         continued = rounds.take()
     finally:
         files.change_bit(batch.segment, batch.position + 8)
