@@ -56,8 +56,8 @@ def wait_for_new_leader(production, topic, old):
         partitions = read_view(cluster.broker(production, peers[0])).partitions
         return next(each.leader for each in partitions if each.topic == topic)
 
-    # For 30 s, a broker goes on passing requests to a controller that is cut off. The backup cannot have the
-    # new leader confirmed in that time, and says so.
+    # After the active controller is cut off, questions about the quorum can go unanswered for over 30 s.
+    # The backup needs that answer to trust the new leader.
     def reach_controller():
         return all(quorum(cluster.broker(production, peer)).leader_id in peers for peer in peers)
 
