@@ -280,10 +280,11 @@ class History:
         """The Schema Registry is lost, too. The new one may have given the saved ids to other schemas."""
         self.delete_and_restore(others=self._chance.randrange(4))
 
-    def _restore(self, backup, *words, only=ALL, may_fail=False):
-        return self._kafka.command(
-            "restore", *backup, "--only", only, "--execute", *words, may_fail=may_fail
-        )[0]
+    def _restore(self, backup, *words, only=ALL, exit_code=0):
+        code, answer = self._kafka.command(
+            "restore", *backup, "--only", only, "--execute", *words, may_fail=True
+        )
+        assert code == exit_code, f"the restore ended with {code} instead of {exit_code}: {answer}"
 
     def _restore_in_pieces(self, backup):
         """Kills the restore repeatedly, until one run finishes."""
@@ -298,16 +299,16 @@ class History:
     def _restore_with_a_writer(self, backup):
         """After a kill, an application writes to an unrestored stream. The restore has to start over."""
         with killed_after(1):
-            assert self._restore(backup, may_fail=True) == KILLED
+            self._restore(backup, exit_code=KILLED)
         for partition in range(PARTITIONS):
             self._kafka.write_raw(self._kafka.topics[STATES], partition)
-        assert self._restore(backup, may_fail=True) == 1
+        self._restore(backup, exit_code=1)
         self._kafka.delete()
-        assert self._restore(backup) == 0
+        self._restore(backup)
 
     def _restore_offsets_last(self, backup):
-        assert self._restore(backup, only="topics,schemas,records") == 0
-        assert self._restore(backup, only="offsets") == 0
+        self._restore(backup, only="topics,schemas,records")
+        self._restore(backup, only="offsets")
 
     def _restore_damaged(self, backup):
         """Restores of damaged records must not exit with 0. Then the intact backup is restored."""
@@ -321,12 +322,12 @@ class History:
         for file, content in intact.items():
             at = content.index(b"records/") + 512 if file == place else 0  # behind the header of its member
             file.write_bytes(content[:at] + b"\xff" + content[at + 1 :])
-        assert self._restore(backup, may_fail=True) == 1
-        assert self._restore(backup, "--skip-damaged", may_fail=True) == 3
+        self._restore(backup, exit_code=1)
+        self._restore(backup, "--skip-damaged", exit_code=3)
         for file, content in intact.items():
             file.write_bytes(content)
         self._kafka.delete()
-        assert self._restore(backup) == 0
+        self._restore(backup)
 
     def _check_restored(self, *, is_sorted):
         """Checks that each message is stored once, in its key's partition, and that no group skips one."""

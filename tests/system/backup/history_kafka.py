@@ -11,6 +11,7 @@ from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, C
 from typer.testing import CliRunner
 
 from messaging import client
+from messaging.admin.alter.groups import IDLE
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.scan import scan
 from messaging.admin.timed_reads import Deadline
@@ -139,9 +140,9 @@ class Kafka:
     def delete(self):
         """Deletes topics and groups; the next writes come from new producers."""
         topics = sorted(name for name in self._present() if name.startswith(self._prefix))
-        groups = [
-            group.id for group in self._cluster.groups(Deadline(SECONDS))[0] if self._prefix in group.id
-        ]
+        # A consumer that is stopped just as it joins can stay a member until its session ends.
+        until(lambda: all(state in IDLE for state in self._group_states().values()), "the groups are empty")
+        groups = [*self._group_states()]
         if topics:
             self.command("topic", "delete", *topics, "--yes")
         for answer in self._admin.delete_consumer_groups(groups).values() if groups else ():
@@ -272,6 +273,10 @@ class Kafka:
             yield
         finally:
             change(afterwards)
+
+    def _group_states(self):
+        groups, _ = self._cluster.groups(Deadline(SECONDS))
+        return {group.id: group.state for group in groups if self._prefix in group.id}
 
     def _present(self):
         return set(self._admin.list_topics(timeout=SECONDS).topics)
