@@ -127,7 +127,7 @@ def one_round(bench: Bench, cases: Sequence[Case], earlier: Mapping[str, Writer]
 
 def _deploy(workspace: Workspace) -> None:
     workspace.configure("docker.freeDisk", "2g")
-    production.change(workspace, "monitoring", {"enabled": False})
+    workspace.change_settings("monitoring", {"enabled": False})
     production.keep_one_stream(workspace)
     workspace.up("--skip-preview", timeout=production.UP_SECONDS)
     for name in production.BROKERS:
