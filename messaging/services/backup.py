@@ -49,6 +49,7 @@ class BackupProgram:
         """Does not connect yet."""
         access = settings.access
         self._settings = settings
+        self._clock_origin = time.time() - time.monotonic()
         self._store = stores.Store.open(stores.Location(**settings.store))
         self._folder = None if self._store.location.is_s3 else MountedFolder(self._store.location.to)
         registry = None
@@ -160,8 +161,7 @@ class BackupProgram:
     def upkeep(self) -> float:
         """Expire old points, join small pieces and verify the store. Return the seconds to wait."""
         problems = []
-        expire = partial(stores.expire, self._store, self._settings.keep)
-        for step in (self._verify, expire, self._join):
+        for step in (self._verify, self._expire, self._join):
             # Nothing is deleted from another platform's store. A full one is freed although rounds fail.
             until(lambda: self._rounds.is_ours and (self._is_writing or self.state.problems), pause=0.2)
             try:
@@ -176,6 +176,11 @@ class BackupProgram:
         if self.state.damage or time.monotonic() >= self._verify_due:
             self._note_damage(stores.verify(self._store, known=self.state.damage or ()).damage)
             self._verify_due = time.monotonic() + VERIFY_SECONDS
+
+    def _expire(self) -> None:
+        # A clock that has jumped ahead since the start would expire restore points early.
+        now = min(time.time(), self._clock_origin + time.monotonic())
+        stores.expire(self._store, self._settings.keep, int(now * 1000))
 
     def _join(self) -> None:
         if self._is_writing:

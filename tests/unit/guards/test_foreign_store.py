@@ -1,5 +1,6 @@
 """A platform that was made anew neither writes to its predecessor's backup nor lets it expire."""
 
+import time
 from contextlib import suppress
 from unittest.mock import Mock
 from uuid import UUID
@@ -51,3 +52,24 @@ def test_the_service_writes_and_deletes_only_in_its_own_store(
 
     assert copy.called is is_own
     assert (store.numbers() == [1, 2, 3]) is not is_own
+
+
+def test_a_clock_that_jumps_ahead_expires_no_restore_point(store, monkeypatch):
+    for _ in range(3):
+        save(store, cluster_id="cluster", topic_id=topic_id(SAVED_ID))
+    layout = Layout(cluster_id="cluster", brokers={}, topics={}, ids={"orders": SAVED_ID})
+    monkeypatch.setattr(Brokers, "layout", lambda _: layout)
+    monkeypatch.setattr(Rounds, "_round", Mock(side_effect=MessagingError("Kafka is away")))
+    monkeypatch.setattr(time, "time", lambda: store.point(1).time / 1000)
+    access = client_settings.access({"bootstrap.servers": "kafka-1:9092"})
+    service = BackupProgram(
+        BackupProgramSettings(
+            access=access, store={"to": store.location.to}, every=1, keep=30, behind=1, declared=()
+        )
+    )
+    service.round()
+
+    monkeypatch.setattr(time, "time", lambda: store.point(3).time / 1000)
+    service.upkeep()
+
+    assert store.numbers() == [1, 2, 3]
