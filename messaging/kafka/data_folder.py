@@ -10,9 +10,17 @@ from messaging.kafka.stored_files import METADATA_FOLDER, PARTITION_FOLDER, TOPI
 
 REBUILD_FILE = "messaging-rebuild.json"
 """In the data folder of a broker that rebuilds replicas: the brokers that each partition should have."""
+HELD_FILE = "messaging-held"
+"""The start script names the segment there at which it has stopped Kafka's recovery."""
+CLOCK_FILE = "messaging-clock"
+"""The start script measures a jump of the clock against the time in it."""
+_JUMP_FILE = f"{CLOCK_FILE}-jump"
 _SMALL_FILES = " ".join(
     (
-        *(f"[{name[0]}]{name[1:]}" for name in (*stored_files.OFFSET_FILES, stored_files.IDENTITY_FILE)),
+        *(
+            f"[{name[0]}]{name[1:]}"
+            for name in (*stored_files.OFFSET_FILES, stored_files.IDENTITY_FILE, HELD_FILE, _JUMP_FILE)
+        ),
         *(f"*/{name}" for name in (stored_files.EPOCHS_FILE, TOPIC_ID_FILE, stored_files.VOTE_FILE)),
     )
 )
@@ -39,6 +47,22 @@ true
 _HEADER = re.compile(rb"\n==> ([\w./-]+) <==\n")
 _SEGMENT = re.compile(r"([^/]+)/(\d{20})\.log")
 _STRAY = re.compile(r"(.+)\.[0-9a-f]+-stray")
+_HELD = re.compile(rb"([\w.-]+)/(\d{20})\.log (\d+)\n")
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class HeldSegment:
+    """A segment that Kafka cannot recover without deleting messages."""
+
+    partition: str
+    base: int
+    cut_bytes: int
+    """How much Kafka would cut from its end; 0 if it would empty the segment after an error."""
+
+    @property
+    def path(self) -> str:
+        """Its path in the data folder."""
+        return f"{self.partition}/{self.base:020}.log"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -52,6 +76,9 @@ class DataFolder:
     """Other offset indexes, the newest first, each with the offsets at which a read would show damage."""
     stray_bytes: Mapping[str, int] = field(default_factory=dict)
     """The size of the messages in folders that Kafka has set aside, by partition."""
+    held: HeldSegment | None = None
+    clock_jump: int = 0
+    """The seconds by which the clock has jumped ahead, if retention has stopped for that."""
     is_demoted: bool = False
     is_rebuilding: bool = False
 
@@ -61,6 +88,8 @@ def read(listing: bytes) -> DataFolder:
     _, *parts = _HEADER.split(listing)
     contents = {name.decode(): content for name, content in zip(parts[::2], parts[1::2], strict=True)}
     lines = (line.partition(" ") for line in contents.pop("sizes", b"").decode(errors="replace").splitlines())
+    held = held_segment(contents.pop(HELD_FILE, b""))
+    jump = contents.pop(_JUMP_FILE, b"").strip()
     sizes = {path: int(size) for size, _, path in lines if size.isdigit()}
     segments: dict[str, dict[int, int]] = defaultdict(dict)
     strays: dict[str, int] = defaultdict(int)
@@ -81,9 +110,17 @@ def read(listing: bytes) -> DataFolder:
         damaged_indexes=tuple(damaged),
         index_trials=trials,
         stray_bytes=dict(sorted(strays.items())),
+        held=held,
+        clock_jump=int(jump) if jump.isdigit() else 0,
         is_demoted=demotion.RECORD_FILE in sizes,
         is_rebuilding=REBUILD_FILE in sizes,
     )
+
+
+def held_segment(content: bytes) -> HeldSegment | None:
+    """Reads :data:`HELD_FILE`."""
+    match = _HELD.fullmatch(content)
+    return match and HeldSegment(partition=match[1].decode(), base=int(match[2]), cut_bytes=int(match[3]))
 
 
 def _unreadable(contents: Mapping[str, bytes]) -> Iterator[str]:

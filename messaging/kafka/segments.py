@@ -1,19 +1,38 @@
 """Checks the record batches of a log segment against their checksums. Pure."""
 
+import re
 import struct
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass, field
+from mmap import mmap
+from typing import NamedTuple
 
 from crc32c import crc32c
 
-_HEAD = struct.Struct(">qi4xbI2xi")
-"""Base offset, length, magic, checksum and last offset delta."""
+_HEAD = struct.Struct(">qiibI2xi")
+"""Base offset, length, leader epoch, magic, checksum and last offset delta."""
 _BEFORE_LENGTH = 12
 _BEFORE_CHECKSUM = 17
 _BEFORE_CHECKED = 21
 _LEAST_BYTES = 61
 _MOST_BYTES = 1 << 28
 _MAGIC = 2
+_BEFORE_MAGIC = 16
+_FROM_MAGIC = re.compile(rb"\x02(?=.{4}\x00[\x00-\x7f])", re.DOTALL)
+"""What a header has from its magic byte to its attributes."""
+_WITHOUT_RECORDS = struct.Struct(">hiqqqhii")
+"""Attributes, last offset delta, two timestamps, producer id and epoch, sequence, and number of records."""
+
+Segment = bytes | mmap
+
+
+class Batch(NamedTuple):
+    """Where a batch that matches its checksum lies in a segment."""
+
+    position: int
+    end: int
+    offsets: range
+    epoch: int
 
 
 @dataclass(kw_only=True, slots=True)
@@ -47,7 +66,7 @@ def scan(chunks: Iterable[bytes], first: int, positions: Collection[int] = (), c
         data += chunk
         at = 0
         while len(data) - at >= _HEAD.size:
-            base, length, magic, checksum, last_delta = _HEAD.unpack_from(data, at)
+            base, length, _, magic, checksum, last_delta = _HEAD.unpack_from(data, at)
             size = _BEFORE_LENGTH + length
             position = passed + at
             # The checksum covers none of these three.
@@ -91,6 +110,60 @@ def intact_batch(records: bytes) -> bytes:
     batch = records[: _BEFORE_LENGTH + _HEAD.unpack_from(records)[1]] if len(records) >= _HEAD.size else b""
     result = scan([batch], 0)
     return b"" if result.damaged or result.is_cut else batch
+
+
+def intact_batches(segment: Segment) -> Iterator[Batch]:
+    """Yields the batches that match their checksums, also those behind damage."""
+    position = 0
+    while position < len(segment):
+        batch = _batch_at(segment, position) or _batch_behind(segment, position)
+        if batch is None:
+            return
+        yield batch
+        position = batch.end
+
+
+def _batch_at(segment: Segment, position: int) -> Batch | None:
+    if position + _LEAST_BYTES > len(segment):
+        return None
+    base, length, epoch, magic, checksum, last_delta = _HEAD.unpack_from(segment, position)
+    end = position + _BEFORE_LENGTH + length
+    if magic != _MAGIC or not position + _LEAST_BYTES <= end <= min(len(segment), position + _MOST_BYTES):
+        return None
+    if crc32c(segment[position + _BEFORE_CHECKED : end]) != checksum:
+        return None
+    return Batch(position, end, range(base, base + last_delta + 1), epoch)
+
+
+def _batch_behind(segment: Segment, damaged: int) -> Batch | None:
+    """Returns the next intact batch. The damaged one's length comes first: a value can hold a batch, too."""
+    length = int.from_bytes(segment[damaged + 8 : damaged + _BEFORE_LENGTH])
+    if batch := _batch_at(segment, damaged + _BEFORE_LENGTH + length):
+        return batch
+    headers = _FROM_MAGIC.finditer(segment, damaged + 1 + _BEFORE_MAGIC)
+    return next(filter(None, (_batch_at(segment, at.start() - _BEFORE_MAGIC) for at in headers)), None)
+
+
+def with_new_header(stored: bytes, offset: int) -> bytes:
+    """Returns stored bytes as one batch that begins at an offset; nothing if they fail its checksum."""
+    if len(stored) < _LEAST_BYTES:
+        return b""
+    epoch = _HEAD.unpack_from(stored)[2]
+    start = struct.pack(">qiib", offset, len(stored) - _BEFORE_LENGTH, epoch, _MAGIC)
+    return intact_batch(start + stored[_BEFORE_CHECKSUM:])
+
+
+def claimed_count(stored: bytes) -> int:
+    """Returns how many offsets the header of a damaged batch claims; 1 if it cannot have so many."""
+    last_delta = _HEAD.unpack_from(stored)[-1] if len(stored) >= _HEAD.size else 0
+    return last_delta + 1 if 0 <= last_delta < len(stored) else 1
+
+
+def empty_batch(offsets: range, epoch: int) -> bytes:
+    """Returns a batch without records that takes up these offsets, as compaction leaves one."""
+    content = _WITHOUT_RECORDS.pack(0, len(offsets) - 1, -1, -1, -1, -1, -1, 0)
+    start = (offsets.start, _LEAST_BYTES - _BEFORE_LENGTH, epoch, _MAGIC, crc32c(content))
+    return struct.pack(">qiibI", *start) + content
 
 
 def is_original(copy: bytes, stored: bytes) -> bool:

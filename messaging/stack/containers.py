@@ -253,13 +253,13 @@ class StackContainers:
             raise
         return ""
 
+    def unhealthy(self, names: Iterable[str]) -> dict[str, str]:
+        """Returns the status of those containers that are not healthy."""
+        return {name: status for name in names if (status := self._health(name)) != "healthy"}
+
     def wait_for(self, names: Sequence[str]) -> None:
         """Waits until containers are healthy."""
-
-        def unhealthy() -> dict[str, str]:
-            return {name: status for name in names if (status := self._health(name)) != "healthy"}
-
-        if late := until(unhealthy, seconds=HEALTHY_SECONDS, done=lambda statuses: not statuses):
+        if late := until(lambda: self.unhealthy(names), seconds=HEALTHY_SECONDS, done=lambda late: not late):
             lines = [f"\n  {name} is {status}: docker logs {name} --tail 50" for name, status in late.items()]
             raise CommandError(f"not healthy after {HEALTHY_SECONDS:.0f} s:{''.join(lines)}")
 

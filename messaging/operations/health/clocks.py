@@ -2,10 +2,13 @@
 
 from collections.abc import Iterator, Sequence
 
+from messaging.engine.node_files import DATA_FOLDER
+from messaging.kafka.data_folder import CLOCK_FILE
 from messaging.kafka.findings import Finding, Severity
 from messaging.operations.health.answers import Answers
 
 KIND = "clock"
+JUMPED = "clock-jump"
 THIS_MACHINE = "this machine"
 TOLERATED_SECONDS = 30
 """A preview refuses hosts whose clocks differ by more."""
@@ -20,7 +23,7 @@ Bounds = tuple[float, float]
 
 
 def judge(answers: Answers) -> Iterator[Finding]:
-    """Yields the clocks that differ from those of most machines."""
+    """Yields the clocks that differ from those of most machines, or have jumped ahead."""
     clocks = {name: seen.clock for name, seen in sorted(answers.containers.items()) if seen.clock}
     hosts = {name: answers.containers[name].host for name in clocks}
     clocks[THIS_MACHINE] = (0.0, 0.0)
@@ -43,10 +46,28 @@ def judge(answers: Answers) -> Iterator[Finding]:
         )
     for name, ahead in wrong.items():
         yield _of_node(name, hosts[name], ahead, agreeing(right))
+    for name, folder in sorted(answers.folders.items()):
+        if folder.clock_jump > TOLERATED_SECONDS:
+            yield _of_jump(name, folder.clock_jump)
+
+
+def _of_jump(name: str, seconds: int) -> Finding:
+    return Finding(
+        kind=JUMPED,
+        subject=name,
+        cause=f"retention deletes no messages on {name}, because its clock has jumped: "
+        f"it is {_difference(seconds)} the time that its host started with",
+        advice=f"If the clock is wrong, set it, and retention goes on; see {_RUNBOOK}. If it is right, as "
+        f"after a laptop's sleep, run `docker exec {name} rm {DATA_FOLDER}/{CLOCK_FILE}` on its host",
+    )
 
 
 def _of_node(name: str, host: str, ahead: float, others: Sequence[str]) -> Finding:
-    effect = "it deletes messages too early" if ahead > 0 else "it keeps messages too long"
+    effect = (
+        "it can refuse new messages, or delete old ones too early"
+        if ahead > 0
+        else "it keeps messages too long"
+    )
     if ahead < -_REFUSING_SECONDS:
         effect = "it refuses new messages and certificates"
     advice = f"Correct the clock of {f'host {host}' if host else 'its Docker host'}: {_SET}"

@@ -7,7 +7,7 @@ from messaging.admin import formats
 from messaging.kafka import segments
 from messaging.kafka.availability import Quorum
 from messaging.kafka.cluster import View
-from messaging.kafka.data_folder import DataFolder
+from messaging.kafka.data_folder import DataFolder, HeldSegment
 from messaging.kafka.findings import Finding, Severity
 from messaging.kafka.roll import Probe
 from messaging.kafka.stored_files import VOTE_FILE
@@ -16,7 +16,9 @@ from messaging.texts.text import counted, short_list
 
 DAMAGED_FILE = "damaged-file"
 DAMAGED_INDEX = "damaged-index"
+HELD_LOG = "held-log"
 REBUILD_UNFINISHED = "rebuild-unfinished"
+HELD_RUNBOOK = "docs/runbooks.md#a-node-waits-for-a-repair"
 FILES_RUNBOOK = "docs/runbooks.md#a-checkpoint-or-index-file-is-damaged"
 BATCH_RUNBOOK = "docs/runbooks.md#a-batch-is-damaged"
 _FROM_DAMAGE = frozenset({"crashed", "starting", "stopped"})
@@ -35,8 +37,13 @@ def judge(
         for finding in _of_folder(name, folder, answers, quorum, is_well=name not in kinds)
     ]
     explained = {finding.subject for finding in findings if finding.kind == DAMAGED_FILE}
+    held = {finding.subject for finding in findings if finding.kind == HELD_LOG}
     return [
-        *(each for each in of_nodes if not (each.subject in explained and each.kind in _FROM_DAMAGE)),
+        *(
+            each
+            for each in of_nodes
+            if each.subject not in held and not (each.subject in explained and each.kind in _FROM_DAMAGE)
+        ),
         *findings,
         *_of_batches(answers, view),
         *_of_strays(answers, view),
@@ -53,6 +60,8 @@ def _of_folder(
     name: str, folder: DataFolder, answers: Answers, quorum: Quorum | None, *, is_well: bool
 ) -> Iterator[Finding]:
     finding = partial(Finding, subject=name, cure=answers.command("repair"))
+    if folder.held:
+        yield finding(kind=HELD_LOG, cause=_held(name, folder.held), advice=f"See {HELD_RUNBOOK}")
     if files := folder.unreadable:
         when = "will not start again" if is_serving(name, answers) else "cannot start"
         cause = f"{name} {when} with {counted(len(files), 'damaged file')}: {short_list(files)}"
@@ -81,6 +90,18 @@ def _of_folder(
             cause=f"the rebuild of a replica on {name} is not finished",
             advice="Unless it still runs, finish it",
         )
+
+
+def _held(name: str, held: HeldSegment) -> str:
+    if held.cut_bytes:
+        return (
+            f"{name} waits for a repair: {held.partition} has a damaged batch, and Kafka's start would "
+            f"delete the {formats.size(held.cut_bytes)} from there to the end of its segment"
+        )
+    return (
+        f"{name} waits for a repair: the recovery of {held.partition} has failed twice, at an I/O error or "
+        "a wrong offset, and Kafka would empty a segment"
+    )
 
 
 def _of_batches(answers: Answers, view: View | None) -> Iterator[Finding]:

@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from messaging.conventions.naming import BROKER, CONTROLLER, SCHEMA_REGISTRY, SCHEMAS_TOPIC, data_volume
 from messaging.errors import CommandError
 from messaging.kafka.findings import Finding, ManualChange
+from messaging.kafka.salvage import LogMend
 from messaging.operations.health import access, durability, reachability, stored_data
 from messaging.operations.health.diagnosis import Diagnosis
 from messaging.operations.repair.loss import Loss, explain, summary
@@ -81,6 +82,15 @@ class MendFiles(RepairStep):
     name: str
     paths: Sequence[str]
     is_serving: bool
+
+
+@dataclass(frozen=True)
+class MendLogs(RepairStep):
+    """Mends the segments at which nodes wait, and starts those nodes."""
+
+    names: Sequence[str]
+    mends: Sequence[LogMend] = ()
+    """What was found in the files."""
 
 
 @dataclass(frozen=True)
@@ -221,6 +231,8 @@ def cures(diagnosis: Diagnosis) -> list[RepairStep]:
     ]
     if users := [finding.subject for finding in diagnosis.findings if _is_partly_lost_login(finding)]:
         steps.append(SetPasswords(users))
+    if held := [finding.subject for finding in diagnosis.findings if finding.kind == stored_data.HELD_LOG]:
+        steps.append(MendLogs(held))
     # Kafka's nodes restart last: that takes minutes, and the other cures need not wait for it.
     for finding in sorted(
         diagnosis.findings, key=lambda finding: finding.subject in answers.facts and not finding.change
@@ -283,10 +295,13 @@ def plan_repair(state: StackState, damage: StackDamage, *, accept_loss: bool = F
     first = [step for step in damage.cures if isinstance(step, Reconnect) and has_network]
     # Nor does a node start with a damaged file. It may need the stopped ones to get healthy.
     mended = [step for step in damage.cures if isinstance(step, MendFiles) and not step.is_serving]
-    wait = [WaitUntilHealthy([step.name for step in mended])] if mended else []
-    last = [step for step in damage.cures if step not in (*first, *mended)]
+    logs = [step for step in damage.cures if isinstance(step, MendLogs)]
+    started = [*(step.name for step in mended), *(name for step in logs for name in step.names)]
+    wait = [WaitUntilHealthy(started)] if started else []
+    last = [step for step in damage.cures if step not in (*first, *mended, *logs)]
     stranded = [RemoveStranded(damage.stranded)] if damage.stranded else []
-    return [*first, *mended, *stranded, *_bring_back(state, damage, accept_loss=accept_loss), *wait, *last]
+    back = _bring_back(state, damage, accept_loss=accept_loss)
+    return [*first, *mended, *logs, *stranded, *back, *wait, *last]
 
 
 def _bring_back(state: StackState, damage: StackDamage, *, accept_loss: bool) -> list[RepairStep]:
@@ -345,6 +360,8 @@ def describe(*steps: RepairStep) -> Iterator[str]:  # noqa: C901, PLR0912 - one 
                 yield f"let {name} lead its partitions again"
             case MendFiles(name, paths):
                 yield f"restart {name} without its damaged files: {short_list(paths)}"
+            case MendLogs(_, mends):
+                yield from (line for mend in mends for line in mend.changes())
             case RebuildReplica(partition, name, source):
                 yield f"rebuild the replica of {partition} on {name} from that on {source}"
             case CopyBatches(partition, batches):

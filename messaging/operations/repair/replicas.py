@@ -19,7 +19,7 @@ from messaging.kafka.protocol import Address
 from messaging.kafka.roll import ProgressTimeout, Verdict
 from messaging.operations.health.stored_data import BATCH_RUNBOOK
 from messaging.operations.maintenance import PATIENCE_SECONDS
-from messaging.operations.repair import batch_copies, plan, replica_choice, replica_order
+from messaging.operations.repair import batch_copies, held_logs, plan, replica_choice, replica_order
 from messaging.operations.repair.replica_choice import ReplicaCheck
 from messaging.stack import Stack
 from messaging.stack.containers import StackContainers
@@ -38,6 +38,8 @@ def prepare(
 ) -> list[plan.RepairStep]:
     """Reads all replicas of a partition, and returns the steps that mend them."""
     containers.confirm(stack.read_unlocked())
+    if held := [node for node, segment in held_logs.held(containers).items() if segment.partition == name]:
+        return [held_logs.prepare(held, containers, accept_loss=accept_loss), plan.WaitUntilHealthy(held)]
     partition = _served(name, containers)
     if broker is not None and broker not in partition.replicas:
         brokers = ", ".join(map(str, partition.replicas))

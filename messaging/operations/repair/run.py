@@ -20,6 +20,7 @@ from messaging.operations import maintenance
 from messaging.operations.repair import (
     curing,
     damaged_files,
+    held_logs,
     killed_run,
     leaders,
     lost_acls,
@@ -82,6 +83,12 @@ def prepare(
         )
     if left := killed_run.find(stack.name, containers, state, items):
         return [left]
+    cures = [
+        held_logs.prepare(step.names, containers, accept_loss=accept_loss)
+        if isinstance(step, plan.MendLogs)
+        else step
+        for step in cures
+    ]
     missing = _missing(containers, state, items)
     stopped = {name: status for name, status in containers.states().items() if status in STOPPED}
     stranded = _stranded(state, missing, stopped)
@@ -144,6 +151,8 @@ def _mend_node(step: plan.RepairStep, stack: Stack, containers: StackContainers)
             damaged_files.mend_in_restart(name, indexes, stack, containers)
         case plan.MendFiles(name):
             damaged_files.mend_and_start(name, containers)
+        case plan.MendLogs():
+            held_logs.mend_and_start(step, containers)
         case plan.RebuildReplica():
             replicas.rebuild(step, containers)
         case plan.CopyBatches():

@@ -7,8 +7,8 @@ import pytest
 
 from messaging.errors import CommandError
 from messaging.kafka.availability import Partition
-from messaging.kafka.data_folder import DataFolder
-from messaging.kafka.roll import NodeContainer, NodeFacts
+from messaging.kafka.data_folder import DataFolder, HeldSegment
+from messaging.kafka.roll import NodeContainer, NodeFacts, Probe
 from messaging.operations.health import diagnosis
 from messaging.operations.health.answers import Answers, SurveyedNode
 from messaging.operations.repair import damaged_files, plan, replica_order
@@ -90,3 +90,22 @@ def test_damaged_files_are_replaced_before_a_repair_waits_for_stopped_nodes():
     steps = plan.plan_repair(StackState(), damage)
 
     assert [type(step) for step in steps] == [plan.MendFiles, plan.Start, plan.WaitUntilHealthy]
+
+
+def test_a_node_that_waits_is_mended_before_the_stopped_ones_are_awaited_and_not_just_restarted():
+    waiting = NodeContainer(state="running", built_from="", probe=Probe.HANGS)
+    answers = Answers(
+        stack="dev",
+        declared=NOTHING,
+        nodes=[SurveyedNode(1, "a", broker=True)],
+        facts={"a": NodeFacts(container=waiting, view="closed", quorum="closed")},
+        folders={"a": DataFolder(held=HeldSegment(partition="orders-0", base=0, cut_bytes=900))},
+    )
+    cures = plan.cures(diagnosis.judge(answers))
+    damage = plan.StackDamage(
+        stack="dev", stopped={"b": "exited"}, missing=(), redo=(), loss=Loss(), cures=cures
+    )
+
+    steps = plan.plan_repair(StackState(), damage)
+
+    assert [type(step) for step in steps] == [plan.MendLogs, plan.Start, plan.WaitUntilHealthy]
