@@ -12,7 +12,7 @@ from components.plan import hosts_file
 from components.plan.listeners import CLIENTS_FILE, CLIENTS_TRUST_FILE, HEALTH_PORT, SECURE, Listener
 from components.plan.topology import Node, Topology
 from messaging import DATA
-from messaging.config.broker_settings import DYNAMIC
+from messaging.config.broker_settings import DYNAMIC, OFFSETS_RETENTION_MINUTES
 from messaging.config.security import DONE, PLAIN, SCRAM, SWITCH, SWITCHED, Security
 from messaging.config.settings import Settings
 from messaging.security.credentials import FOLDER, OWN_FILE, OWN_TRUST_FILE
@@ -31,6 +31,14 @@ _ON_NETWORK = {"CLIENT": 0, "APPS": SECURE}
 _MIB = 1024 * 1024
 _AGENT_SETTINGS = DATA / "monitoring" / "agent.yaml"
 _START_SCRIPT = Path(__file__).with_name("start_node.sh")
+_JMX_LOGIN = " ".join(
+    f"-Dcom.sun.management.jmxremote{option}"
+    for option in (
+        *("=true", ".ssl=false", ".authenticate=true", ".password.toHashes=false"),
+        *(".password.file=/dev/shm/jmx.password", ".access.file=/dev/shm/jmx.access"),
+    )
+)
+"""The start script writes these two files."""
 
 _FETCHERS_THAT_SYNC = {
     # A follower's threads for each leader. Each syncs its partitions one after another, and mostly waits.
@@ -83,6 +91,9 @@ def environment(node: Node, topology: Topology, settings: Settings) -> dict[str,
         "share.coordinator.state.topic.replication.factor": replication,
         "share.coordinator.state.topic.min.isr": min_insync,
         "share.coordinator.state.topic.num.partitions": internal_partitions,
+        # Kafka's default is 7 days. A group that pauses for longer must not lose its place in a topic that
+        # keeps messages for longer, or for ever.
+        "offsets.retention.minutes": str(OFFSETS_RETENTION_MINUTES),
         "group.initial.rebalance.delay.ms": str(deployment.rebalance_delay_ms),
     }
     if node.is_broker and node.rack:
@@ -94,7 +105,7 @@ def environment(node: Node, topology: Topology, settings: Settings) -> dict[str,
             "num.io.threads": str(max(8, 4 * deployment.cpus)),
             "num.replica.fetchers": str(min(4, max(1, deployment.cpus // 2))),
         }
-    if node.is_broker and deployment.flush_messages:
+    if node.is_broker:
         properties |= _FETCHERS_THAT_SYNC
     if len(topology.nodes) > 1:
         properties |= _FAILURE_DETECTION
@@ -129,9 +140,9 @@ def dynamic(settings: Settings) -> dict[str, str]:
         # formed. Setting both here lets a refresh detect manual changes.
         "min.insync.replicas": str(deployment.min_insync_replicas),
         "unclean.leader.election.enable": "false",
+        # Each batch is on disk before it is acknowledged: a power failure loses what is only in memory.
+        "log.flush.interval.messages": "1",
     }
-    if deployment.flush_messages:
-        config["log.flush.interval.messages"] = str(deployment.flush_messages)
     config |= {name: value for name, value in settings.cluster.kafka_settings.items() if name in DYNAMIC}
     return dict(sorted(config.items()))
 
@@ -159,13 +170,14 @@ def start_command(node: Node, cluster: Topology, settings: Settings) -> tuple[st
         f"KAFKA_JVM_PERFORMANCE_OPTS={settings.deployment.jvm_options}{options}",
         f"KAFKA_JMX_PORT={node.jmx_port}",
         f"KAFKA_JMX_HOSTNAME={JMX_HOST}",
+        *([f"KAFKA_JMX_OPTS={_JMX_LOGIN}"] if settings.security.has_users else ()),
         # Without it, one public image writes garbage collection logs that are never deleted.
         "EXTRA_ARGS=-name kafkaServer",
     )
 
 
 def start_script() -> str:
-    """Returns the script that guards a node's disk. It has no comments, so editing one restarts nothing."""
+    """Returns the script that guards a node's data. It has no comments, so editing one restarts nothing."""
     lines = map(str.strip, _START_SCRIPT.read_text(encoding="utf-8").splitlines())
     return "\n".join(line for line in lines if line and not line.startswith("#"))
 

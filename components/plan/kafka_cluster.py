@@ -28,7 +28,7 @@ def blueprint(node: Node, cluster: Topology, settings: Settings) -> Blueprint:
         if listener.between_hosts and (node.is_controller if listener.of_controllers else node.is_broker)
     }
     jmx = {node.jmx_port: node.jmx_port}
-    # JMX requires no login and advertises localhost, so it is published on loopback only.
+    # JMX is not encrypted and advertises localhost, so it is published on loopback only.
     is_open = not is_loopback(node.host.bind_address)
     folder = settings.cluster.folder_of(node.id, node.host)
     return Blueprint(

@@ -1,21 +1,27 @@
-# Starts a Kafka node when its disk has room, and stops it before the disk is full. Passes its log level on.
+# Runs a Kafka node, and keeps it from deleting messages on a full disk, in a damaged log or by a wrong clock.
 #
-# When Kafka recovers a log, it takes any IOException for a corrupt segment, and empties that segment
-# (LogLoader.recoverLog). Recovery writes indexes and a producer snapshot, so a full disk erases intact
-# messages. The metadata log is recovered at every start, the other logs after a crash.
+# When Kafka recovers a log, it cuts the log at the first damaged batch. Up to 4.4.0, it also takes any IOException
+# for a corrupt segment, and empties that segment (LogLoader.recoverLog). Recovery writes indexes and a producer
+# snapshot, so a full disk erases intact messages. The metadata log is recovered at every start, the other logs
+# after a crash.
 #
 # $0 has the metrics agent's settings, and "$@" is the image's start command. The script is part of the
 # container's command, without its comment lines: any other change restarts every node. It uses only bash and
-# coreutils, which every image has. `health` reads the file `waits-for-disk`, and a runbook names `use-reserve`.
+# coreutils, which every image has. `health` reads the files `waits-for-disk`, `messaging-held` and
+# `messaging-clock-jump`, and the manual names `use-reserve`, `messaging-clock` and `jmx.password`.
 
 data=$KAFKA_LOG_DIRS
 # In memory in every image, and empty after each restart.
 scratch=${NODE_SCRATCH:-/dev/shm}
 waiting=$scratch/waits-for-disk
 use_reserve=$scratch/use-reserve
-stopping=$scratch/stops-for-disk
+stopping=$scratch/starts-again
 logging=$scratch/log4j2.properties
+held=$data/messaging-held
+clock=$data/messaging-clock
 mib=1048576
+# More than a pipe holds, also with pages of 64 KiB.
+padding=1100000
 # A broker cannot stop cleanly without the controllers. They write little, so they stay longer on a shared disk.
 [[ $KAFKA_PROCESS_ROLES == controller ]] && share=4 || share=1
 
@@ -60,6 +66,114 @@ wait_for_room() {
   [[ ! -e $waiting ]] || : >"$waiting"
 }
 
+# Kafka logs a line right before it cuts a log, and before retention deletes a segment. This prints the settings
+# of a Log4j appender that writes the lines which match $2 into the pipe $1, each followed by the padding. So
+# Kafka's thread goes on only when this script has read the padding, and gets an exception if the pipe is closed.
+# The other arguments are the classes that log these lines.
+pipe_settings() {
+  local class
+  printf "appender.$1.%s\n" type=File "name=$1" "fileName=$scratch/$1" ignoreExceptions=false \
+    layout.type=PatternLayout "layout.pattern=%m%n%${padding}n" layout.alwaysWriteExceptions=false \
+    filter.lines.type=RegexFilter "filter.lines.regex=.*($2).*" filter.lines.onMismatch=DENY
+  for class in "${@:3}"; do
+    printf "logger.$class.%s\n" "name=org.apache.kafka.storage.internals.log.$class" level=DEBUG additivity=false \
+      "appenderRef.pipe.ref=$1" appenderRef.out.ref=OUT "appenderRef.out.level=$log_level"
+  done
+}
+
+let_kafka_go_on() {
+  head -c $padding <&3 >/dev/null
+}
+
+# Succeeds if the last $2 bytes of the segment $1 are an unfinished write: no batch follows the first one, and that
+# is incomplete or has zeros in place of a part. It looks at 16 MiB, behind which only zeros may come.
+is_torn() {
+  local LC_ALL=C other hex
+  # From its magic byte to the first byte of its records.
+  local header='02.{8}00[0-7].00.{6}(0000|FFFF).{12}(0000|FFFF).{40}00.{6}([^0].|.[^0])'
+  for other in "${1%/*}"/*.log; do
+    [[ ! $other > $1 || ! -s $other ]] || return 1
+  done
+  [[ ! $(tail -c "$2" "$1" | tail -c +$((16 * mib + 1)) | tr -d '\0' | head -c 1 | basenc --base16) ]] || return 1
+  hex=$(tail -c "$2" "$1" | head -c $((16 * mib)) | basenc --base16 -w 0)
+  ((${#hex} == 2 * ($2 < 16 * mib ? $2 : 16 * mib))) && [[ ! ${hex:34} =~ $header ]] || return 1
+  (($2 < 61 || 0x${hex:16:8} + 12 > $2)) || [[ $hex =~ 0{128}|0{16}$ ]]
+}
+
+# Lets Kafka cut an unfinished write. Before any other cut, it kills Kafka, and writes the segment and the number
+# of bytes into the file `messaging-held`. After an error, that number is 0, and Kafka first gets a second try.
+guard_recovery() {
+  local line segment bytes=0
+  exec 3<>"$scratch/recovery"
+  while read -r line <&3; do
+    if [[ $line =~ ^Truncated\ ([0-9]+)\ .*\ segment\ (.+)\ during ]]; then
+      bytes=${BASH_REMATCH[1]} segment=${BASH_REMATCH[2]}
+      if is_torn "$segment" "$bytes"; then
+        bytes=0 segment=
+        let_kafka_go_on
+        continue
+      fi
+      # Its indexes are half made. Without this one, Kafka makes them again, also for an old segment.
+      rm -f "${segment%.log}.index"
+    elif [[ -e $scratch/has-failed && $line =~ partition=([^,]+),.*\ ([0-9]+)$ ]]; then
+      printf -v segment %s/%020d.log "$data/${BASH_REMATCH[1]}" "${BASH_REMATCH[2]}"
+    fi
+    echo "ERROR Kafka is stopped before its recovery deletes messages. It has logged: $line"
+    : >"$scratch/has-failed"
+    # If the disk does not take the file, the container ends, and Docker starts it again.
+    { [[ ! $segment ]] || echo "${segment#"$data/"} $bytes" >"$held"; } && : >"$stopping"
+    break
+  done
+  kill -KILL $kafka
+}
+
+wait_for_repair() {
+  local said_at=-60
+  while [[ -e $held ]]; do
+    if ((SECONDS - said_at >= 60)); then
+      said_at=$SECONDS
+      echo "Kafka waits for 'messaging repair': it cannot recover $(cut -d ' ' -f 1 "$held") without a loss."
+    fi
+    sleep 1 &
+    wait $!
+  done
+}
+
+# Succeeds if the clock has gained over 5 minutes on the uptime, and says how many seconds in $jump. The file
+# `messaging-clock` has the time of this boot, as first seen. A folder that is not formatted yet must stay empty.
+has_clock_jumped() {
+  local boot uptime booted_at noted_boot= noted_at=
+  read -r boot </proc/sys/kernel/random/boot_id
+  read -r uptime _ </proc/uptime
+  booted_at=$((EPOCHSECONDS - ${uptime%.*}))
+  [[ ! -f $clock ]] || read -r noted_boot noted_at <"$clock"
+  if [[ $noted_boot != "$boot" || ! $noted_at =~ ^[1-9][0-9]*$ ]]; then
+    noted_at=$booted_at
+    [[ ! -e $data/meta.properties ]] || echo "$boot $booted_at" >"$clock"
+  fi
+  jump=$((booted_at - noted_at))
+  ((jump > 300))
+}
+
+# Lets retention delete a segment for its age, unless the clock has jumped ahead. Kafka serves on either way.
+guard_retention() {
+  exec 3<>"$scratch/retention"
+  while read -r <&3; do
+    if ! has_clock_jumped; then
+      let_kafka_go_on
+      continue
+    fi
+    exec 3<&-
+    echo "ERROR Retention deletes no messages, because the clock has jumped $jump s ahead. Run 'messaging health'."
+    echo "$jump" >"$clock-jump"
+    while has_clock_jumped; do sleep 1; done
+    rm -f "$clock-jump"
+    exec 3<>"$scratch/retention"
+    # The rest of the line that was refused.
+    timeout 0.5 cat <&3 >/dev/null
+  done
+}
+
 # Writes Log4j's configuration if the file `log-level` has a new level. Log4j rereads it. A file that is damaged,
 # or being written, changes nothing. Three loggers never go below WARN: two print whole requests, which have
 # credentials, and one every state change of every partition, which slows down a broker that becomes leader.
@@ -71,19 +185,23 @@ follow_log_level() {
   log_level=$wanted
   [[ $log_level != ERROR ]] || quiet=ERROR
   {
-    printf '%s\n' monitorInterval=2 appender.out.type=Console appender.out.name=OUT \
+    # Log4j's shutdown hook would remove the pipes from a Kafka that still runs.
+    printf '%s\n' monitorInterval=2 shutdownHook=disable appender.out.type=Console appender.out.name=OUT \
       appender.out.layout.type=PatternLayout 'appender.out.layout.pattern=[%d] %p %m (%c)%n' \
       rootLogger.appenderRef.out.ref=OUT "rootLogger.level=$log_level"
     for name in kafka.request.logger 'kafka.network.RequestChannel$' state.change.logger; do
       printf 'logger.%s.%s\n' "${name//[.$]/}" "name=$name" "${name//[.$]/}" "level=$quiet"
     done
+    pipe_settings recovery 'invalid bytes at the end of segment|Deleting the corrupt segment' LogSegment LogLoader
+    pipe_settings retention 'retentionMs breached: true' UnifiedLog
   } >"$logging.new" && mv "$logging.new" "$logging"
 }
 
-# A node that uses its reserve gets it back once the disk has twice that room.
+# Also notes the time of this boot. A node that uses its reserve gets it back once the disk has twice that room.
 wait_until_reserve_is_reached() {
   while sleep 0.5; do
     follow_log_level
+    has_clock_jumped
     measure
     if [[ -e $use_reserve ]]; then
       if ((free_mib < 2 * reserve_mib)); then reserve_mib=16; else rm "$use_reserve"; fi
@@ -174,21 +292,38 @@ for agent in /usr/share/java/cp-base-new/jmx_prometheus_javaagent*.jar; do
   agent_option=" -javaagent:$agent=9404:$scratch/agent.json"
 done
 
+# With logins, JMX has a password. It follows from the node's key, so it stays the same after a restart.
+if [[ $KAFKA_AUTHORIZER_CLASS_NAME ]]; then
+  read -r password _ < <(sha256sum "$KAFKA_SSL_KEYSTORE_LOCATION") || exit
+  (umask 077 && echo "operator $password" >"$scratch/jmx.password")
+  echo "operator readwrite" >"$scratch/jmx.access"
+fi
+
+# A new start looks at the log again, which somebody may have mended.
+rm -f "$held"
+
 # Kafka is a child, because nothing inside a container can freeze its process 1.
 while :; do
+  wait_for_repair
   wait_for_room
   require_file_descriptors
   log_level=
   follow_log_level
+  rm -f "$scratch"/{recovery,retention} "$clock-jump"
+  mkfifo -m 600 "$scratch"/{recovery,retention} || exit
   "$@" "KAFKA_LOG4J_OPTS=-Dlog4j2.configurationFile=$logging" "KAFKA_OPTS=$options$agent_option" &
   kafka=$!
+  trap end_with_kafka TERM INT
   stop_before_disk_is_full &
   watcher=$!
-  trap end_with_kafka TERM INT
-  wait $kafka
+  guard_recovery &
+  guards=$!
+  guard_retention &
+  guards+=" $!"
+  wait $kafka 2>/dev/null
   code=$?
   trap 'exit 143' TERM INT
-  kill $watcher
+  kill $watcher $guards 2>/dev/null
   [[ -e $stopping ]] || exit $code
   rm "$stopping"
 done

@@ -29,6 +29,9 @@ Sizes of thread pools are left out: a starting broker rejects a value below half
 one, and then rejects every other dynamic change, too.
 """
 
+OFFSETS_RETENTION_MINUTES = 100 * 365 * 24 * 60
+"""How long the platform's brokers keep the offsets of a group without members."""
+
 RULE = re.compile(r"[a-z][a-z0-9]*(\.[a-z0-9]{2,})+")
 """The pattern of a setting's name. It excludes single letters between dots, which images read differently."""
 

@@ -20,8 +20,6 @@ class DeploymentSettings:
     """How long a new consumer group waits for more members before it gets its partitions."""
     segment_mib: int
     """The size of a log segment, which is the smallest unit that retention deletes."""
-    flush_messages: int
-    """Messages after which a broker flushes a log before it acknowledges; 0 leaves it to the kernel."""
     cleaner_buffer_mib: int
     open_files: int
     """A broker's limit of open files, at most the Docker engine's. A broker keeps every segment open."""
@@ -68,7 +66,6 @@ ENVIRONMENT_DEFAULTS: Mapping[str, DeploymentSettings] = {
         internal_topic_partitions=1,
         rebalance_delay_ms=0,
         segment_mib=64,
-        flush_messages=0,
         cleaner_buffer_mib=16,
         open_files=16_384,
         cpus=0,
@@ -86,8 +83,6 @@ ENVIRONMENT_DEFAULTS: Mapping[str, DeploymentSettings] = {
         internal_topic_partitions=12,
         rebalance_delay_ms=3000,
         segment_mib=1024,
-        # With all replicas on one host, a power failure would lose whatever is not flushed.
-        flush_messages=1,
         cleaner_buffer_mib=128,
         open_files=16_384,
         cpus=2,

@@ -77,6 +77,7 @@ def test_every_step_is_reported_and_nothing_is_left(run, tmp_path):
             "contract",
             "schemas",
             "updates",
+            "guards",
             "ui",
             "up",
             "health",

@@ -88,8 +88,6 @@ def draw(seed: int) -> Sequence:
         for kind, place in zip(kinds, chance.sample(range(BROKERS), len(kinds)), strict=True)
     )
     event = chance.choice([*Event, None, None, None])
-    if event is Event.CRASH_OF_ALL and Kind.CHANGED_BIT in kinds:
-        event = Event.CRASH  # docs/guarantees.md: after a crash of all, Kafka can elect the damaged replica
     return Sequence(
         seed=seed,
         faults=faults,

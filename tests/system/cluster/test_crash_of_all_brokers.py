@@ -1,21 +1,21 @@
-"""After a crash of all brokers, only damage on the elected one loses messages, and the runbook names them.
+"""After a crash of all brokers, those with damaged logs wait, and `repair` brings every message back.
 
 Takes root and five minutes.
 """
-
-import re
 
 import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from tests.support import cluster, harness, runbooks
+from messaging.kafka.data_folder import HELD_FILE
+from tests.support import cluster, harness
 from tests.support.faults import files
+from tests.support.findings import cure, wait_for_finding
 
 pytestmark = [harness.needs(root=True), pytest.mark.timeout(1800)]
 TOPIC = "numbers"
 PARTITIONS = range(4)
-"""Partitions 1 to 3 are damaged on the broker of that number, so one is on whichever Kafka elects."""
+"""Partitions 1 to 3 are damaged on the broker of that number, and partition 0 on each."""
 WRITTEN = 30
 DAMAGED = 10
 
@@ -41,9 +41,13 @@ def write(kafka):
     assert not any(failures)
 
 
-def has_saved_high_watermarks(node):
-    lines = (files.data_folder(node) / "replication-offset-checkpoint").read_text().splitlines()
-    return all(f"{TOPIC} {partition} {WRITTEN}" in lines for partition in PARTITIONS)
+def stored(node):
+    logs = (files.data_folder(node) / f"{TOPIC}-{partition}" / f"{0:020}.log" for partition in PARTITIONS)
+    return [log.read_bytes() for log in logs]
+
+
+def is_held(node):
+    return (files.data_folder(node) / HELD_FILE).exists()
 
 
 def end_offsets(kafka):
@@ -57,11 +61,12 @@ def end_offsets(kafka):
         consumer.close()
 
 
-def test_the_runbooks_check_names_exactly_the_messages_that_are_lost(production):
+def test_no_message_is_lost_although_each_broker_has_a_damaged_log(production):
     kafka = cluster.QUIET | {"bootstrap.servers": cluster.bootstrap(production)}
     nodes = [production.container(name) for name in cluster.BROKERS]
     write(kafka)
-    harness.wait_for(lambda: all(map(has_saved_high_watermarks, nodes)), "the high watermarks on disk")
+    intact = stored(nodes[0])
+    harness.wait_for(lambda: all(stored(node) == intact for node in nodes), "three equal replicas")
 
     for node in nodes:
         node.pause()  # so that none sees another one fail
@@ -69,16 +74,16 @@ def test_the_runbooks_check_names_exactly_the_messages_that_are_lost(production)
         node.kill()
         node.wait()
         files.change_bit_of_text(node, f"{TOPIC}-{number}", b"number %d;" % DAMAGED)
+        files.change_bit_of_text(node, f"{TOPIC}-0", b"number %d;" % (DAMAGED + number))
     for node in nodes:
         node.start()
-    cluster.wait_until_healthy(production, 600)
-    (check,) = runbooks.blocks("Messages may be lost")
-    lines = runbooks.run(production, check).out
 
-    elected = dict(re.findall(rf"UNCLEAN partition change for {TOPIC}-(\d) .*leader: -?\d -> (\d)", lines))
-    cut = {int(partition) for partition, broker in elected.items() if partition == broker}
-    named = re.findall(rf"Truncating {TOPIC}-(\d) to offset {DAMAGED} below high watermark {WRITTEN}", lines)
-    assert len(elected) == len(PARTITIONS), lines
-    assert cut, lines
-    assert end_offsets(kafka) == {number: DAMAGED if number in cut else WRITTEN for number in PARTITIONS}
-    assert set(map(int, named)) == cut, lines
+    def held():
+        return [name for name, node in zip(cluster.BROKERS, nodes, strict=True) if is_held(node)]
+
+    harness.wait_for(held, "a broker that waits", 300)
+    cure(production, wait_for_finding(production, "held-log", held()[0]))
+    cluster.wait_until_healthy(production, 600)
+
+    assert end_offsets(kafka) == dict.fromkeys(PARTITIONS, WRITTEN)
+    assert [stored(node) for node in nodes] == [intact] * len(nodes)

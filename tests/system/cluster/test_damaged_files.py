@@ -1,97 +1,35 @@
 """`health` names damaged files, and `repair` mends them without losing a message."""
 
-import os
+import re
 import shutil
+import time
 import uuid
 
 import pytest
-from confluent_kafka import Consumer, Producer, TopicPartition
-from confluent_kafka.admin import AdminClient, NewTopic
 
 from messaging.kafka import cluster as kafka
-from messaging.kafka.protocol import Address
-from messaging.kafka.stored_files import OFFSET_FILES
+from messaging.kafka.stored_files import METADATA_FOLDER, OFFSET_FILES
 from tests.support import cluster, harness
-from tests.support.faults import files
+from tests.support.faults import clock, files
 from tests.support.findings import cure, findings, wait_for_finding, wait_until_healthy
+from tests.support.ledger import COUNT, MIDDLE, Ledger
 
 IS_LEAN = True
 pytestmark = harness.needs(root=True)
-COUNT = 60
-MIDDLE = 30
-
-
-class Ledger:
-    """A topic with one partition of numbered messages, each in a batch of its own."""
-
-    def __init__(self, platform, brokers):
-        self.platform = platform
-        self.topic = f"ledger.{uuid.uuid4().hex[:6]}"
-        self.partition = f"{self.topic}-0"
-        self.address = Address(host="localhost", port=platform.port(9092))
-        self._settings = {"bootstrap.servers": str(self.address)} | cluster.QUIET
-        self.values = [b"payment %04d " % number + os.urandom(1000) for number in range(COUNT)]
-        admin = AdminClient(self._settings)
-        topic = NewTopic(self.topic, 1, replica_assignment=[brokers], config={"compression.type": "producer"})
-        admin.create_topics([topic])[self.topic].result(60)
-        producer = Producer(self._settings | {"enable.idempotence": True})
-        for value in self.values:
-            producer.produce(self.topic, value)
-            assert not producer.flush(60)
-
-    def _consumer(self):
-        return Consumer(self._settings | {"group.id": self.topic, "enable.auto.commit": False})
-
-    def read(self, start=0):
-        consumer = self._consumer()
-        consumer.assign([TopicPartition(self.topic, 0, start)])
-        try:
-            return [message.value() for message in consumer.consume(COUNT - start, 60)]
-        finally:
-            consumer.close()
-
-    def commit(self, offset):
-        consumer = self._consumer()
-        try:
-            consumer.commit(offsets=[TopicPartition(self.topic, 0, offset)], asynchronous=False)
-        finally:
-            consumer.close()
-
-    def damage_batch(self, node):
-        files.change_bit_of_text(self.platform.container(node), self.partition, b"payment %04d" % MIDDLE)
-
-    def stored(self, node):
-        folder = files.data_folder(self.platform.container(node)) / self.partition
-        return b"".join(file.read_bytes() for file in sorted(folder.glob("*.log")))
-
-    def replicas(self):
-        return next(
-            part for part in kafka.read_view(self.address).partitions if part.topic == self.topic
-        ).replicas
-
-    def repair(self, *options, **more):
-        stack = self.platform.stack
-        return self.platform.command(
-            "messaging", "repair", "--stack", stack, "--replica", self.partition, *options, **more
-        )
-
-    def delete(self):
-        admin = AdminClient(self._settings)
-        admin.delete_topics([self.topic])[self.topic].result(60)
+NO_OP_BYTES = 72
+"""The size of the batch that an idle controller writes twice a second."""
 
 
 @pytest.fixture
 def single(platform):
-    ledger = Ledger(platform, [1])
-    yield ledger
-    ledger.delete()
+    with Ledger(platform, [1]) as ledger:
+        yield ledger
 
 
 @pytest.fixture
 def replicated(production):
-    ledger = Ledger(production, [1, 2, 3])
-    yield ledger
-    ledger.delete()
+    with Ledger(production, [1, 2, 3]) as ledger:
+        yield ledger
 
 
 @pytest.mark.parametrize(
@@ -150,6 +88,86 @@ def test_only_replica_with_a_damaged_batch_is_neither_rebuilt_nor_cut_for_a_new_
     assert (rebuild.code, mend.code) == (1, 1), rebuild.text + mend.text
     assert f"offset {MIDDLE}" in rebuild.err
     assert single.stored("kafka-dev") == before
+
+
+def crash(platform, change):
+    """Kills the only broker, changes its files, and starts it."""
+    node = platform.container("kafka-dev")
+    node.kill()
+    node.wait()
+    change(node)
+    node.start()
+
+
+def test_only_broker_waits_at_a_damaged_batch_after_a_crash_and_gives_up_only_that(platform, single):
+    intact = single.stored("kafka-dev")
+    crash(platform, lambda _: single.damage_batch("kafka-dev"))
+
+    finding = wait_for_finding(platform, "held-log", "kafka-dev")
+    refused = cure(platform, finding, check=False)
+    assert refused.code == 1
+    assert len(single.stored("kafka-dev")) == len(intact)
+
+    platform.shell(re.search(r"`(messaging repair [^`]+)`", refused.err)[1] + " --yes", timeout=600)
+    wait_until_healthy(platform)
+
+    assert single.read(count=COUNT - 1) == single.values[:MIDDLE] + single.values[MIDDLE + 1 :]
+    assert single.read(MIDDLE + 1) == single.values[MIDDLE + 1 :]
+    kept = files.data_folder(platform.container("kafka-dev")) / f"{single.partition}.{MIDDLE}.damaged"
+    assert single.values[MIDDLE][1:] in kept.read_bytes()
+
+
+def test_only_broker_goes_on_without_a_damaged_batch_of_its_metadata(platform, single):
+    def change(node):
+        batches = list(files.batches(node, METADATA_FOLDER))
+        files.change_bit_of_batch([batch for batch in batches[:-1] if batch.size == NO_OP_BYTES][-1])
+
+    crash(platform, change)
+    wait_for_finding(platform, "held-log", "kafka-dev")
+
+    platform.command("messaging", "repair", "--replica", METADATA_FOLDER, "--accept-loss", "--yes")
+    wait_until_healthy(platform)
+
+    assert single.read() == single.values
+
+
+def test_torn_write_and_one_failed_write_in_a_recovery_need_nobody(platform, single):
+    """A folder in the place of a producer snapshot fails the recovery as a disk's error does."""
+    folder = files.data_folder(platform.container("kafka-dev")) / single.partition
+    obstacle = folder / f"{COUNT:020}.snapshot"
+    intact = single.stored("kafka-dev")
+
+    def change(_):
+        obstacle.mkdir()
+        with max(folder.glob("*.log")).open("ab") as segment:
+            segment.write(intact[:500])
+
+    began = int(time.time())
+    crash(platform, change)
+    node = platform.container("kafka-dev")
+    error = rf"ERROR .*(loading log dir|{single.partition})".encode()
+    harness.wait_for(lambda: re.search(error, node.logs(since=began)), "a failed recovery", 180, pause=0.1)
+    shutil.rmtree(obstacle, ignore_errors=True)
+    wait_until_healthy(platform)
+
+    assert single.stored("kafka-dev") == intact
+
+
+def test_clock_that_jumps_ahead_deletes_nothing_until_it_is_confirmed(platform, single):
+    node = platform.container("kafka-dev")
+    clock.prepare(node)
+    clock.move(node, 8 * 24 * 3600)
+    try:
+        node.restart()  # Kafka applies retention 30 s after its start, and then only every 5 minutes
+        finding = wait_for_finding(platform, "clock-jump", "kafka-dev")
+        assert single.read() == single.values
+
+        platform.shell(re.search(r"`(docker exec [^`]+)`", finding["advice"])[1])
+        node.restart()
+        harness.wait_for(lambda: not single.stored("kafka-dev"), "retention", 180)
+    finally:
+        clock.move(node, 0)
+    wait_until_healthy(platform)
 
 
 def test_health_says_that_stray_folders_hold_messages(platform, single):

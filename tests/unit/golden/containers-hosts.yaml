@@ -40,6 +40,7 @@ kafka-1:
   KAFKA_NUM_PARTITIONS: '1'
   KAFKA_NUM_RECOVERY_THREADS_PER_DATA_DIR: '2'
   KAFKA_NUM_REPLICA_FETCHERS: '8'
+  KAFKA_OFFSETS_RETENTION_MINUTES: '52560000'
   KAFKA_OFFSETS_TOPIC_NUM_PARTITIONS: '12'
   KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: '3'
   KAFKA_PROCESS_ROLES: broker,controller
@@ -62,7 +63,7 @@ kafka-1:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: 5d065b6fe37a4674
+  built-from: 5ebe16484bd9afef
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     scratch=${NODE_SCRATCH:-/dev/shm}
@@ -71,11 +72,17 @@ kafka-1:
 
     use_reserve=$scratch/use-reserve
 
-    stopping=$scratch/stops-for-disk
+    stopping=$scratch/starts-again
 
     logging=$scratch/log4j2.properties
 
+    held=$data/messaging-held
+
+    clock=$data/messaging-clock
+
     mib=1048576
+
+    padding=1100000
 
     [[ $KAFKA_PROCESS_ROLES == controller ]] && share=4 || share=1
 
@@ -145,6 +152,178 @@ kafka-1:
 
     }
 
+    pipe_settings() {
+
+    local class
+
+    printf "appender.$1.%s\n" type=File "name=$1" "fileName=$scratch/$1" ignoreExceptions=false \
+
+    layout.type=PatternLayout "layout.pattern=%m%n%${padding}n" layout.alwaysWriteExceptions=false \
+
+    filter.lines.type=RegexFilter "filter.lines.regex=.*($2).*" filter.lines.onMismatch=DENY
+
+    for class in "${@:3}"; do
+
+    printf "logger.$class.%s\n" "name=org.apache.kafka.storage.internals.log.$class" level=DEBUG additivity=false \
+
+    "appenderRef.pipe.ref=$1" appenderRef.out.ref=OUT "appenderRef.out.level=$log_level"
+
+    done
+
+    }
+
+    let_kafka_go_on() {
+
+    head -c $padding <&3 >/dev/null
+
+    }
+
+    is_torn() {
+
+    local LC_ALL=C other hex
+
+    local header=''02.{8}00[0-7].00.{6}(0000|FFFF).{12}(0000|FFFF).{40}00.{6}([^0].|.[^0])''
+
+    for other in "${1%/*}"/*.log; do
+
+    [[ ! $other > $1 || ! -s $other ]] || return 1
+
+    done
+
+    [[ ! $(tail -c "$2" "$1" | tail -c +$((16 * mib + 1)) | tr -d ''\0'' | head -c 1 | basenc --base16) ]] || return 1
+
+    hex=$(tail -c "$2" "$1" | head -c $((16 * mib)) | basenc --base16 -w 0)
+
+    ((${#hex} == 2 * ($2 < 16 * mib ? $2 : 16 * mib))) && [[ ! ${hex:34} =~ $header ]] || return 1
+
+    (($2 < 61 || 0x${hex:16:8} + 12 > $2)) || [[ $hex =~ 0{128}|0{16}$ ]]
+
+    }
+
+    guard_recovery() {
+
+    local line segment bytes=0
+
+    exec 3<>"$scratch/recovery"
+
+    while read -r line <&3; do
+
+    if [[ $line =~ ^Truncated\ ([0-9]+)\ .*\ segment\ (.+)\ during ]]; then
+
+    bytes=${BASH_REMATCH[1]} segment=${BASH_REMATCH[2]}
+
+    if is_torn "$segment" "$bytes"; then
+
+    bytes=0 segment=
+
+    let_kafka_go_on
+
+    continue
+
+    fi
+
+    rm -f "${segment%.log}.index"
+
+    elif [[ -e $scratch/has-failed && $line =~ partition=([^,]+),.*\ ([0-9]+)$ ]]; then
+
+    printf -v segment %s/%020d.log "$data/${BASH_REMATCH[1]}" "${BASH_REMATCH[2]}"
+
+    fi
+
+    echo "ERROR Kafka is stopped before its recovery deletes messages. It has logged: $line"
+
+    : >"$scratch/has-failed"
+
+    { [[ ! $segment ]] || echo "${segment#"$data/"} $bytes" >"$held"; } && : >"$stopping"
+
+    break
+
+    done
+
+    kill -KILL $kafka
+
+    }
+
+    wait_for_repair() {
+
+    local said_at=-60
+
+    while [[ -e $held ]]; do
+
+    if ((SECONDS - said_at >= 60)); then
+
+    said_at=$SECONDS
+
+    echo "Kafka waits for ''messaging repair'': it cannot recover $(cut -d '' '' -f 1 "$held") without a loss."
+
+    fi
+
+    sleep 1 &
+
+    wait $!
+
+    done
+
+    }
+
+    has_clock_jumped() {
+
+    local boot uptime booted_at noted_boot= noted_at=
+
+    read -r boot </proc/sys/kernel/random/boot_id
+
+    read -r uptime _ </proc/uptime
+
+    booted_at=$((EPOCHSECONDS - ${uptime%.*}))
+
+    [[ ! -f $clock ]] || read -r noted_boot noted_at <"$clock"
+
+    if [[ $noted_boot != "$boot" || ! $noted_at =~ ^[1-9][0-9]*$ ]]; then
+
+    noted_at=$booted_at
+
+    [[ ! -e $data/meta.properties ]] || echo "$boot $booted_at" >"$clock"
+
+    fi
+
+    jump=$((booted_at - noted_at))
+
+    ((jump > 300))
+
+    }
+
+    guard_retention() {
+
+    exec 3<>"$scratch/retention"
+
+    while read -r <&3; do
+
+    if ! has_clock_jumped; then
+
+    let_kafka_go_on
+
+    continue
+
+    fi
+
+    exec 3<&-
+
+    echo "ERROR Retention deletes no messages, because the clock has jumped $jump s ahead. Run ''messaging health''."
+
+    echo "$jump" >"$clock-jump"
+
+    while has_clock_jumped; do sleep 1; done
+
+    rm -f "$clock-jump"
+
+    exec 3<>"$scratch/retention"
+
+    timeout 0.5 cat <&3 >/dev/null
+
+    done
+
+    }
+
     follow_log_level() {
 
     local wanted=INFO quiet=WARN name
@@ -161,7 +340,7 @@ kafka-1:
 
     {
 
-    printf ''%s\n'' monitorInterval=2 appender.out.type=Console appender.out.name=OUT \
+    printf ''%s\n'' monitorInterval=2 shutdownHook=disable appender.out.type=Console appender.out.name=OUT \
 
     appender.out.layout.type=PatternLayout ''appender.out.layout.pattern=[%d] %p %m (%c)%n'' \
 
@@ -173,6 +352,10 @@ kafka-1:
 
     done
 
+    pipe_settings recovery ''invalid bytes at the end of segment|Deleting the corrupt segment'' LogSegment LogLoader
+
+    pipe_settings retention ''retentionMs breached: true'' UnifiedLog
+
     } >"$logging.new" && mv "$logging.new" "$logging"
 
     }
@@ -182,6 +365,8 @@ kafka-1:
     while sleep 0.5; do
 
     follow_log_level
+
+    has_clock_jumped
 
     measure
 
@@ -319,7 +504,21 @@ kafka-1:
 
     done
 
+    if [[ $KAFKA_AUTHORIZER_CLASS_NAME ]]; then
+
+    read -r password _ < <(sha256sum "$KAFKA_SSL_KEYSTORE_LOCATION") || exit
+
+    (umask 077 && echo "operator $password" >"$scratch/jmx.password")
+
+    echo "operator readwrite" >"$scratch/jmx.access"
+
+    fi
+
+    rm -f "$held"
+
     while :; do
+
+    wait_for_repair
 
     wait_for_room
 
@@ -329,23 +528,35 @@ kafka-1:
 
     follow_log_level
 
+    rm -f "$scratch"/{recovery,retention} "$clock-jump"
+
+    mkfifo -m 600 "$scratch"/{recovery,retention} || exit
+
     "$@" "KAFKA_LOG4J_OPTS=-Dlog4j2.configurationFile=$logging" "KAFKA_OPTS=$options$agent_option" &
 
     kafka=$!
+
+    trap end_with_kafka TERM INT
 
     stop_before_disk_is_full &
 
     watcher=$!
 
-    trap end_with_kafka TERM INT
+    guard_recovery &
 
-    wait $kafka
+    guards=$!
+
+    guard_retention &
+
+    guards+=" $!"
+
+    wait $kafka 2>/dev/null
 
     code=$?
 
     trap ''exit 143'' TERM INT
 
-    kill $watcher
+    kill $watcher $guards 2>/dev/null
 
     [[ -e $stopping ]] || exit $code
 
@@ -353,7 +564,7 @@ kafka-1:
 
     done {"lowercaseOutputName":true,"includeObjectNames":["kafka.controller:type=KafkaController,name=*","kafka.controller:type=ControllerStats,name=*","kafka.log:type=LogFlushStats,name=LogFlushRateAndTimeMs","kafka.log:type=LogManager,name=OfflineLogDirectoryCount","kafka.network:type=RequestMetrics,name=TotalTimeMs,request=Produce","kafka.network:type=RequestMetrics,name=TotalTimeMs,request=FetchConsumer","kafka.network:type=RequestChannel,name=RequestQueueSize","kafka.network:type=SocketServer,name=NetworkProcessorAvgIdlePercent","kafka.server:type=BrokerTopicMetrics,name=*","kafka.server:type=BrokerTopicMetrics,name=BytesInPerSec,topic=*","kafka.server:type=Produce,*","kafka.server:type=KafkaRequestHandlerPool,name=RequestHandlerAvgIdlePercent","kafka.server:type=ReplicaManager,name=*","kafka.server:type=broker-metadata-metrics","kafka.server:type=raft-metrics"],"rules":[{"pattern":"^kafka.server<type=BrokerTopicMetrics, name=BytesInPerSec, topic=(.+)><>Count:","name":"kafka_server_topic_bytes_in_total","type":"COUNTER","labels":{"topic":"$1"}},{"pattern":"^kafka.server<type=Produce(?:,
     user=([^,]+))?(?:, client-id=\"?(.+?)\"?)?><>byte-rate: (?:\\d{4}|\\d\\.\\d+E\\d)","name":"kafka_server_client_produce_bytes_per_second","type":"GAUGE","labels":{"user":"$1","client_id":"$2"}},{"pattern":"^kafka.server<type=Produce(?:, user=([^,]+))?(?:, client-id=\"?(.+?)\"?)?><>throttle-time: [1-9][\\d.]*(?:E\\d+)?$","name":"kafka_server_client_produce_throttle_seconds","type":"GAUGE","valueFactor":0.001,"labels":{"user":"$1","client_id":"$2"}},{"pattern":"^(?!kafka.server<type=(?:Produce|BrokerTopicMetrics, name=\\w+, topic=))"}]} /etc/confluent/docker/run KAFKA_HEAP_OPTS=-Xms2048m -Xmx2048m KAFKA_JVM_PERFORMANCE_OPTS=-server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 -XX:G1HeapRegionSize=16M -XX:+ExplicitGCInvokesConcurrent -XX:+ParallelRefProcEnabled -XX:Tier4InvocationThreshold=50000 -XX:Tier4MinInvocationThreshold=6000 -XX:Tier4CompileThreshold=150000 -XX:Tier4BackEdgeThreshold=400000 -Dkeystore.pkcs12.keyPbeIterationCount=1 -Djdk.net.hosts.file=/etc/messaging-hosts/kafka-1
-    KAFKA_JMX_PORT=9101 KAFKA_JMX_HOSTNAME=localhost EXTRA_ARGS=-name kafkaServer'
+    KAFKA_JMX_PORT=9101 KAFKA_JMX_HOSTNAME=localhost KAFKA_JMX_OPTS=-Dcom.sun.management.jmxremote=true -Dcom.sun.management.jmxremote.ssl=false -Dcom.sun.management.jmxremote.authenticate=true -Dcom.sun.management.jmxremote.password.toHashes=false -Dcom.sun.management.jmxremote.password.file=/dev/shm/jmx.password -Dcom.sun.management.jmxremote.access.file=/dev/shm/jmx.access EXTRA_ARGS=-name kafkaServer'
   image: i/kafka:1
   ports: 9192:19192, 9392:19392, 29392:29392, 29192:29192
 kafka-2:
@@ -393,6 +604,7 @@ kafka-2:
   KAFKA_NUM_PARTITIONS: '1'
   KAFKA_NUM_RECOVERY_THREADS_PER_DATA_DIR: '2'
   KAFKA_NUM_REPLICA_FETCHERS: '8'
+  KAFKA_OFFSETS_RETENTION_MINUTES: '52560000'
   KAFKA_OFFSETS_TOPIC_NUM_PARTITIONS: '12'
   KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: '3'
   KAFKA_PROCESS_ROLES: broker,controller
@@ -415,7 +627,7 @@ kafka-2:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: cf24c46267b34b5f
+  built-from: c7adeefb5dd40f67
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     scratch=${NODE_SCRATCH:-/dev/shm}
@@ -424,11 +636,17 @@ kafka-2:
 
     use_reserve=$scratch/use-reserve
 
-    stopping=$scratch/stops-for-disk
+    stopping=$scratch/starts-again
 
     logging=$scratch/log4j2.properties
 
+    held=$data/messaging-held
+
+    clock=$data/messaging-clock
+
     mib=1048576
+
+    padding=1100000
 
     [[ $KAFKA_PROCESS_ROLES == controller ]] && share=4 || share=1
 
@@ -498,6 +716,178 @@ kafka-2:
 
     }
 
+    pipe_settings() {
+
+    local class
+
+    printf "appender.$1.%s\n" type=File "name=$1" "fileName=$scratch/$1" ignoreExceptions=false \
+
+    layout.type=PatternLayout "layout.pattern=%m%n%${padding}n" layout.alwaysWriteExceptions=false \
+
+    filter.lines.type=RegexFilter "filter.lines.regex=.*($2).*" filter.lines.onMismatch=DENY
+
+    for class in "${@:3}"; do
+
+    printf "logger.$class.%s\n" "name=org.apache.kafka.storage.internals.log.$class" level=DEBUG additivity=false \
+
+    "appenderRef.pipe.ref=$1" appenderRef.out.ref=OUT "appenderRef.out.level=$log_level"
+
+    done
+
+    }
+
+    let_kafka_go_on() {
+
+    head -c $padding <&3 >/dev/null
+
+    }
+
+    is_torn() {
+
+    local LC_ALL=C other hex
+
+    local header=''02.{8}00[0-7].00.{6}(0000|FFFF).{12}(0000|FFFF).{40}00.{6}([^0].|.[^0])''
+
+    for other in "${1%/*}"/*.log; do
+
+    [[ ! $other > $1 || ! -s $other ]] || return 1
+
+    done
+
+    [[ ! $(tail -c "$2" "$1" | tail -c +$((16 * mib + 1)) | tr -d ''\0'' | head -c 1 | basenc --base16) ]] || return 1
+
+    hex=$(tail -c "$2" "$1" | head -c $((16 * mib)) | basenc --base16 -w 0)
+
+    ((${#hex} == 2 * ($2 < 16 * mib ? $2 : 16 * mib))) && [[ ! ${hex:34} =~ $header ]] || return 1
+
+    (($2 < 61 || 0x${hex:16:8} + 12 > $2)) || [[ $hex =~ 0{128}|0{16}$ ]]
+
+    }
+
+    guard_recovery() {
+
+    local line segment bytes=0
+
+    exec 3<>"$scratch/recovery"
+
+    while read -r line <&3; do
+
+    if [[ $line =~ ^Truncated\ ([0-9]+)\ .*\ segment\ (.+)\ during ]]; then
+
+    bytes=${BASH_REMATCH[1]} segment=${BASH_REMATCH[2]}
+
+    if is_torn "$segment" "$bytes"; then
+
+    bytes=0 segment=
+
+    let_kafka_go_on
+
+    continue
+
+    fi
+
+    rm -f "${segment%.log}.index"
+
+    elif [[ -e $scratch/has-failed && $line =~ partition=([^,]+),.*\ ([0-9]+)$ ]]; then
+
+    printf -v segment %s/%020d.log "$data/${BASH_REMATCH[1]}" "${BASH_REMATCH[2]}"
+
+    fi
+
+    echo "ERROR Kafka is stopped before its recovery deletes messages. It has logged: $line"
+
+    : >"$scratch/has-failed"
+
+    { [[ ! $segment ]] || echo "${segment#"$data/"} $bytes" >"$held"; } && : >"$stopping"
+
+    break
+
+    done
+
+    kill -KILL $kafka
+
+    }
+
+    wait_for_repair() {
+
+    local said_at=-60
+
+    while [[ -e $held ]]; do
+
+    if ((SECONDS - said_at >= 60)); then
+
+    said_at=$SECONDS
+
+    echo "Kafka waits for ''messaging repair'': it cannot recover $(cut -d '' '' -f 1 "$held") without a loss."
+
+    fi
+
+    sleep 1 &
+
+    wait $!
+
+    done
+
+    }
+
+    has_clock_jumped() {
+
+    local boot uptime booted_at noted_boot= noted_at=
+
+    read -r boot </proc/sys/kernel/random/boot_id
+
+    read -r uptime _ </proc/uptime
+
+    booted_at=$((EPOCHSECONDS - ${uptime%.*}))
+
+    [[ ! -f $clock ]] || read -r noted_boot noted_at <"$clock"
+
+    if [[ $noted_boot != "$boot" || ! $noted_at =~ ^[1-9][0-9]*$ ]]; then
+
+    noted_at=$booted_at
+
+    [[ ! -e $data/meta.properties ]] || echo "$boot $booted_at" >"$clock"
+
+    fi
+
+    jump=$((booted_at - noted_at))
+
+    ((jump > 300))
+
+    }
+
+    guard_retention() {
+
+    exec 3<>"$scratch/retention"
+
+    while read -r <&3; do
+
+    if ! has_clock_jumped; then
+
+    let_kafka_go_on
+
+    continue
+
+    fi
+
+    exec 3<&-
+
+    echo "ERROR Retention deletes no messages, because the clock has jumped $jump s ahead. Run ''messaging health''."
+
+    echo "$jump" >"$clock-jump"
+
+    while has_clock_jumped; do sleep 1; done
+
+    rm -f "$clock-jump"
+
+    exec 3<>"$scratch/retention"
+
+    timeout 0.5 cat <&3 >/dev/null
+
+    done
+
+    }
+
     follow_log_level() {
 
     local wanted=INFO quiet=WARN name
@@ -514,7 +904,7 @@ kafka-2:
 
     {
 
-    printf ''%s\n'' monitorInterval=2 appender.out.type=Console appender.out.name=OUT \
+    printf ''%s\n'' monitorInterval=2 shutdownHook=disable appender.out.type=Console appender.out.name=OUT \
 
     appender.out.layout.type=PatternLayout ''appender.out.layout.pattern=[%d] %p %m (%c)%n'' \
 
@@ -526,6 +916,10 @@ kafka-2:
 
     done
 
+    pipe_settings recovery ''invalid bytes at the end of segment|Deleting the corrupt segment'' LogSegment LogLoader
+
+    pipe_settings retention ''retentionMs breached: true'' UnifiedLog
+
     } >"$logging.new" && mv "$logging.new" "$logging"
 
     }
@@ -535,6 +929,8 @@ kafka-2:
     while sleep 0.5; do
 
     follow_log_level
+
+    has_clock_jumped
 
     measure
 
@@ -672,7 +1068,21 @@ kafka-2:
 
     done
 
+    if [[ $KAFKA_AUTHORIZER_CLASS_NAME ]]; then
+
+    read -r password _ < <(sha256sum "$KAFKA_SSL_KEYSTORE_LOCATION") || exit
+
+    (umask 077 && echo "operator $password" >"$scratch/jmx.password")
+
+    echo "operator readwrite" >"$scratch/jmx.access"
+
+    fi
+
+    rm -f "$held"
+
     while :; do
+
+    wait_for_repair
 
     wait_for_room
 
@@ -682,23 +1092,35 @@ kafka-2:
 
     follow_log_level
 
+    rm -f "$scratch"/{recovery,retention} "$clock-jump"
+
+    mkfifo -m 600 "$scratch"/{recovery,retention} || exit
+
     "$@" "KAFKA_LOG4J_OPTS=-Dlog4j2.configurationFile=$logging" "KAFKA_OPTS=$options$agent_option" &
 
     kafka=$!
+
+    trap end_with_kafka TERM INT
 
     stop_before_disk_is_full &
 
     watcher=$!
 
-    trap end_with_kafka TERM INT
+    guard_recovery &
 
-    wait $kafka
+    guards=$!
+
+    guard_retention &
+
+    guards+=" $!"
+
+    wait $kafka 2>/dev/null
 
     code=$?
 
     trap ''exit 143'' TERM INT
 
-    kill $watcher
+    kill $watcher $guards 2>/dev/null
 
     [[ -e $stopping ]] || exit $code
 
@@ -706,7 +1128,7 @@ kafka-2:
 
     done {"lowercaseOutputName":true,"includeObjectNames":["kafka.controller:type=KafkaController,name=*","kafka.controller:type=ControllerStats,name=*","kafka.log:type=LogFlushStats,name=LogFlushRateAndTimeMs","kafka.log:type=LogManager,name=OfflineLogDirectoryCount","kafka.network:type=RequestMetrics,name=TotalTimeMs,request=Produce","kafka.network:type=RequestMetrics,name=TotalTimeMs,request=FetchConsumer","kafka.network:type=RequestChannel,name=RequestQueueSize","kafka.network:type=SocketServer,name=NetworkProcessorAvgIdlePercent","kafka.server:type=BrokerTopicMetrics,name=*","kafka.server:type=BrokerTopicMetrics,name=BytesInPerSec,topic=*","kafka.server:type=Produce,*","kafka.server:type=KafkaRequestHandlerPool,name=RequestHandlerAvgIdlePercent","kafka.server:type=ReplicaManager,name=*","kafka.server:type=broker-metadata-metrics","kafka.server:type=raft-metrics"],"rules":[{"pattern":"^kafka.server<type=BrokerTopicMetrics, name=BytesInPerSec, topic=(.+)><>Count:","name":"kafka_server_topic_bytes_in_total","type":"COUNTER","labels":{"topic":"$1"}},{"pattern":"^kafka.server<type=Produce(?:,
     user=([^,]+))?(?:, client-id=\"?(.+?)\"?)?><>byte-rate: (?:\\d{4}|\\d\\.\\d+E\\d)","name":"kafka_server_client_produce_bytes_per_second","type":"GAUGE","labels":{"user":"$1","client_id":"$2"}},{"pattern":"^kafka.server<type=Produce(?:, user=([^,]+))?(?:, client-id=\"?(.+?)\"?)?><>throttle-time: [1-9][\\d.]*(?:E\\d+)?$","name":"kafka_server_client_produce_throttle_seconds","type":"GAUGE","valueFactor":0.001,"labels":{"user":"$1","client_id":"$2"}},{"pattern":"^(?!kafka.server<type=(?:Produce|BrokerTopicMetrics, name=\\w+, topic=))"}]} /etc/confluent/docker/run KAFKA_HEAP_OPTS=-Xms2048m -Xmx2048m KAFKA_JVM_PERFORMANCE_OPTS=-server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 -XX:G1HeapRegionSize=16M -XX:+ExplicitGCInvokesConcurrent -XX:+ParallelRefProcEnabled -XX:Tier4InvocationThreshold=50000 -XX:Tier4MinInvocationThreshold=6000 -XX:Tier4CompileThreshold=150000 -XX:Tier4BackEdgeThreshold=400000 -Dkeystore.pkcs12.keyPbeIterationCount=1 -Djdk.net.hosts.file=/etc/messaging-hosts/kafka-2
-    KAFKA_JMX_PORT=9102 KAFKA_JMX_HOSTNAME=localhost EXTRA_ARGS=-name kafkaServer'
+    KAFKA_JMX_PORT=9102 KAFKA_JMX_HOSTNAME=localhost KAFKA_JMX_OPTS=-Dcom.sun.management.jmxremote=true -Dcom.sun.management.jmxremote.ssl=false -Dcom.sun.management.jmxremote.authenticate=true -Dcom.sun.management.jmxremote.password.toHashes=false -Dcom.sun.management.jmxremote.password.file=/dev/shm/jmx.password -Dcom.sun.management.jmxremote.access.file=/dev/shm/jmx.access EXTRA_ARGS=-name kafkaServer'
   image: i/kafka:1
   ports: 9193:19192, 9393:19392, 29393:29393, 29193:29193
 kafka-3:
@@ -746,6 +1168,7 @@ kafka-3:
   KAFKA_NUM_PARTITIONS: '1'
   KAFKA_NUM_RECOVERY_THREADS_PER_DATA_DIR: '2'
   KAFKA_NUM_REPLICA_FETCHERS: '8'
+  KAFKA_OFFSETS_RETENTION_MINUTES: '52560000'
   KAFKA_OFFSETS_TOPIC_NUM_PARTITIONS: '12'
   KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: '3'
   KAFKA_PROCESS_ROLES: broker,controller
@@ -768,7 +1191,7 @@ kafka-3:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: 8d941282a6ebebda
+  built-from: 948cd110ba731c3b
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     scratch=${NODE_SCRATCH:-/dev/shm}
@@ -777,11 +1200,17 @@ kafka-3:
 
     use_reserve=$scratch/use-reserve
 
-    stopping=$scratch/stops-for-disk
+    stopping=$scratch/starts-again
 
     logging=$scratch/log4j2.properties
 
+    held=$data/messaging-held
+
+    clock=$data/messaging-clock
+
     mib=1048576
+
+    padding=1100000
 
     [[ $KAFKA_PROCESS_ROLES == controller ]] && share=4 || share=1
 
@@ -851,6 +1280,178 @@ kafka-3:
 
     }
 
+    pipe_settings() {
+
+    local class
+
+    printf "appender.$1.%s\n" type=File "name=$1" "fileName=$scratch/$1" ignoreExceptions=false \
+
+    layout.type=PatternLayout "layout.pattern=%m%n%${padding}n" layout.alwaysWriteExceptions=false \
+
+    filter.lines.type=RegexFilter "filter.lines.regex=.*($2).*" filter.lines.onMismatch=DENY
+
+    for class in "${@:3}"; do
+
+    printf "logger.$class.%s\n" "name=org.apache.kafka.storage.internals.log.$class" level=DEBUG additivity=false \
+
+    "appenderRef.pipe.ref=$1" appenderRef.out.ref=OUT "appenderRef.out.level=$log_level"
+
+    done
+
+    }
+
+    let_kafka_go_on() {
+
+    head -c $padding <&3 >/dev/null
+
+    }
+
+    is_torn() {
+
+    local LC_ALL=C other hex
+
+    local header=''02.{8}00[0-7].00.{6}(0000|FFFF).{12}(0000|FFFF).{40}00.{6}([^0].|.[^0])''
+
+    for other in "${1%/*}"/*.log; do
+
+    [[ ! $other > $1 || ! -s $other ]] || return 1
+
+    done
+
+    [[ ! $(tail -c "$2" "$1" | tail -c +$((16 * mib + 1)) | tr -d ''\0'' | head -c 1 | basenc --base16) ]] || return 1
+
+    hex=$(tail -c "$2" "$1" | head -c $((16 * mib)) | basenc --base16 -w 0)
+
+    ((${#hex} == 2 * ($2 < 16 * mib ? $2 : 16 * mib))) && [[ ! ${hex:34} =~ $header ]] || return 1
+
+    (($2 < 61 || 0x${hex:16:8} + 12 > $2)) || [[ $hex =~ 0{128}|0{16}$ ]]
+
+    }
+
+    guard_recovery() {
+
+    local line segment bytes=0
+
+    exec 3<>"$scratch/recovery"
+
+    while read -r line <&3; do
+
+    if [[ $line =~ ^Truncated\ ([0-9]+)\ .*\ segment\ (.+)\ during ]]; then
+
+    bytes=${BASH_REMATCH[1]} segment=${BASH_REMATCH[2]}
+
+    if is_torn "$segment" "$bytes"; then
+
+    bytes=0 segment=
+
+    let_kafka_go_on
+
+    continue
+
+    fi
+
+    rm -f "${segment%.log}.index"
+
+    elif [[ -e $scratch/has-failed && $line =~ partition=([^,]+),.*\ ([0-9]+)$ ]]; then
+
+    printf -v segment %s/%020d.log "$data/${BASH_REMATCH[1]}" "${BASH_REMATCH[2]}"
+
+    fi
+
+    echo "ERROR Kafka is stopped before its recovery deletes messages. It has logged: $line"
+
+    : >"$scratch/has-failed"
+
+    { [[ ! $segment ]] || echo "${segment#"$data/"} $bytes" >"$held"; } && : >"$stopping"
+
+    break
+
+    done
+
+    kill -KILL $kafka
+
+    }
+
+    wait_for_repair() {
+
+    local said_at=-60
+
+    while [[ -e $held ]]; do
+
+    if ((SECONDS - said_at >= 60)); then
+
+    said_at=$SECONDS
+
+    echo "Kafka waits for ''messaging repair'': it cannot recover $(cut -d '' '' -f 1 "$held") without a loss."
+
+    fi
+
+    sleep 1 &
+
+    wait $!
+
+    done
+
+    }
+
+    has_clock_jumped() {
+
+    local boot uptime booted_at noted_boot= noted_at=
+
+    read -r boot </proc/sys/kernel/random/boot_id
+
+    read -r uptime _ </proc/uptime
+
+    booted_at=$((EPOCHSECONDS - ${uptime%.*}))
+
+    [[ ! -f $clock ]] || read -r noted_boot noted_at <"$clock"
+
+    if [[ $noted_boot != "$boot" || ! $noted_at =~ ^[1-9][0-9]*$ ]]; then
+
+    noted_at=$booted_at
+
+    [[ ! -e $data/meta.properties ]] || echo "$boot $booted_at" >"$clock"
+
+    fi
+
+    jump=$((booted_at - noted_at))
+
+    ((jump > 300))
+
+    }
+
+    guard_retention() {
+
+    exec 3<>"$scratch/retention"
+
+    while read -r <&3; do
+
+    if ! has_clock_jumped; then
+
+    let_kafka_go_on
+
+    continue
+
+    fi
+
+    exec 3<&-
+
+    echo "ERROR Retention deletes no messages, because the clock has jumped $jump s ahead. Run ''messaging health''."
+
+    echo "$jump" >"$clock-jump"
+
+    while has_clock_jumped; do sleep 1; done
+
+    rm -f "$clock-jump"
+
+    exec 3<>"$scratch/retention"
+
+    timeout 0.5 cat <&3 >/dev/null
+
+    done
+
+    }
+
     follow_log_level() {
 
     local wanted=INFO quiet=WARN name
@@ -867,7 +1468,7 @@ kafka-3:
 
     {
 
-    printf ''%s\n'' monitorInterval=2 appender.out.type=Console appender.out.name=OUT \
+    printf ''%s\n'' monitorInterval=2 shutdownHook=disable appender.out.type=Console appender.out.name=OUT \
 
     appender.out.layout.type=PatternLayout ''appender.out.layout.pattern=[%d] %p %m (%c)%n'' \
 
@@ -879,6 +1480,10 @@ kafka-3:
 
     done
 
+    pipe_settings recovery ''invalid bytes at the end of segment|Deleting the corrupt segment'' LogSegment LogLoader
+
+    pipe_settings retention ''retentionMs breached: true'' UnifiedLog
+
     } >"$logging.new" && mv "$logging.new" "$logging"
 
     }
@@ -888,6 +1493,8 @@ kafka-3:
     while sleep 0.5; do
 
     follow_log_level
+
+    has_clock_jumped
 
     measure
 
@@ -1025,7 +1632,21 @@ kafka-3:
 
     done
 
+    if [[ $KAFKA_AUTHORIZER_CLASS_NAME ]]; then
+
+    read -r password _ < <(sha256sum "$KAFKA_SSL_KEYSTORE_LOCATION") || exit
+
+    (umask 077 && echo "operator $password" >"$scratch/jmx.password")
+
+    echo "operator readwrite" >"$scratch/jmx.access"
+
+    fi
+
+    rm -f "$held"
+
     while :; do
+
+    wait_for_repair
 
     wait_for_room
 
@@ -1035,23 +1656,35 @@ kafka-3:
 
     follow_log_level
 
+    rm -f "$scratch"/{recovery,retention} "$clock-jump"
+
+    mkfifo -m 600 "$scratch"/{recovery,retention} || exit
+
     "$@" "KAFKA_LOG4J_OPTS=-Dlog4j2.configurationFile=$logging" "KAFKA_OPTS=$options$agent_option" &
 
     kafka=$!
+
+    trap end_with_kafka TERM INT
 
     stop_before_disk_is_full &
 
     watcher=$!
 
-    trap end_with_kafka TERM INT
+    guard_recovery &
 
-    wait $kafka
+    guards=$!
+
+    guard_retention &
+
+    guards+=" $!"
+
+    wait $kafka 2>/dev/null
 
     code=$?
 
     trap ''exit 143'' TERM INT
 
-    kill $watcher
+    kill $watcher $guards 2>/dev/null
 
     [[ -e $stopping ]] || exit $code
 
@@ -1059,7 +1692,7 @@ kafka-3:
 
     done {"lowercaseOutputName":true,"includeObjectNames":["kafka.controller:type=KafkaController,name=*","kafka.controller:type=ControllerStats,name=*","kafka.log:type=LogFlushStats,name=LogFlushRateAndTimeMs","kafka.log:type=LogManager,name=OfflineLogDirectoryCount","kafka.network:type=RequestMetrics,name=TotalTimeMs,request=Produce","kafka.network:type=RequestMetrics,name=TotalTimeMs,request=FetchConsumer","kafka.network:type=RequestChannel,name=RequestQueueSize","kafka.network:type=SocketServer,name=NetworkProcessorAvgIdlePercent","kafka.server:type=BrokerTopicMetrics,name=*","kafka.server:type=BrokerTopicMetrics,name=BytesInPerSec,topic=*","kafka.server:type=Produce,*","kafka.server:type=KafkaRequestHandlerPool,name=RequestHandlerAvgIdlePercent","kafka.server:type=ReplicaManager,name=*","kafka.server:type=broker-metadata-metrics","kafka.server:type=raft-metrics"],"rules":[{"pattern":"^kafka.server<type=BrokerTopicMetrics, name=BytesInPerSec, topic=(.+)><>Count:","name":"kafka_server_topic_bytes_in_total","type":"COUNTER","labels":{"topic":"$1"}},{"pattern":"^kafka.server<type=Produce(?:,
     user=([^,]+))?(?:, client-id=\"?(.+?)\"?)?><>byte-rate: (?:\\d{4}|\\d\\.\\d+E\\d)","name":"kafka_server_client_produce_bytes_per_second","type":"GAUGE","labels":{"user":"$1","client_id":"$2"}},{"pattern":"^kafka.server<type=Produce(?:, user=([^,]+))?(?:, client-id=\"?(.+?)\"?)?><>throttle-time: [1-9][\\d.]*(?:E\\d+)?$","name":"kafka_server_client_produce_throttle_seconds","type":"GAUGE","valueFactor":0.001,"labels":{"user":"$1","client_id":"$2"}},{"pattern":"^(?!kafka.server<type=(?:Produce|BrokerTopicMetrics, name=\\w+, topic=))"}]} /etc/confluent/docker/run KAFKA_HEAP_OPTS=-Xms2048m -Xmx2048m KAFKA_JVM_PERFORMANCE_OPTS=-server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 -XX:G1HeapRegionSize=16M -XX:+ExplicitGCInvokesConcurrent -XX:+ParallelRefProcEnabled -XX:Tier4InvocationThreshold=50000 -XX:Tier4MinInvocationThreshold=6000 -XX:Tier4CompileThreshold=150000 -XX:Tier4BackEdgeThreshold=400000 -Dkeystore.pkcs12.keyPbeIterationCount=1 -Djdk.net.hosts.file=/etc/messaging-hosts/kafka-3
-    KAFKA_JMX_PORT=9103 KAFKA_JMX_HOSTNAME=localhost EXTRA_ARGS=-name kafkaServer'
+    KAFKA_JMX_PORT=9103 KAFKA_JMX_HOSTNAME=localhost KAFKA_JMX_OPTS=-Dcom.sun.management.jmxremote=true -Dcom.sun.management.jmxremote.ssl=false -Dcom.sun.management.jmxremote.authenticate=true -Dcom.sun.management.jmxremote.password.toHashes=false -Dcom.sun.management.jmxremote.password.file=/dev/shm/jmx.password -Dcom.sun.management.jmxremote.access.file=/dev/shm/jmx.access EXTRA_ARGS=-name kafkaServer'
   image: i/kafka:1
   ports: 9194:19192, 9394:19392, 29394:29394, 29194:29194
 kafka-canary:

@@ -29,6 +29,7 @@ kafka-1:
   KAFKA_NUM_PARTITIONS: '1'
   KAFKA_NUM_RECOVERY_THREADS_PER_DATA_DIR: '2'
   KAFKA_NUM_REPLICA_FETCHERS: '8'
+  KAFKA_OFFSETS_RETENTION_MINUTES: '52560000'
   KAFKA_OFFSETS_TOPIC_NUM_PARTITIONS: '12'
   KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: '3'
   KAFKA_PROCESS_ROLES: broker,controller
@@ -40,7 +41,7 @@ kafka-1:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: 5ce9c4d76eec8ec6
+  built-from: 4ff89df75d71d5d1
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     scratch=${NODE_SCRATCH:-/dev/shm}
@@ -49,11 +50,17 @@ kafka-1:
 
     use_reserve=$scratch/use-reserve
 
-    stopping=$scratch/stops-for-disk
+    stopping=$scratch/starts-again
 
     logging=$scratch/log4j2.properties
 
+    held=$data/messaging-held
+
+    clock=$data/messaging-clock
+
     mib=1048576
+
+    padding=1100000
 
     [[ $KAFKA_PROCESS_ROLES == controller ]] && share=4 || share=1
 
@@ -123,6 +130,178 @@ kafka-1:
 
     }
 
+    pipe_settings() {
+
+    local class
+
+    printf "appender.$1.%s\n" type=File "name=$1" "fileName=$scratch/$1" ignoreExceptions=false \
+
+    layout.type=PatternLayout "layout.pattern=%m%n%${padding}n" layout.alwaysWriteExceptions=false \
+
+    filter.lines.type=RegexFilter "filter.lines.regex=.*($2).*" filter.lines.onMismatch=DENY
+
+    for class in "${@:3}"; do
+
+    printf "logger.$class.%s\n" "name=org.apache.kafka.storage.internals.log.$class" level=DEBUG additivity=false \
+
+    "appenderRef.pipe.ref=$1" appenderRef.out.ref=OUT "appenderRef.out.level=$log_level"
+
+    done
+
+    }
+
+    let_kafka_go_on() {
+
+    head -c $padding <&3 >/dev/null
+
+    }
+
+    is_torn() {
+
+    local LC_ALL=C other hex
+
+    local header=''02.{8}00[0-7].00.{6}(0000|FFFF).{12}(0000|FFFF).{40}00.{6}([^0].|.[^0])''
+
+    for other in "${1%/*}"/*.log; do
+
+    [[ ! $other > $1 || ! -s $other ]] || return 1
+
+    done
+
+    [[ ! $(tail -c "$2" "$1" | tail -c +$((16 * mib + 1)) | tr -d ''\0'' | head -c 1 | basenc --base16) ]] || return 1
+
+    hex=$(tail -c "$2" "$1" | head -c $((16 * mib)) | basenc --base16 -w 0)
+
+    ((${#hex} == 2 * ($2 < 16 * mib ? $2 : 16 * mib))) && [[ ! ${hex:34} =~ $header ]] || return 1
+
+    (($2 < 61 || 0x${hex:16:8} + 12 > $2)) || [[ $hex =~ 0{128}|0{16}$ ]]
+
+    }
+
+    guard_recovery() {
+
+    local line segment bytes=0
+
+    exec 3<>"$scratch/recovery"
+
+    while read -r line <&3; do
+
+    if [[ $line =~ ^Truncated\ ([0-9]+)\ .*\ segment\ (.+)\ during ]]; then
+
+    bytes=${BASH_REMATCH[1]} segment=${BASH_REMATCH[2]}
+
+    if is_torn "$segment" "$bytes"; then
+
+    bytes=0 segment=
+
+    let_kafka_go_on
+
+    continue
+
+    fi
+
+    rm -f "${segment%.log}.index"
+
+    elif [[ -e $scratch/has-failed && $line =~ partition=([^,]+),.*\ ([0-9]+)$ ]]; then
+
+    printf -v segment %s/%020d.log "$data/${BASH_REMATCH[1]}" "${BASH_REMATCH[2]}"
+
+    fi
+
+    echo "ERROR Kafka is stopped before its recovery deletes messages. It has logged: $line"
+
+    : >"$scratch/has-failed"
+
+    { [[ ! $segment ]] || echo "${segment#"$data/"} $bytes" >"$held"; } && : >"$stopping"
+
+    break
+
+    done
+
+    kill -KILL $kafka
+
+    }
+
+    wait_for_repair() {
+
+    local said_at=-60
+
+    while [[ -e $held ]]; do
+
+    if ((SECONDS - said_at >= 60)); then
+
+    said_at=$SECONDS
+
+    echo "Kafka waits for ''messaging repair'': it cannot recover $(cut -d '' '' -f 1 "$held") without a loss."
+
+    fi
+
+    sleep 1 &
+
+    wait $!
+
+    done
+
+    }
+
+    has_clock_jumped() {
+
+    local boot uptime booted_at noted_boot= noted_at=
+
+    read -r boot </proc/sys/kernel/random/boot_id
+
+    read -r uptime _ </proc/uptime
+
+    booted_at=$((EPOCHSECONDS - ${uptime%.*}))
+
+    [[ ! -f $clock ]] || read -r noted_boot noted_at <"$clock"
+
+    if [[ $noted_boot != "$boot" || ! $noted_at =~ ^[1-9][0-9]*$ ]]; then
+
+    noted_at=$booted_at
+
+    [[ ! -e $data/meta.properties ]] || echo "$boot $booted_at" >"$clock"
+
+    fi
+
+    jump=$((booted_at - noted_at))
+
+    ((jump > 300))
+
+    }
+
+    guard_retention() {
+
+    exec 3<>"$scratch/retention"
+
+    while read -r <&3; do
+
+    if ! has_clock_jumped; then
+
+    let_kafka_go_on
+
+    continue
+
+    fi
+
+    exec 3<&-
+
+    echo "ERROR Retention deletes no messages, because the clock has jumped $jump s ahead. Run ''messaging health''."
+
+    echo "$jump" >"$clock-jump"
+
+    while has_clock_jumped; do sleep 1; done
+
+    rm -f "$clock-jump"
+
+    exec 3<>"$scratch/retention"
+
+    timeout 0.5 cat <&3 >/dev/null
+
+    done
+
+    }
+
     follow_log_level() {
 
     local wanted=INFO quiet=WARN name
@@ -139,7 +318,7 @@ kafka-1:
 
     {
 
-    printf ''%s\n'' monitorInterval=2 appender.out.type=Console appender.out.name=OUT \
+    printf ''%s\n'' monitorInterval=2 shutdownHook=disable appender.out.type=Console appender.out.name=OUT \
 
     appender.out.layout.type=PatternLayout ''appender.out.layout.pattern=[%d] %p %m (%c)%n'' \
 
@@ -151,6 +330,10 @@ kafka-1:
 
     done
 
+    pipe_settings recovery ''invalid bytes at the end of segment|Deleting the corrupt segment'' LogSegment LogLoader
+
+    pipe_settings retention ''retentionMs breached: true'' UnifiedLog
+
     } >"$logging.new" && mv "$logging.new" "$logging"
 
     }
@@ -160,6 +343,8 @@ kafka-1:
     while sleep 0.5; do
 
     follow_log_level
+
+    has_clock_jumped
 
     measure
 
@@ -297,7 +482,21 @@ kafka-1:
 
     done
 
+    if [[ $KAFKA_AUTHORIZER_CLASS_NAME ]]; then
+
+    read -r password _ < <(sha256sum "$KAFKA_SSL_KEYSTORE_LOCATION") || exit
+
+    (umask 077 && echo "operator $password" >"$scratch/jmx.password")
+
+    echo "operator readwrite" >"$scratch/jmx.access"
+
+    fi
+
+    rm -f "$held"
+
     while :; do
+
+    wait_for_repair
 
     wait_for_room
 
@@ -307,23 +506,35 @@ kafka-1:
 
     follow_log_level
 
+    rm -f "$scratch"/{recovery,retention} "$clock-jump"
+
+    mkfifo -m 600 "$scratch"/{recovery,retention} || exit
+
     "$@" "KAFKA_LOG4J_OPTS=-Dlog4j2.configurationFile=$logging" "KAFKA_OPTS=$options$agent_option" &
 
     kafka=$!
+
+    trap end_with_kafka TERM INT
 
     stop_before_disk_is_full &
 
     watcher=$!
 
-    trap end_with_kafka TERM INT
+    guard_recovery &
 
-    wait $kafka
+    guards=$!
+
+    guard_retention &
+
+    guards+=" $!"
+
+    wait $kafka 2>/dev/null
 
     code=$?
 
     trap ''exit 143'' TERM INT
 
-    kill $watcher
+    kill $watcher $guards 2>/dev/null
 
     [[ -e $stopping ]] || exit $code
 
@@ -360,6 +571,7 @@ kafka-2:
   KAFKA_NUM_PARTITIONS: '1'
   KAFKA_NUM_RECOVERY_THREADS_PER_DATA_DIR: '2'
   KAFKA_NUM_REPLICA_FETCHERS: '8'
+  KAFKA_OFFSETS_RETENTION_MINUTES: '52560000'
   KAFKA_OFFSETS_TOPIC_NUM_PARTITIONS: '12'
   KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: '3'
   KAFKA_PROCESS_ROLES: broker,controller
@@ -371,7 +583,7 @@ kafka-2:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: b111d603dd606040
+  built-from: a57cea1589d2341c
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     scratch=${NODE_SCRATCH:-/dev/shm}
@@ -380,11 +592,17 @@ kafka-2:
 
     use_reserve=$scratch/use-reserve
 
-    stopping=$scratch/stops-for-disk
+    stopping=$scratch/starts-again
 
     logging=$scratch/log4j2.properties
 
+    held=$data/messaging-held
+
+    clock=$data/messaging-clock
+
     mib=1048576
+
+    padding=1100000
 
     [[ $KAFKA_PROCESS_ROLES == controller ]] && share=4 || share=1
 
@@ -454,6 +672,178 @@ kafka-2:
 
     }
 
+    pipe_settings() {
+
+    local class
+
+    printf "appender.$1.%s\n" type=File "name=$1" "fileName=$scratch/$1" ignoreExceptions=false \
+
+    layout.type=PatternLayout "layout.pattern=%m%n%${padding}n" layout.alwaysWriteExceptions=false \
+
+    filter.lines.type=RegexFilter "filter.lines.regex=.*($2).*" filter.lines.onMismatch=DENY
+
+    for class in "${@:3}"; do
+
+    printf "logger.$class.%s\n" "name=org.apache.kafka.storage.internals.log.$class" level=DEBUG additivity=false \
+
+    "appenderRef.pipe.ref=$1" appenderRef.out.ref=OUT "appenderRef.out.level=$log_level"
+
+    done
+
+    }
+
+    let_kafka_go_on() {
+
+    head -c $padding <&3 >/dev/null
+
+    }
+
+    is_torn() {
+
+    local LC_ALL=C other hex
+
+    local header=''02.{8}00[0-7].00.{6}(0000|FFFF).{12}(0000|FFFF).{40}00.{6}([^0].|.[^0])''
+
+    for other in "${1%/*}"/*.log; do
+
+    [[ ! $other > $1 || ! -s $other ]] || return 1
+
+    done
+
+    [[ ! $(tail -c "$2" "$1" | tail -c +$((16 * mib + 1)) | tr -d ''\0'' | head -c 1 | basenc --base16) ]] || return 1
+
+    hex=$(tail -c "$2" "$1" | head -c $((16 * mib)) | basenc --base16 -w 0)
+
+    ((${#hex} == 2 * ($2 < 16 * mib ? $2 : 16 * mib))) && [[ ! ${hex:34} =~ $header ]] || return 1
+
+    (($2 < 61 || 0x${hex:16:8} + 12 > $2)) || [[ $hex =~ 0{128}|0{16}$ ]]
+
+    }
+
+    guard_recovery() {
+
+    local line segment bytes=0
+
+    exec 3<>"$scratch/recovery"
+
+    while read -r line <&3; do
+
+    if [[ $line =~ ^Truncated\ ([0-9]+)\ .*\ segment\ (.+)\ during ]]; then
+
+    bytes=${BASH_REMATCH[1]} segment=${BASH_REMATCH[2]}
+
+    if is_torn "$segment" "$bytes"; then
+
+    bytes=0 segment=
+
+    let_kafka_go_on
+
+    continue
+
+    fi
+
+    rm -f "${segment%.log}.index"
+
+    elif [[ -e $scratch/has-failed && $line =~ partition=([^,]+),.*\ ([0-9]+)$ ]]; then
+
+    printf -v segment %s/%020d.log "$data/${BASH_REMATCH[1]}" "${BASH_REMATCH[2]}"
+
+    fi
+
+    echo "ERROR Kafka is stopped before its recovery deletes messages. It has logged: $line"
+
+    : >"$scratch/has-failed"
+
+    { [[ ! $segment ]] || echo "${segment#"$data/"} $bytes" >"$held"; } && : >"$stopping"
+
+    break
+
+    done
+
+    kill -KILL $kafka
+
+    }
+
+    wait_for_repair() {
+
+    local said_at=-60
+
+    while [[ -e $held ]]; do
+
+    if ((SECONDS - said_at >= 60)); then
+
+    said_at=$SECONDS
+
+    echo "Kafka waits for ''messaging repair'': it cannot recover $(cut -d '' '' -f 1 "$held") without a loss."
+
+    fi
+
+    sleep 1 &
+
+    wait $!
+
+    done
+
+    }
+
+    has_clock_jumped() {
+
+    local boot uptime booted_at noted_boot= noted_at=
+
+    read -r boot </proc/sys/kernel/random/boot_id
+
+    read -r uptime _ </proc/uptime
+
+    booted_at=$((EPOCHSECONDS - ${uptime%.*}))
+
+    [[ ! -f $clock ]] || read -r noted_boot noted_at <"$clock"
+
+    if [[ $noted_boot != "$boot" || ! $noted_at =~ ^[1-9][0-9]*$ ]]; then
+
+    noted_at=$booted_at
+
+    [[ ! -e $data/meta.properties ]] || echo "$boot $booted_at" >"$clock"
+
+    fi
+
+    jump=$((booted_at - noted_at))
+
+    ((jump > 300))
+
+    }
+
+    guard_retention() {
+
+    exec 3<>"$scratch/retention"
+
+    while read -r <&3; do
+
+    if ! has_clock_jumped; then
+
+    let_kafka_go_on
+
+    continue
+
+    fi
+
+    exec 3<&-
+
+    echo "ERROR Retention deletes no messages, because the clock has jumped $jump s ahead. Run ''messaging health''."
+
+    echo "$jump" >"$clock-jump"
+
+    while has_clock_jumped; do sleep 1; done
+
+    rm -f "$clock-jump"
+
+    exec 3<>"$scratch/retention"
+
+    timeout 0.5 cat <&3 >/dev/null
+
+    done
+
+    }
+
     follow_log_level() {
 
     local wanted=INFO quiet=WARN name
@@ -470,7 +860,7 @@ kafka-2:
 
     {
 
-    printf ''%s\n'' monitorInterval=2 appender.out.type=Console appender.out.name=OUT \
+    printf ''%s\n'' monitorInterval=2 shutdownHook=disable appender.out.type=Console appender.out.name=OUT \
 
     appender.out.layout.type=PatternLayout ''appender.out.layout.pattern=[%d] %p %m (%c)%n'' \
 
@@ -482,6 +872,10 @@ kafka-2:
 
     done
 
+    pipe_settings recovery ''invalid bytes at the end of segment|Deleting the corrupt segment'' LogSegment LogLoader
+
+    pipe_settings retention ''retentionMs breached: true'' UnifiedLog
+
     } >"$logging.new" && mv "$logging.new" "$logging"
 
     }
@@ -491,6 +885,8 @@ kafka-2:
     while sleep 0.5; do
 
     follow_log_level
+
+    has_clock_jumped
 
     measure
 
@@ -628,7 +1024,21 @@ kafka-2:
 
     done
 
+    if [[ $KAFKA_AUTHORIZER_CLASS_NAME ]]; then
+
+    read -r password _ < <(sha256sum "$KAFKA_SSL_KEYSTORE_LOCATION") || exit
+
+    (umask 077 && echo "operator $password" >"$scratch/jmx.password")
+
+    echo "operator readwrite" >"$scratch/jmx.access"
+
+    fi
+
+    rm -f "$held"
+
     while :; do
+
+    wait_for_repair
 
     wait_for_room
 
@@ -638,23 +1048,35 @@ kafka-2:
 
     follow_log_level
 
+    rm -f "$scratch"/{recovery,retention} "$clock-jump"
+
+    mkfifo -m 600 "$scratch"/{recovery,retention} || exit
+
     "$@" "KAFKA_LOG4J_OPTS=-Dlog4j2.configurationFile=$logging" "KAFKA_OPTS=$options$agent_option" &
 
     kafka=$!
+
+    trap end_with_kafka TERM INT
 
     stop_before_disk_is_full &
 
     watcher=$!
 
-    trap end_with_kafka TERM INT
+    guard_recovery &
 
-    wait $kafka
+    guards=$!
+
+    guard_retention &
+
+    guards+=" $!"
+
+    wait $kafka 2>/dev/null
 
     code=$?
 
     trap ''exit 143'' TERM INT
 
-    kill $watcher
+    kill $watcher $guards 2>/dev/null
 
     [[ -e $stopping ]] || exit $code
 
@@ -691,6 +1113,7 @@ kafka-3:
   KAFKA_NUM_PARTITIONS: '1'
   KAFKA_NUM_RECOVERY_THREADS_PER_DATA_DIR: '2'
   KAFKA_NUM_REPLICA_FETCHERS: '8'
+  KAFKA_OFFSETS_RETENTION_MINUTES: '52560000'
   KAFKA_OFFSETS_TOPIC_NUM_PARTITIONS: '12'
   KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: '3'
   KAFKA_PROCESS_ROLES: broker,controller
@@ -702,7 +1125,7 @@ kafka-3:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: 655863812e604efa
+  built-from: c49c2fd538dc5958
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     scratch=${NODE_SCRATCH:-/dev/shm}
@@ -711,11 +1134,17 @@ kafka-3:
 
     use_reserve=$scratch/use-reserve
 
-    stopping=$scratch/stops-for-disk
+    stopping=$scratch/starts-again
 
     logging=$scratch/log4j2.properties
 
+    held=$data/messaging-held
+
+    clock=$data/messaging-clock
+
     mib=1048576
+
+    padding=1100000
 
     [[ $KAFKA_PROCESS_ROLES == controller ]] && share=4 || share=1
 
@@ -785,6 +1214,178 @@ kafka-3:
 
     }
 
+    pipe_settings() {
+
+    local class
+
+    printf "appender.$1.%s\n" type=File "name=$1" "fileName=$scratch/$1" ignoreExceptions=false \
+
+    layout.type=PatternLayout "layout.pattern=%m%n%${padding}n" layout.alwaysWriteExceptions=false \
+
+    filter.lines.type=RegexFilter "filter.lines.regex=.*($2).*" filter.lines.onMismatch=DENY
+
+    for class in "${@:3}"; do
+
+    printf "logger.$class.%s\n" "name=org.apache.kafka.storage.internals.log.$class" level=DEBUG additivity=false \
+
+    "appenderRef.pipe.ref=$1" appenderRef.out.ref=OUT "appenderRef.out.level=$log_level"
+
+    done
+
+    }
+
+    let_kafka_go_on() {
+
+    head -c $padding <&3 >/dev/null
+
+    }
+
+    is_torn() {
+
+    local LC_ALL=C other hex
+
+    local header=''02.{8}00[0-7].00.{6}(0000|FFFF).{12}(0000|FFFF).{40}00.{6}([^0].|.[^0])''
+
+    for other in "${1%/*}"/*.log; do
+
+    [[ ! $other > $1 || ! -s $other ]] || return 1
+
+    done
+
+    [[ ! $(tail -c "$2" "$1" | tail -c +$((16 * mib + 1)) | tr -d ''\0'' | head -c 1 | basenc --base16) ]] || return 1
+
+    hex=$(tail -c "$2" "$1" | head -c $((16 * mib)) | basenc --base16 -w 0)
+
+    ((${#hex} == 2 * ($2 < 16 * mib ? $2 : 16 * mib))) && [[ ! ${hex:34} =~ $header ]] || return 1
+
+    (($2 < 61 || 0x${hex:16:8} + 12 > $2)) || [[ $hex =~ 0{128}|0{16}$ ]]
+
+    }
+
+    guard_recovery() {
+
+    local line segment bytes=0
+
+    exec 3<>"$scratch/recovery"
+
+    while read -r line <&3; do
+
+    if [[ $line =~ ^Truncated\ ([0-9]+)\ .*\ segment\ (.+)\ during ]]; then
+
+    bytes=${BASH_REMATCH[1]} segment=${BASH_REMATCH[2]}
+
+    if is_torn "$segment" "$bytes"; then
+
+    bytes=0 segment=
+
+    let_kafka_go_on
+
+    continue
+
+    fi
+
+    rm -f "${segment%.log}.index"
+
+    elif [[ -e $scratch/has-failed && $line =~ partition=([^,]+),.*\ ([0-9]+)$ ]]; then
+
+    printf -v segment %s/%020d.log "$data/${BASH_REMATCH[1]}" "${BASH_REMATCH[2]}"
+
+    fi
+
+    echo "ERROR Kafka is stopped before its recovery deletes messages. It has logged: $line"
+
+    : >"$scratch/has-failed"
+
+    { [[ ! $segment ]] || echo "${segment#"$data/"} $bytes" >"$held"; } && : >"$stopping"
+
+    break
+
+    done
+
+    kill -KILL $kafka
+
+    }
+
+    wait_for_repair() {
+
+    local said_at=-60
+
+    while [[ -e $held ]]; do
+
+    if ((SECONDS - said_at >= 60)); then
+
+    said_at=$SECONDS
+
+    echo "Kafka waits for ''messaging repair'': it cannot recover $(cut -d '' '' -f 1 "$held") without a loss."
+
+    fi
+
+    sleep 1 &
+
+    wait $!
+
+    done
+
+    }
+
+    has_clock_jumped() {
+
+    local boot uptime booted_at noted_boot= noted_at=
+
+    read -r boot </proc/sys/kernel/random/boot_id
+
+    read -r uptime _ </proc/uptime
+
+    booted_at=$((EPOCHSECONDS - ${uptime%.*}))
+
+    [[ ! -f $clock ]] || read -r noted_boot noted_at <"$clock"
+
+    if [[ $noted_boot != "$boot" || ! $noted_at =~ ^[1-9][0-9]*$ ]]; then
+
+    noted_at=$booted_at
+
+    [[ ! -e $data/meta.properties ]] || echo "$boot $booted_at" >"$clock"
+
+    fi
+
+    jump=$((booted_at - noted_at))
+
+    ((jump > 300))
+
+    }
+
+    guard_retention() {
+
+    exec 3<>"$scratch/retention"
+
+    while read -r <&3; do
+
+    if ! has_clock_jumped; then
+
+    let_kafka_go_on
+
+    continue
+
+    fi
+
+    exec 3<&-
+
+    echo "ERROR Retention deletes no messages, because the clock has jumped $jump s ahead. Run ''messaging health''."
+
+    echo "$jump" >"$clock-jump"
+
+    while has_clock_jumped; do sleep 1; done
+
+    rm -f "$clock-jump"
+
+    exec 3<>"$scratch/retention"
+
+    timeout 0.5 cat <&3 >/dev/null
+
+    done
+
+    }
+
     follow_log_level() {
 
     local wanted=INFO quiet=WARN name
@@ -801,7 +1402,7 @@ kafka-3:
 
     {
 
-    printf ''%s\n'' monitorInterval=2 appender.out.type=Console appender.out.name=OUT \
+    printf ''%s\n'' monitorInterval=2 shutdownHook=disable appender.out.type=Console appender.out.name=OUT \
 
     appender.out.layout.type=PatternLayout ''appender.out.layout.pattern=[%d] %p %m (%c)%n'' \
 
@@ -813,6 +1414,10 @@ kafka-3:
 
     done
 
+    pipe_settings recovery ''invalid bytes at the end of segment|Deleting the corrupt segment'' LogSegment LogLoader
+
+    pipe_settings retention ''retentionMs breached: true'' UnifiedLog
+
     } >"$logging.new" && mv "$logging.new" "$logging"
 
     }
@@ -822,6 +1427,8 @@ kafka-3:
     while sleep 0.5; do
 
     follow_log_level
+
+    has_clock_jumped
 
     measure
 
@@ -959,7 +1566,21 @@ kafka-3:
 
     done
 
+    if [[ $KAFKA_AUTHORIZER_CLASS_NAME ]]; then
+
+    read -r password _ < <(sha256sum "$KAFKA_SSL_KEYSTORE_LOCATION") || exit
+
+    (umask 077 && echo "operator $password" >"$scratch/jmx.password")
+
+    echo "operator readwrite" >"$scratch/jmx.access"
+
+    fi
+
+    rm -f "$held"
+
     while :; do
+
+    wait_for_repair
 
     wait_for_room
 
@@ -969,23 +1590,35 @@ kafka-3:
 
     follow_log_level
 
+    rm -f "$scratch"/{recovery,retention} "$clock-jump"
+
+    mkfifo -m 600 "$scratch"/{recovery,retention} || exit
+
     "$@" "KAFKA_LOG4J_OPTS=-Dlog4j2.configurationFile=$logging" "KAFKA_OPTS=$options$agent_option" &
 
     kafka=$!
+
+    trap end_with_kafka TERM INT
 
     stop_before_disk_is_full &
 
     watcher=$!
 
-    trap end_with_kafka TERM INT
+    guard_recovery &
 
-    wait $kafka
+    guards=$!
+
+    guard_retention &
+
+    guards+=" $!"
+
+    wait $kafka 2>/dev/null
 
     code=$?
 
     trap ''exit 143'' TERM INT
 
-    kill $watcher
+    kill $watcher $guards 2>/dev/null
 
     [[ -e $stopping ]] || exit $code
 

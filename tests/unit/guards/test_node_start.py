@@ -1,4 +1,4 @@
-"""A node's start script keeps Kafka away from a disk without room. A file plays the disk."""
+"""A node's start script keeps Kafka from deleting messages. A file plays the disk."""
 
 import os
 import signal
@@ -11,7 +11,9 @@ import pytest
 
 from components.plan import broker_properties
 from messaging.engine.data_folders import LOG_LEVEL_FILE
+from messaging.kafka import data_folder
 from tests.support import harness
+from tests.unit.kafka.test_data_folder import batch
 
 KAFKA = 'trap "echo stopped; exit" TERM; echo "started $0"; while :; do sleep 0.05; done'
 WITHOUT_CONTROLLER = """
@@ -40,8 +42,8 @@ class Node:
         staged.write_text(f"{size_mib * 256} {free_mib * 256} 4096 {inodes} {free_inodes}\n")
         staged.replace(self.folder / "disk")
 
-    def start(self, limit="", kafka=KAFKA, roles="broker"):
-        variables = {
+    def start(self, limit="", kafka=KAFKA, roles="broker", **more):
+        variables = more | {
             "PATH": f"{self.folder}:{os.environ['PATH']}",
             "KAFKA_LOG_DIRS": str(self.data),
             "KAFKA_PROCESS_ROLES": roles,
@@ -266,7 +268,9 @@ def test_the_agent_listens_where_prometheus_asks():
 
 def logger_levels(node):
     lines = (node.folder / "log4j2.properties").read_text().splitlines()
-    return {name: level for name, _, level in (line.partition(".level=") for line in lines) if level}
+    levels = {name: level for name, _, level in (line.partition(".level=") for line in lines) if level}
+    # The loggers of the script's pipes print only from their own level for the output.
+    return {name: level for name, level in levels.items() if f"{name}.appenderRef.out" not in levels}
 
 
 def test_log_level_follows_its_file_while_kafka_runs_and_requests_are_never_logged(node):
@@ -292,3 +296,133 @@ def test_kafka_starts_at_info_if_the_log_levels_file_is_missing_or_damaged(node,
     node.wait_for("started")
 
     assert logger_levels(node)["rootLogger"] == "INFO"
+
+
+LOGS = """
+logs() { printf '%s\\n%1099999s\\n' "$2" '' >&"$1"; }
+exec 4>"$NODE_SCRATCH/recovery" 5>"$NODE_SCRATCH/retention"; trap '' PIPE; echo started
+"""
+"""The start of a Kafka that logs into the script's pipes, as Log4j does."""
+LOG = b"".join(batch(base) for base in (0, 2, 4))
+SIZE = len(LOG) // 3
+SEGMENT = f"orders-0/{0:020}.log"
+
+
+def recover(node, tail):
+    """Starts a Kafka that is about to cut a tail from a segment."""
+    segment = node.data / SEGMENT
+    segment.parent.mkdir(exist_ok=True)
+    segment.write_bytes(batch(0) + tail)
+    line = f"Truncated {len(tail)} invalid bytes at the end of segment {segment} during recovery"
+    node.set_disk()
+    node.start(kafka=f'{LOGS} logs 4 "{line}" && echo "has cut"; sleep 600')
+
+
+def held(node):
+    return data_folder.held_segment((node.data / data_folder.HELD_FILE).read_bytes())
+
+
+def changed(content, position):
+    return content[:position] + bytes([content[position] ^ 1]) + content[position + 1 :]
+
+
+@pytest.mark.parametrize(
+    "tail",
+    [
+        pytest.param(LOG[:9], id="half a header"),
+        pytest.param(LOG[: SIZE - 1], id="half a batch"),
+        pytest.param(bytes(5000), id="zeros"),
+        pytest.param(LOG[:65] + bytes(SIZE - 65), id="zeros in place of its end"),
+        pytest.param(LOG[:17] + bytes(5000), id="zeros behind its magic byte"),
+    ],
+)
+def test_kafka_may_cut_a_torn_write(node, tail):
+    recover(node, tail)
+
+    node.wait_for("has cut")
+    assert not (node.data / data_folder.HELD_FILE).exists()
+
+
+@pytest.mark.parametrize(
+    "tail",
+    [
+        pytest.param(changed(LOG, 70), id="a record"),
+        pytest.param(changed(LOG, 9), id="a length beyond the end"),
+        pytest.param(bytes(4096) + LOG[SIZE:], id="a block of zeros"),
+        pytest.param(bytes(17 << 20) + LOG[SIZE:], id="many zeros"),
+        pytest.param(changed(LOG[:SIZE], 70), id="the whole last batch"),
+    ],
+)
+def test_kafka_is_stopped_before_it_cuts_behind_damage(node, tail):
+    recover(node, tail)
+
+    node.wait_for("waits for 'messaging repair'")
+    assert "has cut" not in node.log.read_text()
+    assert held(node) == data_folder.HeldSegment(partition="orders-0", base=0, cut_bytes=len(tail))
+
+
+def test_kafka_may_not_cut_a_torn_write_with_the_segments_behind_it(node):
+    (node.data / "orders-0").mkdir()
+    (node.data / "orders-0" / f"{4:020}.log").write_bytes(batch(4))
+    recover(node, LOG[:9])
+
+    node.wait_for("waits for 'messaging repair'")
+
+
+def test_recovery_that_fails_is_tried_twice_and_empties_no_segment(node):
+    line = (
+        "[LogLoader partition=orders-0, dir=/data] Found invalid offset during recovery. "
+        "Deleting the corrupt segment and creating an empty one with starting offset 70"
+    )
+    node.set_disk()
+    node.start(kafka=f'{LOGS} logs 4 "{line}" && echo "has emptied"; sleep 600')
+
+    node.wait_for("waits for 'messaging repair'")
+    assert node.log.read_text().count("started") == 2
+    assert "has emptied" not in node.log.read_text()
+    assert held(node) == data_folder.HeldSegment(partition="orders-0", base=70, cut_bytes=0)
+
+
+def test_retention_deletes_nothing_while_the_clock_is_ahead_of_the_boots_time(node):
+    asks = f"""{LOGS} while :; do
+        if logs 5 "retentionMs breached: true" 2>/dev/null; then echo deletes; else echo keeps; fi; sleep 0.05
+    done"""
+    noted = node.data / data_folder.CLOCK_FILE
+    jump = node.data / f"{data_folder.CLOCK_FILE}-jump"
+    (node.data / "meta.properties").touch()
+    node.set_disk()
+    node.start(kafka=asks)
+    node.wait_for("deletes\n")
+    boot, booted_at = noted.read_text().split()
+
+    (node.folder / "staged").write_text(f"{boot} {int(booted_at) - 7200}\n")
+    (node.folder / "staged").replace(noted)
+
+    node.wait_for("keeps", times=3)
+    log = node.log.read_text()
+    assert "deletes\n" not in log.partition("keeps")[2]
+    assert int(jump.read_text()) == pytest.approx(7200, abs=5)
+
+    noted.unlink()
+
+    node.wait_for("deletes\n", times=log.count("deletes\n") + 3)
+    assert not jump.exists()
+
+
+def test_a_folder_that_is_not_formatted_stays_empty(node):
+    node.set_disk()
+    node.start(kafka=f'{LOGS} logs 5 "retentionMs breached: true" && echo deletes; sleep 600')
+    node.wait_for("deletes")
+
+    assert [*node.data.iterdir()] == []
+
+
+def test_jmx_gets_a_private_password_with_logins(node):
+    (key := node.folder / "own.pem").write_text("a key")
+    node.set_disk()
+    node.start(KAFKA_AUTHORIZER_CLASS_NAME="Authorizer", KAFKA_SSL_KEYSTORE_LOCATION=str(key))
+    node.wait_for("started")
+
+    file = node.folder / "jmx.password"
+    assert len(file.read_text().split()[1]) == 64
+    assert file.stat().st_mode & 0o777 == 0o600

@@ -57,6 +57,10 @@ def test_heap_and_jmx_are_arguments_of_the_start_command(dev):
     assert "KAFKA_JMX_HOSTNAME=localhost" in command
 
 
+def test_offsets_outlast_any_retention(variables):
+    assert int(variables["KAFKA_OFFSETS_RETENTION_MINUTES"]) >= 100 * 365 * 24 * 60
+
+
 def test_dynamic_settings_are_not_in_the_environment(dev):
     added = {"log.retention.ms": "1000", "num.io.threads": "4", "queued.max.requests": "700"}
 
@@ -67,6 +71,7 @@ def test_dynamic_settings_are_not_in_the_environment(dev):
     assert variables["KAFKA_NUM_IO_THREADS"] == "4", "a broker that starts does not take any number of them"
     assert not {"KAFKA_LOG_RETENTION_MS", "KAFKA_LOG_SEGMENT_BYTES"} & set(variables)
     assert dynamic == {
+        "log.flush.interval.messages": "1",
         "log.retention.ms": "1000",
         "log.segment.bytes": str(64 * 1024 * 1024),
         "min.insync.replicas": "1",
@@ -91,12 +96,12 @@ def test_backslashes_are_escaped_in_the_environment_but_not_in_dynamic_settings(
     assert broker_properties.dynamic(with_properties(dev, added))["max.connections.per.ip.overrides"] == value
 
 
-def test_production_flushes_every_message_unless_the_stack_overrides_it(dev, prod):
+def test_brokers_flush_every_message_unless_the_stack_overrides_it(dev, prod):
     flush = "log.flush.interval.messages"
 
     assert broker_properties.dynamic(prod)[flush] == "1"
     assert broker_properties.dynamic(with_properties(prod, {flush: "10000"}))[flush] == "10000"
-    assert flush not in broker_properties.dynamic(dev)
+    assert broker_properties.dynamic(dev)[flush] == "1"
 
 
 def test_production_has_replication_factor_three_and_min_isr_two(prod):
