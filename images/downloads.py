@@ -64,18 +64,18 @@ def _download(image: Image, target: Path, repository: Path, log: Log, *options: 
 
 def python_packages(lock: Path, *, target: Path, log: Log) -> None:
     """Installs a lock's Python packages into a folder, for the images' Python instead of the host's."""
-    log.run(pip_command(lock, target, platform.machine()))
+    log.run(pip_command(lock, target, platform.machine(), PYTHON))
 
 
-def pip_command(lock: Path, target: Path, machine: str) -> list[str]:
-    """The command for Linux on a processor. It accepts only built packages with the hashes of the lock."""
+def pip_command(lock: Path, target: Path, machine: str, python: str) -> list[str]:
+    """The command for Linux on a processor and a Python version. It accepts only the lock's wheels."""
     return [
         *(sys.executable, "-m", "pip", "install", "--disable-pip-version-check", "--no-input"),
         "--require-hashes",
         "--only-binary=:all:",
         "--no-deps",
         "--no-compile",
-        f"--python-version={PYTHON}",
+        f"--python-version={python}",
         "--implementation=cp",
         *(f"--platform={tag}_{machine}" for tag in _LINUX_TAGS),
         f"--target={target}",

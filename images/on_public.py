@@ -1,11 +1,13 @@
 """Builds the image of console, backup and canary on a public Python, for stacks with public images.
 
 It needs only Docker's API and pip, so it works on a Mac, and for an engine on another machine. pip runs here,
-with this site's index and proxies, and downloads for the engine's processor. The build needs no network.
+with this site's index and proxies, and downloads for the processor and the Python of the engine's image.
+The build needs no network.
 """
 
 import io
 import json
+import re
 import subprocess
 import tarfile
 from pathlib import Path
@@ -19,12 +21,13 @@ from messaging.engine.docker_engine import DockerEngineError, first_error, has_i
 from messaging.texts.phrases import phrase, stack_key
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterable, Mapping
 
     import docker
 
 _MACHINES = {"amd64": "x86_64", "arm64": "aarch64"}
 """pip's names of processors, by Docker's."""
+_VERSION = re.compile(r"PYTHON_VERSION=(\d+\.\d+)")
 _STEP_SECONDS = 600
 _TAIL_LINES = 5
 
@@ -34,10 +37,12 @@ def build(client: docker.APIClient, python: str) -> None:
     layers = own_image.on_public(python)
     if not has_image(client, layers.packages):
         pull_if_missing(client, python)
-        architecture = client.inspect_image(python)["Architecture"]  # type: ignore[no-untyped-call]
+        parent = client.inspect_image(python)  # type: ignore[no-untyped-call]
+        machine = _MACHINES.get(parent["Architecture"], parent["Architecture"])
+        version = _python_version(parent["Config"].get("Env") or ())
         with TemporaryDirectory() as name:
             packages = Path(name)
-            _download(packages, _MACHINES.get(architecture, architecture), layers.sources)
+            _download(packages, machine, version, layers.sources)
             files = {
                 f"site-packages/{path.relative_to(packages).as_posix()}": path
                 for path in sorted(packages.rglob("*"))
@@ -48,8 +53,17 @@ def build(client: docker.APIClient, python: str) -> None:
     _build_layer(client, layers.sources, layers.packages, own_image.SOURCES_FOLDER, files)
 
 
-def _download(target: Path, machine: str, image: str) -> None:
-    command = downloads.pip_command(own_image.PACKAGES_FOLDER / "requirements.lock", target, machine)
+def _python_version(environment: Iterable[str]) -> str:
+    """Returns the Python of an image with these variables: the public image names it, Debian's does not.
+
+    The tag would not do: a mirror may have another one, or only a digest.
+    """
+    versions = (match[1] for variable in environment if (match := _VERSION.match(variable)))
+    return next(versions, own_image.PYTHON)
+
+
+def _download(target: Path, machine: str, version: str, image: str) -> None:
+    command = downloads.pip_command(own_image.PACKAGES_FOLDER / "requirements.lock", target, machine, version)
     done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
     if done.returncode:
         reason = " ".join(done.stderr.strip().splitlines()[-_TAIL_LINES:])
@@ -58,8 +72,8 @@ def _download(target: Path, machine: str, image: str) -> None:
             advice = f"Install pip: `{command[0]} -m ensurepip`, or `uv pip install pip`"
         raise DockerEngineError(
             phrase(
-                f"the image {image} was not built, because pip cannot download its packages for {machine}: "
-                f"{reason}. {advice}. Or name an image that was built elsewhere in ",
+                f"the image {image} was not built, because pip cannot download its packages for Python "
+                f"{version} on {machine}: {reason}. {advice}. Or name an image that was built elsewhere in ",
                 stack_key("images.services"),
             )
         )
@@ -94,7 +108,7 @@ def _build_layer(
                 f"the Docker engine cannot build the image {image} on {parent}: "
                 f"{reason.strip() or 'it gives no reason'}. Check the free disk space on its host, and that ",
                 stack_key("images.python"),
-                f", if set, is a Debian image with Python {own_image.PYTHON}",
+                f", if set, is a mirror of the public Python, or Debian with Python {own_image.PYTHON}",
             )
         )
     client.prune_images(filters={"label": f"{daemon.WORKSHOP_LABEL}={image}"})  # type: ignore[no-untyped-call]

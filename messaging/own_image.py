@@ -14,7 +14,7 @@ import messaging
 from messaging import imports
 
 PYTHON = "3.13"
-"""The Python version of the image: that of the images' Debian release, and of the public image."""
+"""The Python of the built images, which is Debian's, and the oldest on which the programs run."""
 VERSION = "0.12.0"
 """The package's version, for the image's tag. A test compares it with pyproject.toml."""
 PACKAGES_FOLDER, SOURCES_FOLDER = (messaging.DATA / "images" / name for name in ("python", "console"))
@@ -57,7 +57,7 @@ def on_public(python: str) -> Layers:
     files = {"Dockerfile": SOURCES_FOLDER / "Dockerfile"}
     files |= {name.as_posix(): path for name, path in sources().items()}
     return Layers(
-        packages=f"iot-platform/python:{PYTHON}-{packages[:12]}",
+        packages=f"iot-platform/python:public-{packages[:12]}",
         sources=f"iot-platform/services:{VERSION}-{_digest(packages, files.items())[:12]}",
     )
 

@@ -39,7 +39,7 @@ class ImagesArgs(TypedDict, total=False):
     grafana: str | None
     """The image to run instead of the default one."""
     python: str | None
-    """The public Python 3.13 on which `console` and `services` are built."""
+    """The public Python on which `console` and `services` are built."""
 
 
 class ListenersArgs(TypedDict, total=False):

@@ -117,7 +117,7 @@ KEYS = (  # a table is easier to read than five lines for each key
         "`local`: built here; `registry`: pulled", follows="the site's"),
     *(Key(f"images.{role}", IMAGE, "the image to run instead of the default one", follows="the source's")
       for role in ROLES),
-    Key(f"images.{PYTHON}", IMAGE, "the public Python 3.13 on which `console` and `services` are built",
+    Key(f"images.{PYTHON}", IMAGE, "the public Python on which `console` and `services` are built",
         follows="the pinned one"),
     Key("listeners.advertisedHost", HOST, "the address at which clients outside the Docker network reach it",
         follows="`localhost`"),

@@ -1,6 +1,7 @@
 """A registry in memory with the answers of Confluent's. test_registry_contract.py checks them.
 
-It treats every valid schema as compatible.
+It treats every valid schema as compatible. Unlike the pinned release, it erases a deleted version that is
+registered again, as 8.1.2 does: an existing cluster may run that.
 """
 
 import base64

@@ -8,15 +8,20 @@ import pytest
 import yaml
 
 from images import downloads
+from messaging import own_image
+from messaging.config.sources import PINS_FILE
 from messaging.conventions.ports import REFUSED_BY_BROWSERS
 from tests.support.harness import PUBLISHED, ROOT
 
 WORKFLOWS = sorted((ROOT / ".github" / "workflows").glob("*.yml"))
+PUBLIC_PYTHON = re.findall(r"python:(\d+\.\d+)", (ROOT / PINS_FILE).read_text())[0]
 
 
+@pytest.mark.parametrize("python", [own_image.PYTHON, PUBLIC_PYTHON])
 @pytest.mark.parametrize("machine", ["x86_64", "aarch64"])
-def test_each_locked_package_of_the_own_image_has_a_wheel_for_both_processors(tmp_path, machine):
-    command = downloads.pip_command(ROOT / "images" / "python" / "requirements.lock", tmp_path, machine)
+def test_each_locked_package_of_the_own_image_has_a_wheel_for_both_processors(tmp_path, machine, python):
+    lock = own_image.PACKAGES_FOLDER / "requirements.lock"
+    command = downloads.pip_command(lock, tmp_path, machine, python)
 
     done = subprocess.run([*command, "--dry-run"], capture_output=True, text=True, check=False)
 

@@ -1,4 +1,4 @@
-"""Protobuf schemas with what Confluent's registry 8.1.2 has answered for them.
+"""Protobuf schemas with what Confluent's registry 8.4.2 has answered for them.
 
 To record the answers again: `python -m tests.schema_cases.confluent_answers URL`, with a registry for tests.
 """

@@ -27,9 +27,10 @@ DRAFT = "http://json-schema.org/draft-07/schema#"
 class Api:
     """Plain requests, with a subject and a shared type that no other test has."""
 
-    def __init__(self, url, *, is_confluent):
+    def __init__(self, url, *, is_confluent, erases=False):
         self.url = url
         self.is_confluent = is_confluent
+        self.erases = erases
         self.name = f"c{uuid.uuid4().hex[:8]}"
         self.subject = f"/subjects/{self.name}"
         self.type = f"/subjects/{self.name}.Unit"
@@ -72,7 +73,7 @@ def real_api(platform):
 @pytest.fixture
 def fake_api():
     with confluent_registry.running() as fake:
-        yield Api(fake.url, is_confluent=True)
+        yield Api(fake.url, is_confluent=True, erases=True)
 
 
 @pytest.fixture(params=["real", "fake"])
@@ -142,7 +143,7 @@ def test_a_level_can_be_set_before_the_first_version(api):
 # --- where they differ ---
 
 
-def test_only_confluent_deletes_and_then_erases_a_type_that_a_deleted_schema_needs(api):
+def test_only_confluent_deletes_a_type_that_a_deleted_schema_needs_and_older_releases_erase_it(api):
     unit = api.register(api.type, api.unit)
     reading = api.register(api.subject, api.reading)
     api("DELETE", api.subject)
@@ -156,7 +157,7 @@ def test_only_confluent_deletes_and_then_erases_a_type_that_a_deleted_schema_nee
 
     assert api.register(api.type, api.unit) == unit
     assert api("GET", f"{api.type}/versions").body == api.either(confluent=[2], apicurio=[1])
-    assert api("GET", f"{api.type}/versions/1?deleted=true").code == api.either(confluent=40402, apicurio=0)
+    assert api("GET", f"{api.type}/versions/1?deleted=true").code == (40402 if api.erases else 0)
     assert api("GET", f"/schemas/ids/{reading}").body["references"] == api.reading["references"]
 
 

@@ -98,7 +98,7 @@ def test_own_image_is_built_on_public_python_only_if_a_container_needs_it(load: 
     mirrored = load(environment="prod", ui={"product": "console"}, images={"python": "mirror/python:3.13"})
     named = load(environment="prod", images={"services": "example/services:1"}).images
 
-    assert pinned.python.startswith("python:3.13.")
+    assert pinned.python.startswith("python:3.")
     assert mirrored.images.ui == mirrored.images.services != pinned.services
     assert (named.services, named.python, load().images.python) == ("example/services:1", "", "")
 
