@@ -76,7 +76,7 @@ class Rig(ExitStack):
             self.create_topic(f"{name}.dlq")
             self.register(name)
 
-    def start_broker(self, memory_mib=1024):
+    def start_broker(self, memory_mib=1024, **options):
         self.broker = harness.client().containers.create(
             site_images.mosquitto_image(),
             list(mosquitto.command(self.name)),
@@ -84,6 +84,7 @@ class Rig(ExitStack):
             ports={"1883/tcp": ("127.0.0.1", self.port)},
             mem_limit=f"{memory_mib}m",
             memswap_limit=f"{memory_mib}m",
+            **options,
         )
         self.callback(self.broker.remove, force=True, v=True)
         archive = io.BytesIO()

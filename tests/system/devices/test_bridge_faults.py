@@ -276,6 +276,19 @@ def test_a_failed_save_of_mosquitto_is_reported(rig):
     wait_for(lambda: rig.losses() == ["not_saved"], "the report")
 
 
+def test_mosquitto_keeps_its_queue_on_a_full_disk(bare):
+    bare.start_broker(tmpfs={"/mosquitto/data": "size=1m,uid=1000"})
+    bare.start(a="a/{id}")
+    bare.stop()
+
+    devices.publish(bare.port, [("a/x", json.dumps({"n": n}) + " " * 100_000) for n in range(30)])
+    wait_for(lambda: b"No space left on device" in bare.broker.logs(), "a failed save")
+
+    bare.start(a="a/{id}")
+    assert bare.numbers("a", until=29) == list(range(30))
+    wait_for(lambda: bare.losses() == ["not_saved"], "the report")
+
+
 @pytest.mark.parametrize(("count", "size"), [(3000, 100_000), (400_000, 400)])
 def test_a_forgotten_subscriber_loses_its_session_before_mosquitto_is_full(bare, count, size):
     bare.start_broker(memory_mib=128)
