@@ -57,10 +57,16 @@ _OF_OWN_BROKERS = re.compile(
     r"messaging_(certificate|disk_guard)"
 )
 """Matches metrics that exist only if the stack runs its own brokers."""
+_FOR_SLACK = 'reReplaceAll "&" "&amp;" | reReplaceAll "<" "&lt;" | reReplaceAll ">" "&gt;"'
+"""Slack takes text in angle brackets for a link or a mention."""
 _SLACK_TEXT = (
-    "{{ range .Alerts }}{{ .Annotations.summary }}. {{ .Annotations.action }}\n{{ end }}"
+    '{{ range .Alerts }}{{ .Annotations.summary | reReplaceAll "`" "\'" | ' + _FOR_SLACK + " }}. "
+    "{{ .Annotations.action | " + _FOR_SLACK + " }}\n{{ end }}"
     "{{ with .CommonAnnotations.runbook_url }}<{{ . }}|Runbook>{{ end }}"
 )
+"""A summary can have a group's name, whose backticks would look like a command of ours."""
+_SLACK_TITLE = "[{{ .Status | toUpper }}] {{ .CommonLabels.alertname }} ({{ .CommonLabels.platform }})"
+"""Alertmanager's own title has all labels, without escapes."""
 _PAGERDUTY_LINK = {"href": "{{ or .CommonAnnotations.runbook_url .ExternalURL }}", "text": "Runbook"}
 """A link needs an address, also for an alert that somebody has added without a runbook."""
 
@@ -216,7 +222,7 @@ def _receiver_config(receiver: Receiver) -> dict[str, Any]:
         return config
     by_kind: dict[str, dict[str, Any]] = {
         WEBHOOK: {"url_file": file},
-        SLACK: {"api_url_file": file, "text": _SLACK_TEXT},
+        SLACK: {"api_url_file": file, "title": _SLACK_TITLE, "fallback": _SLACK_TITLE, "text": _SLACK_TEXT},
         PAGERDUTY: {"routing_key_file": file, "links": [dict(_PAGERDUTY_LINK)]},
     }
     return by_kind[receiver.kind]

@@ -35,6 +35,7 @@ from messaging.kafka.protocol import (
     error_name,
     first_answer,
 )
+from messaging.texts.text import shell_word
 from messaging.waiting import until
 
 _PAUSE_SECONDS = 0.1
@@ -209,7 +210,7 @@ def _ask(
                 if coordinator.error_code == _GROUP_FORBIDDEN:
                     problems.add(
                         f"This login has no right on the group {coordinator.key}: an operator sees the "
-                        f"rights with `messaging acl list --group {coordinator.key}`"
+                        f"rights with `messaging acl list --group {shell_word(coordinator.key, 'GROUP')}`"
                     )
                 elif coordinator.error_code:
                     problems.add(f"Not all groups have a coordinator: {error_name(coordinator.error_code)}")

@@ -12,7 +12,7 @@ from messaging.admin.model import Described, Offsets, PartitionId, TopicMetadata
 from messaging.admin.positions import Position
 from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.errors import CommandError, unknown
-from messaging.texts.text import counted, short_list
+from messaging.texts.text import counted, shell_word, short_list
 from messaging.waiting import until
 
 log = logging.getLogger(__name__)
@@ -149,5 +149,5 @@ def _not_listed(cluster: KafkaReader, kind: str, name: str, listed: Iterable[str
         return error
     return CommandError(
         f"{error}\nKafka also hides a {kind} from a login without a right on it: "
-        f"an operator sees the rights with `messaging acl list --{kind} {name}`"
+        f"an operator sees the rights with `messaging acl list --{kind} {shell_word(name, kind.upper())}`"
     )

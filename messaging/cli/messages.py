@@ -16,7 +16,7 @@ from messaging.admin.positions import GRAMMAR
 from messaging.admin.record import json_line
 from messaging.cli import amounts, context
 from messaging.cli.consent import Consent, DryRun, Yes
-from messaging.cli.output import Follow, Form, PartitionNumbers, TopicName, note, options
+from messaging.cli.output import Follow, Form, PartitionNumbers, TopicName, note, options, say_json
 from messaging.errors import CommandError
 from messaging.messages.consume import read
 from messaging.messages.near_misses import NearMisses
@@ -111,7 +111,10 @@ def print_messages(
     for message in messages:
         if options.output is Form.TABLE and not raw:
             _explain_bytes(message, codec, explained)
-        typer.echo(_line_of(message))
+        if options.output is Form.JSON:
+            say_json(json_line(message))
+        else:
+            typer.echo(_line_of(message))
 
 
 @contextmanager
@@ -134,8 +137,6 @@ def _explain_bytes(message: Mapping[str, Any], codec: TopicCodec | None, explain
 
 
 def _line_of(message: Mapping[str, Any]) -> str:
-    if options.output is Form.JSON:
-        return json_line(message)
     position = f"{message['partition']}:{message['offset']}"
     if options.output is Form.NAME:
         return position

@@ -20,7 +20,7 @@ import typer
 from messaging.admin import formats, positions
 from messaging.cli import amounts, context
 from messaging.errors import MessagingError
-from messaging.texts.text import visible
+from messaging.texts.text import visible, visible_in_json
 
 
 class Form(StrEnum):
@@ -75,9 +75,14 @@ def show_json(content: object) -> None:
     """Print a document as JSON."""
     if options.held is None or options.is_watching:
         indent = None if options.is_watching else 2
-        typer.echo(json.dumps(content, indent=indent, ensure_ascii=False, default=str))
+        say_json(json.dumps(content, indent=indent, ensure_ascii=False, default=str))
     else:
         options.held.append(content)
+
+
+def say_json(text: str) -> None:
+    """Print JSON text with escapes that keep its value, so that no name or message controls the terminal."""
+    typer.echo(visible_in_json(text))
 
 
 @contextmanager

@@ -114,7 +114,7 @@ def get(
     if schema is None:
         raise CommandError(f"no schema has the id {number}")
     if options.output is not Form.JSON:
-        output.say(pretty(schema))
+        output.say_json(pretty(schema))  # Protobuf's strings have the same escapes
         return
     try:
         document = json.loads(pretty(schema))

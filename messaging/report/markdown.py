@@ -17,7 +17,7 @@ from messaging.report import by_hand, rights
 from messaging.report.changes import Change, ChangeReview, Impact, differences
 from messaging.report.drift import DriftOutcome, HealthFinding, outcome
 from messaging.report.preview import CREATE, DELETE, Diagnostic, Preview, Step, Violation, top
-from messaging.texts.text import counted, short_list
+from messaging.texts.text import counted, short_list, visible
 
 _MOST, _MOST_OF_CHANGES, _MOST_ROWS = 4_500, 16_000, 60
 """Limits of characters for each part, and of rows in a table."""
@@ -93,7 +93,7 @@ def _advice(text: str) -> str:
 
 def _errors(errors: Sequence[Diagnostic]) -> list[str]:
     shown = [f"{_name(error.urn)}: {error.text}" if error.urn else error.text for error in errors]
-    blocks = [f"```text\n{_cut(error, 1_200).replace('```', '~~~')}\n```\n" for error in dict.fromkeys(shown)]
+    blocks = [block(error, 1_200) for error in dict.fromkeys(shown)]
     return ["### What failed", "", *_first(blocks)] if blocks else []
 
 
@@ -246,6 +246,11 @@ def _first(lines: Sequence[str], most: int = _MOST, rest: str = "- and {} more")
     return [*shown, *([rest.format(left)] if left else []), ""] if lines else []
 
 
+def block(text: str, longest: int) -> str:
+    """A code block that its text cannot end."""
+    return f"```text\n{_cut(text, longest).replace('```', '~~~')}\n```\n"
+
+
 def _text(text: str) -> str:
     """Text within one line, without markup and mentions of people or issues."""
     shown = re.sub(r"([\\`*\[\]<|~&]|(?<!\w)_|_(?!\w))", r"\\\1", _cut(" ".join(text.split()), 600))
@@ -259,4 +264,6 @@ def _code(text: str, longest: int = 120) -> str:
 
 
 def _cut(text: str, longest: int) -> str:
+    """All text of users passes here, and gets escapes for its control characters."""
+    text = visible(text, keep="\n\t")
     return text if len(text) <= longest else f"{text[:longest]}…"

@@ -2,6 +2,7 @@
 
 import codecs
 import re
+import shlex
 import traceback
 from collections.abc import Iterator, Sequence
 from pathlib import Path
@@ -16,8 +17,10 @@ MAX_GENERATED_BYTES = 256 * MIB
 """The size limit of files that Pulumi writes: states and the events of a preview."""
 SHOWN = 5
 LONGEST_SHOWN = 60
-_CONTROLS = re.compile(r"[\x00-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069]")
-"""Control characters, line separators and bidirectional overrides."""
+_CONTROLS = re.compile(r"[\x00-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069\ud800-\udfff]")
+"""Control characters, line separators, bidirectional controls, and surrogates, which UTF-8 lacks."""
+_LOST_IN_A_MESSAGE = re.compile(r"^-|[`\\]|  ")
+"""What a command takes for an option, what ends it in a message, and what some readers or shells change."""
 
 
 class LimitError(MessagingError, ValueError):
@@ -78,6 +81,11 @@ def visible(text: str, *, keep: str = "") -> str:
 def visible_in_json(text: str) -> str:
     """The same with JSON's escapes, which keep a document's value. Line breaks and tabs stay."""
     return _CONTROLS.sub(lambda match: match[0] if match[0] in "\r\n\t" else f"\\u{ord(match[0]):04x}", text)
+
+
+def shell_word(name: str, placeholder: str) -> str:
+    """A user's name for a command that a message advises: one quoted word, or else the placeholder."""
+    return shlex.quote(name) if name.isprintable() and not _LOST_IN_A_MESSAGE.search(name) else placeholder
 
 
 def shown(value: object) -> str:

@@ -10,6 +10,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory, TemporaryFile
 
 from messaging.errors import CommandError, MessagingError
+from messaging.report import markdown
 from messaging.report.redact import Redactor
 
 _CREDENTIAL = re.compile(
@@ -92,4 +93,4 @@ def reported(stack: str, check: Callable[[Job], Report], failure: str) -> Report
         except (MessagingError, OSError, ValueError) as error:
             job.say(f"error: {error}\n")
     reason = Redactor(os.environ).text("".join(job.log))[-_REASON_CHARACTERS:]
-    return Report(f"{failure}\n\n~~~text\n{reason}~~~\n", 1)
+    return Report(f"{failure}\n\n{markdown.block(reason.rstrip(), 6 * _REASON_CHARACTERS)}", 1)

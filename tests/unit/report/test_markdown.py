@@ -8,6 +8,7 @@ from markdown_it import MarkdownIt
 from messaging.conventions import tokens
 from messaging.report import changes, markdown
 from messaging.report.changes import Caution, ChangeReview
+from messaging.report.drift import HealthFinding
 from messaging.report.preview import Diagnostic, Preview, Step, Violation
 
 URN = f"urn:pulumi:prod::messaging::messaging:index:EventStream${tokens.TOPIC}::metrics-topic"
@@ -193,3 +194,19 @@ def test_drift_report_shows_differences_and_what_an_update_would_do():
     assert "| Topic `metrics-topic2` | it is gone |" in text
     assert "| new | Topic `metrics-topic2` |" in text
     assert "## Drift of `prod`: ✅ no drift" in markdown.drift_report("prod", Preview(), [])
+
+
+def test_control_characters_of_all_texts_become_escapes():
+    text = "a\x1b[2J\x9b\u202eb"
+    error = Diagnostic(severity="error", text=text, urn=URN)
+    fault = HealthFinding(kind="gone", subject=text, status="degraded", cause=text, cure=text)
+    warning = Diagnostic(severity="warning", text=text, urn=URN)
+
+    reports = (
+        comment(step(old={text: "x"}, new={text: text}), refusals=[error], messages=[warning]),
+        markdown.drift_report("prod", Preview(steps=()), (), [fault]),
+    )
+
+    for report in reports:
+        assert "u202eb" in report
+        assert {"\x1b", "\x9b", "\u202e"}.isdisjoint(report)

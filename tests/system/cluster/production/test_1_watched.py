@@ -6,8 +6,11 @@ import tarfile
 from typing import TYPE_CHECKING, Any
 
 import requests
+import yaml
 from confluent_kafka import Producer
 
+from components.plan import monitoring_files
+from messaging.config.monitoring_settings import Receiver
 from tests.support import dashboards, site_images
 from tests.support.cluster import entry
 from tests.support.harness import ROOT, wait_for
@@ -116,6 +119,25 @@ def test_the_alert_rules_pass_their_promtool_tests(shared_production: Workspace)
     files = {name: (MONITORING / name).read_text() for name in ("alerts.yaml", "alerts.test.yaml")}
 
     assert promtool_passes(shared_production, "alerts.test.yaml", **files)
+
+
+def test_a_groups_name_is_no_mention_link_or_command_in_slack(shared_production: Workspace) -> None:
+    receiver = Receiver(name="chat", kind="slack", alerts="all", email={}, secret="")
+    (slack,) = yaml.safe_load(monitoring_files.alertmanager([receiver]))["receivers"][-1]["slack_configs"]
+    name = "<!channel> & `id`"
+    alert = {"annotations": {"summary": name, "action": "`messaging health`"}}
+    data = json.dumps({"alerts": [alert], "commonLabels": {"consumergroup": name}})
+    render = (
+        'printf %s "$1" | '
+        'amtool template render --template.glob=none --template.data=/dev/stdin --template.text="$2"'
+    )
+
+    text = shared_production.execute(
+        "alertmanager", "sh", "-c", render, "-", data, slack["title"] + slack["fallback"] + slack["text"]
+    )
+
+    assert "&lt;!channel&gt; &amp; 'id'. `messaging health`" in text
+    assert "<" not in text
 
 
 def test_the_heap_is_shown_under_the_names_of_every_metrics_agent(shared_production: Workspace) -> None:
