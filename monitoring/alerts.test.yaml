@@ -227,6 +227,61 @@ tests:
       - expr: count by (alertname, consumergroup) (ALERTS{alertname=~"ConsumerBehind|ConsumerStalled", alertstate="firing"})
         eval_time: 56m
         exp_samples: [{labels: '{alertname="ConsumerBehind", consumergroup="crawls"}', value: 1}, {labels: '{alertname="ConsumerBehind", consumergroup="stops"}', value: 1}, {labels: '{alertname="ConsumerStalled", consumergroup="stops"}', value: 1}]
+  - name: a group's name has shell code and control characters
+    interval: 1m
+    input_series:
+      - {series: 'kafka_consumergroup_lag{consumergroup="a;touch b\x1b\u202e\nc", topic="t"}', values: "9x30"}
+      - {series: 'kafka_consumergroup_current_offset{consumergroup="a;touch b\x1b\u202e\nc", topic="t"}', values: "1x30"}
+      - {series: 'kafka_consumergroup_lag{consumergroup="shop.billing-2", topic="t"}', values: "9x30"}
+      - {series: 'kafka_consumergroup_current_offset{consumergroup="shop.billing-2", topic="t"}', values: "1x30"}
+    alert_rule_test:
+      - alertname: ConsumerStalled
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {severity: warning, topic: t, consumergroup: 'a;touch b\x1b\u202e\nc'}
+            exp_annotations:
+              summary: 'Consumer group a;touch b\x1b\u202e\nc has a lag of 9 messages in t and reads none'
+              action: "`messaging group describe GROUP` shows whether its members run, and at which offset they stop"
+              runbook: docs/runbooks.md#a-consumer-does-not-keep-up
+          - exp_labels: {severity: warning, topic: t, consumergroup: shop.billing-2}
+            exp_annotations:
+              summary: Consumer group shop.billing-2 has a lag of 9 messages in t and reads none
+              action: "`messaging group describe shop.billing-2` shows whether its members run, and at which offset they stop"
+              runbook: docs/runbooks.md#a-consumer-does-not-keep-up
+  - name: retention deletes a segment at minute 10, and another topic is trimmed to its end
+    interval: 15s
+    input_series:
+      - {series: 'kafka_topic_partition_oldest_offset{topic="t", partition="0"}', values: "0x39 5000000x280"}
+      - {series: 'kafka_topic_partition_current_offset{topic="t", partition="0"}', values: "9000000x320"}
+      - {series: 'kafka_consumergroup_current_offset{consumergroup="stands", topic="t", partition="0"}', values: "7x320"}
+      - {series: 'kafka_consumergroup_current_offset{consumergroup="deleted", topic="t", partition="0"}', values: "7x50 stale"}
+      - {series: 'kafka_consumergroup_current_offset{consumergroup="jumps \"", topic="t", partition="0"}', values: "1000000+1x39 5000010+1x280"}
+      - {series: 'kafka_consumergroup_current_offset{consumergroup="ahead", topic="t", partition="0"}', values: "5000000x320"}
+      - {series: 'kafka_consumergroup_current_offset{consumergroup="transaction", topic="t", partition="0"}', values: "4999999x320"}
+      - {series: 'kafka_consumergroup_current_offset{consumergroup="no-offset", topic="t", partition="0"}', values: "-1x320"}
+      - {series: 'kafka_consumergroup_current_offset{consumergroup="messaging-replay.t", topic="t", partition="0"}', values: "7x320"}
+      - {series: 'kafka_topic_partition_oldest_offset{topic="trimmed", partition="0"}', values: "0x39 4000x280"}
+      - {series: 'kafka_topic_partition_current_offset{topic="trimmed", partition="0"}', values: "100+100x320"}
+      - {series: 'kafka_consumergroup_current_offset{consumergroup="keeps-up", topic="trimmed", partition="0"}', values: "90+100x320"}
+    promql_expr_test:
+      - expr: count by (consumergroup) (ALERTS{alertname="ConsumerMissedMessages"})
+        eval_time: 75m
+        exp_samples: [{labels: '{consumergroup="stands"}', value: 1}]
+    alert_rule_test:
+      - {eval_time: 9m, alertname: ConsumerMissedMessages}
+      - alertname: ConsumerMissedMessages
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, topic: t, partition: "0", consumergroup: stands}
+            exp_annotations:
+              summary: Unread messages of consumer group stands have expired in t-0, within the offsets 7 to 4999999
+              action: "Lengthen the stream's retention, or more will expire. `messaging health` names all such offsets; a backup may still have the messages"
+              runbook: docs/runbooks.md#unread-messages-have-expired
+          - exp_labels: {severity: warning, topic: t, partition: "0", consumergroup: 'jumps \"'}
+            exp_annotations:
+              summary: 'Unread messages of consumer group jumps \" have expired in t-0, within the offsets 1000038 to 4999999'
+              action: "Lengthen the stream's retention, or more will expire. `messaging health` names all such offsets; a backup may still have the messages"
+              runbook: docs/runbooks.md#unread-messages-have-expired
   - name: an earlier release has brought back dead letters, and more arrive
     interval: 15s
     input_series:

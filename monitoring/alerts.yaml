@@ -1,5 +1,7 @@
 # Each alert has a summary, an action and a runbook; the program adds `runbook_url` and `--stack`. The `for` times are
 # long enough for a rolling restart. A stack's thresholds are the series that begin with `limit:`.
+# Applications choose the names of groups, which can hold anything. So labels and summaries get escapes for control
+# characters, and a command has GROUP in place of a name that a shell would not take as one plain word.
 groups:
   - name: kafka
     rules:
@@ -191,10 +193,12 @@ groups:
           sum by (consumergroup, topic) (kafka_consumergroup_lag{topic!~"_.+", consumergroup!~"messaging-(replay[.].+|restore|restore[.]ended)"} > 1)
           and sum by (consumergroup, topic) (delta(kafka_consumergroup_current_offset[10m])) == 0
         for: 5m
-        labels: {severity: warning}
+        labels: &of-group
+          severity: warning
+          consumergroup: '{{ printf "%q" $labels.consumergroup | reReplaceAll "^.|.$" "" }}'
         annotations:
-          summary: "Consumer group {{ $labels.consumergroup }} has a lag of {{ $value }} messages in {{ $labels.topic }} and reads none"
-          action: "`messaging group describe {{ $labels.consumergroup }}` shows whether its members run, and at which offset they stop"
+          summary: 'Consumer group {{ printf "%q" $labels.consumergroup | reReplaceAll "^.|.$" "" }} has a lag of {{ $value }} messages in {{ $labels.topic }} and reads none'
+          action: '`messaging group describe {{ reReplaceAll "(?s)^-.*|.*[^[:word:].:@/-].*" "GROUP" $labels.consumergroup }}` shows whether its members run, and at which offset they stop'
           runbook: docs/runbooks.md#a-consumer-does-not-keep-up
       - alert: ConsumerBehind
         # How long writers took for what is still to be read: a limit that fits busy and quiet streams.
@@ -208,21 +212,52 @@ groups:
           / (sum by (consumergroup, topic) (rate(kafka_consumergroup_current_offset[20m])) > 0))
           > scalar(limit:lag_seconds)
         for: 10m
-        labels: {severity: warning}
+        labels: *of-group
         annotations:
-          summary: "Consumer group {{ $labels.consumergroup }} has a lag of {{ $value | humanizeDuration }} in {{ $labels.topic }}"
-          action: "`messaging group describe {{ $labels.consumergroup }}` shows its members. If they run, start more, at most one per partition"
+          summary: 'Consumer group {{ printf "%q" $labels.consumergroup | reReplaceAll "^.|.$" "" }} has a lag of {{ $value | humanizeDuration }} in {{ $labels.topic }}'
+          action: '`messaging group describe {{ reReplaceAll "(?s)^-.*|.*[^[:word:].:@/-].*" "GROUP" $labels.consumergroup }}` shows its members. If they run, start more, at most one per partition'
           runbook: docs/runbooks.md#a-consumer-does-not-keep-up
+      - record: group:expired_offset:first
+        # A group stands before the start of a log, or did so a moment ago: a running consumer jumps ahead between two
+        # scrapes. Then its message must have been 5 minutes old, so that a trim does not blame a group that keeps up.
+        # One offset may be the end of a transaction. Kafka Streams purges what it has just committed. The usual
+        # exporter has -1 for no offset.
+        expr: >-
+          max by (consumergroup, topic, partition) (
+            (kafka_consumergroup_current_offset{topic!~"_.+|.+-repartition", consumergroup!~"messaging-(replay[.].+|restore|restore[.]ended|setting[.].+)"} >= 0)
+            < on (topic, partition) group_left () max by (topic, partition) (kafka_topic_partition_oldest_offset - 1)
+            or (kafka_consumergroup_current_offset{topic!~"_.+|.+-repartition", consumergroup!~"messaging-(replay[.].+|restore|restore[.]ended|setting[.].+)"} offset 30s >= 0)
+            < on (topic, partition) group_left () max by (topic, partition) (kafka_topic_partition_oldest_offset - 1)
+            < on (topic, partition) group_left () max by (topic, partition) (kafka_topic_partition_current_offset offset 5m - 1)
+          )
+      - record: group:expired_offset:last
+        expr: >-
+          0 * group:expired_offset:first
+          + on (topic, partition) group_left () max by (topic, partition) (kafka_topic_partition_oldest_offset - 1)
+      - alert: ConsumerMissedMessages
+        # It lasts an hour after the group has gone on, unless the group's offsets are deleted.
+        expr: >-
+          min_over_time(group:expired_offset:first[1h])
+          and on (consumergroup, topic, partition) last_over_time(kafka_consumergroup_current_offset[5m]) >= 0
+        labels: *of-group
+        annotations:
+          summary: >-
+            Unread messages of consumer group {{ printf "%q" $labels.consumergroup | reReplaceAll "^.|.$" "" }} have expired
+            in {{ $labels.topic }}-{{ $labels.partition }}, within the offsets {{ printf "%.0f" $value }} to
+            {{ range printf "max_over_time(group:expired_offset:last{consumergroup=%q,topic=%q,partition=%q}[1h])"
+            $labels.consumergroup $labels.topic $labels.partition | query }}{{ printf "%.0f" .Value }}{{ end }}
+          action: "Lengthen the stream's retention, or more will expire. `messaging health` names all such offsets; a backup may still have the messages"
+          runbook: docs/runbooks.md#unread-messages-have-expired
       - alert: LagUnknown
         expr: >-
           kafka_consumergroup_members
           and on (consumergroup) (kafka_consumergroup_lag_sum offset 15m)
           unless on (consumergroup) kafka_consumergroup_lag_sum
         for: 5m
-        labels: {severity: warning}
+        labels: *of-group
         annotations:
-          summary: "The lag of consumer group {{ $labels.consumergroup }} is unknown"
-          action: "`messaging group describe {{ $labels.consumergroup }}` asks the group's coordinator"
+          summary: 'The lag of consumer group {{ printf "%q" $labels.consumergroup | reReplaceAll "^.|.$" "" }} is unknown'
+          action: '`messaging group describe {{ reReplaceAll "(?s)^-.*|.*[^[:word:].:@/-].*" "GROUP" $labels.consumergroup }}` asks the group''s coordinator'
           runbook: docs/runbooks.md#monitoring-is-blind
       - alert: DeadLetters
         # A stream's queue, or the dead letter topic of a share group.

@@ -13,7 +13,7 @@ scrape_configs:
     # Of each partition only what alerts and dashboards need: there may be very many.
     metric_relabel_configs:
       - source_labels: [__name__]
-        regex: console_cluster_up|kafka_brokers|kafka_topic_(partitions|partition_current_offset)|kafka_consumergroup_(current_offset|lag|lag_sum|members)
+        regex: console_cluster_up|kafka_brokers|kafka_topic_(partitions|partition_(current|oldest)_offset)|kafka_consumergroup_(current_offset|lag|lag_sum|members)
         action: keep
   - job_name: load-balancer
     params: {scope: [frontend, backend, server]}

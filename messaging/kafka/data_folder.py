@@ -1,7 +1,7 @@
 """Describes a node's data folder from a listing of it, and finds the damaged files. Pure."""
 
 import re
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 
@@ -19,7 +19,6 @@ _SMALL_FILES = " ".join(
 _INDEX_BYTES = 2 * 1024 * 1024
 """How much of all indexes a listing reads. Those of a large broker are read only at their beginning."""
 _MOST_OF_ONE = 120
-_MOST_TRIALS = 128
 # The sizes come last, so that no index entry points behind the end of its log.
 LISTING = rf"""
 shopt -s nullglob
@@ -52,6 +51,7 @@ class DataFolder:
     """Other offset indexes, the newest first, each with the offsets at which a read would show damage."""
     stray_bytes: Mapping[str, int] = field(default_factory=dict)
     """The size of the messages in folders that Kafka has set aside, by partition."""
+    topic_bytes: Counter[str] = field(default_factory=Counter, compare=False)
     is_demoted: bool = False
     is_rebuilding: bool = False
 
@@ -76,11 +76,15 @@ def read(listing: bytes) -> DataFolder:
         if any(logs.values()) and folder != METADATA_FOLDER and f"{folder}/{TOPIC_ID_FILE}" not in sizes
     )
     damaged, trials = _indexes(contents, segments)
+    topic_bytes: Counter[str] = Counter()
+    for folder, logs in segments.items():
+        topic_bytes[folder.rpartition("-")[0]] += sum(logs.values())
     return DataFolder(
         unreadable=tuple(sorted((*_unreadable(contents), *unnamed))),
         damaged_indexes=tuple(damaged),
         index_trials=trials,
         stray_bytes=dict(sorted(strays.items())),
+        topic_bytes=topic_bytes,
         is_demoted=demotion.RECORD_FILE in sizes,
         is_rebuilding=REBUILD_FILE in sizes,
     )
@@ -116,4 +120,4 @@ def _indexes(
                 damaged.append(f"{stem}.timeindex")
             if not stored_files.is_sound_transaction_index(contents.get(f"{stem}.txnindex", b"")):
                 damaged.append(f"{stem}.txnindex")
-    return sorted(damaged), {path: offsets for *_, path, offsets in sorted(trials)[:_MOST_TRIALS]}
+    return sorted(damaged), {path: offsets for *_, path, offsets in sorted(trials)}

@@ -88,7 +88,7 @@ def judge_container(name: str, container: NodeContainer, repair: str) -> Finding
             "delete no file of Kafka's: see docs/runbooks.md#a-disk-is-full"
         )
         cause = f"{name} is out of disk space: {container.lacking_room}"
-        return finding(kind="out-of-disk", cause=cause, advice=advice)
+        return finding(kind="out-of-disk", cause=cause, advice=advice, cure="")  # no repair makes room
     if container.is_out_of_disk:
         advice = "Free space on the disk of its volume first, or enlarge that disk; delete no file of Kafka's"
         return finding(kind="out-of-disk", cause=f"{name} is out of disk space", advice=advice)

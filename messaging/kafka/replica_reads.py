@@ -1,12 +1,14 @@
 """Reads from the replica on one broker, whether that leads or follows."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import closing
 
 from messaging.kafka import segments
 from messaging.kafka.protocol import Address, NodeConnection, NodeError, error_name, import_library
 
 Key = tuple[str, int]
+Position = tuple[Key, int]
+"""A partition, and an offset in it."""
 
 _CORRUPT = (-1, 2)
 """Kafka's errors for a read that begins in the middle of a batch."""
@@ -64,17 +66,26 @@ def failing_indexes(broker: Address, suspects: Mapping[str, Sequence[int]]) -> l
     return failing
 
 
-def damaged_batches(broker: Address, positions: Iterable[tuple[Key, int]], most: int) -> dict[Key, range]:
-    """Returns the first damaged batch within `most` bytes from each of these offsets."""
-    damaged = {}
+def damaged_batches(
+    broker: Address, positions: Iterable[Position], most: int
+) -> Iterator[tuple[Position, range | None]]:
+    """Yields each position with the first damaged batch that begins within `most` bytes from it, or None.
+
+    A position for which the broker returns nothing is left out.
+    """
     with closing(NodeConnection(broker)) as connection:
         for partition, offset in positions:
             records, end = _fetch(connection, partition, offset, most)
-            batches = segments.scan([records or b""], 0, committed=end).damaged
-            if batches:
-                is_plausible = batches[0].stop > offset and batches[0].start < end
-                damaged[partition] = batches[0] if is_plausible else range(offset, offset + 1)
-    return damaged
+            scan = segments.scan([records or b""], 0, committed=end)
+            if scan.is_cut and not scan.damaged and offset < scan.end < end:  # only a first batch comes whole
+                records, end = _fetch(connection, partition, scan.end)
+                scan = segments.scan([records or b""], 0, committed=end)
+            if scan.damaged:
+                first = scan.damaged[0]
+                is_plausible = first.stop > offset and first.start < end
+                yield (partition, offset), first if is_plausible else range(offset, offset + 1)
+            elif records is not None:
+                yield (partition, offset), None
 
 
 def intact_batch(broker: Address, partition: Key, offset: int) -> bytes:

@@ -31,6 +31,7 @@ _NO_DRIFT = {
     "damaged-batch",
     "damaged-index",
     "group-beyond-end",
+    "group-expired",
 }
 """Kinds of findings that a platform can have while it is exactly as declared."""
 

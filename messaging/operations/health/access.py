@@ -1,6 +1,5 @@
 """Finds the ACLs, quotas and passwords that a stack has deployed, and that Kafka lacks."""
 
-import logging
 from collections.abc import Callable, Iterator, Mapping
 from itertools import groupby
 from typing import Any
@@ -15,13 +14,12 @@ from messaging.kafka.findings import Finding, Severity
 from messaging.kafka.protocol import Address, UnknownRequestError, first_answer
 from messaging.operations.acls import acl_of, readable_inputs, user_of
 from messaging.operations.health.answers import Answers, QuotaLimit
+from messaging.operations.health.questions import NotShownError
 from messaging.security.own_users import ANCHOR
 from messaging.stack.connection import ClusterConnection
 from messaging.stack.platforms import Resources
 from messaging.stack.state_file import outputs_in
 from messaging.texts.text import counted, short_list
-
-log = logging.getLogger(__name__)
 
 KINDS = ("missing-acl", "missing-quota", "missing-login")
 _UNTIL_A_SNAPSHOT = (
@@ -36,8 +34,7 @@ def missing_acls(connect: Callable[[], ClusterConnection], resources: Resources)
     try:
         actual = read_acls(connect().cluster) if declared else None
     except (HiddenAclsError, UnknownRequestError):
-        log.info("missing ACLs cannot be detected: Kafka does not show ACLs to this login")
-        return []
+        raise NotShownError("Kafka does not show them to this login") from None
     return [] if actual is None else sorted(declared - actual)
 
 
@@ -53,8 +50,7 @@ def missing_quotas(connect: Callable[[], ClusterConnection], resources: Resource
         return []
     actual = first_answer(connect().cluster.addresses(lookup.deadline()), cluster.quota_limits)
     if actual is None:
-        log.info("missing quotas cannot be detected: Kafka does not show quotas to this login")
-        return []
+        raise NotShownError("Kafka does not show them to this login")
     return sorted(declared - actual)
 
 
@@ -62,6 +58,14 @@ def missing_logins(broker: Address, resources: Resources) -> set[str]:
     """Asks one broker for the state's SCRAM users. Each broker can lose them by itself, at its start."""
     declared = {readable_inputs(item)["username"] for item in resources if item["type"] == tokens.CREDENTIAL}
     return declared and declared - cluster.users_with_password(broker)
+
+
+def count_encrypted(resources: Resources) -> int:
+    """Counts the ACLs and quotas that cannot be compared, because the state has them as secrets."""
+    kinds = (tokens.ACL, tokens.QUOTA)
+    return sum(
+        any(map(_is_secret, readable_inputs(item).values())) for item in resources if item["type"] in kinds
+    )
 
 
 def managed_prefixes(resources: Resources) -> tuple[str, ...]:

@@ -42,6 +42,15 @@ class OldSite(NamedTuple):
     point_at: int
 
 
+class ExpiredOffsets(NamedTuple):
+    """Offsets of a partition that were deleted before a group had finished them."""
+
+    group: str
+    topic: str
+    partition: int
+    offsets: range
+
+
 class QuotaLimit(NamedTuple):
     """One limit of a quota."""
 
@@ -83,6 +92,10 @@ class Answers:
     """By partition: the broker and the offsets of a damaged batch that a group has to read next."""
     beyond_end: Mapping[str, Sequence[PartitionLag]] = field(default_factory=dict)
     """By group: its committed offsets that lie beyond the end of their logs."""
+    expired: Sequence[ExpiredOffsets] = ()
+    """Where groups stand before the start of a log; sorted."""
+    expired_earlier: Sequence[ExpiredOffsets] = ()
+    """Where they did so in the last day, and have gone on since."""
     features: Sequence[Features] = ()
     released: Mapping[str, int] = field(default_factory=dict)
     """The feature levels of the brokers' release."""
@@ -120,8 +133,15 @@ class Answers:
     """Days left and holder of the certificate that expires first."""
     unknown: Mapping[str, str] = field(default_factory=dict)
     """Maps each unanswered question to the reason."""
+    skipped: Mapping[str, str] = field(default_factory=dict)
+    """Likewise the checks that another fault, the login or a limit rules out."""
     seconds: float = 0
     """How long the questions were given."""
+
+    @property
+    def all_brokers_answer(self) -> bool:
+        """Whether a question to all brokers can be answered in time."""
+        return all(self.facts[node.name].answers for node in self.nodes if node.broker)
 
     @property
     def demoted(self) -> set[str]:

@@ -1,4 +1,4 @@
-"""Asks the parts around Kafka: Schema Registry, consumer lag, load balancer, certificates and monitoring."""
+"""Asks the parts around Kafka: Schema Registry, restores, load balancer, certificates and monitoring."""
 
 import csv
 import time
@@ -7,32 +7,20 @@ from contextlib import AbstractContextManager, closing
 from datetime import timedelta
 from typing import Any
 
-from messaging.admin import groups
 from messaging.admin.alter import write_blocks
-from messaging.admin.lookup import deadline
-from messaging.admin.model import SHARE
 from messaging.admin.prometheus import Prometheus
 from messaging.admin.timed_reads import Deadline
 from messaging.backup import checkpoints
 from messaging.conventions import tokens
-from messaging.conventions.naming import (
-    GIVEN_CERTIFICATE,
-    GIVEN_EXPIRES,
-    REPLAY_PREFIX,
-    RESTORE_GROUP,
-    SETTING_GROUP_PREFIX,
-)
+from messaging.conventions.naming import GIVEN_CERTIFICATE, GIVEN_EXPIRES
 from messaging.registry.client import RegistryClient
 from messaging.security.credentials import Login
 from messaging.security.http import session
 from messaging.stack import Stack
 from messaging.stack.connection import ClusterConnection
 from messaging.stack.declared import Declared
-from messaging.texts.text import SHOWN
 
 ANSWER_SECONDS = 4
-_PROGRESS_GROUPS = (REPLAY_PREFIX, RESTORE_GROUP, SETTING_GROUP_PREFIX)
-"""Groups that only store the progress of replays and restores; they have no consumers."""
 _UNSCRAPED = "max_over_time(up[2m]) == 0 and count_over_time(up[2m]) > 6"
 
 
@@ -56,43 +44,6 @@ def levels(stack: Stack, declared: Declared, names: Iterable[str]) -> dict[str, 
     """Returns the compatibility level of these subjects."""
     with registry(stack, declared) as client:
         return {name: client.compatibility(name) for name in names} if client else {}
-
-
-def consumer_groups(connect: Callable[[], ClusterConnection]) -> Sequence[groups.GroupLag]:
-    """Returns the consumer groups with their offsets."""
-    return groups.list_groups(connect().cluster, deadline(), most=10_000).rows
-
-
-def lagging(rows: Iterable[groups.GroupLag]) -> list[groups.PartitionLag]:
-    """Returns the positions at which consumers have more to read, the largest lag first."""
-    read = (part for row in rows if not row.group.id.startswith(_PROGRESS_GROUPS) for part in row.partitions)
-    return sorted((part for part in read if part.lag), key=lambda part: -(part.lag or 0))
-
-
-def beyond_end(rows: Iterable[groups.GroupLag]) -> dict[str, list[groups.PartitionLag]]:
-    """Returns each consumer group's offsets beyond the ends of their logs, which were read after them."""
-    positions = {
-        row.group.id: [
-            part for part in row.partitions if part.offsets and (part.committed or 0) > part.offsets.high
-        ]
-        for row in rows
-        if not (row.internal or row.group.kind == SHARE or row.group.id.startswith(_PROGRESS_GROUPS))
-    }
-    return {group: beyond for group, beyond in positions.items() if beyond}
-
-
-def lag(rows: Iterable[groups.GroupLag]) -> dict[str, int]:
-    """Returns the consumer groups with the most lag."""
-    lags = {row.group.id: row.lag for row in rows if row.lag and not row.internal}
-    names = sorted(
-        (name for name in lags if not name.startswith(_PROGRESS_GROUPS)), key=lambda name: -lags[name]
-    )
-    return {name: lags[name] for name in names[:SHOWN]}
-
-
-def unread(rows: Iterable[groups.GroupLag]) -> dict[str, int]:
-    """Returns the unread messages of the groups that have finished messages beyond their offsets."""
-    return {row.group.id: row.unread for row in rows if row.has_notes and row.unread is not None}
 
 
 def partly_restored(connect: Callable[[], ClusterConnection]) -> list[str]:

@@ -77,6 +77,7 @@ class Diagnosis:
                 "did not answer in time" if answers.old_site.is_late else "is deleted, or cannot be read here"
             )
             yield f"old site: not checked, because its store {why}"
+        yield from self.not_checked()
         for node in self._nodes():
             state = node["container"] or ("answers" if node["answers"] else "does not answer")
             active = ", active controller" if self.quorum and node["broker"] == self.quorum.leader_id else ""
@@ -85,6 +86,10 @@ class Diagnosis:
         if self.view:
             behind = len(cluster.troubled(self.view)["underReplicated"])
             yield f"{counted(len(self.view.partitions), 'partition')}, {behind} under-replicated"
+
+    def not_checked(self) -> list[str]:
+        """Returns a line for each check that was ruled out. Other missing checks are findings."""
+        return [f"not checked: {what} ({reason})" for what, reason in self.answers.skipped.items()]
 
     def plain(self) -> dict[str, Any]:
         """Returns the diagnosis for JSON."""
@@ -98,6 +103,7 @@ class Diagnosis:
                 {"status": finding.status.name.lower(), "text": finding.text} for finding in gravest_first
             ],
             "findings": [finding.plain() for finding in self.findings],
+            "notChecked": [{"what": what, "reason": reason} for what, reason in answers.skipped.items()],
             "nodes": self._nodes(),
             "quorumLeader": self.quorum.leader_id if self.quorum else None,
             "partitions": {
@@ -232,6 +238,7 @@ def _findings(answers: Answers, view: View | None, quorum: Quorum | None) -> lis
         *access.judge(answers),
         # A broker that is cut off gives an old end of its logs.
         *(() if any(finding.status for finding in node_findings) else group_offsets.judge(answers)),
+        *group_offsets.judge_expired(answers),
         *services.judge_registry(answers, view),
         *services.judge_surroundings(answers, at_fault),
         *judge_services(answers, at_fault),

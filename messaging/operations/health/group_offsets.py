@@ -1,14 +1,16 @@
 """Judges the offsets that consumer groups have committed. Pure."""
 
-import shlex
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby
 
+from messaging.admin.groups import PartitionLag
+from messaging.kafka import segments
 from messaging.kafka.findings import Finding, Severity
-from messaging.operations.health.answers import Answers
-from messaging.texts.text import short_list, visible
+from messaging.operations.health.answers import Answers, ExpiredOffsets
+from messaging.texts.text import shell_word, short_list, visible
 
 MANUAL = "docs/reference/clients.md#a-group-beyond-the-end-of-a-log"
+EXPIRED_RUNBOOK = "docs/runbooks.md#unread-messages-have-expired"
 
 
 def judge(answers: Answers) -> Iterator[Finding]:
@@ -19,11 +21,7 @@ def judge(answers: Answers) -> Iterator[Finding]:
             for row in positions
             if row.offsets
         ]
-        partitions = " ".join(
-            f"-t {topic}:{','.join(str(row.partition) for row in rows)}"
-            for topic, rows in groupby(positions, lambda row: row.topic)
-        )
-        reset = answers.command(f"group reset-offsets {shlex.quote(group)} {partitions} --to start --execute")
+        reset = _reset_to_start(answers, group, positions)
         yield Finding(
             kind="group-beyond-end",
             subject=group,
@@ -33,3 +31,51 @@ def judge(answers: Answers) -> Iterator[Finding]:
             advice=f"Stop its consumers, and run `{reset}`: it then reads all again. "
             f"For the causes, and to repeat less, see {MANUAL}",
         )
+
+
+def judge_expired(answers: Answers) -> Iterator[Finding]:
+    """Yields a finding for each group whose unread messages were deleted; a hint if it has gone on since."""
+    for group, entries in _by_group(answers.expired):
+        cause = f"unread messages of the group {visible(group)} have expired: {_places(entries)}"
+        # The end of a transaction takes an offset behind which many clients never go.
+        is_certain = any(len(entry.offsets) > 1 for entry in entries)
+        yield Finding(
+            kind="group-expired",
+            subject=group,
+            status=Severity.DEGRADED if is_certain else Severity.HEALTHY,
+            cause=cause if is_certain else f"{cause}, unless that was the end of a transaction",
+            advice=f"To get them back, or to delete a retired group, see {EXPIRED_RUNBOOK}. To go on without "
+            f"them, stop its consumers, and run `{_reset_to_start(answers, group, entries)}`",
+        )
+    for group, entries in _by_group(answers.expired_earlier):
+        yield Finding(
+            kind="group-skipped",
+            subject=group,
+            status=Severity.HEALTHY,
+            cause=f"in the last day, the group {visible(group)} has skipped expired messages within "
+            f"{_places(entries)}",
+            advice=f"To get them back, see {EXPIRED_RUNBOOK}",
+        )
+
+
+def _by_group(entries: Iterable[ExpiredOffsets]) -> Iterator[tuple[str, list[ExpiredOffsets]]]:
+    return ((group, list(own)) for group, own in groupby(entries, lambda entry: entry.group))
+
+
+def _places(entries: Sequence[ExpiredOffsets]) -> str:
+    """Names all: once the group goes on, nothing else says which they were."""
+    texts = segments.offsets_text(entry.offsets for entry in entries)
+    places = (
+        f"{text} of {entry.topic}-{entry.partition}" for entry, text in zip(entries, texts, strict=True)
+    )
+    return f"offsets {', '.join(places)}"
+
+
+def _reset_to_start(answers: Answers, group: str, rows: Iterable[PartitionLag | ExpiredOffsets]) -> str:
+    partitions = " ".join(
+        f"-t {topic}:{','.join(str(row.partition) for row in own)}"
+        for topic, own in groupby(rows, lambda row: row.topic)
+    )
+    return answers.command(
+        f"group reset-offsets {shell_word(group, 'GROUP')} {partitions} --to start --execute"
+    )

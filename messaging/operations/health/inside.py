@@ -1,32 +1,26 @@
 """Asks the questions that look into the nodes of a stack's own cluster: their ports and their files."""
 
-import logging
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
+from itertools import islice
 from typing import Any
 
-from messaging.admin.groups import PartitionLag
 from messaging.conventions.naming import BROKER
 from messaging.engine.node_files import NodeFiles
 from messaging.kafka import cluster, data_folder, node_metrics, replica_reads, routes
-from messaging.kafka.cluster import View
 from messaging.kafka.data_folder import DataFolder
 from messaging.kafka.node_findings import newest
 from messaging.kafka.protocol import Address
 from messaging.kafka.roll import NodeFacts
 from messaging.operations.health import hosts, ports
-from messaging.operations.health.answers import Answers, SurveyedNode
+from messaging.operations.health.answers import SurveyedNode
 from messaging.operations.health.hosts import InspectedContainer
-from messaging.operations.health.questions import DiagnosisDeadline, NoAnswer
+from messaging.operations.health.questions import DiagnosisDeadline, Gaps, NoAnswer
 from messaging.stack import engines
 from messaging.stack.containers import KAFKA_ROLES
 
-log = logging.getLogger(__name__)
-
-_MOST_POSITIONS = 64
-"""Of how many lagging consumers a broker is asked for the next batches."""
 _HELPER_SECONDS = 2
-_AHEAD_BYTES = 32 * 1024
+_MOST_INDEX_TRIALS = 128
 
 
 class InsideSurvey:
@@ -49,11 +43,11 @@ class InsideSurvey:
         }
         wanted = list(routes.routes_between(brokers))
         self._routes = [
-            (name, self._ask(ports.try_from_broker, name, self._engines[name], own, self._seconds))
+            (name, own, self._ask(ports.try_from_broker, name, self._engines[name], own, self._seconds))
             for name in brokers
             if (own := [route for route in wanted if route.source == name])
         ] + [
-            (route.target, self._ask(ports.try_from_here, route, self._seconds))
+            (route.target, [route], self._ask(ports.try_from_here, route, self._seconds))
             for route in wanted
             if route.source == routes.THIS_MACHINE
         ]
@@ -85,40 +79,51 @@ class InsideSurvey:
         }
 
     def answers(
-        self, nodes: Sequence[SurveyedNode], facts: Mapping[str, NodeFacts], unknown: dict[str, str]
+        self, nodes: Sequence[SurveyedNode], facts: Mapping[str, NodeFacts], gaps: Gaps
     ) -> dict[str, Any]:
-        """Returns these members of the answers, and adds the open questions to `unknown`."""
+        """Returns these members of the answers, and adds the open questions to `gaps`."""
         serving = {name: fact.address for name, fact in facts.items() if fact.answers and fact.address}
         view, _ = newest(nodes, facts)
         best = next((serving[name] for name in serving if facts[name].view is view), None)
         short = {part.topic for part in view.partitions if part.is_under_min} if view else ()
         eligible = self._ask(cluster.complete_replicas, best, short) if best and short else None
-        folders = self._tried_folders(serving)
+        for name in (node.name for node in nodes if node.name not in self._folders):
+            if name not in self._engines:
+                why = "its Docker host has not listed it in time"
+                gaps.note(f"the files and ports of {name}", why, is_expected=name not in serving)
+            else:
+                gaps.note(f"the files of {name}", "its container does not run", is_expected=True)
+        folders = self._tried_folders(serving, gaps)
         is_open: dict[routes.Route, bool] = {}
-        for name, tried in self._routes:
-            if not isinstance(answer := tried.answer(), NoAnswer):
+        for name, wanted, tried in self._routes:
+            answer = tried.answer()
+            if not isinstance(answer, NoAnswer):
                 is_open |= answer
-            elif name in serving:
-                unknown[f"the ports of {name}"] = answer.reason
-        complete = eligible.answer_or(None) if eligible else {}
+                if len(answer) < len(wanted):
+                    answer = NoAnswer("its container could not try them all")
+            gaps.known(f"the ports of {name}", answer, None, is_expected=name not in serving)
+        complete = (
+            gaps.known("the eligible leaders", eligible.answer(), None, is_expected=True) if eligible else {}
+        )
         return {"routes": is_open, "folders": folders, "eligible": complete}
 
-    def _tried_folders(self, serving: Mapping[str, Address]) -> dict[str, DataFolder]:
+    def _tried_folders(self, serving: Mapping[str, Address], gaps: Gaps) -> dict[str, DataFolder]:
         """Returns the data folders, with the indexes through which a broker fails to read as damaged."""
         folders = {}
         trials = {}
         for name, question in self._folders.items():
-            if not isinstance(folder := question.answer(), NoAnswer):
+            is_well = name in serving or (name in self._running and self._running[name].role != BROKER)
+            if folder := gaps.known(f"the files of {name}", question.answer(), None, is_expected=not is_well):
                 folders[name] = folder
-                if folder.index_trials and name in serving:
-                    trials[name] = self._ask(
-                        replica_reads.failing_indexes, serving[name], folder.index_trials
-                    )
-            elif name in serving:
-                log.info("damaged files of %s may go unnoticed: %s", name, folder.reason)
+                newest_indexes = dict(islice(folder.index_trials.items(), _MOST_INDEX_TRIALS))
+                if newest_indexes and name in serving:
+                    trials[name] = self._ask(replica_reads.failing_indexes, serving[name], newest_indexes)
+                if older := len(folder.index_trials) - len(newest_indexes):
+                    why = "`messaging repair --replica TOPIC-PARTITION --dry-run` tries all of a partition"
+                    gaps.note(f"reads through {older} older index files of {name}", why, is_expected=True)
         for name, trial in trials.items():
-            damaged = (*folders[name].damaged_indexes, *trial.answer_or(()))
-            folders[name] = replace(folders[name], damaged_indexes=damaged)
+            failing = gaps.known(f"the index files of {name}", trial.answer(), ())
+            folders[name] = replace(folders[name], damaged_indexes=(*folders[name].damaged_indexes, *failing))
         return folders
 
 
@@ -126,25 +131,3 @@ def read_folder(name: str, address: str) -> DataFolder:
     """Lists a node's data folder."""
     with engines.client_of(address) as client:
         return data_folder.read(NodeFiles(client, name).run(data_folder.LISTING))
-
-
-def damaged_batches(
-    deadline: DiagnosisDeadline, answers: Answers, lagging: Iterable[PartitionLag]
-) -> dict[tuple[str, int], tuple[int, range]]:
-    """Checks the batches that lagging groups read next; returns the broker and offsets of damaged ones."""
-    view: View | None = newest(answers.nodes, answers.facts)[0]
-    leaders = {partition.key: partition.leader for partition in view.partitions} if view else {}
-    positions = dict.fromkeys(
-        ((row.topic, row.partition), row.done_to or row.committed or 0) for row in lagging
-    )
-    questions = {
-        node.id: deadline.ask(replica_reads.damaged_batches, address, own[:_MOST_POSITIONS], _AHEAD_BYTES)
-        for node in answers.nodes
-        if answers.facts[node.name].answers and (address := answers.facts[node.name].address)
-        if (own := [position for position in positions if leaders.get(position[0]) == node.id])
-    }
-    return {
-        partition: (broker, offsets)
-        for broker, question in questions.items()
-        for partition, offsets in question.answer_or({}).items()
-    }

@@ -1,5 +1,6 @@
 """Adds what only `doctor` checks to a diagnosis: the operator's machine and checkout."""
 
+import logging
 import re
 from collections.abc import Callable, Iterator
 
@@ -11,6 +12,8 @@ from messaging.operations.health.diagnosis import diagnose
 from messaging.stack import Stack, pulumi_cli
 from messaging.stack.connection import ClusterConnection
 
+log = logging.getLogger(__name__)
+
 _OTHER_INSTALL = re.compile(r"(kafka|schema-registry|zookeeper)([-_.]?\w+)*")
 _SILENT = {"host", "paused", "off-network", "hangs", "cut-off", "platform-stopped"}
 """With these findings, a preview would only wait, or repeat them."""
@@ -20,7 +23,10 @@ def examine(stack: Stack, connect: Callable[[], ClusterConnection]) -> list[Find
     """Returns the findings of the diagnosis, then those of other installs and of a preview."""
     is_own = not stack.uses_existing_cluster
     try:
-        findings = list(diagnose(stack, connect).findings)
+        diagnosis = diagnose(stack, connect)
+        findings = list(diagnosis.findings)
+        for line in diagnosis.not_checked():
+            log.info("%s", line)
     except MessagingError as error:
         findings = [_not_asked(stack, error, is_own=is_own)]
     kinds = {finding.kind for finding in findings}

@@ -4,7 +4,7 @@ import math
 import threading
 import time
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 import docker
@@ -13,6 +13,10 @@ import requests
 from messaging.errors import MessagingError
 
 _EXPECTED = (MessagingError, docker.errors.DockerException, requests.RequestException, OSError)
+
+
+class NotShownError(MessagingError):
+    """This login can never get the answer, however well the platform is."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,6 +38,7 @@ class DiagnosisDeadline:
 
     def __init__(self, seconds: float) -> None:
         self.seconds = seconds
+        self.late = NoAnswer(f"no answer within {math.ceil(seconds)} s")
         self._start = time.monotonic()
 
     def left(self, share: float = 1.0) -> float:
@@ -50,7 +55,7 @@ class Question[Answer]:
 
     def __init__(self, deadline: DiagnosisDeadline, call: Callable[[], Answer]) -> None:
         self._deadline = deadline
-        self._answer: Answer | NoAnswer = NoAnswer(f"no answer within {math.ceil(deadline.seconds)} s")
+        self._answer: Answer | NoAnswer = deadline.late
         # A daemon: unlike with a thread pool, the process ends without waiting for what hangs.
         self._thread = threading.Thread(target=self._run, args=[call], daemon=True)
         self._thread.start()
@@ -73,3 +78,26 @@ class Question[Answer]:
         """Returns the answer, or else the default."""
         answer = self.answer(share)
         return default if isinstance(answer, NoAnswer) else answer
+
+
+@dataclass(frozen=True, slots=True)
+class Gaps:
+    """The checks that a diagnosis lacks, each with its reason. No check is left out without an entry."""
+
+    unknown: dict[str, str] = field(default_factory=dict)
+    """Those that should have had an answer."""
+    skipped: dict[str, str] = field(default_factory=dict)
+    """Those that another fault, the login or a limit rules out."""
+
+    def note(self, what: str, reason: str, *, is_expected: bool = False) -> None:
+        """Records that something was not checked."""
+        (self.skipped if is_expected else self.unknown)[what] = reason
+
+    def known[Answer, Default](
+        self, what: str, answer: Answer | NoAnswer, default: Default, *, is_expected: bool = False
+    ) -> Answer | Default:
+        """Returns the answer; without one, records the gap and returns the default."""
+        if isinstance(answer, NoAnswer):
+            self.note(what, answer.reason, is_expected=is_expected or isinstance(answer.error, NotShownError))
+            return default
+        return answer

@@ -1,6 +1,5 @@
 """Asks everything that a stack declares, at once and with one deadline."""
 
-import logging
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
@@ -13,10 +12,20 @@ from messaging.kafka import cluster, dns_names, observe, protocol
 from messaging.kafka.node_findings import newest
 from messaging.kafka.protocol import Address, NotListeningError, SlowError
 from messaging.kafka.roll import MISSING, NodeContainer, NodeFacts
-from messaging.operations.health import access, checks, hosts, inside, old_site, release_levels, secrets_copy
+from messaging.operations.health import (
+    access,
+    checks,
+    consumers,
+    hosts,
+    inside,
+    old_site,
+    release_levels,
+    secrets_copy,
+)
 from messaging.operations.health.answers import Answers, ServiceAnswer, SurveyedNode
+from messaging.operations.health.client_view import ClientSurvey
 from messaging.operations.health.hosts import InspectedContainer
-from messaging.operations.health.questions import DiagnosisDeadline, NoAnswer, Question
+from messaging.operations.health.questions import DiagnosisDeadline, Gaps, NoAnswer, Question
 from messaging.operations.health.service_checks import check_of
 from messaging.operations.health.waivers import waivers_of
 from messaging.security.credentials import Login
@@ -28,9 +37,6 @@ from messaging.stack.recovery import Recovery
 from messaging.stack.state import StackState
 from messaging.stack.state_file import operator_url
 from messaging.waiting import until
-
-log = logging.getLogger(__name__)
-
 
 _HOSTS_SHARE = 0.35
 """The share of the time that the Docker hosts get. Then brokers are asked at their declared address."""
@@ -48,13 +54,13 @@ class Survey:
         self._connect = connect
         self._deadline = DiagnosisDeadline(seconds)
         self._ask = self._deadline.ask
-        self._unknown: dict[str, str] = {}
+        self._gaps = Gaps()
         self._is_late = False
 
     def answers(self) -> Answers:
         """Asks. Raises an error if the stack cannot be read, or if its cluster or all its hosts refuse."""
         stack = self._stack
-        reading = self._ask(_read_state, stack, self._connect)
+        reading = self._ask(_read_state, stack, self._connect, self._gaps)
         protocol.import_library()
         state = reading.answer()
         if isinstance(state, NoAnswer):
@@ -72,44 +78,26 @@ class Survey:
             has_outdated_secrets=state.there and secrets_copy.is_outdated(stack),
             seconds=self._deadline.seconds,
         )
-        lag = self._ask(checks.consumer_groups, self._connect)
-        returned = self._ask(old_site.ask, stack, lag.answer) if state.there else None
-        restores = self._ask(self._after_lag, checks.partly_restored, lag)
-        blocked = self._ask(self._after_lag, checks.blocked, lag)
-        resources = access.in_cluster(stack.all_resources, stack.resources) if state.there else ()
-        connect = stack.connect if answers.is_own else self._connect  # the options may name another cluster
-        acls = self._ask(self._after_lag, lambda _: access.missing_acls(connect, resources), lag)
-        quotas = self._ask(self._after_lag, lambda _: access.missing_quotas(connect, resources), lag)
+        groups = self._ask(consumers.listed, self._connect)
+        returned = self._ask(old_site.ask, stack, groups.answer) if state.there else None
+        as_client = ClientSurvey(self._deadline, stack, self._connect, state, groups)
         records = dns_names.records_in(state.outputs)
         lookups = {name: self._ask(dns_names.look_up, name, address) for name, address in records.items()}
         services = self._ask_services(state, is_own=answers.is_own)
-        answers = (self._own_cluster if answers.is_own else self._existing_cluster)(answers, state)
+        answers = (
+            self._own_cluster(answers, state, as_client)
+            if answers.is_own
+            else self._existing_cluster(answers)
+        )
         answers = replace(answers, **services())
-        # If a broker does not answer, the groups would arrive late: do not wait for them.
-        all_brokers_answer = all(answers.facts[node.name].answers for node in answers.nodes if node.broker)
-        share = 1.0 if all_brokers_answer else 0.0
-        groups = lag.answer(share)
-        if not isinstance(groups, NoAnswer) and answers.is_own:
-            damaged = inside.damaged_batches(self._deadline, answers, checks.lagging(groups))
-            answers = replace(answers, damaged_batches=damaged)
-        if all_brokers_answer and not isinstance(groups, NoAnswer):
-            answers = replace(
-                answers,
-                beyond_end=checks.beyond_end(groups),
-                missing_acls=self._known("the ACLs", acls, []),
-                missing_quotas=self._known("the quotas", quotas, []),
-            )
+        answers = replace(answers, **as_client.answers(answers, self._gaps))
         names = [self._known(f"where {name} leads", lookups[name], None) for name in lookups]
         return replace(
             answers,
             dns_names=[*filter(None, names)],
-            managed_prefixes=access.managed_prefixes(resources),
-            lag=groups if isinstance(groups, NoAnswer) else checks.lag(groups),
-            unread={} if isinstance(groups, NoAnswer) else checks.unread(groups),
-            partly_restored=restores.answer_or((), share),
-            blocked=blocked.answer_or((), share),
-            old_site=returned.answer(share) if returned else None,
-            unknown=self._unknown,
+            old_site=returned.answer(float(answers.all_brokers_answer)) if returned else None,
+            unknown=self._gaps.unknown,
+            skipped=self._gaps.skipped,
             is_late=self._is_late,
         )
 
@@ -121,21 +109,11 @@ class Survey:
         is_shared = len(platforms.names(self._stack.all_resources)) > 1
         return self._own_cluster(replace(answers, platform=self._stack.component if is_shared else ""), state)
 
-    def _after_lag(
-        self, check: Callable[[Callable[[], ClusterConnection]], list[Any]], lag: Question[Any]
-    ) -> list[Any]:
-        """Asks after the lag, which has fetched the login and shown that the group coordinators answer."""
-        return [] if isinstance(lag.answer(), NoAnswer) else check(self._connect)
-
     def _known[Answer, Default](
         self, what: str, question: Question[Answer], default: Default
     ) -> Answer | Default:
         """Returns the answer; without one, notes that it is unknown."""
-        answer = question.answer()
-        if isinstance(answer, NoAnswer):
-            self._unknown[what] = answer.reason
-            return default
-        return answer
+        return self._gaps.known(what, question.answer(), default)
 
     def _ask_services(self, state: StackState, *, is_own: bool) -> Callable[[], dict[str, Any]]:
         """Starts the questions to all parts but Kafka's nodes. Returns a function that collects answers."""
@@ -151,7 +129,7 @@ class Survey:
             if address := operator_url(output, outputs):
                 questions[name] = self._ask(check, address, login)
         if is_own and declared.registry_user and (stack.component or not outputs):
-            log.info("missing subjects cannot be detected: %s asks for a password", declared.registry)
+            self._gaps.note("the subjects", f"{declared.registry} asks for a password", is_expected=True)
         elif declared.registry or "schemaRegistryUrl" in outputs or not is_own:
             questions["subjects"] = self._ask(checks.subjects, stack, declared)
         containers = {item.role: item for item in state.objects if item.kind == "container"}
@@ -179,7 +157,7 @@ class Survey:
 
         return collect
 
-    def _existing_cluster(self, answers: Answers, _: StackState) -> Answers:
+    def _existing_cluster(self, answers: Answers) -> Answers:
         def find() -> tuple[str, dict[int, Address]]:
             platform, reader = self._connect()
             return platform.cluster_id, {
@@ -191,14 +169,16 @@ class Survey:
         if isinstance(answer, NoAnswer):
             if answer.error:
                 raise answer.error
-            self._unknown["the cluster's brokers"] = answer.reason
+            self._gaps.note("the cluster's brokers", answer.reason)
             return answers
         cluster_id, brokers = answer
         nodes = [SurveyedNode(number, str(address), broker=True) for number, address in brokers.items()]
         addresses = {str(address): address for address in brokers.values()}
         return replace(answers, nodes=nodes, facts=self._facts(nodes, addresses, cluster_id))
 
-    def _own_cluster(self, answers: Answers, state: StackState) -> Answers:
+    def _own_cluster(
+        self, answers: Answers, state: StackState, as_client: ClientSurvey | None = None
+    ) -> Answers:
         stack = self._stack
         declared = state.declared
         places = engines.addresses(stack, stack.resources if stack.section("hosts") else ())
@@ -223,6 +203,8 @@ class Survey:
         facts = self._facts(nodes, addresses)
         led = [name for name in brokers if not isinstance(facts[name].quorum, str) and facts[name].answers]
         facts = self._after_election(nodes, facts, lambda: within.with_quorum(nodes, declared.voters, facts))
+        if as_client:
+            as_client.check_batches(nodes, facts)
         serving = [name for name in brokers if facts[name].answers]
         known = {
             name: answer
@@ -244,20 +226,24 @@ class Survey:
             for inspected, question in examination.answer_or(())
         ]
         containers = _missing(state, silent) | _by_name(examined)
+        for name in serving:
+            if (seen := containers.get(name)) and seen.container.runs and not (seen.disk and seen.clock):
+                self._gaps.note(f"the disk and the clock of {name}", "its container did not report them")
         if not nodes and containers.keys() - early.keys():
-            self._unknown["Kafka's nodes"] = "the Docker host answered too late"
+            self._gaps.note("Kafka's nodes", "the Docker host answered too late")
         elif not nodes and not silent:
             raise CommandError(
                 f"the stack {stack.name} has no broker here. Make it: `pulumi up --stack {stack.name}`"
             )
-        if isinstance(released := release.answer(), NoAnswer):
-            log.info("an unfinished upgrade may go unnoticed: %s", released.reason)
+        # On a busy host, the tool outlives the first deadline; the container keeps its answer.
+        levels = release.answer() if is_whole else NoAnswer("not all brokers answer")
+        released = self._gaps.known("whether an upgrade is unfinished", levels, {}, is_expected=True)
         moving = self._known("the partition reassignments", moves[led[0]], {}) if led else {}
         return replace(
             answers,
             hosts={host: _why_silent(places[host], silent.get(host)) for host in places},
             containers=containers,
-            **within.answers(nodes, facts, self._unknown),
+            **within.answers(nodes, facts, self._gaps),
             nodes=nodes,
             facts={
                 name: replace(fact, container=containers[name].container if name in containers else None)
@@ -269,7 +255,7 @@ class Survey:
                 if (users := self._known(f"the logins on {name}", logins[name], None)) is not None
             },
             features=[*features.values()],
-            released={} if isinstance(released, NoAnswer) else released,
+            released=released,
             moving=[f"{topic}-{number}" for topic, number in sorted(moving)],
             defaults={name: answer[0] for name, answer in known.items()},
             settings={name: answer[1] for name, answer in known.items()},
@@ -335,8 +321,8 @@ def _or_reason[Answer](question: Question[Answer] | None) -> Answer | str:
     return answer.reason if isinstance(answer, NoAnswer) else answer
 
 
-def _read_state(stack: Stack, connect: Callable[[], ClusterConnection]) -> StackState:
-    """Returns the last saved state, even during a run; warns if there is none."""
+def _read_state(stack: Stack, connect: Callable[[], ClusterConnection], gaps: Gaps) -> StackState:
+    """Returns the last saved state, even during a run."""
     if stack.lacks_login:
         stack.use_login(connect())
     _ = stack.owner, stack.uses_existing_cluster  # both may have to start Pulumi
@@ -347,7 +333,7 @@ def _read_state(stack: Stack, connect: Callable[[], ClusterConnection]) -> Stack
         state = StackState()
         why = str(error)
     if not state.there:
-        log.info("missing nodes, topics and subjects cannot be detected: %s", why)
+        gaps.note("what the stack has deployed", why, is_expected=True)
     return state
 
 

@@ -40,6 +40,7 @@ class Guard:
         self._disks: dict[int, Disk] = {}
         self._growth = Growth()
         self._growing: dict[str, Any] | None = None
+        self._grown_at = 0.0
         self._sized_at = -_SIZES_SECONDS
         self._problem = ""
         self._checked_at = time.time()
@@ -74,7 +75,8 @@ class Guard:
                 }
                 for broker, disk in sorted(self._disks.items())
             ],
-            "growing": self._growing,
+            "growing": self._growing
+            and self._growing | {"ageSeconds": round(time.monotonic() - self._grown_at)},
             "problem": self._problem,
             "uncheckedSeconds": round(time.time() - self._checked_at),
         }
@@ -105,8 +107,9 @@ class Guard:
 
     def check(self) -> None:
         """Reads the disks, and holds producers back or lets them go on."""
-        # A silent broker keeps its last reading. One that has left the cluster takes no writes.
-        readings = self._brokers.disks()
+        # A silent broker keeps its last reading. One that has left the cluster takes no writes. If all have
+        # left, the last readings stay: they say why.
+        readings = self._brokers.disks() or dict.fromkeys(self._disks)
         known = {broker: disk or self._disks.get(broker) for broker, disk in readings.items()}
         self._disks = {broker: disk for broker, disk in known.items() if disk}
         rates = self._brokers.produce_rates()
@@ -143,6 +146,7 @@ class Guard:
             self._growth.add(self._sized_at, sizes)
         if not (self._holds and self._growing):
             self._growing = self._growth.fastest()
+            self._grown_at = self._sized_at
 
 
 def create(file: SettingsFile) -> Guard:

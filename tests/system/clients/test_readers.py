@@ -147,6 +147,27 @@ def test_health_names_a_group_beyond_the_end_and_its_advice_skips_nothing(site):
     wait_for_values(site.readers(topic, ["python"]), values)
 
 
+def test_health_names_the_expired_offsets_of_a_group_and_its_advice_skips_nothing_else(site):
+    topic = site.topic()
+    values = payments(0)
+    site.write(topic, 0, values)
+    with closing(Consumer(site.servers | {"group.id": f"{topic}-python"})) as consumer:
+        consumer.commit(offsets=[TopicPartition(topic, 0, 5)], asynchronous=False)
+    site.admin.delete_records([TopicPartition(topic, 0, 21)]).popitem()[1].result()
+
+    def findings():
+        return [finding for finding in diagnosed(site) if finding["subject"] == f"{topic}-python"]
+
+    harness.wait_for(findings, "a finding", 120)
+    (finding,) = findings()
+    assert (finding["kind"], finding["status"]) == ("group-expired", "degraded")
+    assert f"5 to 20 of {topic}-0" in finding["cause"]
+    site.workspace.command(*shlex.split(re.search("`(.+?)`", finding["advice"])[1]))
+
+    assert not findings()
+    wait_for_values(site.readers(topic, ["python"]), values[21:])
+
+
 def test_readers_read_an_added_partition_from_its_beginning(site):
     topic = site.topic()
     readers = site.readers(topic, (*CONSUMERS, COMMAND), **{"auto.offset.reset": "latest"})

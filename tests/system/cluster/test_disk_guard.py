@@ -143,6 +143,26 @@ def test_a_runaway_producer_is_held_back_and_named_while_the_broker_serves(site,
     assert site.workspace.container(BROKER).attrs["RestartCount"] == 0
 
 
+def test_health_still_names_the_writer_when_kafka_has_stopped(site, disk):
+    def findings():
+        health = site.messaging("health", "-o", "json", "--timeout", "30", check=False).json()
+        return {finding["kind"]: finding for finding in health["findings"]}
+
+    disk_faults.fill_bytes(disk, leave=330 * MIB)
+    with flooding(settings_of(site, RUNAWAY)["producer"], TOPIC, bytes_a_second=3e6):
+        harness.wait_for(lambda: RUNAWAY in hold(site)["cause"], "health names the writer", PATIENCE)
+    disk_faults.fill_bytes(disk, leave=10 * MIB)
+
+    wanted = {"out-of-disk", "no-broker", "disk-guard-filling"}
+    harness.wait_for(lambda: wanted <= findings().keys(), "Kafka stops", PATIENCE)
+    stopped = findings()
+    assert all(name in stopped["disk-guard-filling"]["cause"] for name in (TOPIC, RUNAWAY))
+    assert [finding for finding in stopped.values() if finding["cure"]] == []
+
+    disk_faults.free(disk)
+    harness.wait_for(lambda: has_ended(site), "the hold ends", PATIENCE)
+
+
 def test_producers_go_on_by_themselves_when_another_program_has_given_the_room_back(site, disk):
     def newest_offset():
         return site.messaging("topic", "describe", TOPIC, "-o", "json").json()[0]["messages"]

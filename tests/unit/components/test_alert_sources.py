@@ -97,3 +97,12 @@ def test_only_the_authority_that_signs_a_given_certificate_counts():
 
     assert end == certificates.expires(signer.certificate)
     assert certificates.issuers_expire(issued.certificate, "").year == dt.MAXYEAR
+
+
+def test_no_alert_has_a_groups_name_as_it_is(prod):
+    groups = yaml.safe_load(prometheus_files(prod)["/etc/prometheus/rules/alerts.yaml"])["groups"]
+    alerts = [rule for group in groups for rule in group["rules"] if "consumergroup" in rule["expr"]]
+    alerts = [rule for rule in alerts if "alert" in rule]
+
+    assert {"consumergroup" in rule["labels"] for rule in alerts} == {True}
+    assert [rule["alert"] for rule in alerts if re.search(r"{{ *\$labels.consumergroup", str(rule))] == []

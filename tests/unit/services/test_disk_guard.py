@@ -126,7 +126,21 @@ def test_the_status_names_the_topic_that_has_grown_most_before_the_hold():
 
     holds_at(guard, brokers, broker1=1)
 
-    assert guard.status()["growing"] == {"topic": "doors", "bytes": GIB, "seconds": 0}
+    assert guard.status()["growing"] == {"topic": "doors", "bytes": GIB, "seconds": 0, "ageSeconds": 0}
+
+
+def test_the_status_keeps_the_disks_and_the_topic_when_all_brokers_have_left():
+    brokers = Brokers()
+    guard = Guard(brokers, 0, COUNTED)
+    guard.check()
+    brokers.sizes["doors"] = GIB
+    holds_at(guard, brokers, broker1=1)
+    brokers.free.clear()
+
+    with pytest.raises(NodeError):
+        guard.check()
+
+    assert (len(guard.status()["disks"]), guard.status()["growing"]["topic"]) == (3, "doors")
 
 
 def test_growth_forgets_what_is_long_past():

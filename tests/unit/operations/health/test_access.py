@@ -9,6 +9,7 @@ from messaging.conventions import tokens
 from messaging.kafka.findings import Severity
 from messaging.operations.health import access, diagnosis
 from messaging.operations.health.answers import Answers
+from messaging.operations.health.questions import NotShownError
 from messaging.operations.repair import plan
 
 INPUTS = {
@@ -32,17 +33,17 @@ def test_a_missing_acl_degrades_the_platform(monkeypatch):
     assert finding.status == Severity.DEGRADED
 
 
-@pytest.mark.parametrize(
-    "answer",
-    [
-        pytest.param(None, id="no authorizer"),
-        pytest.param(HiddenAclsError("denied"), id="not shown to this login"),
-    ],
-)
-def test_an_acl_that_cannot_be_compared_is_not_reported(monkeypatch, answer):
-    monkeypatch.setattr(access, "read_acls", Mock(side_effect=[answer]))
+def test_a_cluster_without_an_authorizer_lacks_no_acl(monkeypatch):
+    monkeypatch.setattr(access, "read_acls", lambda _: None)
 
     assert access.missing_acls(Mock(), [ACL]) == []
+
+
+def test_acls_that_this_login_cannot_see_are_not_taken_for_complete(monkeypatch):
+    monkeypatch.setattr(access, "read_acls", Mock(side_effect=HiddenAclsError("denied")))
+
+    with pytest.raises(NotShownError):
+        access.missing_acls(Mock(), [ACL])
 
 
 @pytest.mark.parametrize(

@@ -16,7 +16,7 @@ from messaging.operations.health import diagnosis
 from messaging.operations.health.answers import Answers, SurveyedNode
 from messaging.operations.health.hosts import InspectedContainer
 from messaging.operations.health.inside import InsideSurvey
-from messaging.operations.health.questions import DiagnosisDeadline
+from messaging.operations.health.questions import DiagnosisDeadline, Gaps
 from messaging.operations.repair import plan
 
 NODES = [SurveyedNode(number, f"kafka-{number}", broker=True) for number in (1, 2, 3)]
@@ -127,7 +127,7 @@ def test_unanswered_question_for_eligible_replicas_is_no_verdict_on_taking_a_lea
     monkeypatch.setattr(cluster, "complete_replicas", time_out)
     address = Address(host="127.0.0.1", port=1)
     facts = {"kafka-1": NodeFacts(container=RUNNING, view=view_of(ALONE), quorum=QUORUM, address=address)}
-    eligible = InsideSurvey(DiagnosisDeadline(5), {}, {}).answers(NODES, facts, {})["eligible"]
+    eligible = InsideSurvey(DiagnosisDeadline(5), {}, {}).answers(NODES, facts, Gaps())["eligible"]
 
     report = judge(ALONE, to_first_leader, eligible=eligible)
 

@@ -23,17 +23,14 @@ from tests.support.closed_port import CLOSED_PORT
 
 
 @pytest.fixture
-def report(engine, project, caplog, monkeypatch):
-    """Returns the report, and what was logged."""
+def report(engine, project, monkeypatch):
+    """Returns the report, and its lines about what was not checked."""
 
     monkeypatch.setattr(engines, "connected", lambda _: nullcontext(engine))
 
     def ask():
-        caplog.clear()
-        stack = Stack(project.folder, "dev")
-        with caplog.at_level("INFO", "messaging.operations"):
-            result = diagnose(stack)
-        return result, "\n".join(caplog.messages).strip()
+        result = diagnose(Stack(project.folder, "dev"))
+        return result, "\n".join(result.not_checked())
 
     return ask
 
@@ -46,14 +43,15 @@ def test_health_reports_nodes_and_subjects_that_are_in_the_state_but_missing(
     broker = docker(CONTAINER, "kafka-dev", "broker")
     pulumi.knows(broker, resource(f"{DYNAMIC}:Subject", "readings-value", **subject))
 
-    diagnosis, logged = report()
+    diagnosis, not_checked = report()
 
     assert EXIT_CODES[diagnosis.status] == 4
     assert diagnosis.findings[0].cause == "kafka-dev is missing"
-    assert (diagnosis.plain()["missing"]["subjects"], logged) == (["readings-value"], "")
+    assert diagnosis.plain()["missing"]["subjects"] == ["readings-value"]
+    assert "subjects" not in not_checked
 
     pulumi.knows(broker, resource(f"{DYNAMIC}:Subject", "a", **subject, registryUser="ops"))
-    assert report()[1] == f"missing subjects cannot be detected: {registry.url} asks for a password"
+    assert f"the subjects ({registry.url} asks for a password)" in report()[1]
 
 
 @pytest.mark.parametrize("leader", [1, None], ids=["ends", "lasts"])
@@ -107,10 +105,7 @@ def test_health_warns_if_the_state_is_unreadable(report, pulumi, monkeypatch, re
     if refusal:
         pulumi.refuses(refusal)
 
-    logged = report()[1]
-
-    assert logged.startswith("missing nodes, topics and subjects cannot be detected: ")
-    assert logged.endswith(reason)
+    assert report()[0].answers.skipped["what the stack has deployed"].endswith(reason)
 
 
 OLD, NEW = (
