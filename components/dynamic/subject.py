@@ -31,6 +31,7 @@ from messaging.registry.client import (
 )
 from messaging.security import oauth_settings
 from messaging.security.credentials import Credentials, of_registry
+from messaging.texts.text import shell_word
 from messaging.waiting import until
 
 READY_SECONDS = 180.0
@@ -187,7 +188,8 @@ def _soft_delete(props: Mapping[str, Any]) -> str:
         if others:
             return (
                 f"someone else registered its version {', '.join(map(str, others))}, or it was restored. "
-                f"If nobody uses the subject, run `messaging schema delete {props['subject']}`"
+                "If nobody uses the subject, run "
+                f"`messaging schema delete {shell_word(props['subject'], 'SUBJECT')}`"
             )
         changes.delete(registry, props["subject"])
         return ""

@@ -91,7 +91,8 @@ def judge_container(name: str, container: NodeContainer, repair: str) -> Finding
         return finding(kind="out-of-disk", cause=cause, advice=advice, cure="")  # no repair makes room
     if container.is_out_of_disk:
         advice = "Free space on the disk of its volume first, or enlarge that disk; delete no file of Kafka's"
-        return finding(kind="out-of-disk", cause=f"{name} is out of disk space", advice=advice)
+        cure = "" if container.state == "running" else repair
+        return finding(kind="out-of-disk", cause=f"{name} is out of disk space", advice=advice, cure=cure)
     if container.state != "running":
         cause = f"{name} is {container.state}"
         advice = f"`docker logs {name} --tail 50` says why it ended"

@@ -3,6 +3,7 @@
 from collections.abc import Callable
 
 from messaging.registry.subject import Subject
+from messaging.texts.text import shell_word
 
 _ORDER_OF_UPGRADES = {
     "BACKWARD": "upgrade consumers first, as old ones may not read new messages",
@@ -45,7 +46,8 @@ def level_key(subject: Subject) -> str:
 
 def level_command(subject: Subject, level: str) -> str:
     """The command that sets the level of a subject that is not in the catalogue."""
-    return f"`messaging schema config {subject.name} --level {level}` on the same stack or cluster"
+    name = shell_word(subject.name, "SUBJECT")
+    return f"`messaging schema config {name} --level {level}` on the same stack or cluster"
 
 
 def _candidates(level: str) -> list[str]:

@@ -8,6 +8,7 @@ from messaging.languages.interface import Schema
 from messaging.registry.client import RegisteredSchema, RegistryClient
 from messaging.registry.reading import message_of, registered
 from messaging.registry.subject import Subject
+from messaging.texts.text import shell_word
 
 
 def how_to_go_back(registry: RegistryClient, subject: Subject, version: int) -> str:
@@ -20,7 +21,8 @@ def how_to_go_back(registry: RegistryClient, subject: Subject, version: int) -> 
 def how_to_delete(registry: RegistryClient, subject: Subject, later: Sequence[RegisteredSchema]) -> str:
     """Says how to delete the `later` versions, or why consumers still need them."""
     commands = ", ".join(
-        f"`messaging schema delete {subject.name} --version {entry.version}`" for entry in later
+        f"`messaging schema delete {shell_word(subject.name, 'SUBJECT')} --version {entry.version}`"
+        for entry in later
     )
     message = subject.message or message_of(registry, subject.name, subject.schema)
     reader = subject.language.resolve_references(subject.schema, subject.references, message)

@@ -17,6 +17,7 @@ from typing import Any
 from messaging.backup.contents import SKIP_DAMAGED
 from messaging.errors import MessagingError
 from messaging.texts.documents import DocumentLimitError, load_json
+from messaging.texts.text import shell_word
 
 CHECKSUMS = "checksums.json"
 RECORDS = "records"
@@ -135,7 +136,8 @@ class ArchiveReader:
             )
         if file.is_dir():
             raise ArchiveError(
-                f"{file} is a folder, not an archive. Check a store with `messaging backup verify {file}`"
+                f"{file} is a folder, not an archive. Check a store with "
+                f"`messaging backup verify {shell_word(str(file), 'FOLDER')}`"
             )
         try:
             self._tar = tarfile.open(file, "r:")  # noqa: SIM115 - the caller closes it

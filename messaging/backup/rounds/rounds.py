@@ -30,6 +30,7 @@ from messaging.conventions.naming import SETTING_GROUP_PREFIX
 from messaging.errors import MessagingError
 from messaging.registry.client import RegistryClient
 from messaging.streams.dead_letters import stream_of
+from messaging.texts.text import shell_word
 
 log = logging.getLogger(__name__)
 
@@ -124,7 +125,8 @@ class Rounds:
             raise ForeignHistoryError(
                 f"the backup store {self._store.location} holds the backup of another platform, so nothing "
                 f"is written to it: set messaging:backup.to to a new location, and run `pulumi up`. If you "
-                f"have not restored from it yet, first run `messaging restore {self._store.location.to}`"
+                f"have not restored from it yet, first run "
+                f"`messaging restore {shell_word(self._store.location.to, 'STORE')}`"
             )
         self.is_ours = True
         self._own_id = layout.cluster_id

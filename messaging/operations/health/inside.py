@@ -119,7 +119,7 @@ class InsideSurvey:
                 if newest_indexes and name in serving:
                     trials[name] = self._ask(replica_reads.failing_indexes, serving[name], newest_indexes)
                 if older := len(folder.index_trials) - len(newest_indexes):
-                    why = "`messaging repair --replica TOPIC-PARTITION --dry-run` tries all of a partition"
+                    why = f"only the newest {_MOST_INDEX_TRIALS} are tried"
                     gaps.note(f"reads through {older} older index files of {name}", why, is_expected=True)
         for name, trial in trials.items():
             failing = gaps.known(f"the index files of {name}", trial.answer(), ())

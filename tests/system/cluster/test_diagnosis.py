@@ -140,12 +140,13 @@ def test_health_doctor_and_drift_report_a_failure_and_their_cure_fixes_it(
     subject = production.name(name) if name in cluster.CONTAINERS else name
     report = tmp_path / "drift.md"
     answers = []
+    has_cure = fail is not fill  # a node that waits for room starts by itself
 
     def named(findings):
         return [
             entry
             for entry in findings
-            if (entry["subject"], entry["kind"]) == (subject, kind) and entry["cure"]
+            if (entry["subject"], entry["kind"]) == (subject, kind) and bool(entry["cure"]) == has_cure
         ]
 
     def is_named():
@@ -165,22 +166,22 @@ def test_health_doctor_and_drift_report_a_failure_and_their_cure_fixes_it(
         with ThreadPoolExecutor() as pool:
             drifting = pool.submit(production.shell, f".ci/drift prod {report}", check=False, timeout=400)
             doctor = production.shell("messaging doctor --stack prod -o json", check=False)
-        planned = production.shell(f"{finding['cure']} --dry-run")
-        if make_room:
+        if has_cure:
+            assert subject in production.shell(f"{finding['cure']} --dry-run").out
+            production.shell(finding["cure"], timeout=cluster.UP_SECONDS)
+        else:
             make_room()  # what the finding's advice asks for
-        production.shell(finding["cure"], timeout=cluster.UP_SECONDS)
         wait_until_healthy(production)
 
     assert sick.code in {3, 4}, sick.text
     assert quick.code in {3, 4}, quick.text
     assert_in_time(seconds)
     cured = {entry["subject"] for entry in sick.json()["findings"] if entry["cure"]}
-    assert cured == {subject}, "nothing that is well gets a cure"
+    assert cured == ({subject} if has_cure else set()), "nothing that is well gets a cure"
     assert doctor.code == 1
     assert [(entry["cause"], entry["cure"]) for entry in named(doctor.json())] == [
         (finding["cause"], finding["cure"])
     ]
-    assert subject in planned.out
     assert (stretch.lost, stretch.failed, traffic.gone()) == (0, 0, 0), stretch
     assert drifting.result().code == 7, drifting.result().text
     assert subject in report.read_text()

@@ -142,6 +142,7 @@ ALERTS_WITHOUT_BROKER_METRICS = {
     "CanaryIdle",
     "ConsumerStalled",
     "ConsumerBehind",
+    "ConsumerMissedMessages",
     "LagUnknown",
     "DeadLetters",
     "MonitoringBlind",
@@ -212,7 +213,8 @@ def test_monitoring_covers_only_the_stacks_topics_and_uses_no_broker_metrics(
     assert all(re.fullmatch(kept, name) for name in ("", *topics))
     assert not re.fullmatch(kept, "orders")
     alerts = yaml.safe_load(files["/etc/prometheus/rules/alerts.yaml"])["groups"]
-    assert {rule["alert"] for group in alerts for rule in group["rules"]} == ALERTS_WITHOUT_BROKER_METRICS
+    names = {rule["alert"] for group in alerts for rule in group["rules"] if "alert" in rule}
+    assert names == ALERTS_WITHOUT_BROKER_METRICS
     boards = [
         text for path, text in uploads(with_services, "kafka-ui-container").items() if path.endswith(".json")
     ]
