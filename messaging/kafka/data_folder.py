@@ -1,7 +1,7 @@
 """Describes a node's data folder from a listing of it, and finds the damaged files. Pure."""
 
 import re
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 
@@ -27,7 +27,6 @@ _SMALL_FILES = " ".join(
 _INDEX_BYTES = 2 * 1024 * 1024
 """How much of all indexes a listing reads. Those of a large broker are read only at their beginning."""
 _MOST_OF_ONE = 120
-_MOST_TRIALS = 128
 # The sizes come last, so that no index entry points behind the end of its log.
 LISTING = rf"""
 shopt -s nullglob
@@ -79,6 +78,7 @@ class DataFolder:
     held: HeldSegment | None = None
     clock_jump: int = 0
     """The seconds by which the clock has jumped ahead, if retention has stopped for that."""
+    topic_bytes: Counter[str] = field(default_factory=Counter, compare=False)
     is_demoted: bool = False
     is_rebuilding: bool = False
 
@@ -105,6 +105,9 @@ def read(listing: bytes) -> DataFolder:
         if any(logs.values()) and folder != METADATA_FOLDER and f"{folder}/{TOPIC_ID_FILE}" not in sizes
     )
     damaged, trials = _indexes(contents, segments)
+    topic_bytes: Counter[str] = Counter()
+    for folder, logs in segments.items():
+        topic_bytes[folder.rpartition("-")[0]] += sum(logs.values())
     return DataFolder(
         unreadable=tuple(sorted((*_unreadable(contents), *unnamed))),
         damaged_indexes=tuple(damaged),
@@ -112,6 +115,7 @@ def read(listing: bytes) -> DataFolder:
         stray_bytes=dict(sorted(strays.items())),
         held=held,
         clock_jump=int(jump) if jump.isdigit() else 0,
+        topic_bytes=topic_bytes,
         is_demoted=demotion.RECORD_FILE in sizes,
         is_rebuilding=REBUILD_FILE in sizes,
     )
@@ -153,4 +157,4 @@ def _indexes(
                 damaged.append(f"{stem}.timeindex")
             if not stored_files.is_sound_transaction_index(contents.get(f"{stem}.txnindex", b"")):
                 damaged.append(f"{stem}.txnindex")
-    return sorted(damaged), {path: offsets for *_, path, offsets in sorted(trials)[:_MOST_TRIALS]}
+    return sorted(damaged), {path: offsets for *_, path, offsets in sorted(trials)}
