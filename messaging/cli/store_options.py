@@ -13,6 +13,7 @@ from messaging.errors import CommandError
 from messaging.stack import Stack, backup
 from messaging.stack.project import StackFiles, declares_platform, text_in
 from messaging.stack.state_file import find_project
+from messaging.texts.text import shell_word
 
 Where = Annotated[
     str | None,
@@ -47,7 +48,8 @@ def open_store(
             )
         if Path(resolved.to).is_file():
             raise CommandError(
-                f"{resolved.to} is a file: check it with `messaging backup inspect {resolved.to}`"
+                f"{resolved.to} is a file: check it with "
+                f"`messaging backup inspect {shell_word(resolved.to, 'FILE')}`"
             )
         return Store.open(resolved)
     if location:
