@@ -18,6 +18,8 @@ PYTEST := $(BIN)/pytest
 DOCKER_DATA_ROOT ?=
 # What `make reclaim` does with volumes: `yes` removes them with the data in them.
 VOLUMES ?=
+# `yes` lets `make destroy` act without asking.
+YES :=
 
 # How many unit tests run at the same time: some only wait. And how many parts of `make test-all`, or small proofs: two
 # platforms fill two processors.
@@ -57,8 +59,10 @@ up: tools ## from a fresh machine to a running platform (STACK=dev)
 preview: tools ## what `make up` would change
 	@$(ON_STACK) preview
 
-destroy: $(VENV)/.installed ## remove the platform with its data
-	@$(BIN)/pulumi destroy --yes --stack $(STACK)
+destroy: $(VENV)/.installed ## remove the platform with its data; it asks first, unless YES=yes
+	@test -t 0 || test "$(YES)" = yes || { echo "nothing was removed: this deletes all messages of the stack $(STACK)." \
+		"Without a terminal to ask on, agree with YES=yes" >&2; exit 1; }
+	@$(BIN)/pulumi destroy $(call switch,YES,--yes) --stack $(STACK)
 
 reclaim: $(VENV)/.installed ## remove this stack's Docker objects that no state knows (VOLUMES=yes: with their data)
 	@$(BIN)/messaging reclaim --yes --stack $(STACK) $(if $(filter yes,$(VOLUMES)),--volumes)

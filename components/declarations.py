@@ -20,7 +20,7 @@ from components.transaction_rights import TransactionRights
 from messaging.errors import MessagingError
 from messaging.registry.check import subject_to_inputs
 from messaging.registry.subject import Subject as DeclaredSubject
-from messaging.streams import managed_topics, model, mqtt, topics
+from messaging.streams import age_limit, managed_topics, model, mqtt, topics
 from messaging.streams.catalogue_names import collision_message, collisions
 from messaging.streams.rights import AclRule, named_services
 from messaging.texts.phrases import for_stream
@@ -119,12 +119,7 @@ class Declarations:
             faults.append(str(error))
         without = self.target.without
         return (
-            tuple(
-                replace(
-                    topic, config={key: value for key, value in topic.config.items() if key not in without}
-                )
-                for topic in planned
-            ),
+            tuple(replace(topic, config=age_limit.for_cluster(topic.config, without)) for topic in planned),
             [for_stream(fault) for fault in faults],
         )
 

@@ -122,6 +122,12 @@ def in_kafka(
     return {CHANGES: changes | {"toAdopt": list(adopted)}}
 
 
+def of_known_topics(topics: Iterable[TopicSpec], prefix: str) -> dict[str, Any]:
+    """Returns the part of :func:`in_kafka` that is about changes of deployed topics."""
+    changes = in_kafka(topics, prefix).get(CHANGES, {})
+    return {CHANGES: {key: changes[key] for key in ("updated", "retention")}} if changes else {}
+
+
 def pending_subjects(subjects: Iterable[Subject], prefix: str) -> dict[str, Any]:
     """Returns the input that names the subjects which the state lacks, or has with another schema or level.
 

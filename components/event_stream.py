@@ -54,8 +54,8 @@ class StreamTarget:
     """Prefixes the logical names of topics and subjects, so that two clusters can have the same stream."""
     brokers: tuple[Mapping[str, str], Mapping[str, str]] | None = None
     """The brokers' settings as deployed and as planned; None if somebody else sets them."""
-    overrides: Collection[str] = ()
-    """The changes that the stack allows, although they lose data."""
+    overrides: Mapping[str, str] = field(default_factory=dict)
+    """The changes that the stack allows although they lose data, each with its reason."""
     users: Mapping[str, str] = field(default_factory=dict)
     """The service of each user, if the platform issues logins. A service's quota applies to its users."""
 
@@ -193,6 +193,9 @@ class EventStream(pulumi.ComponentResource):
             "partitions": {topic.name: topic.partitions for topic in args.topics},
             PREVIEWING: pulumi.runtime.is_dry_run(),
             **deployed_comparison.recorded_sizes(args.topics, args.target.prefix),
+            **deployed_changes.of_known_topics(args.topics, args.target.prefix),
+            "topicSettings": {topic.name: dict(topic.config) for topic in args.topics},
+            "overrides": args.target.overrides,
         }
         options = pulumi.ResourceOptions(
             parent=self, depends_on=[args.cluster.ready], deleted_with=args.target.identity

@@ -19,7 +19,7 @@ from components.dynamic.existing import login_inputs
 from components.dynamic.haproxy import LoadBalancerConfig
 from components.dynamic.provider import platforms
 from components.dynamic.stopped import KEPT
-from components.dynamic.stream_check import KEPT_BROKERS
+from components.dynamic.stream_check import BROKERS_SETTINGS, KEPT_BROKERS
 from components.event_stream import StreamTarget
 from components.kafka_cluster import KafkaCluster
 from components.moves.platforms import prefix_outputs
@@ -174,7 +174,7 @@ class KafkaPlatform(pulumi.ComponentResource):
             balancers = (part for part in self.target.depends_on if isinstance(part, LoadBalancerConfig))
             ready = [cluster.ready, *balancers]
             check = {"nodes": cluster.connection_inputs["nodes"], "clusterId": parts.plan.topology.cluster_id}
-            check["overrides"] = settings.overrides
+            check[BROKERS_SETTINGS] = self.target.brokers
             check[KEPT_BROKERS] = deployed_changes.unchanged_broker_containers(
                 parts.plan.nodes, settings.owner
             ).get(KEPT, [])
@@ -211,7 +211,7 @@ class KafkaPlatform(pulumi.ComponentResource):
             promises=promises,
             target=self.target,
             ready=ready,
-            check_inputs=check,
+            check_inputs=check | {"overrides": settings.overrides},
             applications=applications,
             catalogue=catalogue,
             deleted=catalogue.deleted,

@@ -18,6 +18,7 @@ from components.plan import teams as team_plan
 from components.plan.client import ClientAddresses
 from components.runtime import platform_addresses, policy_check, sdk, unknown
 from components.runtime.options import component_options, is_protected
+from messaging.config.argument_types import OverridesArgs
 from messaging.config.settings import RegistryAccess
 from messaging.conventions import tokens
 from messaging.errors import MessagingError
@@ -48,6 +49,7 @@ class SharedPlatform(pulumi.ComponentResource):
         *,
         deleted: Sequence[str] = (),
         adopt: Sequence[str] = (),
+        overrides: Mapping[str, OverridesArgs] | None = None,
     ) -> None:
         """Connects to the platform with the team's login.
 
@@ -57,12 +59,20 @@ class SharedPlatform(pulumi.ComponentResource):
             opts: Pulumi's resource options. ``protect`` protects the team's topics and subjects.
             deleted: The streams and dead letter queues that may be deleted with their messages.
             adopt: Existing topics that this stack takes over. Each must belong to one of its streams.
+            overrides: Confirms changes that delete messages, each by the name that its refusal gives.
         """
         faults = [
             f"{argument} must be a list of names"
             for argument, names in (("deleted", deleted), ("adopt", adopt))
             if not isinstance(names, list | tuple) or not all(isinstance(topic, str) for topic in names)
         ]
+        try:
+            confirmed = {
+                change: f"{why['reason']} (approved by {why['approved_by']})"
+                for change, why in (overrides or {}).items()
+            }
+        except AttributeError, KeyError, TypeError:
+            faults.append("overrides must be a dictionary that has a reason and approved_by for each change")
         run = judges.current()
         try:
             values = _wait_for(access)
@@ -87,6 +97,7 @@ class SharedPlatform(pulumi.ComponentResource):
             servers=servers,
             streams=lambda: self.declarations.entries,
             deleted=deleted,
+            overrides=confirmed,
         )
         stack = TeamLogin.of(values["stack"])
         provider = kafka.Provider(
@@ -126,6 +137,7 @@ class SharedPlatform(pulumi.ComponentResource):
             check_inputs={
                 "brokers": servers,
                 "clusterId": values["clusterId"],
+                "overrides": confirmed,
                 "login": pulumi.Output.secret(login_inputs(stack.credentials(trust))),
             },
             applications=_applications(values),

@@ -1,5 +1,6 @@
 """Standalone: superseded by ``KafkaPlatform``, ``Stream`` and ``Client``, and kept for existing programs."""
 
+from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -79,11 +80,13 @@ class Standalone:
         schema: str,
         partitions: int = 1,
         retention_days: int = 7,
+        overrides: Mapping[str, str] | None = None,
     ) -> EventStreamArgs:
         """Returns the arguments of an ``EventStream``: a topic, its dead letter queues and its schema.
 
         ``name`` is the topic's name, and ``schema`` the text of its values' schema. The topic keeps messages
-        for ``retention_days``, and its dead letter queues twice as long.
+        for ``retention_days``, and its dead letter queues twice as long. ``overrides`` confirms a shorter
+        retention: it has the name that the refusal gives, with your reason.
         """
         parsed = languages.of_text(schema).parse(schema, {})
         value = Subject(name=f"{name}-value", schema=parsed, compatibility="BACKWARD", file="")
@@ -109,6 +112,7 @@ class Standalone:
             identity=cluster.identity,
             depends_on=registry.containers,
             protect_data=self.protect_data,
+            overrides=overrides or {},
         )
         return EventStreamArgs(stream=stream, topics=planned.topics, target=target, cluster=cluster)
 

@@ -117,7 +117,11 @@ class StreamArgs(TypedDict, total=False):
     partitions: int | None
     """The number of partitions. It can be raised later, but not lowered. Default: 1."""
     retention: str | None
-    """How long messages are kept: a duration such as ``"30d"``, or ``"forever"``. Default: ``"7d"``."""
+    """How long messages are kept: a duration such as ``"30d"``, or ``"forever"``. Default: ``"7d"``.
+
+    Kafka refuses a message whose timestamp is older. To shorten the retention of a topic that has messages,
+    confirm the change in the platform's ``overrides``.
+    """
     replicas: int | None
     """The replication factor: how many brokers store each partition. Default: the platform's."""
     min_insync_replicas: int | None
@@ -135,7 +139,15 @@ class StreamArgs(TypedDict, total=False):
     """
     settings: Mapping[str, str | int | float | bool]
     """Further topic settings by Kafka's names, such as ``{"compression.type": "zstd"}``."""
-    inherit: Sequence[Literal["cleanup.policy", "compression.type", "min.insync.replicas", "retention.ms"]]
+    inherit: Sequence[
+        Literal[
+            "cleanup.policy",
+            "compression.type",
+            "min.insync.replicas",
+            "retention.ms",
+            "message.timestamp.before.max.ms",
+        ]
+    ]
     """The topic settings for which the cluster's defaults apply, instead of the platform's values."""
     quotas: Mapping[str, QuotaArgs]
     """Throughput limits by service or ``client.id``, such as ``{"checkout": {"produce": "10m"}}``."""

@@ -7,6 +7,7 @@ The check runs before any topic changes, so it also refuses to replace topics th
 declared.
 """
 
+import os
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -14,7 +15,7 @@ from functools import partial
 from operator import not_
 from typing import Any
 
-from components.dynamic import kafka_drift, stopped, topics
+from components.dynamic import kafka_drift, retention_check, stopped, topics
 from components.dynamic.provider import (
     PREVIEWING,
     DynamicResource,
@@ -27,6 +28,7 @@ from components.dynamic.provider import (
 from components.dynamic.restart_reasons import changes
 from components.dynamic.topics import LOOK_SECONDS
 from messaging.config.broker_settings import DYNAMIC, are_forgotten, same
+from messaging.conventions.naming import REPAIRING
 from messaging.kafka import cluster
 from messaging.kafka.availability import has_internal_prefix
 from messaging.kafka.protocol import ANSWER_SECONDS, Address, NodeError, first_answer
@@ -66,6 +68,8 @@ class ClusterSettingsProvider(EmptyProvider):
                 address, _ = _live_settings(news, LOOK_SECONDS / len(news["nodes"]))
                 refused += _objections(address, dict(wanted.items() - before.items()))
                 refused += _min_in_sync_refusals(address, olds, news)
+        if olds and not os.environ.get(REPAIRING):
+            refused += _retention_refusals(before, news)
         return refused
 
     def changed(self, olds: dict[str, Any], news: dict[str, Any]) -> bool:
@@ -94,17 +98,20 @@ class ClusterSettingsProvider(EmptyProvider):
 
     def apply(self, olds: dict[str, Any], news: dict[str, Any]) -> None:
         """Set the declared values, and wait until the brokers use them."""
-        wanted = news["settings"]
         address, live = _live_settings(news)
+        of_brokers = _own_settings(news)
+        kept = _kept_in_repair(live, of_brokers, news["settings"])
+        wanted = {name: value for name, value in news["settings"].items() if name not in kept}
         # Send only what differs. Setting min.insync.replicas writes a record that crashes a Kafka 4.1 node at
         # its next start, if a topic was created and deleted since its last snapshot.
         changed: dict[str, str | None] = dict(_unapplied(live, wanted))
-        changed |= dict.fromkeys({*olds.get("settings", {}), *_managed(live, wanted)} - wanted.keys())
+        changed |= dict.fromkeys({*olds.get("settings", {}), *_managed(live, wanted)} - {*wanted, *kept})
         cluster.configure(address, cluster.BROKER, {cluster.WHOLE_CLUSTER: changed})
-        for broker, own in _own_settings(news).items():
+        for broker, own in of_brokers.items():
             # Only a broker itself changes its own settings.
-            cluster.configure(addresses(news)[broker], cluster.BROKER, {str(broker): dict.fromkeys(own)})
-        _wait_until_applied(news)
+            removed = dict.fromkeys(own.keys() - kept)
+            cluster.configure(addresses(news)[broker], cluster.BROKER, {str(broker): removed})
+        _wait_until_applied(news | {"settings": wanted})
 
 
 class ClusterSettings(DynamicResource, provider=ClusterSettingsProvider):
@@ -140,6 +147,39 @@ def _own_settings(props: Mapping[str, Any], timeout: float = ANSWER_SECONDS) -> 
     with ThreadPoolExecutor(len(brokers)) as pool:
         answers = zip(brokers, pool.map(read, brokers, brokers.values()), strict=True)
         return {broker: own for broker, own in answers if own}
+
+
+def _retention_refusals(recorded: Mapping[str, str], news: Mapping[str, Any]) -> list[str]:
+    """Refuse an unconfirmed shorter default retention, also if the update only reverts a change by hand."""
+    address = None
+    present = [] if news.get(PREVIEWING) else [recorded]
+    timeout = LOOK_SECONDS if news.get(PREVIEWING) else ANSWER_SECONDS
+    with suppress(NodeError):
+        address, live = _live_settings(news, timeout / len(news["nodes"]))
+        present = _in_force(live, _own_settings(news, timeout))
+    overrides = news.get("overrides", {})
+    refusals = (
+        refusal
+        for settings in present
+        for refusal in retention_check.of_brokers(
+            address, settings, news["settings"], overrides, timeout=timeout
+        )
+    )
+    return list(dict.fromkeys(refusals))
+
+
+def _kept_in_repair(
+    live: Mapping[str, str], own: Mapping[int, Mapping[str, str]], wanted: Mapping[str, str]
+) -> set[str]:
+    """Return the changes by hand that a repair leaves alone, because reverting them would delete messages."""
+    if not os.environ.get(REPAIRING) or are_forgotten(wanted, live):
+        return set()
+    return {name for each in _in_force(live, own) for name in retention.shortened_of_brokers(each, wanted)}
+
+
+def _in_force(live: Mapping[str, str], own: Mapping[int, Mapping[str, str]]) -> list[Mapping[str, str]]:
+    """Return the cluster-wide settings, and those of each broker that has values of its own."""
+    return [live, *({**live, **values} for values in own.values())]
 
 
 def _objections(address: Address, changed: Mapping[str, str]) -> list[str]:

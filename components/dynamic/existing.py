@@ -21,7 +21,7 @@ from messaging.kafka.protocol import Address, NodeError, first_accessible
 from messaging.kafka.wanted_topics import ExistingTopics, WantedTopic
 from messaging.security import aws, oauth_settings
 from messaging.security.credentials import Account, Credentials, PasswordAccount
-from messaging.streams import overruled
+from messaging.streams import age_limit, overruled
 from messaging.streams.catalogue_names import collision_message, collisions
 from messaging.texts.phrases import CATALOGUE_FILE, join_phrases, phrase, stack_key, unless_stream
 
@@ -89,6 +89,7 @@ class ExistingIdentityProvider(EmptyProvider):
                     changes,
                     live.topics,
                     {name: topic.settings for name, topic in wanted.items()},
+                    overrides=news.get("overrides", {}),
                     ignored=without,
                     timeout=ANSWER_SECONDS,
                 ),
@@ -329,6 +330,25 @@ def _refused(controller: Address, new: _Topics, kept: _Topics) -> Iterator[str]:
     # Kafka compares a new name with existing topics only.
     yield from (collision_message(*pair) for pair in collisions(new))
     for name, reason in wanted_topics.refused_topics(controller, new, timeout=ANSWER_SECONDS):
-        yield f"the cluster would not create the topic {name}: {reason}"
+        yield _with_remedy(f"the cluster would not create the topic {name}: {reason}")
     for name, reason in wanted_topics.refused_settings(controller, kept, timeout=ANSWER_SECONDS):
-        yield f"the cluster would not take the settings of the topic {name}: {reason}"
+        yield _with_remedy(f"the cluster would not take the settings of the topic {name}: {reason}")
+
+
+def _with_remedy(refusal: str) -> str:
+    """Say what to do if the cluster refuses the age limit, which no entry has to state."""
+    for setting, effect in (
+        (age_limit.SETTING, f"sets {age_limit.FORMER_SETTING} instead, as Kafka before 3.6 calls it"),
+        (
+            age_limit.FORMER_SETTING,
+            "sets no limit, and Kafka may delete an old message at once",
+        ),
+    ):
+        if setting in refusal:
+            return phrase(
+                f"{refusal}. This setting refuses messages that are past the retention. Add {setting} to ",
+                unless_stream("the list "),
+                stack_key("kafka.without"),
+                f": the stack then {effect}",
+            )
+    return refusal

@@ -5,6 +5,7 @@ import shlex
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any, Final
 
+from components.dynamic import retention_check
 from components.dynamic.provider import notify_once
 from components.dynamic.refreshing import has_refreshed
 from messaging.conventions.naming import REPAIRING
@@ -38,11 +39,12 @@ def of_topics(
     present: Mapping[str, Size],
     wanted: Mapping[str, Mapping[str, str]],
     *,
+    overrides: Mapping[str, str],
     brokers: _Brokers = None,
     ignored: Collection[str] = (),
     timeout: float,
 ) -> Iterator[str]:
-    """Refuse changes of deleted topics. Warn if the update creates one again, or shortens a retention."""
+    """Refuse changes of deleted topics, and a shorter retention. Warn if the update creates a topic again."""
     recorded = changes.get("retention", {})
     if has_refreshed() and (gone := sorted((recorded.keys() & wanted.keys()) - present.keys())):
         notify_once(f"warning: this update creates {short_list(gone)} again, empty. To restore: {_RESTORE}")
@@ -64,6 +66,8 @@ def of_topics(
             text := retention.topic_warning(name, actual, wanted[name], brokers)
         ):
             notify_once(text + retention.BY_HAND)
+    planned = brokers[1] if brokers else None
+    yield from retention_check.of_topics(address, live, wanted, overrides, brokers=planned, timeout=timeout)
 
 
 def of_existing_names(changes: Mapping[str, Any], present: Mapping[str, Size]) -> Iterator[str]:

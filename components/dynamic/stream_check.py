@@ -13,6 +13,8 @@ from messaging.texts.phrases import for_stream
 
 KEPT_BROKERS = "keptBrokers"
 """A check-only input of the form of ``kept``, for the brokers. In this check, ``kept`` has the registry."""
+BROKERS_SETTINGS = "brokersSettings"
+"""A check-only input: the settings of the platform's own brokers, as deployed and as planned."""
 
 
 class StreamCheckProvider(EmptyProvider):
@@ -23,6 +25,7 @@ class StreamCheckProvider(EmptyProvider):
     check_only = (
         *ExistingIdentityProvider.check_only,
         *("label", "nodes", "overrides", PREVIEWING, REGISTRY_MUST_ANSWER, PENDING, KEPT, KEPT_BROKERS),
+        BROKERS_SETTINGS,
     )
 
     def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
@@ -55,6 +58,7 @@ def _in_own_cluster(olds: Mapping[str, Any], news: dict[str, Any]) -> Iterator[s
             "topicSettings": {name: topic["config"] for name, topic in wanted.items()},
             "newTopics": sorted(wanted.keys() - olds.get("topics", {}).keys()),
             # The comparison with the state has judged these already.
-            "overrides": [*news["overrides"], *shrinking],
-        }
+            "overrides": {**shrinking, **news["overrides"]},
+        },
+        news.get(BROKERS_SETTINGS),
     )

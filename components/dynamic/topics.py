@@ -6,10 +6,9 @@ added by hand. The brokers validate the settings.
 """
 
 from collections.abc import Collection, Iterator, Mapping
-from contextlib import suppress
 from typing import Any, Final
 
-from components.dynamic import kafka_drift, stopped
+from components.dynamic import kafka_drift, retention_check, stopped
 from components.dynamic.provider import PREVIEWING, DynamicResource, EmptyProvider, addresses, notify
 from components.dynamic.refreshing import has_refreshed
 from messaging.kafka import cluster, wanted_topics
@@ -24,6 +23,7 @@ LOOK_SECONDS = 2.0
 RECORDED: Final = "recorded"
 """A check-only input: the size of each deployed topic as the state has it, and as it is wanted."""
 RecordedSizes = Mapping[str, Mapping[str, Mapping[str, float]]]
+Brokers = tuple[Mapping[str, str], Mapping[str, str]] | None
 
 
 class TopicCheckProvider(EmptyProvider):
@@ -31,7 +31,7 @@ class TopicCheckProvider(EmptyProvider):
 
     id_format = "topics"
     ignored_inputs = ("nodes", "clusterId")
-    check_only = (PREVIEWING, RECORDED)
+    check_only = (PREVIEWING, RECORDED, kafka_drift.CHANGES, "topicSettings", "overrides")
 
     def check_inputs(self, _olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
         """Refuse topics that would be replaced or rejected."""
@@ -42,10 +42,8 @@ class TopicCheck(DynamicResource, provider=TopicCheckProvider):
     """Checks the topics of a stream that is declared apart from its cluster, in a user's own program."""
 
 
-def refusals(
-    props: Mapping[str, Any], brokers: tuple[Mapping[str, str], Mapping[str, str]] | None = None
-) -> list[str]:
-    """Refuse topics that would lose ``partitions`` or replicas, or have invalid ``topicSettings``.
+def refusals(props: Mapping[str, Any], brokers: Brokers = None) -> list[str]:
+    """Refuse topics that would lose ``partitions``, replicas or messages, or have invalid ``topicSettings``.
 
     None of ``newTopics`` may exist yet, unless the state has it. ``brokers`` are their settings before and
     after this update.
@@ -64,9 +62,9 @@ def refusals(
     try:
         address, sizes = first_answer(addresses(props).values(), present)
     except NodeError:
-        return _without_broker(props, changed)
+        return _without_broker(props, changed, brokers)
     refused = []
-    with suppress(NodeError):
+    try:
         counts = {name: size.partitions for name, size in sizes.items() if name in wanted}
         refused += shrinking(counts, wanted, props.get("overrides", ()))
         refused += _more_replicas(sizes, props.get(RECORDED, {}))
@@ -84,7 +82,15 @@ def refusals(
                 )
             )
         settings = props.get("topicSettings", {})
-        refused += kafka_drift.of_topics(address, changes, sizes, settings, brokers=brokers, timeout=timeout)
+        refused += kafka_drift.of_topics(
+            address,
+            changes,
+            sizes,
+            settings,
+            overrides=props.get("overrides", {}),
+            brokers=brokers,
+            timeout=timeout,
+        )
         if props.get(PREVIEWING):  # an update may have restarted brokers by now, and should finish
             refused += kafka_drift.of_logins(address, changes, timeout=timeout)
         topics = {
@@ -105,14 +111,24 @@ def refusals(
                 *wanted_topics.refused_settings(address, kept, timeout=timeout),
             )
         ]
+    except NodeError:
+        refused = refused or _shorter_than_recorded(props, brokers)
     return refused
 
 
-def _without_broker(props: Mapping[str, Any], changed: list[str]) -> list[str]:
+def _shorter_than_recorded(props: Mapping[str, Any], brokers: Brokers) -> list[str]:
+    """Refuse a shorter retention by the state. A preview leaves that to the update, which asks again."""
+    recorded = {} if props.get(PREVIEWING) else props.get(kafka_drift.CHANGES, {}).get("retention", {})
+    wanted, overrides = (props.get(key, {}) for key in ("topicSettings", "overrides"))
+    return [*retention_check.of_recorded_topics(recorded, wanted, overrides, brokers)]
+
+
+def _without_broker(props: Mapping[str, Any], changed: list[str], brokers: Brokers) -> list[str]:
     """Judge by the state alone. In an update, a broker may answer again by the time the plugin asks."""
     recorded = {} if props.get(PREVIEWING) else props.get(RECORDED, {})
     sizes = {name: Size.of(topic["state"]) for name, topic in recorded.items()}
     refused = [*fewer_replicas(sizes, recorded, props.get("overrides", ()))]
+    refused += _shorter_than_recorded(props, brokers)
     if changed:
         refused += stopped.refusals(f"the topic {short_list(changed)}", props.get(stopped.KEPT, ()))
     return refused

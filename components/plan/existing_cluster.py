@@ -7,7 +7,7 @@ from components.plan.platform import PlatformPlan, refuse_undeclared
 from messaging.config.existing_cluster import ExistingClusterSettings
 from messaging.config.settings import Settings
 from messaging.errors import MessagingError
-from messaging.streams import topics
+from messaging.streams import age_limit, topics
 from messaging.streams.model import Catalogue, TopicSpec
 from messaging.texts.phrases import CATALOGUE_FILE, phrase, stack_key
 
@@ -56,5 +56,4 @@ def promises(settings: Settings) -> topics.TopicConstraints:
 
 
 def _without_fixed_settings(topic: TopicSpec, existing: ExistingClusterSettings) -> TopicSpec:
-    config = {name: value for name, value in topic.config.items() if name not in existing.without}
-    return replace(topic, config=config)
+    return replace(topic, config=age_limit.for_cluster(topic.config, existing.without))

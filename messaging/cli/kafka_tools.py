@@ -55,9 +55,8 @@ def run_tool(
     with _on_engine(stack, engine) if engine else stack.containers(partly=True) as containers:
         call = kafka_tools.plan(containers, tool, arguments)
         if not kafka_tools.only_reads(tool, arguments):
-            consent.ask(
-                stack.name, f"{tool} can delete data of the stack {stack.name}, and no policy checks it"
-            )
+            confirm = consent.ask if tool == kafka_tools.ACL_TOOL else consent.require
+            confirm(stack.name, f"{tool} can delete data of the stack {stack.name}, and no policy checks it")
         facts = {"broker": call.broker, "command": call.command}
         if not consent.acts:
             consent.show_result(f"would run in {call.broker}: {shlex.join(call.command)}", **facts)

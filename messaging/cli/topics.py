@@ -1,6 +1,7 @@
 """``messaging topic``: lists, describes, creates, changes and deletes topics."""
 
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 from typing import Annotated, Any
 
 import typer
@@ -14,9 +15,8 @@ from messaging.cli import context, output
 from messaging.cli.command_groups import verbs
 from messaging.cli.consent import Consent, DryRun, Yes
 from messaging.cli.output import Form, Internal, TopicName, TopicNames, options
-from messaging.errors import CommandError
-from messaging.operations import topics
-from messaging.report import retention
+from messaging.errors import CommandError, MessagingError
+from messaging.operations import topic_settings, topics
 from messaging.stack.connection import ClusterConnection
 from messaging.texts import spellings
 
@@ -124,7 +124,14 @@ def create(
         copies = replicas
         if at_most and replicas:  # no more replicas than brokers
             copies = alter_topics.possible_replicas(admin, metadata, name, replicas)
-        alter_topics.create(admin, name, partitions, copies, settings, dry_run=dry_run)
+        limit = topic_settings.limit_of_new(connection.cluster, name, partitions, copies, settings)
+        try:
+            alter_topics.create(admin, name, partitions, copies, settings | limit, dry_run=dry_run)
+        except MessagingError as error:
+            if not any(setting in str(error) for setting in limit):
+                raise
+            alter_topics.create(admin, name, partitions, copies, settings, dry_run=dry_run)
+            output.note(_without_limit(name, limit))
 
     new = dict.fromkeys(name for name in names if not (if_not_exists and name in metadata.topics))
     consent.each("created", "would create", new, create_topic)
@@ -173,11 +180,12 @@ def alter(
     platform, cluster = connection = context.connect(ctx)
     topic = lookup.topic(cluster, name)
     before = len(topic.partitions)
-    changes = _assignments(config)
+    planned = _plan_change(connection, name, _assignments(config))
+    changes = planned.settings
     admin = connection.admin_client()
     if partitions and changes:  # a refused setting must not leave partitions that cannot be removed
         alter_topics.configure(admin, name, changes, dry_run=True)
-    _confirm_change(connection, name, changes, consent, adds_partitions=(partitions or 0) > before)
+    _confirm_change(connection, name, planned.loss, consent, adds_partitions=(partitions or 0) > before)
     if partitions is not None:
         alter_topics.add_partitions(admin, topic, partitions, dry_run=dry_run)
         output.note("new messages of a key may go to another partition than the old ones")
@@ -203,9 +211,10 @@ def config_(
     _, cluster = connection = context.connect(ctx)
     lookup.topic(cluster, name)
     if change or unset:
-        changes = _assignments(change) | dict.fromkeys(unset or ())
+        planned = _plan_change(connection, name, _assignments(change) | dict.fromkeys(unset or ()))
+        changes = planned.settings
         consent = Consent(dry_run=dry_run, yes=yes)
-        _confirm_change(connection, name, changes, consent)
+        _confirm_change(connection, name, planned.loss, consent)
         consent.show_result(
             "\n".join(_configure(connection, name, changes, dry_run=dry_run)), topic=name, settings=changes
         )
@@ -300,6 +309,30 @@ def _assignments(texts: Iterable[str] | None) -> dict[str, str]:
     }
 
 
+def _plan_change(
+    connection: ClusterConnection, name: str, changes: Mapping[str, str | None]
+) -> topic_settings.TopicChange:
+    """Add the age limit to the changes, unless the cluster refuses it, as a hosted service may."""
+    admin = connection.admin_client()
+    planned = topic_settings.plan_change(connection.cluster, name, changes)
+    if limit := {key: value for key, value in planned.settings.items() if key not in changes}:
+        try:
+            alter_topics.configure(admin, name, limit, dry_run=True)
+        except MessagingError as error:
+            if not any(setting in str(error) for setting in limit):
+                raise
+            output.note(_without_limit(name, limit))
+            return replace(planned, settings=changes)
+    return planned
+
+
+def _without_limit(topic: str, limit: Iterable[str]) -> str:
+    return (
+        f"the cluster refuses {', '.join(limit)}, so {topic} may acknowledge a message that is older than "
+        "its retention, and delete it at once"
+    )
+
+
 def _configure(
     connection: ClusterConnection, name: str, changes: Mapping[str, str | None], *, dry_run: bool
 ) -> list[str]:
@@ -320,19 +353,17 @@ def _configure(
 def _confirm_change(
     connection: ClusterConnection,
     topic: str,
-    changes: Mapping[str, str | None],
+    loss: str,
     consent: Consent,
     *,
     adds_partitions: bool = False,
 ) -> None:
     """Ask before changing a topic that the stack has not created, and before what cannot be undone."""
-    platform, cluster = connection
-    before = {entry.name: entry.value for entry in cluster.topic_config(topic, deadline())} if changes else {}
-    after = {key: value for key, value in {**before, **changes}.items() if value is not None}
+    platform = connection.platform
     lasting = []
-    if loss := retention.topic_warning(topic, before, after, None):
+    if loss:
         output.note(loss)
-        lasting.append(f"This deletes messages of {topic} in {platform.name}")
+        lasting.append(f"This can delete messages of {topic} in {platform.name}")
     if adds_partitions:
         lasting.append(f"This adds partitions to {topic} in {platform.name}, which cannot be removed again")
     if not platform.stack:
@@ -341,5 +372,7 @@ def _confirm_change(
     elif platform.is_existing and topic not in platform.topics:
         warning = f"This changes {topic}, which the stack {platform.stack.name} has not made"
         consent.require(topic, ". ".join((warning, *lasting)))
+    elif loss:
+        consent.require(topic, ". ".join(lasting))
     elif lasting:
         consent.ask(topic, ". ".join(lasting))

@@ -87,9 +87,8 @@ def of_message(
         return RefusedContent(error, message)
     if code == KafkaError.INVALID_RECORD and key is None:
         return RefusedContent(error, key_missing(topic))
-    # Without a given timestamp a clock is wrong, not the message.
-    if code == KafkaError.INVALID_TIMESTAMP and timestamp is not None:
-        return RefusedContent(error, _timestamp_refused(topic, timestamp))
+    if code == KafkaError.INVALID_TIMESTAMP:
+        return _of_timestamp(error, topic, timestamp)
     if code == KafkaError._UNKNOWN_PARTITION and partition is not None:  # noqa: SLF001
         return RefusedPartition(error, _partition_missing(topic, partition))
     if code == KafkaError._MSG_TIMED_OUT or code in _INTERRUPTED:  # noqa: SLF001
@@ -141,12 +140,32 @@ def key_missing(topic: str) -> str:
     return f"{topic} is compacted, so each of its messages needs a key: give this one a key"
 
 
+def _of_timestamp(error: Any, topic: str, timestamp: int | None) -> _Refusal:
+    if timestamp is None:  # a clock is wrong, not the message
+        return Refused(error, _clock_refused(topic))
+    return RefusedContent(error, _timestamp_refused(topic, timestamp))
+
+
 def _timestamp_refused(topic: str, timestamp: int) -> str:
     time = datetime.fromtimestamp(timestamp // 1000, UTC)
+    refused = f"{topic} takes no message with the timestamp {timestamp} ({time:%Y-%m-%dT%H:%M:%SZ})"
+    if time > datetime.now(UTC):
+        return (
+            f"{refused}, which is too far ahead of the broker's clock: correct it, or raise the topic's "
+            "message.timestamp.after.max.ms (by default an hour)"
+        )
     return (
-        f"{topic} takes no message with the timestamp {timestamp} ({time:%Y-%m-%dT%H:%M:%SZ}), which is too "
-        "far from the broker's clock: correct it, or raise the topic's message.timestamp.after.max.ms "
-        "(by default an hour ahead) or message.timestamp.before.max.ms"
+        f"{refused}, which is older than its message.timestamp.before.max.ms. By default that is the topic's "
+        "retention, which would delete the message at once. Correct the timestamp, leave it out to get the "
+        "present time, or raise the retention"
+    )
+
+
+def _clock_refused(topic: str) -> str:
+    """The message for a refused timestamp that the producer has set itself."""
+    return (
+        f"{topic} refuses the time of this machine's clock: it is too far from the broker's, or the message "
+        "has waited longer than the topic's retention. Correct the clock if it is wrong, and send it again"
     )
 
 

@@ -29,10 +29,14 @@ TOOLS = (
     "kafka-transactions",
 )
 """Tools that end by themselves: Docker cannot stop a command that it has started in a container."""
+ACL_TOOL = "kafka-acls"
+"""The only tool whose changes can delete neither messages nor offsets."""
 _READING = frozenset(
     {"--list", "--describe", "--help", "--version", "kafka-broker-api-versions", "kafka-get-offsets"}
 )
 _READING_VERBS = frozenset({"list", "describe", "describe-producers", "find-hanging", "version-mapping"})
+_WITH_VERBS = frozenset({"kafka-features", "kafka-metadata-quorum", "kafka-transactions"})
+"""The other tools ignore a word that is no option."""
 _OWN_OPTIONS = frozenset(
     {"--bootstrap-server", "--bootstrap-controller", "--command-config", "--admin.config"}
 )
@@ -81,7 +85,9 @@ def checked_name(given: str, arguments: Sequence[str]) -> str:
 
 def only_reads(tool: str, arguments: Sequence[str]) -> bool:
     """Whether a call is known to change nothing."""
-    return not arguments or arguments[0] in _READING_VERBS or not _READING.isdisjoint((tool, *arguments))
+    if not arguments or (tool in _WITH_VERBS and arguments[0] in _READING_VERBS):
+        return True
+    return not _READING.isdisjoint((tool, *arguments))
 
 
 def call_in(broker: str, variables: Mapping[str, str], tool: str, arguments: Sequence[str]) -> ToolCall:

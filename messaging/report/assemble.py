@@ -96,7 +96,7 @@ def _compared(branch: Preview, base: Path | None, name: str) -> ChangeReview:
             preview=branch,
             changes=changes,
             compared=_HAS_STATE if branch.has_state else _IS_NEW,
-            cautions=[*overrides.in_steps(branch.steps)],
+            cautions=[*overrides.in_steps(branch.steps), *overrides.lacking(branch.steps, branch.steps)],
         )
     planned, fault = _read_extra(base)
     if fault or not branch.is_complete:
@@ -111,6 +111,7 @@ def _compared(branch: Preview, base: Path | None, name: str) -> ChangeReview:
     topics = (change.step for change in changes if change.step.type == tokens.TOPIC)
     cautions = [Caution(text) for step in topics if (text := partitions.warning(step.old, step.new))]
     cautions += overrides.in_steps(steps)
+    cautions += overrides.lacking(steps, branch.steps)
     return ChangeReview(
         preview=branch, changes=changes, compared=compared, cautions=cautions, base=replace(planned, steps=())
     )

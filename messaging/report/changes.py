@@ -23,6 +23,7 @@ from messaging.report.preview import (
     Step,
     Violation,
 )
+from messaging.report.retention import Settings
 from messaging.texts.documents import load_json
 from messaging.texts.text import counted
 
@@ -98,7 +99,7 @@ def changes(steps: Iterable[Step], messages: Sequence[Diagnostic] = ()) -> list[
         if (step.type, step.operation) == (tokens.CONTAINER, REPLACE):
             warnings = [text] if (text := retention.container_warning(step.old, step.new)) else []
         if (step.type, step.operation) == (tokens.TOPIC, UPDATE):
-            warnings = [text] if (text := _of_topic(step, clusters)) else []
+            warnings = [text] if (text := retention.topic_warning(*_of_topic(step, clusters))) else []
         if step.type == tokens.TOPIC and step.operation != REFRESH and step.new.get("name") in of_topics:
             warnings = [of_topics[step.new["name"]]]
         if warnings:
@@ -134,23 +135,38 @@ def classify(step: Step) -> Impact:
     return Impact.CHECK if is_auxiliary and not is_live else Impact.DYNAMIC
 
 
-def _of_topic(step: Step, clusters: Sequence[Step]) -> str:
-    """Say what a topic's update deletes. The names of a platform's resources have the same prefix."""
+def needed_overrides(steps: Sequence[Step]) -> list[str]:
+    """Returns the overrides that confirm these steps' shorter retentions, as far as the values show them."""
+    clusters = [step for step in steps if step.type == tokens.CLUSTER_SETTINGS and step.operation != REFRESH]
+    names = [retention.brokers_override(*_brokers(step)) for step in clusters if step.operation == UPDATE]
+    topics = (step for step in steps if (step.type, step.operation) == (tokens.TOPIC, UPDATE))
+    names += [retention.topic_override(*_of_topic(step, clusters)) for step in topics]
+    return sorted(filter(None, names))
+
+
+def _brokers(step: Step) -> tuple[Settings, Settings]:
+    return step.old.get("settings") or {}, step.new.get("settings") or {}
+
+
+def _of_topic(
+    step: Step, clusters: Sequence[Step]
+) -> tuple[str, Settings, Settings, tuple[Settings, Settings] | None]:
+    """Returns a topic's name, its settings before and after, and those of its brokers.
+
+    The names of a platform's resources have the same prefix.
+    """
     candidates = [
         candidate
         for candidate in clusters
         if step.name.startswith(candidate.name.removesuffix("kafka-settings"))
     ]
     cluster = max(candidates, key=lambda candidate: len(candidate.name), default=None)
-    brokers = (cluster.old.get("settings") or {}, cluster.new.get("settings") or {}) if cluster else None
     before, after = (inputs.get("config") or {} for inputs in (step.old, step.new))
-    return retention.topic_warning(step.new.get("name", step.name), before, after, brokers)
+    return step.new.get("name", step.name), before, after, _brokers(cluster) if cluster else None
 
 
 def _keeps_less(step: Step) -> bool:
-    old = step.old.get("settings") or {}
-    new = step.new.get("settings") or {}
-    return step.type == tokens.CLUSTER_SETTINGS and bool(retention.shortened_of_brokers(old, new))
+    return step.type == tokens.CLUSTER_SETTINGS and bool(retention.shortened_of_brokers(*_brokers(step)))
 
 
 def _moves(step: Step) -> bool:

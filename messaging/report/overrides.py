@@ -1,12 +1,12 @@
-"""Finds the overrides that a change adds or rewrites. One that is not used yet changes no resource."""
+"""Finds the overrides that a change adds, rewrites or lacks. One that is not used yet changes no resource."""
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
 from messaging.conventions import tokens
-from messaging.report import sources
-from messaging.report.changes import Caution
+from messaging.report import retention, sources
+from messaging.report.changes import Caution, needed_overrides
 from messaging.report.preview import REFRESH, Step
 
 _RECORDING = frozenset({tokens.CLUSTER_IDENTITY, tokens.EXISTING_IDENTITY})
@@ -18,6 +18,28 @@ def in_steps(steps: Iterable[Step]) -> Iterator[Caution]:
     for step in steps:
         if step.type in _RECORDING and step.operation != REFRESH:
             yield from _cautions(_mapping(step.old.get("overrides")), _mapping(step.new.get("overrides")))
+
+
+def lacking(changed: Sequence[Step], planned: Iterable[Step]) -> Iterator[Caution]:
+    """Yields a caution for each shorter retention that no override of the `planned` resources confirms.
+
+    Only a broker knows whether the topics have messages, so a preview without one has refused nothing.
+    """
+    given = {
+        name for step in planned if step.type in _RECORDING for name in _mapping(step.new.get("overrides"))
+    }
+    for name in needed_overrides(changed):
+        if retention.UNKNOWN in name:
+            remedy = "the override that a preview with the cluster names"
+        elif name not in given:
+            remedy = f"the override '{name}'"
+        else:
+            continue
+        yield Caution(
+            f"The change {name} is refused if it affects a topic with messages, unless the stack has "
+            f"{remedy}: docs/streams.md#a-shorter-retention",
+            "a shorter retention may need an override",
+        )
 
 
 def in_files(before: Path, after: Path) -> Iterator[Caution]:

@@ -17,6 +17,8 @@ LESS_OF_BACKUP = f"{LESS}backup.keep "
 BY_HAND = ". Kafka has that value from outside this stack; to keep it, declare it"
 """Ends a provider's message about a topic whose retention the state does not have."""
 BY_HAND_PATTERN = re.compile(rf"messages of (\S+){re.escape(BY_HAND)}")
+UNKNOWN = "the cluster's default"
+"""Stands for an inherited value that is not known."""
 
 _POLICY = "cleanup.policy"
 _REMOTE = "remote.storage.enable"
@@ -63,9 +65,45 @@ def topic_warning(
     """Say which new settings of a topic delete messages; empty if none does."""
     old, new = _effective(before, after, brokers)
     names = shortened(before, after, brokers)
-    changes = ", ".join(f"{name} {_shown(name, old)} -> {_shown(name, new)}" for name in names)
+    changes = ", ".join(_change(name, old, new) for name in names)
     verb = "deletes" if {*names} - {_REMOTE} <= old.keys() & new.keys() else "may delete"
     return f"{LESS}{changes} {verb} messages of {topic}" if names else ""
+
+
+def topic_override(
+    topic: str, before: Settings, after: Settings, brokers: tuple[Settings, Settings] | None
+) -> str:
+    """Return the name of the override that confirms a topic's shorter retention; empty if it has none.
+
+    The name has the new values, so that it confirms no other ones.
+    """
+    names = shortened(before, after, brokers)
+    return f"{topic} {_confirmed(names, *_effective(before, after, brokers))}" if names else ""
+
+
+def brokers_override(before: Settings, after: Settings) -> str:
+    """Return the name of the override that confirms a shorter default retention; empty if there is none."""
+    old, new = inherited(before), inherited(after)
+    return _confirmed(_shortening(old, new, are_all=True), old, new, OF_BROKERS)
+
+
+def inherited(brokers: Settings) -> dict[str, Any]:
+    """Return the values that topics take from brokers with these settings, by the names of topic settings."""
+    defaults = {_POLICY: "delete", **_LIMITS, **_COMPACTION_LIMITS}
+    return {name: brokers.get(OF_BROKERS[name], value) for name, value in defaults.items()}
+
+
+def _confirmed(
+    names: list[str], old: Settings, new: Settings, spelled: Mapping[str, str] | None = None
+) -> str:
+    """List the changes. Limits that only the new cleanup policy brings into effect count as changes, too."""
+    if _POLICY in names and "delete" not in _policies(old.get(_POLICY, "delete")):
+        names = [*dict.fromkeys([*names, *(name for name in _LIMITS if old.get(name) != new.get(name))])]
+    return ", ".join(_change(name, old, new, (spelled or {}).get(name, name)) for name in names)
+
+
+def _change(name: str, old: Settings, new: Settings, label: str = "") -> str:
+    return f"{label or name} {_shown(name, old)} -> {_shown(name, new)}"
 
 
 def _effective(
@@ -73,11 +111,7 @@ def _effective(
 ) -> list[Settings]:
     if brokers is None:
         return [before, after]
-    defaults = {_POLICY: "delete", **_LIMITS, **_COMPACTION_LIMITS}
-    return [
-        {**{name: common.get(OF_BROKERS[name], value) for name, value in defaults.items()}, **own}
-        for own, common in zip((before, after), brokers, strict=True)
-    ]
+    return [{**inherited(common), **own} for own, common in zip((before, after), brokers, strict=True)]
 
 
 def _shortening(before: Settings, after: Settings, *, are_all: bool = False) -> list[str]:
@@ -123,7 +157,7 @@ def _duration(seconds: float) -> str:
 
 
 def _shown(name: str, settings: Mapping[str, Any]) -> str:
-    text = str(settings.get(name, "the cluster's default"))
+    text = str(settings.get(name, UNKNOWN))
     if name.endswith(".ms") and re.fullmatch(r"[1-9]\d*000", text):
         return _duration(int(text) // 1000)
     return "unlimited" if text == "-1" else text

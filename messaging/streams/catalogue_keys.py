@@ -26,7 +26,7 @@ from messaging.config.rules import (
 from messaging.conventions.naming import LONGEST_TOPIC, SERVICE_RULE, TOPIC_RULE
 from messaging.languages import FILE, KEY_FILE
 from messaging.languages.compatibility import LEVELS
-from messaging.streams import catalogue_patterns
+from messaging.streams import age_limit, catalogue_patterns
 from messaging.streams.schema_paths import HERE
 from messaging.streams.service_rights import GROUP, GROUPS, PREFIX, PREFIXES
 
@@ -111,8 +111,8 @@ _FILE_HINT = "the path of an .avsc, .proto or .json file below the catalogue's f
 _FILE_RULE = f"{HERE}({FILE.pattern})"
 _NAME_HINT = f"It must be up to {LONGEST_TOPIC} of a-z, A-Z, 0-9, `.`, `_` and -"
 SETTING_NAMES = frozenset(_SETTINGS)
-INHERITABLE = ("cleanup.policy", "compression.type", "min.insync.replicas", "retention.ms")
-"""Settings that the program sets for every topic, unless its entry leaves them to the cluster."""
+INHERITABLE = ("cleanup.policy", "compression.type", "min.insync.replicas", "retention.ms", age_limit.SETTING)
+"""Settings that the program sets for a topic, unless its entry leaves them to the cluster."""
 _LEVEL = choice(*LEVELS)
 _SERVICES = texts("services' names", SERVICE_RULE.pattern, example="sensor-gateway")
 _PREFIXES = texts(PREFIXES, PREFIX.pattern, example="sensor-*")

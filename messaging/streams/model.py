@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from messaging.registry.subject import Pin, Subject
-from messaging.streams import dead_letters
+from messaging.streams import age_limit, dead_letters
 from messaging.streams.dead_letters import DeadLetterClass
 
 LOW_VOLUME_SEGMENT_MS = 24 * 3_600_000
@@ -188,10 +188,12 @@ def topics(
     min_insync_replicas: int,
     replication_factor: int,
     largest_bytes: int = LARGEST_BYTES,
+    defaults: Mapping[str, str] | None = None,
 ) -> tuple[TopicSpec, ...]:
     """A stream's own topic and its dead letter queues, in this order.
 
-    ``largest_bytes`` is the brokers' default for ``max.message.bytes``.
+    ``largest_bytes`` is the brokers' default for ``max.message.bytes``. ``defaults`` are those from which the
+    age limit follows, by the names of topic settings, as far as they are known.
     """
     size = stream.sizes[environment]
     shared = {
@@ -208,6 +210,10 @@ def topics(
     topic_config = {name: value for name, value in topic_config.items() if name not in inherited} | dict(
         stream.settings
     )
+    if age_limit.SETTING not in inherited:
+        # An imported entry states the cleanup policy that it inherits.
+        assumed = {"cleanup.policy": stream.cleanup or "delete", **(defaults or {})}
+        topic_config |= age_limit.missing(assumed | topic_config)
     queue_config = shared | {
         "segment.ms": str(LOW_VOLUME_SEGMENT_MS),
         # Retention of dead letters counts from their arrival: the timestamp of the original

@@ -1,7 +1,7 @@
 """The topics that the streams of a catalogue become on a cluster. Pure."""
 
-from collections.abc import Iterable
-from dataclasses import dataclass
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
 
 from messaging.errors import MessagingError
 from messaging.streams import model
@@ -23,6 +23,8 @@ class TopicConstraints:
     """The largest batch that its brokers accept."""
     has_other_topics: bool = False
     """Whether topics may exist that the stack has not created. Their names may collide."""
+    defaults: Mapping[str, str] = field(default_factory=dict)
+    """The retention, cleanup policy and age limit that topics inherit; empty if others run the brokers."""
 
 
 def plan(
@@ -36,6 +38,7 @@ def plan(
             min_insync_replicas=promises.min_insync_replicas,
             replication_factor=promises.replication_factor,
             largest_bytes=promises.largest_bytes,
+            defaults=promises.defaults,
         )
         for entry in entries
     }

@@ -67,7 +67,8 @@ export function refusedMessage(error: KafkaError, { topic, key, value, partition
       );
     case INVALID_TIMESTAMP:
       // Without a given timestamp a clock is wrong, not the message.
-      return timestamp === undefined ? error : new InvalidMessage(refusedTimestamp(topic, timestamp), { cause: error });
+      if (timestamp !== undefined) return new InvalidMessage(refusedTimestamp(topic, timestamp), { cause: error });
+      return Object.assign(new Error(refusedClock(topic), { cause: error }), { code: error.code });
     case UNKNOWN_PARTITION:
       return new SettingsError(partition === undefined ? missingTopic(topic) : missingPartition(topic, partition));
     case INVALID_RECORD:
@@ -97,8 +98,17 @@ export function hiddenTopics(codes: Map<string, number | undefined>, settings: S
 }
 
 function refusedTimestamp(topic: string, timestamp: number): string {
-  const advice = "correct it, or raise the topic's message.timestamp.after.max.ms (by default an hour ahead) or message.timestamp.before.max.ms";
-  return `${topic} takes no message with the timestamp ${timestamp} (${new Date(timestamp).toISOString()}), which is too far from the broker's clock: ${advice}`;
+  const refused = `${topic} takes no message with the timestamp ${timestamp} (${new Date(timestamp).toISOString()})`;
+  if (timestamp > Date.now()) {
+    return `${refused}, which is too far ahead of the broker's clock: correct it, or raise the topic's message.timestamp.after.max.ms (by default an hour)`;
+  }
+  const advice = "Correct the timestamp, leave it out to get the present time, or raise the retention";
+  return `${refused}, which is older than its message.timestamp.before.max.ms. By default that is the topic's retention, which would delete the message at once. ${advice}`;
+}
+
+function refusedClock(topic: string): string {
+  const causes = "it is too far from the broker's, or the message has waited longer than the topic's retention";
+  return `${topic} refuses the time of this machine's clock: ${causes}. Correct the clock if it is wrong, and send it again`;
 }
 
 function missingPartition(topic: string, partition: number): string {

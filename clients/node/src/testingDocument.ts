@@ -29,7 +29,7 @@ export interface Entry {
   settings?: Record<string, unknown>;
   deadLetters?: { queues?: string; partitions?: unknown };
   /** One size for each stack that has the entry. */
-  environments?: Record<string, { partitions?: unknown }>;
+  environments?: Record<string, { partitions?: unknown; retention?: unknown }>;
 }
 
 export type Document = Record<(typeof SECTIONS)[number], Map<string, Entry>>;

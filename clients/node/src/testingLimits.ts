@@ -5,6 +5,8 @@ import type { Document, Entry } from "./testingDocument";
 
 /** Kafka's default for `message.timestamp.after.max.ms`. */
 const AHEAD_MS = 3_600_000;
+const AGE_LIMIT = "message.timestamp.before.max.ms";
+const UNIT_MS: Record<string, number> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000, w: 604_800_000 };
 
 export interface Limits {
   /** Of the stack that has the most. */
@@ -13,7 +15,7 @@ export interface Limits {
   isAppendTime: boolean;
   /** How far a timestamp may be ahead of the clock. */
   aheadMs: number;
-  /** How far it may be behind. */
+  /** How far it may be behind, in the stack with the longest retention. */
   behindMs: number;
 }
 
@@ -23,14 +25,30 @@ export function limitsOf({ streams, topics }: Document): (topic: string) => Limi
   return (topic) => (entries.has(topic) ? ofTopic(entries.get(topic) ?? {}) : ofQueue(entries.get(streamOf(topic)) ?? {}));
 }
 
-function ofTopic({ environments = {}, settings = {} }: Entry): Limits {
+function ofTopic(entry: Entry): Limits {
+  const { environments = {}, settings = {} } = entry;
   const counts = Object.values(environments).map((size) => numberOf(size.partitions) ?? 0);
   return {
     partitions: Math.max(0, ...counts) || Infinity,
     isAppendTime: settings["message.timestamp.type"] === "LogAppendTime",
     aheadMs: numberOf(settings["message.timestamp.after.max.ms"]) ?? AHEAD_MS,
-    behindMs: numberOf(settings["message.timestamp.before.max.ms"]) ?? Infinity,
+    behindMs: Math.min(numberOf(settings[AGE_LIMIT]) ?? Infinity, expiryMs(entry)),
   };
+}
+
+/** Returns the age at which retention would delete a new message, which the topic therefore refuses. */
+function expiryMs({ cleanup, inherit = [], environments = {}, settings = {} }: Entry): number {
+  if (cleanup === "compact" || inherit.includes(AGE_LIMIT)) return Infinity;
+  const stated = numberOf(settings["retention.ms"]);
+  if (stated !== undefined) return stated < 0 ? Infinity : stated;
+  if (inherit.includes("retention.ms")) return Infinity;
+  return Math.max(0, ...Object.values(environments).map((size) => durationMs(size.retention))) || Infinity;
+}
+
+/** Reads a duration such as `7d`. Any other value, such as `forever`, is unlimited. */
+function durationMs(given: unknown): number {
+  const parts = [...String(given).toLowerCase().matchAll(/(\d+(?:\.\d+)?) ?([smhdw])/g)];
+  return parts.reduce((sum, [, count, unit]) => sum + Number(count) * (UNIT_MS[unit ?? ""] ?? Infinity), 0) || Infinity;
 }
 
 function ofQueue(stream: Entry): Limits {

@@ -7,12 +7,14 @@ from typing import Any
 
 from messaging.admin.alter import topics as alter
 from messaging.admin.alter import write_blocks
+from messaging.admin.lookup import deadline
 from messaging.backup import checkpoints, quotas
 from messaging.backup.restore import new_topics, occupied
 from messaging.backup.restore.job import RestoreJob
 from messaging.backup.restore.planning import RestorePlanner
 from messaging.backup.restore.progress import Progress, reported
 from messaging.errors import MessagingError
+from messaging.streams import age_limit
 
 log = logging.getLogger(__name__)
 
@@ -116,16 +118,18 @@ class Restore:
                 if is_open and (faults := job.settings.faults(job.topics[name], has_old=has_old)):
                     raise MessagingError("\n".join(faults))
                 if job.keeps_old and has_old:
-                    alter.configure(
-                        job.admin, name, {"retention.ms": "-1"}, f"the retention of {name} stays as it is"
-                    )
-                    log.info(
-                        "%s keeps its records for ever: set its retention.ms again when they are not needed",
-                        name,
-                    )
+                    self._keep_for_ever(name)
                 target.fill(progress)
             refused = target.set_groups() if "offsets" in job.parts else []
             if has_records and is_backed_up:
                 target.record_end()
             lacks = chain((f"left out {text}" for text, _ in job.damaged(name)), target.deleted())
             return [*lacks, *refused] if has_records else refused
+
+    def _keep_for_ever(self, name: str) -> None:
+        entries = self._job.cluster.topic_config(name, deadline())
+        settings = {entry.name: entry.value for entry in entries if entry.value is not None}
+        unlimited = {"retention.ms": "-1"}
+        changes = {**unlimited, **age_limit.following(settings, {}, unlimited)}
+        alter.configure(self._job.admin, name, changes, f"the retention of {name} stays as it is")
+        log.info("%s keeps its records for ever: set its retention.ms again when they are not needed", name)

@@ -12,7 +12,7 @@ from messaging.client.delivery import Delivery
 from messaging.client.letters import Headers
 from messaging.client.testing.messages import FakeRecord, as_bytes, header_pairs
 from messaging.registry.client import RegisteredSchema, RegistryClient, SchemaReference
-from messaging.streams import model
+from messaging.streams import age_limit, model
 
 RECORD_BYTES = 70
 """The approximate overhead of a record, which Kafka counts against the topic's size limit."""
@@ -55,7 +55,8 @@ class FakeRegistry(RegistryClient):
 class FakeTopics:
     """Takes the place of a producer's `Poller`, and refuses what brokers would.
 
-    A topic has the partitions of its largest stack. A message without a partition goes to the first.
+    A topic has the most partitions and the longest retention of its stacks. A message without a partition
+    goes to the first.
     """
 
     def __init__(self, catalogue: model.Catalogue) -> None:
@@ -66,11 +67,12 @@ class FakeTopics:
             for topic in topics(entry, next(iter(entry.sizes)))
         }
         self._partitions: Counter[str] = Counter()
+        self._most_behind_ms: dict[str, float] = {}
         for entry in catalogue.entries:
-            for environment in entry.sizes:
-                self._partitions |= Counter(
-                    {topic.name: topic.partitions for topic in topics(entry, environment)}
-                )
+            for topic in (topic for environment in entry.sizes for topic in topics(entry, environment)):
+                self._partitions[topic.name] = max(self._partitions[topic.name], topic.partitions)
+                behind_ms = float(topic.config.get(age_limit.SETTING, "inf"))
+                self._most_behind_ms[topic.name] = max(self._most_behind_ms.get(topic.name, 0), behind_ms)
         self._next_offsets: Counter[tuple[str, int]] = Counter()
         self.records: dict[str, list[FakeRecord]] = {name: [] for name in self._configs}
 
@@ -120,5 +122,5 @@ class FakeTopics:
         if key is None and "compact" in config.get("cleanup.policy", ""):
             return int(KafkaError.INVALID_RECORD)
         most_ahead = float(config.get("message.timestamp.after.max.ms", AHEAD_MS))
-        most_behind = float(config.get("message.timestamp.before.max.ms", "inf"))
+        most_behind = self._most_behind_ms[topic]
         return 0 if -most_behind <= ahead_ms <= most_ahead else int(KafkaError.INVALID_TIMESTAMP)

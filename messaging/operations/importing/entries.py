@@ -12,7 +12,7 @@ from messaging.config.environments import ENVIRONMENT_DEFAULTS
 from messaging.config.rules import FOREVER, RETENTION
 from messaging.conventions.naming import THROTTLES
 from messaging.registry.subject import Subject
-from messaging.streams import catalogue
+from messaging.streams import age_limit, catalogue
 from messaging.streams.catalogue_keys import (
     ENVIRONMENTS,
     INHERITABLE,
@@ -23,7 +23,7 @@ from messaging.streams.catalogue_keys import (
 from messaging.streams.model import topics
 from messaging.texts.spellings import DURATION_SECONDS
 
-_CLEANUP, _, _MIN_INSYNC, _RETENTION = INHERITABLE
+_CLEANUP, _, _MIN_INSYNC, _RETENTION, _AGE_LIMIT = INHERITABLE
 _SECOND_MS = 1000
 _LEAST_INSYNC = 2
 _LEAST_RETENTION_MS = 86_400_000
@@ -44,6 +44,7 @@ class FoundTopic:
 
 def topic_entry(topic: FoundTopic, owner: str, environment: str) -> dict[str, Any]:
     """Return the entry below `topics`; it states the number of replicas for the given environment only."""
+    effective = {name: topic.in_force[name] for name in (_CLEANUP, _RETENTION)} | dict(topic.stated)
     cleanup = topic.in_force[_CLEANUP]
     retention = "" if cleanup == "compact" else _duration(int(topic.in_force[_RETENTION]))
     sizes: dict[str, dict[str, Any]] = {
@@ -54,13 +55,18 @@ def topic_entry(topic: FoundTopic, owner: str, environment: str) -> dict[str, An
     if _MIN_INSYNC in topic.stated:
         sizes[environment]["minInsyncReplicas"] = int(topic.stated[_MIN_INSYNC])
     elsewhere = {_CLEANUP, _MIN_INSYNC, *THROTTLES, *([_RETENTION] if retention else [])}
+    if topic.stated.get(_AGE_LIMIT) == topic.stated.get(_RETENTION) == str(age_limit.expiry_ms(effective)):
+        elsewhere.add(_AGE_LIMIT)  # it follows the retention
+    inherited = [name for name in INHERITABLE if name not in (*topic.stated, _AGE_LIMIT)]
+    if age_limit.missing(effective):
+        inherited.append(_AGE_LIMIT)  # or the update would set it
     settings = {name: _plain(value) for name, value in topic.stated.items() if name not in elsewhere}
     entry = {
         "owner": owner,
         "purpose": "Imported. Say here what it is for.",
         "cleanup": "" if cleanup == "delete" else cleanup,
         "settings": settings,
-        "inherit": [name for name in INHERITABLE if name not in topic.stated],
+        "inherit": inherited,
         "environments": sizes,
     }
     return {key: value for key, value in entry.items() if value}
