@@ -170,7 +170,9 @@ def prepare(checkout):
 
     def make(*words):
         command = ["make", *words, f"PYTHON={checkout.folder.parent / 'python'}"]
-        return subprocess.run(command, cwd=checkout.folder, capture_output=True, text=True, check=True)
+        return subprocess.run(
+            command, cwd=checkout.folder, input="", capture_output=True, text=True, check=True
+        )
 
     return make
 
@@ -223,6 +225,16 @@ def test_make_tools_selects_no_stack(checkout, prepare):
     prepare("tools")
 
     assert not (checkout.folder / ".venv" / "bin" / "selected").exists()
+
+
+def test_destroy_without_a_terminal_needs_yes(checkout, prepare):
+    (checkout.folder / ".venv" / "bin" / "pulumi").write_text('#!/bin/sh\necho "ran $*"\n')
+
+    with pytest.raises(subprocess.CalledProcessError) as refused:
+        prepare("destroy")
+
+    assert ("ran" in refused.value.stdout, "YES=yes" in refused.value.stderr) == (False, True)
+    assert "ran destroy --yes" in prepare("destroy", "YES=yes").stdout
 
 
 @pytest.mark.parametrize("word", ["RELEASE=true", "AGAIN=1"])

@@ -30,7 +30,7 @@ class Change:
 CHANGING = {
     "topic create": Change(f"drafts {QUEUE} -p 1", "drafts"),
     "topic alter": Change("drafts -p 2 -c segment.ms=1d", '"partitions": 2', asks=True),
-    "topic config": Change("drafts --set retention.ms=1h", "3600000", asks=True),
+    "topic config": Change("drafts --set retention.ms=1h", "3600000", asks=True, needs_yes=True),
     "topic produce": Change("drafts -v hello", '"written": 1'),
     "dlq replay": Change("drafts --execute", QUEUE, before=f"messaging topic produce {QUEUE} -v letter"),
     "dlq dismiss": Change("drafts --execute", QUEUE, before=f"messaging topic produce {QUEUE} -v letter"),
@@ -56,7 +56,7 @@ CHANGING = {
         "--bootstrap-server localhost:29092 disable --feature group.version",
         asks=True,
     ),
-    "tool": Change("kafka-topics -- --delete --topic drafts", "kafka-topics", asks=True),
+    "tool": Change("kafka-topics -- --delete --topic drafts", "kafka-topics", asks=True, needs_yes=True),
     "rebalance": Change("--execute", '"executed": false', is_idle=True),
     "reclaim": Change("--volumes", "left-over", asks=True, needs_yes=True),
     "self-test": Change("--duration 1s", "partitions", is_idle=True),

@@ -9,6 +9,7 @@ import os
 import subprocess
 import sys
 import time
+from datetime import datetime, timedelta, timezone
 from typing import NamedTuple
 
 from tests.support import harness
@@ -80,10 +81,13 @@ class ProducerContract:
     def test_message_is_stored_with_the_given_partition_and_timestamp(self, send):
         earlier = now() - HOUR
         soon = now() + HOUR // 2
+        date = datetime.fromtimestamp(earlier // 1000, timezone(timedelta(hours=1))).replace(
+            microsecond=123_000
+        )
         messages = [
             {"partition": 5, "timestamp": earlier},
             {"partition": 0, "timestamp": soon, "key": "other"},
-            {"partition": 5, "date": "2026-01-31T13:00:00.123+01:00"},
+            {"partition": 5, "date": date.isoformat(timespec="milliseconds")},
             {"partition": 2, "timestamp": earlier + 0.9},
         ]
 
@@ -93,7 +97,7 @@ class ProducerContract:
         assert [record[:3] for record in records] == [
             (5, 0, earlier),
             (0, 0, soon),
-            (5, 1, 1_769_860_800_123),
+            (5, 1, earlier // 1000 * 1000 + 123),
             (2, 0, earlier),
         ]
 

@@ -21,5 +21,6 @@ def blocks(heading: str) -> list[str]:
 def run(production: Workspace, block: str) -> Run:
     """Runs a block in one shell, which ends at the first command that fails."""
     script = re.sub(r"(?<![\w-])kafka-\d\b", lambda node: production.name(node[0]), block)
+    script = script.replace("messaging tool ", "messaging tool --yes ")  # an operator has a terminal
     path = f"{production.programs}{os.pathsep}{os.environ['PATH']}"
     return production.command("/bin/bash", "-ec", script, environment={"PATH": path}, timeout=1200)

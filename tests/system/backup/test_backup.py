@@ -306,6 +306,7 @@ def test_restoring_records_older_than_the_retention_is_refused_without_keep_old(
     assert "100" in plan
     (about,) = json.loads(run("topic", "describe", topic, "-o", "json"))
     assert (about["settings"]["retention.ms"], about["messages"]) == ("-1", 100)
+    assert "message.timestamp.before.max.ms" not in about["settings"]
 
 
 def test_backup_of_an_internal_topic_is_refused(run, tmp_path):

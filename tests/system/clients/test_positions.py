@@ -100,7 +100,7 @@ def test_a_group_has_no_lag_behind_a_transaction(platform, start, stream, langua
 
 @pytest.mark.parametrize("language", ["python", "node"])
 def test_a_compacted_topic_refuses_only_the_message_without_a_key(platform, start, stream, language):
-    platform.command("messaging", "topic", "config", stream, "--set", "cleanup.policy=compact")
+    platform.command("messaging", "topic", "config", stream, "--set", "cleanup.policy=compact", "--yes")
 
     out, err = start(language, WRITERS, stream).communicate(timeout=60)
 

@@ -239,6 +239,8 @@ def deployed(tmp_path_factory):
         site = Site(workspace)
         workspace.configure("security.profile", "tls+scram")
         workspace.configure("ui.product", "console")
+        why = {"reason": "It was raised by mistake.", "approvedBy": "the tests"}
+        workspace.change_settings("overrides", {f"{TOPIC} retention.ms 90 days -> 7 days": why})
         workspace.up("--skip-preview")
         yield site
 

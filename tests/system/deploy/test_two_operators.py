@@ -226,7 +226,7 @@ def test_a_killed_run_of_the_second_operator_blocks_the_first_and_can_be_repaire
 @pytest.mark.parametrize(
     "command",
     [
-        ("make", "destroy", "STACK=prod"),
+        ("make", "destroy", "STACK=prod", "YES=yes"),
         ("pulumi", "destroy", "--yes", "--exclude-protected", "--stack", "prod"),
         ("pulumi", "refresh", "--yes", "--stack", "prod"),
     ],

@@ -54,6 +54,18 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ForeignCluster
         yield running
 
 
+def test_the_age_limit_has_its_former_name(cluster: ForeignCluster, tmp_path: Path) -> None:
+    outside = harness.Workspace(root=tmp_path, instance="", offset=0)
+    topic = ("messaging", "--brokers", cluster.brokers("open"), "topic")
+
+    outside.command(*topic, "create", "drafts", "-c", "retention.ms=1000")
+    outside.command(*topic, "config", "drafts", "--set", "retention.ms=5000", "--yes")
+
+    settings = outside.command(*topic, "config", "drafts", "-o", "json").json()
+    outside.command(*topic, "delete", "drafts", "--yes")
+    assert {row["setting"]: row["value"] for row in settings}["message.timestamp.difference.max.ms"] == "5000"
+
+
 def test_groups_and_backups_work_while_a_consumer_reads(cluster: ForeignCluster, tmp_path: Path) -> None:
     outside = harness.Workspace(root=tmp_path, instance="", offset=0)
     brokers = ("messaging", "--brokers", cluster.brokers("open"))

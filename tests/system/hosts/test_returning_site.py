@@ -138,7 +138,7 @@ def test_the_old_nodes_stay_out_of_the_new_quorum_and_health_names_their_site(sc
         harness.wait_for(lambda host=host: has_fenced_the_third(scene, host), "the old quorum", 400, pause=5)
     # After the power failure, only the missing third broker may lead.
     (election,) = (line for line in printed(*RUNBOOK) if "election" in line)
-    election = election.replace("OLD-HOST", scene.old[0].address)
+    election = election.replace("OLD-HOST", scene.old[0].address).replace(" tool ", " tool --yes ")
     errors = []
     servers = scene.outputs["brokers"].rpartition(",")[0]
     settings = {"bootstrap.servers": servers, "message.timeout.ms": 120_000, **cluster.QUIET}

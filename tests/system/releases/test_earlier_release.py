@@ -27,4 +27,4 @@ def test_preview_of_a_stack_of_an_earlier_release_replaces_only_containers(tmp_p
     settings = {name for operation, name in steps if operation == "update" and name.endswith("-topic")}
     others = {step for step in steps if step[0] not in {"update", "replace"}}
     assert others == {("create", "docker-guard"), ("create", "schema-registry-1-healthy")}
-    assert all(".dlq" in name for name in settings), "dead letter queues take larger messages"
+    assert "sensor-data-topic" in settings, "streams get their age limit"

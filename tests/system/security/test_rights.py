@@ -156,7 +156,9 @@ def test_listing_after_changes_by_hand_marks_them_and_its_advice_restores_what_i
 
 def test_the_runbooks_leader_election_reaches_the_controller(secured):
     runbooks = (harness.ROOT / "docs" / "runbooks.md").read_text()
-    line = re.search(r"(?m)^messaging tool kafka-leader-election .*", runbooks)[0].replace("prod", "dev")
+    line = re.search(r"(?m)^messaging tool kafka-leader-election .*", runbooks)[0].replace(
+        "prod", "dev --yes"
+    )
 
     assert "already elected" in secured.shell(line.replace("TOPIC", "metrics")).out
     assert secured.shell(line, check=False).code == 1, "there is no such topic"

@@ -43,6 +43,15 @@ def test_fake_follows_the_topics_limits_for_timestamps(send, tmp_path):
     assert [record[:2] for record in records] == [(1, 0), (1, 1)]
 
 
+def test_fake_refuses_a_message_that_is_past_the_retention_of_every_stack(send):
+    messages = [{"timestamp": contract.now() - days * 24 * HOUR} for days in (29, 31)]
+
+    results, _ = send([messages])
+
+    assert contract.errors_of(results) == [None, "InvalidMessage"]
+    assert "retention" in results[1]["text"]
+
+
 def test_fake_replaces_the_timestamp_in_a_topic_with_log_append_time(send, tmp_path):
     began = contract.now()
     schemas = catalogue(tmp_path, {"message.timestamp.type": "LogAppendTime"})

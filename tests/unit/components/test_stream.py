@@ -77,6 +77,7 @@ def test_every_argument_reaches_topics_quotas_and_subjects(engine, tmp_path):
     assert (own["partitions"], queue["partitions"], queue["config"]["retention.ms"]) == (3, 2, "7200000")
     assert own["config"] == {
         "cleanup.policy": "compact,delete",
+        "message.timestamp.before.max.ms": "3600000",
         "min.insync.replicas": "1",
         "preallocate": "true",
         "retention.ms": "3600000",
@@ -196,7 +197,7 @@ def test_removing_a_stream_or_a_queue_is_refused_unless_it_is_in_deleted(engine,
 
 
 def test_fewer_partitions_or_replicas_and_refused_schemas_stop_a_stream(engine, monkeypatch):
-    monkeypatch.setattr(topics, "refusals", lambda _: [])
+    monkeypatch.setattr(topics, "refusals", lambda *_: [])
     monkeypatch.setattr(catalogue, "_refused", lambda _, news: [*news["subjects"]])
     engine.run(lambda: stream(platform(), value=TEXT))
     olds = {"topics": {"orders": {"partitions": 2, "replicationFactor": 3}}}

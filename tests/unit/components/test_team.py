@@ -102,6 +102,23 @@ def test_a_teams_stack_has_streams_and_clients_but_no_containers_or_acls():
     assert access["stack"]["password"] not in json.dumps(variables)
 
 
+def test_a_teams_overrides_reach_the_check_of_its_stream():
+    _, access = exported()
+    overrides = {"a change": {"reason": "Unused.", "approved_by": "Ada"}}
+
+    def program(given):
+        return Stream(
+            "billing.a", {"platform": SharedPlatform("kafka", access, overrides=given), **STREAM}
+        ).topic
+
+    mocks, _ = run(lambda: program(overrides))
+
+    (check,) = mocks.inputs("StreamCheck").values()
+    assert check["overrides"].keys() == overrides.keys()
+    with pytest.raises(pulumi.RunError, match="approved_by"):
+        run(lambda: program({"a change": {"reason": "Unused."}}))
+
+
 def test_a_stream_outside_the_prefix_and_its_quotas_are_refused_together():
     _, access = exported()
 

@@ -9,6 +9,7 @@ from typer.testing import CliRunner
 from messaging.cli import context
 from messaging.cli.main import app
 from messaging.errors import CommandError
+from messaging.operations import topic_settings
 from messaging.stack import connection
 from messaging.stack.connection import ClusterAccess, ClusterConnection
 
@@ -20,6 +21,7 @@ def run(kafka, monkeypatch):
     kafka.client = {}
     kafka.delete_topics = Mock(side_effect=AssertionError("the topic is deleted"))
     monkeypatch.setattr(connection, "AdminClient", lambda _: kafka)
+    monkeypatch.setattr(topic_settings, "limit_of_new", lambda *_: {})
 
     def run(line, cluster_id):
         access = ClusterAccess(name="the stack prod", brokers="kafka-1:9092", cluster_id=cluster_id)

@@ -152,12 +152,13 @@ def test_restore_of_records_from_a_backup_without_any_is_refused(store, kafka):
 
 
 def test_messages_past_their_retention_are_announced_and_kept_with_keep_old(restore, store, kafka):
-    save(store, config={"retention.ms": "1000"})
+    save(store, config={"retention.ms": "1000", "message.timestamp.before.max.ms": "1000"})
 
     assert "lose from orders" in restore().stdout
 
     restore("--keep-old", "--execute")
     assert kafka.settings["orders"]["retention.ms"] == "-1"
+    assert "message.timestamp.before.max.ms" not in kafka.settings["orders"]
 
 
 def test_old_messages_of_a_topic_that_is_only_compacted_are_not_announced_as_lost(restore, store, kafka):

@@ -58,6 +58,8 @@ def test_a_tool_that_is_unknown_or_given_an_address_is_refused(line, words):
 
 def test_a_tool_that_deletes_a_topic_named_like_a_reading_verb_counts_as_a_change():
     assert not kafka_tools.only_reads("kafka-topics", ["--delete", "--topic", "list"])
+    assert not kafka_tools.only_reads("kafka-topics", ["list", "--delete", "--topic", "orders"])
+    assert kafka_tools.only_reads("kafka-transactions", ["list"])
 
 
 def test_super_users_come_from_the_brokers_variables():

@@ -90,11 +90,13 @@ def test_topic_and_dead_letter_queue_get_explicit_settings(folder: Path) -> None
     assert own.config == {
         "cleanup.policy": "delete",
         "compression.type": "snappy",
+        "message.timestamp.before.max.ms": str(30 * DAY_MS),
         "min.insync.replicas": "2",
         "retention.ms": str(30 * DAY_MS),
         "segment.ms": str(DAY_MS),
     }
-    assert dlq.config == dict(own.config) | {
+    shared = {name: value for name, value in own.config.items() if name != "message.timestamp.before.max.ms"}
+    assert dlq.config == shared | {
         "max.message.bytes": str(model.LARGEST_BYTES + model.HEADERS_BYTES),
         "message.timestamp.type": "LogAppendTime",
         "retention.ms": str(60 * DAY_MS),

@@ -41,6 +41,7 @@ def test_plain_topic_becomes_one_topic_with_the_platforms_settings(folder: Path,
     assert topic.config == {
         "cleanup.policy": "delete",
         "compression.type": "snappy",
+        "message.timestamp.before.max.ms": str(30 * 24 * 3_600_000),
         "min.insync.replicas": "2",
         "retention.ms": str(30 * 24 * 3_600_000),
     }

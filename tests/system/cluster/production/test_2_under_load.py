@@ -77,7 +77,7 @@ def test_changing_a_dynamic_setting_restarts_no_broker(
     shared_production: Workspace, traffic: Traffic
 ) -> None:
     before = ids(shared_production)
-    wanted = {"log.retention.ms": "86400000", "message.max.bytes": "2000000"}
+    wanted = {"log.roll.ms": "86400000", "message.max.bytes": "2000000"}
     for name, value in wanted.items():
         set_kafka(shared_production, name, int(value))
 

@@ -125,6 +125,14 @@ def test_production_stack_is_refused_without_a_cluster_id(cluster):
     assert check(orders=6, must_be_named=True, cluster_id="theirs")[1] == []
 
 
+def test_a_cluster_that_lacks_the_age_limit_is_refused_with_the_key_that_helps(cluster):
+    cluster.refuses = {"orders": "Unknown topic config name: message.timestamp.before.max.ms"}
+
+    (reason,) = check(orders=6)[1]
+
+    assert "kafka.without" in reason
+
+
 def test_check_reports_all_refusals_at_once(cluster):
     cluster.topics = {"orders": Size(partitions=6, replicas=3)}
     cluster.refuses = {"events": "replication factor must be 3"}

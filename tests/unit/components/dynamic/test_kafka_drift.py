@@ -3,7 +3,7 @@
 import pytest
 
 from components.dynamic import kafka_drift, stopped
-from messaging.kafka import cluster
+from messaging.kafka import cluster, stored_messages, wanted_topics
 from messaging.kafka.wanted_topics import Size
 from tests.fakes import docker_api
 
@@ -14,13 +14,16 @@ PRESENT = {"orders": Size(partitions=1, replicas=1)}
 
 @pytest.fixture
 def check(monkeypatch, capsys):
-    """Returns refusals and warnings for the topic ``orders``, which the state and the program keep a week."""
+    """Returns refusals and warnings for ``orders``, an empty topic that state and program keep a week."""
 
     def check(live, *, refreshed=False, **changes):
         monkeypatch.setattr(kafka_drift, "has_refreshed", lambda: refreshed)
         monkeypatch.setattr(cluster, "configuration", lambda _a, _k, names, **_: dict.fromkeys(names, live))
+        monkeypatch.setattr(wanted_topics, "defaults", lambda *_, **__: {})
+        monkeypatch.setattr(stored_messages, "topics_with_messages", lambda *_, **__: [])
         changes = {"retention": {"orders": WEEK}} | changes
-        refused = kafka_drift.of_topics(None, changes, PRESENT if live else {}, {"orders": WEEK}, timeout=1)
+        present = PRESENT if live else {}
+        refused = kafka_drift.of_topics(None, changes, present, {"orders": WEEK}, overrides={}, timeout=1)
         return [*refused], capsys.readouterr().out
 
     return check

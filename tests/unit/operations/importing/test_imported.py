@@ -52,6 +52,16 @@ def test_import_names_each_setting_that_the_catalogue_cannot_express(found: Foun
     assert words in reasons(found)
 
 
+@pytest.mark.parametrize("limit", ["", "1000", "86400000", str(2**63 - 1)])
+def test_import_keeps_a_topics_age_limit_or_its_absence(limit: str) -> None:
+    existing = topic(retention_ms="86400000", **({"message_timestamp_before_max_ms": limit} if limit else {}))
+
+    entry, _ = catalogue.plain_topic(existing.name, topic_entry(existing, "shop", "dev"))
+
+    (planned,) = topics(entry, "dev", min_insync_replicas=1, replication_factor=3)
+    assert planned.config == existing.stated
+
+
 @pytest.mark.parametrize("cleanup", ["delete", "compact", "compact,delete"])
 @pytest.mark.parametrize("kept", [-1, 0, 1500, 86_400_000, 86_700_500, 10**12 + 1000, 2**63 - 1])
 def test_import_keeps_any_retention_unchanged(cleanup: str, kept: int) -> None:
