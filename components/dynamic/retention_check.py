@@ -39,7 +39,7 @@ def of_topics(
         sides = {**inherited, **actual[name]}, {**inherited, **newly_inherited, **wanted[name]}
         if override := retention.topic_override(name, *sides, None):
             losses[name] = override, retention.topic_warning(name, *sides, None)
-    filled = stored_messages.topics_with_messages(address, losses, timeout=timeout)
+    filled = stored_messages.topics_with_messages(address, losses)
     yield from overridable_refusals((losses[name] for name in filled), overrides)
 
 
@@ -84,4 +84,4 @@ def _inheriting(address: Address, before: Settings, after: Settings, timeout: fl
     settings = cluster.configuration(address, cluster.TOPIC, names, keys=_KEYS, dynamic=True, timeout=timeout)
     old, new = retention.inherited(before), retention.inherited(after)
     reached = [name for name, own in settings.items() if retention.shortened(old | own, new | own, None)]
-    return stored_messages.topics_with_messages(address, reached, timeout=timeout)
+    return stored_messages.topics_with_messages(address, reached)

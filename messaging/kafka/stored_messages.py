@@ -1,25 +1,27 @@
 """Finds out which topics have messages."""
 
 from collections.abc import Iterable
+from dataclasses import replace
 from typing import Any
 
 from messaging.kafka import replica_reads
-from messaging.kafka.protocol import ANSWER_SECONDS, Address, NodeError, call
+from messaging.kafka.protocol import Address, NodeError, call
+
+_PATIENCE = 15.0
+"""Seconds for each answer: a busy broker must not make an empty topic count as one with messages."""
 
 
-def topics_with_messages(
-    address: Address, topics: Iterable[str], *, timeout: float = ANSWER_SECONDS
-) -> list[str]:
+def topics_with_messages(address: Address, topics: Iterable[str]) -> list[str]:
     """Return the topics that are not known to be empty. A silent partition may have messages."""
     if not (names := sorted(topics)):
         return []
     try:
         fields = {"topics": names, "allow_auto_topic_creation": False, "version": 7}
-        answer = call(address, "Metadata", **fields, timeout=timeout)
+        answer = call(replace(address, patience=_PATIENCE), "Metadata", **fields)
     except NodeError:
         return names
     brokers = {
-        broker.node_id: Address(host=broker.host, port=broker.port, login=address.login)
+        broker.node_id: Address(host=broker.host, port=broker.port, login=address.login, patience=_PATIENCE)
         for broker in answer.brokers
     }
 

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline
+from messaging.backup.restore.retention import of_brokers
 from messaging.kafka import cluster as nodes
 from messaging.kafka import wanted_topics
 from messaging.kafka.protocol import Address, first_answer
@@ -36,6 +37,8 @@ def plan_change(cluster: KafkaReader, topic: str, changes: Mapping[str, str | No
         return own.get(topic, {}), wanted_topics.defaults(broker, [topic], _READ).get(topic, {})
 
     own, defaults = first_answer(cluster.addresses(deadline()), read)
+    if None in changes.values():  # a topic does not show the default retention that it overrides
+        defaults = of_brokers(cluster) | defaults
     before = defaults | own
     after = defaults | {name: value for name, value in {**own, **changes}.items() if value is not None}
     losses = [retention.topic_warning(topic, before, after, None)]

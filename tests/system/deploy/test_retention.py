@@ -117,7 +117,7 @@ class TestCatalogue:
         assert LIMIT not in settings(site, "drafts")
 
         topic(site, "config", "drafts", "--unset", "retention.ms", "--yes")
-        assert settings(site, "drafts") == {LIMIT: str(7 * DAY)}
+        assert takes(site, "drafts", 6, 8) == [True, False]
         topic(site, "delete", "drafts", "--yes")
 
     def test_without_a_terminal_only_changes_that_delete_nothing_need_no_yes(self, site):
