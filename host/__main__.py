@@ -9,10 +9,10 @@ import os
 import sys
 from pathlib import Path
 
-from host import context
+from host import context, firewall
 from host.daemon import Daemon
 from host.errors import HostError
-from host.packages import DOCKER, IMAGES, PLATFORM, PROTOC, TESTS, install, why_not_installing
+from host.packages import DOCKER, IMAGES, PLATFORM, PROTOC, TESTS, check, install, why_not_installing
 
 
 def main(arguments: list[str]) -> int:
@@ -35,13 +35,18 @@ def main(arguments: list[str]) -> int:
             needs += () if why_not_installing() else PROTOC
             needs += IMAGES if "images" in options.groups else ()
             needs += TESTS if "tests" in options.groups else ()
+            if any(need.command == "dockerd" for need in check(needs)):
+                firewall.protect_service()
             install(needs)
         elif options.action == "stop":
             Daemon(data_root=options.data_root).stop()
         elif os.environ.get("DOCKER_HOST"):
             sys.stdout.write("running\n")  # the program reports an engine that does not answer
         else:
-            started = Daemon(data_root=options.data_root).ensure()
+            daemon = Daemon(data_root=options.data_root)
+            if daemon.is_ours() or not daemon.answers():
+                firewall.protect()  # first, because a starting engine starts its containers
+            started = daemon.ensure()
             sys.stdout.write("started\n" if started else "running\n")
     except HostError as error:
         sys.stderr.write(f"{error}\n")

@@ -51,6 +51,10 @@ class Daemon:
             except OSError:
                 return False
 
+    def is_ours(self) -> bool:
+        """Whether the daemon runs, and :meth:`ensure` has started it."""
+        return _OURS in self._running()
+
     def ensure(self) -> bool:
         """Makes sure that an engine answers. Returns whether this call started it."""
         if self.answers():
