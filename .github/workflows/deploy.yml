@@ -14,7 +14,7 @@ jobs:
   deploy:
     if: ${{ vars.DEPLOY_STACK != '' }}
     runs-on: [self-hosted, messaging]
-    environment: ${{ vars.DEPLOY_STACK }}
+    environment: ${{ vars.DEPLOY_STACK }} # it has the secrets, for main alone
     timeout-minutes: 360 # far above the wait for the lock and a rolling restart
     env:
       STACK: ${{ vars.DEPLOY_STACK }}

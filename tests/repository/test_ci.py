@@ -5,6 +5,7 @@ import shutil
 import subprocess
 
 import pytest
+import yaml
 
 from tests.support.harness import ROOT, needs
 
@@ -14,6 +15,24 @@ def test_actionlint_accepts_all_workflows():
     done = subprocess.run(["actionlint"], cwd=ROOT, capture_output=True, text=True, check=False)
 
     assert done.returncode == 0, done.stdout + done.stderr
+
+
+@pytest.mark.parametrize(
+    "file",
+    sorted([*ROOT.glob(".github/workflows/*.yml"), *ROOT.glob("messaging/project/workflows/*.yml")]),
+    ids=lambda file: file.name,
+)
+def test_secrets_come_from_an_environment_and_go_to_no_pushed_branch(file):
+    workflow = yaml.safe_load(file.read_text())
+    events = workflow[True]  # YAML reads `on` as a boolean
+    runs_branches = any(event.startswith("pull_request") for event in events) or (
+        "push" in events and (events["push"] or {}).get("branches") != ["main"]
+    )
+
+    assert "secrets." not in str(workflow.get("env"))
+    for name, job in workflow["jobs"].items():
+        if "secrets." in str(job):
+            assert ("environment" in job, runs_branches) == (True, False), name
 
 
 @needs("bash")

@@ -13,6 +13,8 @@ jobs:
   drift:
     if: ${{ vars.DRIFT_STACK != '' }}
     runs-on: self-hosted
+    # It has the secrets, for the default branch alone. A deployment's environment may wait for an approval.
+    environment: ${{ vars.DRIFT_STACK }}-drift
     timeout-minutes: 30
     env:
       STACK: ${{ vars.DRIFT_STACK }}

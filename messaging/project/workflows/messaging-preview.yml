@@ -1,5 +1,6 @@
 # What a pull request would do to each stack, judged by the policies, as one comment a stack.
 # Everything here runs without a Docker engine and without a running platform.
+# It runs the branch's code, so it gets no secret: it compares the branch's plan with that of its base.
 name: preview
 on:
   pull_request:
@@ -31,24 +32,6 @@ jobs:
         run: python3 -m venv .venv && .venv/bin/pip install --quiet -r requirements.txt
       - name: preview and report
         run: .venv/bin/messaging ci preview "origin/$GITHUB_BASE_REF" --stack "$STACK" --report report.md
-        # A shared backend gives the runner the stack's state (the manual says which of these that needs);
-        # without one, base and branch are planned and compared with each other.
-        env:
-          SHARED_BACKEND: ${{ secrets.PULUMI_BACKEND_URL }}
-          SHARED_PASSPHRASE: ${{ secrets.PULUMI_CONFIG_PASSPHRASE }}
-          PULUMI_ACCESS_TOKEN: ${{ secrets.PULUMI_ACCESS_TOKEN }}
-          PGPASSWORD: ${{ secrets.PGPASSWORD }}
-          AWS_ACCESS_KEY_ID: ${{ secrets.AWS_ACCESS_KEY_ID }}
-          AWS_SECRET_ACCESS_KEY: ${{ secrets.AWS_SECRET_ACCESS_KEY }}
-          AWS_REGION: ${{ secrets.AWS_REGION }}
-          AZURE_STORAGE_ACCOUNT: ${{ secrets.AZURE_STORAGE_ACCOUNT }}
-          AZURE_STORAGE_KEY: ${{ secrets.AZURE_STORAGE_KEY }}
-          AZURE_TENANT_ID: ${{ secrets.AZURE_TENANT_ID }}
-          AZURE_CLIENT_ID: ${{ secrets.AZURE_CLIENT_ID }}
-          AZURE_CLIENT_SECRET: ${{ secrets.AZURE_CLIENT_SECRET }}
-          GOOGLE_CREDENTIALS: ${{ secrets.GOOGLE_CREDENTIALS }}
-          VAULT_ADDR: ${{ secrets.VAULT_ADDR }}
-          VAULT_TOKEN: ${{ secrets.VAULT_TOKEN }}
       # A report that is missing or of another stack must not leave the verdict of an earlier commit in place.
       - name: summary
         if: ${{ !cancelled() }}
