@@ -1,5 +1,9 @@
 """``messaging client-config``: the settings with which an application connects to a platform."""
 
+import os
+import stat
+import sys
+from contextlib import suppress
 from dataclasses import replace
 from typing import Annotated, Literal
 
@@ -56,6 +60,8 @@ def client_config(
         output.show_result("\n".join(commands), commands=commands)
         return
     text = formats.compose(config, service) if client == "compose" else formats.FORMATS[client](config)
+    if config.has_secret:
+        _close_output_file()
     if output.options.output is output.Form.JSON:
         output.show_json(
             {"for": client, "text": text, "kafka": config.kafka, "schemaRegistryUrl": config.registry.url}
@@ -74,3 +80,11 @@ def client_config(
         output.note(formats.group_rule(config))
     if platform.is_existing and "YOUR-" in text:
         output.note("ask the cluster's operator for the application's account, and replace the YOUR- values")
+
+
+def _close_output_file() -> None:
+    """If the output goes to a file, closes that to other users: the shell has made it readable for all."""
+    with suppress(OSError):
+        descriptor = sys.stdout.fileno()
+        if stat.S_ISREG(mode := os.fstat(descriptor).st_mode):
+            os.fchmod(descriptor, mode & 0o700)

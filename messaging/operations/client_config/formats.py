@@ -23,6 +23,7 @@ _JAVA_BATCHES = {"max.in.flight.requests.per.connection": 1, "linger.ms": 5, "ba
 """Java puts all of a broker's partitions into one request. More would only queue, each with its own syncs."""
 _OWN = (*CONNECTION, "client.id")
 """The settings that the platform's own clients read from the environment."""
+_SECRETS = {"sasl.password", "ssl.key.pem", "sasl.oauthbearer.client.secret"}
 _AUDIENCE = "sasl.oauthbearer.audience"
 _ENDPOINT = "sasl.oauthbearer.token.endpoint.url"
 _KAFKAJS_MARGIN_MS = 1000
@@ -62,6 +63,11 @@ class ClientConfig:
     def kafka(self) -> dict[str, Setting]:
         """The connection settings; the platform's own clients choose all others themselves."""
         return {name: self.settings[name] for name in _OWN if name in self.settings}
+
+    @property
+    def has_secret(self) -> bool:
+        """Whether the settings include a password or a key."""
+        return bool(self.registry.user_info or self.registry.bearer or self.settings.keys() & _SECRETS)
 
     @property
     def family(self) -> dict[str, str]:
@@ -140,9 +146,8 @@ def _refuse_audience(config: ClientConfig, client: str) -> None:
 def _java(config: ClientConfig) -> str:
     _refuse_audience(config, "Kafka's Java client")
     registry = config.registry
-    batches = _JAVA_BATCHES if config.settings["enable.idempotence"] else {}
     lines = java_properties(
-        {**config.settings, **batches, **config.consumer, "metadata.max.age.ms": REFRESH_MS}
+        {**config.settings, **_JAVA_BATCHES, **config.consumer, "metadata.max.age.ms": REFRESH_MS}
     )
     extra = {"schema.registry.url": registry.url} if registry.url else {}
     if registry.is_like_brokers:
@@ -217,7 +222,6 @@ def _entries(settings: Mapping[str, Setting]) -> str:
 def _nodejs(config: ClientConfig) -> str:
     settings = config.settings
     registry = config.registry
-    is_durable = bool(settings["enable.idempotence"])
     client: dict[str, Any] = {
         "brokers": str(settings["bootstrap.servers"]).split(","),
         "retry": {"initialRetryTime": 100, "retries": 8},
@@ -242,9 +246,9 @@ def _nodejs(config: ClientConfig) -> str:
     in_flight = settings.get("max.in.flight.requests.per.connection", 5)
     parts: dict[str, Any] = {
         "client": client,
-        "producer": {"idempotent": is_durable, "maxInFlightRequests": in_flight},
+        "producer": {"idempotent": True, "maxInFlightRequests": in_flight},
         "consumerOptions": {"metadataMaxAge": REFRESH_MS},
-        "send": {"acks": -1 if is_durable else 1},
+        "send": {"acks": -1},
         "schemaRegistry": {"host": registry.url, **registry.bearer} | access,
         "librdkafka": config.kafka,
     }

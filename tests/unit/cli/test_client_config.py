@@ -186,12 +186,46 @@ def test_kafkas_tools_run_in_the_brokers_container(printed, pulumi, is_secured):
         ("nodejs", '"requestTimeout": 6000'),
     ],
 )
-def test_short_request_timeout_is_printed_only_for_idempotent_producers(printed, language, setting):
+def test_a_short_request_timeout_is_printed(language, setting):
     durable = CliRunner().invoke(app, ["--brokers", CLOSED_ADDRESS, "client-config", "--for", language])
 
     assert setting in durable.output
     assert "ssl." not in durable.output
-    assert setting not in printed("--for", language, bootstrapServers=CLOSED_ADDRESS)
+
+
+@pytest.mark.parametrize(
+    ("language", "settings"),
+    [
+        ("python", ["'acks': 'all'", "'enable.idempotence': True"]),
+        ("kcat", ["acks=all", "enable.idempotence=true"]),
+        ("java", ["acks=all", "enable.idempotence=true"]),
+        ("nodejs", ['"acks": -1', '"idempotent": true']),
+    ],
+)
+@pytest.mark.parametrize(
+    "more", ["", f"  messaging:kafka: {{brokers: '{CLOSED_ADDRESS}'}}\n"], ids=["own", "existing"]
+)
+def test_development_gets_acks_from_all_replicas_and_idempotence(printed, project, language, settings, more):
+    (project.folder / "Pulumi.dev.yaml").write_text(f"config:\n  messaging:environment: dev\n{more}")
+
+    text = printed("--for", language, bootstrapServers=CLOSED_ADDRESS)
+
+    assert [setting for setting in settings if setting not in text] == []
+
+
+@pytest.mark.parametrize(("login", "mode"), [("sasl.username=me\nsasl.password=word", 0o600), ("", 0o644)])
+def test_a_file_that_gets_a_password_is_closed_to_other_users(tmp_path, monkeypatch, login, mode):
+    protocol = "security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\n" if login else ""
+    (tmp_path / "client.properties").write_text(f"bootstrap.servers={CLOSED_ADDRESS}\n{protocol}{login}")
+    file = tmp_path / "settings"
+    with file.open("w") as output:
+        file.chmod(0o644)
+        monkeypatch.setattr(sys, "stdout", output)
+        words = ["--client-config", str(tmp_path / "client.properties"), "client-config", "--for", "env"]
+        app(words, standalone_mode=False)
+
+    assert CLOSED_ADDRESS in file.read_text()
+    assert file.stat().st_mode & 0o777 == mode
 
 
 @pytest.mark.parametrize(
