@@ -7,6 +7,7 @@ This module imports little: shell completion waits for it.
 """
 
 import json
+import stat
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass
@@ -63,6 +64,19 @@ class Backends:
         with suppress(OSError):  # then the next command checks again
             self._mark(stack).parent.mkdir(parents=True, exist_ok=True)
             self._mark(stack).touch()
+
+    def keep_private(self, backend: str) -> None:
+        """Close a backend in a folder, and what the checkout has of earlier states, to other users."""
+        for address in {backend, self.checkout}:
+            if not address.startswith(FOLDER):
+                continue
+            folder = folder_of(address)
+            with suppress(OSError):  # it belongs to a colleague, or Pulumi reports what is wrong with it
+                if address == backend:
+                    folder.mkdir(exist_ok=True)
+                mode = stat.S_IMODE(folder.stat().st_mode)
+                is_shared_with_group = address != self.checkout and mode & stat.S_IWGRP
+                folder.chmod(mode & ~(0o007 if is_shared_with_group else 0o077))
 
     def state_file(self, backend: str, stack: str) -> Path:
         """Return the path of a stack's uncompressed state in a folder backend."""

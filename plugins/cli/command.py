@@ -95,6 +95,7 @@ def set_defaults(cli: Path, arguments: Sequence[str], environment: MutableMappin
     )
     if (available.is_default and not request.logs_in) or backend != available.chosen:
         environment["PULUMI_BACKEND_URL"] = backend
+    available.keep_private(backend)
     stack_file = read_yaml_strings(project / file_name(stack))
     stack_environment = configuration(settings, stack_file).get("environment") if stack else None
     levels = project / "policies" / f"{stack_environment or short_name(stack)}.json"

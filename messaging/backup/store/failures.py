@@ -33,7 +33,10 @@ _CAUSES = (
     (r"403 Forbidden", "refuses the login: check the access key {key}, its secret and its rights"),
     (r"501 Not Implemented", "lacks a part of S3, such as create-only writes: upgrade the server"),
     (r"500 Internal", "fails to {verb} with an internal error: check its log, and whether it is full"),
-    (r"os error (1|13)\b", "denies user {user} the right to {verb}: change the folder's owner or mode"),
+    (
+        r"os error (1|13)\b",
+        "denies user {user} the right to {verb}: run this as the folder's owner, or change its owner",
+    ),
     (r"os error 30\b", "is on a read-only file system: mount it for writing"),
     (
         r"CaUsedAsEndEntity",

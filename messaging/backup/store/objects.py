@@ -5,7 +5,7 @@ import re
 import secrets
 import threading
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from datetime import timedelta
 from functools import cache, partial
@@ -94,8 +94,10 @@ class Objects:
                 return
             # obstore does not sync files, so after a power cut a name could be there without its content.
             draft = f"{UNFINISHED}/{secrets.token_hex(16)}"
+            self.keep_private([UNFINISHED, *Path(name).parent.parts[:1]], make=True)
             try:
                 self._store.put(draft, data, use_multipart=False)
+                _for_owner(self._root / draft, self._root)
                 _sync(self._root / draft)
                 self._store.rename(draft, name, overwrite=not create)
             finally:
@@ -103,6 +105,15 @@ class Objects:
                     (self._root / draft).unlink()
             for folder in Path(name).parents:
                 _sync(self._root / folder)
+
+    def keep_private(self, folders: Iterable[str], *, make: bool = False) -> None:
+        """Close top folders of the store to other users. The folder around them may hold other things."""
+        if not (self._root and self._root.is_dir()):
+            return
+        for folder in map(self._root.joinpath, folders):
+            if make:
+                folder.mkdir(mode=0o700, exist_ok=True)
+            _for_owner(folder, self._root)
 
     def _put_in_bucket(self, name: str, data: bytes, *, create: bool) -> None:
         def is_written() -> bool:
@@ -228,6 +239,22 @@ def _without_amazon_variables() -> Iterator[None]:
             yield
         finally:
             os.environ.update(hidden)
+
+
+def _for_owner(path: Path, root: Path) -> None:
+    """Leave a path to the store's owner alone, as whom the service runs, even if root has written it."""
+    # The folder's owner could replace the path with a link, to have root change another file.
+    with suppress(OSError):  # it is missing, or its file system has no modes
+        descriptor = os.open(path, os.O_RDONLY | os.O_NOFOLLOW)
+        try:
+            found = os.fstat(descriptor)
+            owner = root.stat()
+            if found.st_mode & 0o077:
+                os.fchmod(descriptor, found.st_mode & 0o700)
+            if found.st_uid == os.geteuid() == 0 != owner.st_uid:
+                os.fchown(descriptor, owner.st_uid, owner.st_gid)
+        finally:
+            os.close(descriptor)
 
 
 def _sync(path: Path) -> None:

@@ -48,6 +48,7 @@ class Store:
         next(self.objects.list(layout.POINTS), None)
         if not write:
             return
+        self.objects.keep_private([layout.POINTS, layout.RECORDS, layout.DOCUMENTS, layout.HOLDS])
         probe = f"{UNFINISHED}/{secrets.token_hex(16)}"
         with suppress(ConflictError):  # the request was repeated
             self.objects.put(probe, b"first", create=True)

@@ -73,7 +73,8 @@ def begin(
             stack.create()
         elif states.of(resources).objects and not Recovery.in_state(resources):
             file = stack.folder / ".pulumi" / f"{stack.owner.stack}-before-recovery-{int(time.time())}.json"
-            file.parent.mkdir(exist_ok=True)
+            file.parent.mkdir(mode=0o700, exist_ok=True)
+            file.touch(mode=0o600)
             file.write_text(json.dumps(exported), encoding="utf-8")
             log.info("  the former state is in %s", file)
         with first_state.undecryptable_explained():

@@ -255,3 +255,19 @@ def test_install_downloads_no_plugins_where_ours_stand_in(project, tmp_path):
     find.STAND_INS.mkdir()
 
     assert defaults(tmp_path, "install")["PULUMI_OPTION_NO_PLUGINS"] == "true"
+
+
+@pytest.mark.parametrize(
+    ("is_checkout", "before", "after"),
+    [(True, None, 0o700), (True, 0o775, 0o700), (False, 0o755, 0o700), (False, 0o2775, 0o2770)],
+    ids=["new", "existing", "another folder", "shared with a group"],
+)
+def test_a_state_in_a_folder_is_closed_to_other_users(project, tmp_path, is_checkout, before, after):
+    states = (project if is_checkout else tmp_path) / ".pulumi"
+    if before:
+        states.mkdir()
+        states.chmod(before)
+
+    defaults(tmp_path, "up", "--stack", "prod", PULUMI_BACKEND_URL=states.parent.as_uri())
+
+    assert states.stat().st_mode & 0o7777 == after
