@@ -1,4 +1,4 @@
-"""Keeps other machines from the containers of an old Docker engine that we start. firewall.sh has the rules."""
+"""Keeps other machines from the containers of an old Docker engine that we start, with firewall.sh."""
 
 import os
 import shutil
@@ -17,8 +17,9 @@ def protect() -> None:
     done = subprocess.run(["/bin/sh", _SCRIPT], capture_output=True, text=True, check=False)
     if done.returncode:
         sys.stderr.write(
-            "warning: machines on your network can reach the ports that Docker publishes on 127.0.0.1, because "
-            f"the firewall's rules could not be set: {done.stderr.strip()}\nUpgrade to Docker 28 or later.\n"
+            "warning: machines on your network can reach the ports that Docker publishes on 127.0.0.1, "
+            f"because the firewall's rules could not be set: {done.stderr.strip()}\n"
+            "Upgrade to Docker 28 or later.\n"
         )
 
 

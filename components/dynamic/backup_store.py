@@ -48,7 +48,7 @@ class BackupStoreProvider(EmptyProvider):
         is_new = any(olds.get(key) != news[key] for key in (*_STORE, "host"))
         news["owner"] = "" if is_new else olds.get("owner", "")
         server = urlsplit(news["endpoint"]).hostname or ""
-        if is_loopback(server) or server == "::1":
+        if is_loopback(server):
             return [phrase(stack_key("backup.endpoint"), f" is {news['endpoint']}, {_LOOPBACK}")]
         if olds.get("to") == news["to"]:
             _report_shorter_keep(olds, news)
@@ -154,4 +154,4 @@ def _may_create(news: dict[str, Any]) -> bool:
 
 
 def _creation_advice(folder: str) -> str:
-    return f"Mount its disk, or create it there: mkdir -p {shlex.quote(folder)}"
+    return f"Mount its disk, or create it there: mkdir -p -m 700 {shlex.quote(folder)}"

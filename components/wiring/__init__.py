@@ -16,6 +16,8 @@ from messaging.texts.phrases import for_platform
 
 def declare(settings: Settings, catalogue: Catalogue, scope: Scope = WHOLE_STACK) -> Parts:
     """Declares a platform with its own cluster, or on the existing one that the settings name."""
+    passphrase.close_state()
+    passphrase.refuse_empty()
     settings = settings_for_run(settings)
     _track(settings, catalogue, scope)
     _warn_of_settings(settings, scope)
@@ -55,7 +57,6 @@ def _track(settings: Settings, catalogue: Catalogue, scope: Scope) -> None:
 def _warn_of_settings(settings: Settings, scope: Scope) -> None:
     """Warns of settings that are allowed, but risky."""
     recovery.warn_of_state(settings)
-    passphrase.warn_if_empty()
     if warning := release_warning(settings.images, settings.owner.stack, are_arguments=scope.is_user_program):
         pulumi.log.warn(warning)
     if tunnel := pages.tunnel_advice(settings):

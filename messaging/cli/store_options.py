@@ -53,11 +53,20 @@ def open_store(
     if location:
         resolved = _with_keys(ctx, resolved)
     pem = text_in(Path(authority).expanduser()) if authority else resolved.authority
-    return Store.open(
-        replace(
-            resolved, endpoint=endpoint or resolved.endpoint, region=region or resolved.region, authority=pem
-        )
+    resolved = replace(
+        resolved, endpoint=endpoint or resolved.endpoint, region=region or resolved.region, authority=pem
     )
+    backup.refuse_plain_http(_stack_if_any(ctx), resolved.endpoint)
+    return Store.open(resolved)
+
+
+def _stack_if_any(ctx: typer.Context) -> Stack | None:
+    """None outside a project."""
+    try:
+        find_project()
+    except CommandError:
+        return None
+    return context.stack(ctx)
 
 
 def _of_stack(stack: Stack) -> Location | None:

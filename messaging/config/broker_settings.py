@@ -52,8 +52,14 @@ _OWNED = {
         r"log\.retention\.(minutes|hours)|log\.roll\.(jitter\.)?hours"
     ),
     phrase("the listeners are configured by ", stack_key("security")): (
-        r"(ssl|sasl|authorizer|super|principal|security|password)\..*|.*\.password|delegation\.token\.secret\.key"
+        r"(ssl|sasl|authorizer|super|principal|security|password)\..*|.*\.password"
+        r"|delegation\.token\.(secret|master)\.key"
     ),
+    phrase(
+        "it would let clients past the ACLs. Give each service its rights with `access`, and see ",
+        stack_key("security"),
+    ): r"allow\.everyone\..*|early\.start\.listeners",
+    "it would let a setting's value read the node's keys and passwords": r"config\.providers(\..*)?",
     phrase("it is not a Kafka setting. Set the log level with ", stack_key("cluster.logLevel")): (
         r"log4j2?\.(?!opts$).+|((kafka|broker|root)\.)?(log(ger|ging)?\.?|rootlogger\.)(root\.)?(log)?level(\..+)?"
     ),

@@ -2,18 +2,17 @@
 
 import re
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
-from messaging.config.environments import ENVIRONMENT_DEFAULTS
 from messaging.config.fields import Fields, Section
 from messaging.config.keys import PROXY
 from messaging.config.security import DONE, Security
 from messaging.conventions import ports
-from messaging.texts.phrases import override_example, phrase, stack_key
+from messaging.texts.phrases import phrase, stack_key
 
 _EVERYWHERE = "0.0.0.0"  # noqa: S104 - only compared with the stack's setting
-_PLAINTEXT_OVERRIDE = "plain between hosts"
+_LOOPBACK = re.compile(r"(.*\.)?localhost|127(\.\d+)+|::1", re.ASCII)
 _IPV4 = re.compile(r"\d{1,3}(\.\d{1,3}){3}", re.ASCII)
 _NAME = re.compile(r"[a-z]([a-z0-9-]{0,18}[a-z0-9])?", re.ASCII)
 _MACHINE = re.compile(r"(ssh|tcp|https?)://([^@/]*@)?(?P<machine>[^:/]+)")
@@ -51,8 +50,7 @@ class Host:
 
 def is_loopback(host: str) -> bool:
     """Whether an address is one that only the host itself reaches."""
-    name = host.casefold()
-    return name == "localhost" or name.endswith(".localhost") or name.startswith("127.")
+    return bool(_LOOPBACK.fullmatch(host.casefold()))
 
 
 def read_hosts(values: Section, config: Fields, *, site_host: str) -> tuple[Host, ...]:
@@ -95,15 +93,7 @@ def _named_hosts(section: Section, config: Fields, *, first: str, bind_address: 
     return tuple(replace(host, suffix=f"-{host.name}" if number else "") for number, host in enumerate(hosts))
 
 
-def check(
-    config: Fields,
-    security: Security,
-    transition: str,
-    mode: str,
-    overrides: Mapping[str, str],
-    *,
-    offset: int,
-) -> None:
+def check(config: Fields, security: Security, transition: str, mode: str, *, offset: int) -> None:
     """Check the settings that are restricted on several hosts; ``mode`` is the load balancer's, if any."""
     if mode == PROXY:
         config.fault("loadBalancer.mode", "is proxy, which needs all brokers on one host. Use bootstrap")
@@ -112,19 +102,6 @@ def check(
         config.fault("portOffset", f"is {offset}. On several hosts, it is at most {most}")
     if DONE not in (transition, security.step) and security.is_on:
         config.fault("listeners.transition", "must wait until security.transition is done")
-    if (
-        ENVIRONMENT_DEFAULTS[config.environment].durable
-        and not security.is_on
-        and _PLAINTEXT_OVERRIDE not in overrides
-    ):
-        config.fault(
-            "security.profile",
-            phrase(
-                "is none, so anybody on the network between the hosts could read and write all messages. "
-                "Use tls, tls+scram or mtls. If that network is closed or encrypted, allow it: ",
-                override_example(_PLAINTEXT_OVERRIDE),
-            ),
-        )
 
 
 def check_names(config: Fields, security: Security, hosts: Sequence[Host]) -> None:

@@ -20,6 +20,7 @@ from messaging.config import (
     backup_settings,
     cluster_settings,
     existing_cluster,
+    exposure,
     hosts,
     keys,
     mqtt_settings,
@@ -238,7 +239,7 @@ def read(sources: Sources) -> Settings:
     transition = values["listeners"]["transition"]
     offset = values["portOffset"]
     if len(all_hosts) > 1:
-        hosts.check(config, security, transition, balancer.mode if balancer else "", overrides, offset=offset)
+        hosts.check(config, security, transition, balancer.mode if balancer else "", offset=offset)
     elif transition != DONE:
         config.fault("listeners.transition", phrase("needs several hosts in ", stack_key("hosts")))
     hosts.check_names(config, security, all_hosts)
@@ -317,13 +318,30 @@ def read(sources: Sources) -> Settings:
     )
     if settings.deployment.durable:
         settings = replace(settings, from_site=_from_site(values, settings.host, source, images))
-    if existing:
-        check_containers(settings, existing, config)
+    _check_together(settings, config)
     if report := sources.report():
         raise SettingsError(report)
     if not has_image:
         _warn_without_image(settings, values, config)
     return settings
+
+
+def _check_together(settings: Settings, config: Fields) -> None:
+    """Report what cannot run beside an existing cluster, and what is open to the network."""
+    if settings.existing:
+        check_containers(settings, settings.existing, config)
+    overrides = settings.overrides
+    has_mosquitto = bool(settings.mqtt and not settings.mqtt.url)
+    if not settings.existing:
+        # For production's Mosquitto, no override helps: read_mqtt has refused it.
+        mosquitto = has_mosquitto and settings.environment != "prod"
+        exposure.check_listeners(config, settings.hosts, settings.security, overrides, mosquitto=mosquitto)
+    elif settings.ui_product or settings.monitoring or has_mosquitto:
+        exposure.check_beside_existing(config, settings.hosts, overrides)
+    if settings.backup and (
+        problem := exposure.plain_store_problem(settings.backup.store.endpoint, overrides)
+    ):
+        config.fault("backup.endpoint", problem)
 
 
 def _warn_without_image(settings: Settings, values: Section, config: Fields) -> None:

@@ -4,7 +4,7 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
-from messaging.config import keys
+from messaging.config import exposure, keys
 from messaging.config.backup_settings import SECRET, StoreAccess, read_backup
 from messaging.config.fields import Fault, Fields
 from messaging.conventions import tokens
@@ -39,6 +39,21 @@ def store_of(stack: Stack) -> StoreAccess | None:
         lines = "".join(f"\n  - {'.'.join(fault.path)} {fault.problem}" for fault in faults)
         raise CommandError(f"the stack {stack.name} does not say how to reach its backup:{lines}")
     return backup.store if backup else None
+
+
+def refuse_plain_http(stack: Stack | None, endpoint: str) -> None:
+    """Raise an error if requests to an endpoint would cross a network unencrypted, without an override."""
+    if not (problem := exposure.plain_store_problem(endpoint, ())):
+        return
+    if stack and stack.component:
+        # Its overrides are in its program, which has checked its own endpoint against them.
+        store = stack.outline.store if stack.outline else None
+        if endpoint == (store.endpoint if store else _store_inputs(stack.resources).get("endpoint")):
+            return
+    if stack and not exposure.plain_store_problem(endpoint, stack.overrides):
+        return
+    where = f"the file of the stack {stack.name}" if stack else "a stack's file, and run this in its project"
+    raise CommandError(f"the store's endpoint {problem}. Put that into {where}")
 
 
 def secret_of(stack: Stack) -> str:

@@ -50,6 +50,11 @@ class StackFiles:
         """The configuration by keys without prefix; only the project's if the stack has no file."""
         return configuration(self._project, read_mapping(self.file) if self.file.exists() else {})
 
+    @property
+    def overrides(self) -> Mapping[str, Any]:
+        """The overrides in the stack's file, by name."""
+        return mapping(self._file_config.get("overrides"))
+
     def section(self, key: str) -> Mapping[str, Any]:
         """Return a structured configuration value; empty if it is not set."""
         return mapping(self.config.get(key))

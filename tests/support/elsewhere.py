@@ -155,6 +155,6 @@ def prepared(tmp_path: Path) -> Iterator[Elsewhere]:
         ).raise_for_status()
         existing.configure("schemaRegistry", url=address, user=KEY, authority="registry.pem")
         for name, secret in (("kafkaPassword", PASSWORD), ("schemaRegistryPassword", SECRET)):
-            project.pulumi("config", "set", "--secret", f"messaging:{name}", text=secret)
+            project.set_secret(f"messaging:{name}", text=secret)
         with project:
             yield existing

@@ -19,6 +19,7 @@ import time
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self
+from urllib.parse import urlsplit
 
 import docker
 import pytest
@@ -229,6 +230,25 @@ class Workspace:
         content = yaml.safe_load(file.read_text())
         content["config"].setdefault(f"messaging:{key}", {}).update(values)
         file.write_text(yaml.safe_dump(content, sort_keys=False))
+
+    def allow(self, change: str) -> None:
+        """Adds an override to the stack's file."""
+        self.change_settings("overrides", {change: {"reason": "this is a test", "approvedBy": "its author"}})
+
+    def allow_plain_store(self, endpoint: str) -> None:
+        """Adds the override for a store without TLS."""
+        self.allow(f"plain http to {urlsplit(endpoint).hostname}")
+
+    def choose_passphrase(self, passphrase: str) -> None:
+        """Gives the stack another passphrase, which this copy's commands then use."""
+        self.pulumi("stack", "change-secrets-provider", "passphrase", text=f"{passphrase}\n")
+        self.environment["PULUMI_CONFIG_PASSPHRASE"] = passphrase
+
+    def set_secret(self, *key: str, text: str) -> None:
+        """`pulumi config set --secret KEY`. A stack with the empty passphrase first gets a real one."""
+        if not self.environment.get("PULUMI_CONFIG_PASSPHRASE"):
+            self.choose_passphrase("of a test with secrets")
+        self.pulumi("config", "set", "--secret", *key, text=text)
 
     def use_console(self) -> None:
         """Runs the project's own web page: with public images, the default is Kafka UI."""

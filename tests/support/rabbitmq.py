@@ -112,6 +112,7 @@ class RabbitMQ:
 
     def connect(self, workspace):
         """Deploys a project beside the example's folder with this broker as its `mqtt.url`."""
+        workspace.choose_passphrase("of a stack with the bridge's key")
         for line in self.readme(3):
             workspace.shell(line)
 

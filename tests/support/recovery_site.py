@@ -85,9 +85,8 @@ class BackedUpSite:
         self.change(
             "backup", to=self.first, endpoint=s3["url"], accessKey=s3["AWS_ACCESS_KEY_ID"], every="5s"
         )
-        self.workspace.pulumi(
-            "config", "set", "--secret", "messaging:backupSecret", text=s3["AWS_SECRET_ACCESS_KEY"]
-        )
+        self.workspace.allow_plain_store(s3["url"])
+        self.workspace.set_secret("messaging:backupSecret", text=s3["AWS_SECRET_ACCESS_KEY"])
 
     @property
     def file(self):

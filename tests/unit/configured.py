@@ -28,6 +28,14 @@ images:
 """
 
 
+def allowing(change: str) -> dict[str, dict[str, str]]:
+    """The section `overrides` with one entry."""
+    return {change: {"reason": "a VPN", "approvedBy": "Operations"}}
+
+
+TRUSTED_NETWORK = allowing("no login on the network")
+
+
 def refusal(load: Load, **values: Any) -> str:
     with pytest.raises(SettingsError) as refused:
         load(**values)

@@ -28,6 +28,7 @@ def ask(stack: Stack, wait_for_logins: Callable[[], object]) -> OldSite | None:
 
     keys = backup.store_of(stack) if recovered.old_store.startswith(S3) else None
     if keys:
+        backup.refuse_plain_http(stack, keys.endpoint)
         wait_for_logins()  # opening a bucket hides the AWS_* variables, which Pulumi's backend may need
     store = Store.open(Location(**(asdict(keys) if keys else {}) | {"to": recovered.old_store}), seconds=1)
     newest = store.newest()

@@ -103,7 +103,8 @@ def _with_own_keys(stack: Stack, old: Store) -> Location:
     own = Location(configured(stack))
     if not own.is_s3 or (old.location.is_s3 and old.location.bucket == own.bucket):
         return old.location
-    access = backup.store_of(stack)
+    if access := backup.store_of(stack):
+        backup.refuse_plain_http(stack, access.endpoint)
     return Location(**asdict(access)) if access else own
 
 

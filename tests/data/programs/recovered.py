@@ -2,6 +2,7 @@
 
 import uuid
 from pathlib import Path
+from urllib.parse import urlsplit
 
 import pulumi
 import pulumi_docker
@@ -44,6 +45,8 @@ class Own(dynamic.Resource):
 
 
 config = pulumi.Config()
+store = config.require_object("store")
+server = urlsplit(store.get("endpoint", "")).hostname
 machine = Own(MachineProvider(), "machine", config.require_object("machine") | {"engine": None})
 kafka = KafkaPlatform(
     "shop",
@@ -53,7 +56,8 @@ kafka = KafkaPlatform(
     docker={"host": machine.engine},
     security={"profile": "tls+scram"},
     services=["checkout", "audit"],
-    backup=config.require_object("store"),
+    backup=store,
+    overrides={f"plain http to {server}": {"reason": "a test", "approved_by": "its author"}},
     backup_secret=config.require_secret("storeSecret"),
 )
 Own(NotedProvider(), "database", {"name": "database"}, pulumi.ResourceOptions(parent=kafka))

@@ -67,8 +67,10 @@ def choose(platform, backup, secret=""):
     stack["config"].pop("messaging:backup", None)
     stack["config"] |= {"messaging:backup": backup | {"every": "5s"}} if backup else {}
     file.write_text(yaml.safe_dump(stack))
+    if backup and "endpoint" in backup:
+        platform.allow_plain_store(backup["endpoint"])
     if secret:
-        platform.pulumi("config", "set", "--secret", "messaging:backupSecret", text=secret)
+        platform.set_secret("messaging:backupSecret", text=secret)
 
 
 def wait_for_point(platform):

@@ -35,8 +35,7 @@ def write(site, *sensors):
 
 
 def test_an_update_renews_the_copy_of_the_secrets_after_a_new_passphrase(site):
-    site.workspace.pulumi("stack", "change-secrets-provider", "passphrase", text=f"{PASSPHRASE}\n")
-    site.workspace.environment["PULUMI_CONFIG_PASSPHRASE"] = PASSPHRASE
+    site.workspace.choose_passphrase(PASSPHRASE)
     assert "backup-secrets" in kinds(site)
 
     assert "former passphrase" in site.workspace.up().text

@@ -198,9 +198,7 @@ def guest(deployed, tmp_path):
             "mqtt.url": f"mqtt://{kafka.host}:{port}",
         }.items():
             workspace.configure(key, value)
-        workspace.pulumi(
-            "config", "set", "--secret", "messaging:kafkaPassword", text=foreign_cluster.PASSWORD
-        )
+        workspace.set_secret("messaging:kafkaPassword", text=foreign_cluster.PASSWORD)
         yield site, f"--brokers 127.0.0.1:{kafka.ports['open']} --registry {registry.url}"
 
 

@@ -61,9 +61,7 @@ def partitions(project):
 def test_a_password_whose_change_failed_is_changed_by_the_next_update_and_no_other_one_is(project):
     old = applications.settings(project, USER)
     password = f"new-{uuid.uuid4().hex}"
-    project.pulumi(
-        "config", "set", "--secret", "--path", f"messaging:security.users.{USER}.password", text=password
-    )
+    project.set_secret("--path", f"messaging:security.users.{USER}.password", text=password)
     broker = project.container("kafka-dev")
     broker.stop(timeout=60)
     assert project.up("--skip-preview", check=False).code != 0

@@ -17,7 +17,10 @@ from messaging.kafka import wanted_topics
 from messaging.registry.client import RegistryClient
 from tests.support import cluster, harness, manual, package
 
-OPEN = {"messaging:listeners": {"bindAddress": "0.0.0.0", "advertisedHost": "localhost"}}  # noqa: S104
+OPEN = {
+    "messaging:listeners": {"bindAddress": "0.0.0.0", "advertisedHost": "localhost"},  # noqa: S104
+    "messaging:overrides": {"no login on the network": {"reason": "a test", "approvedBy": "its author"}},
+}
 TOPICS = {
     "found-bare": {},
     "found-stream": {},

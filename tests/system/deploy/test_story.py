@@ -280,7 +280,7 @@ def test_a_secret_is_in_no_output_state_file_or_docker_inspect(platform):
     secret = f"secret-{uuid.uuid4().hex}"
     platform.configure("schemaRegistry.url", f"http://localhost:{platform.port(8081)}")
     platform.configure("schemaRegistry.user", "telemetry")
-    platform.pulumi("config", "set", "--secret", "schemaRegistryPassword", text=secret)
+    platform.set_secret("schemaRegistryPassword", text=secret)
 
     runs = [
         platform.up("--skip-preview", "--diff"),

@@ -194,7 +194,7 @@ def goes_on_with_a_certificate_and_without_a_stream(elsewhere: Elsewhere) -> Non
         certificate="client.pem",
     )
     project.pulumi("config", "rm", "messaging:kafkaPassword")
-    project.pulumi("config", "set", "--secret", "messaging:kafkaKey", text=cluster.client.key)
+    project.set_secret("messaging:kafkaKey", text=cluster.client.key)
     project.up("--skip-preview")
     assert ADOPTED in project.command("messaging", "topic", "list").out
     assert not {topic for topic in elsewhere.topics() if topic.startswith(NEW)}

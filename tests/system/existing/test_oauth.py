@@ -75,7 +75,7 @@ def project(servers, tmp_path_factory):
             "messaging:mqtt": {"enabled": True},
             "messaging:backup": {"to": str(folder / "backup"), "every": "10s"},
         }
-    project.pulumi("config", "set", "--secret", "messaging:kafkaPassword", text=SECRET)
+    project.set_secret("messaging:kafkaPassword", text=SECRET)
     with project:
         project.up()
         yield project

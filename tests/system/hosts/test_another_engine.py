@@ -40,6 +40,7 @@ def owner(hosts, tmp_path_factory):
     workspace = harness.new_workspace(tmp_path_factory.mktemp("owner"), "shared", environment=variables)
     workspace.configure("listeners.advertisedHost", address)
     workspace.configure("listeners.bindAddress", address)
+    workspace.allow("no login on the network")
     workspace.up("--skip-preview")
     return workspace
 

@@ -60,6 +60,7 @@ def test_the_page_leads_to_a_healthy_platform_that_a_clone_can_check(tmp_path):
         answers = [s3["AWS_SECRET_ACCESS_KEY"], *(f"http://{HERE}:{port}/{to}" for to in ("alert", "beat"))]
         typed(project, re.sub(r"s3://[^']+", s3["PULUMI_BACKEND_URL"], new))
         fill_in(project.root / "Pulumi.prod.yaml", s3)
+        replace(project, stack="prod").allow_plain_store(s3["url"])
         for line in preparing:
             typed(project, line, text=answers.pop(0) if "--secret" in line else None)
 
@@ -67,7 +68,6 @@ def test_the_page_leads_to_a_healthy_platform_that_a_clone_can_check(tmp_path):
 
         print(deployed.text, typed(project, health).text)  # noqa: T201 - what a reader sees
         assert "live-restore is off on host a, host b, host c" in deployed.text
-        assert f"to {HERE} unencrypted" in deployed.text
         assert not re.search(r"reach nobody|\.site\.yaml", deployed.text)
         assert not (project.root / ".pulumi" / "stacks").exists()
         harness.wait_for(lambda: "/beat" in calls, "the heartbeat", 180)

@@ -40,6 +40,7 @@ def workspace(machine, tmp_path_factory):
     project.configure("docker.host", f"ssh://ops@{machine.address}")
     project.configure("listeners.advertisedHost", machine.address)
     project.configure("listeners.bindAddress", machine.address)
+    project.allow("no login on the network")
     yield project
     project.remove()
 

@@ -15,6 +15,7 @@ from messaging.conventions import tokens
 from messaging.errors import MessagingError
 from tests.support.harness import ROOT
 from tests.support.stores import MINUTE, steady
+from tests.unit.configured import allowing
 
 
 def run(*words):
@@ -129,3 +130,27 @@ def test_keys_come_from_the_stack_for_its_bucket_and_else_from_the_variables(
     with pytest.raises(MessagingError) as raised:
         run("status", *words)
     assert raised.value.args == expected
+
+
+@pytest.mark.parametrize("place", ["project", "elsewhere", "override"])
+def test_no_key_goes_to_an_http_store_on_the_network_without_an_override(
+    project, tmp_path, monkeypatch, place
+):
+    monkeypatch.setattr(store_options.backup, "store_of", lambda _: None)
+    monkeypatch.setenv("PULUMI_BACKEND_URL", project.folder.as_uri())
+    for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"):
+        monkeypatch.setenv(name, "variable")
+    if place == "elsewhere":
+        monkeypatch.chdir(tmp_path)
+    elif place == "override":
+        with (project.folder / "Pulumi.dev.yaml").open("a") as file:
+            file.write(f"  messaging:overrides: {json.dumps(allowing('plain http to store.invalid'))}\n")
+
+    def stop(_):
+        raise MessagingError("opened")
+
+    monkeypatch.setattr(Store, "open", stop)
+    with pytest.raises(
+        MessagingError, match="opened" if place == "override" else "plain http to store.invalid"
+    ):
+        run("status", "s3://acme/prod", "--endpoint", "http://store.invalid:9000")

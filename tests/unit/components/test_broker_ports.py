@@ -9,6 +9,7 @@ from components.plan import platform, topology
 from messaging.streams.model import Catalogue
 from tests.fakes.pulumi_stack import PulumiStack
 from tests.support.default_settings import STACKS
+from tests.unit.configured import TRUSTED_NETWORK
 
 
 @pytest.mark.parametrize("mode", ["bootstrap", "proxy"])
@@ -38,7 +39,10 @@ def test_the_largest_cluster_publishes_no_port_twice(load, mode, security):
     ],
 )
 def test_the_ninth_broker_keeps_a_port_that_is_free_or_chosen(load, values, nodes):
-    settings = load(**values | {"environment": "prod", "cluster": {"brokers": 9, "nodes": nodes}})
+    settings = load(
+        **values | {"environment": "prod", "cluster": {"brokers": 9, "nodes": nodes}},
+        overrides=TRUSTED_NETWORK,
+    )
 
     assert topology.plan(settings).brokers[8].external_port == 9101 + settings.port_offset
 

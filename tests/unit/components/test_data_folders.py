@@ -8,7 +8,7 @@ import pytest
 from components.kafka_cluster import KafkaCluster, KafkaClusterArgs
 from components.plan import platform
 from messaging.streams.model import Catalogue
-from tests.unit.configured import refusal
+from tests.unit.configured import TRUSTED_NETWORK, refusal
 
 
 def test_data_folder_of_a_node_overrides_the_hosts_which_overrides_the_clusters(load):
@@ -16,7 +16,7 @@ def test_data_folder_of_a_node_overrides_the_hosts_which_overrides_the_clusters(
     nodes = {"4": {"dataFolder": "/four"}, "101": {"dataFolder": "/quorum"}}
     cluster = {"brokers": 4, "controllers": "dedicated", "dataFolder": "/all", "nodes": nodes}
 
-    plan = platform.plan(load(hosts=hosts, cluster=cluster), Catalogue(streams=()))
+    plan = platform.plan(load(hosts=hosts, cluster=cluster, overrides=TRUSTED_NETWORK), Catalogue(streams=()))
 
     folders = [node.data_path.removesuffix(f"/{node.data_volume}") for node in plan.nodes]
     assert folders == ["/quorum", "/all", "/b", "/all", "/four"]

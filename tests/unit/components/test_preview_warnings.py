@@ -1,4 +1,6 @@
-"""A preview warns of queued MQTT messages that would be dropped, and of secrets without a passphrase."""
+"""A preview warns of queued MQTT messages that would be dropped, and refuses secrets without a passphrase."""
+
+from contextlib import nullcontext
 
 import pulumi
 import pytest
@@ -48,7 +50,7 @@ def test_a_run_warns_if_no_stream_gets_the_queued_messages(stack, warnings, patt
 
 
 @pytest.mark.parametrize(
-    ("passphrase", "stack_file", "warns"),
+    ("passphrase", "stack_file", "is_refused"),
     [
         ("", SALT | {"config": {"shop:login": SECRET}}, True),
         ("", SALT | {"config": {"shop:login": {"users": [{"password": SECRET}]}}}, True),
@@ -57,13 +59,14 @@ def test_a_run_warns_if_no_stream_gets_the_queued_messages(stack, warnings, patt
         ("chosen", SALT | {"config": {"shop:login": SECRET}}, False),
     ],
 )
-def test_a_run_warns_of_secrets_under_the_empty_passphrase(
-    engine, project, warnings, monkeypatch, *, passphrase, stack_file, warns
+def test_a_run_refuses_secrets_under_the_empty_passphrase(
+    engine, project, monkeypatch, *, passphrase, stack_file, is_refused
 ):
     monkeypatch.setenv("PULUMI_CONFIG_PASSPHRASE", passphrase)
     monkeypatch.setattr(sdk, "is_inline", lambda: False)
     (project.folder / f"Pulumi.{pulumi.get_stack()}.yaml").write_text(yaml.safe_dump(stack_file))
 
-    engine.run(lambda: KafkaPlatform("shop", environment="dev", kafka={"brokers": "kafka.example.org:9092"}))
-
-    assert any("can read shop:login" in text for text in warnings) == warns
+    with pytest.raises(pulumi.RunError, match="can read shop:login") if is_refused else nullcontext():
+        engine.run(
+            lambda: KafkaPlatform("shop", environment="dev", kafka={"brokers": "kafka.example.org:9092"})
+        )

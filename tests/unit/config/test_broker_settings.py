@@ -31,6 +31,8 @@ def test_static_setting_is_allowed_but_not_dynamic(name: str) -> None:
         "leader.replication.throttled.rate", "listener.name.internal.ssl.key.password",
         "heap.opts", "jmx.port", "log4j.loggers", "tools.log4j.loglevel", "jvm.performance.opts", "data.dirs",
         "advertised.host", "advertised.port", "delegation.token.secret.key",
+        "allow.everyone.if.no.acl.found", "early.start.listeners", "config.providers",
+        "config.providers.file.class", "principal.builder.class",
     ],
 )  # fmt: skip
 def test_setting_that_the_platform_manages_is_refused(name: str) -> None:

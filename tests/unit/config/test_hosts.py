@@ -100,7 +100,7 @@ def test_docker_host_selects_the_first_host(production):
 
 
 def test_a_single_host_needs_no_name(load):
-    settings = load(hosts={"a": {"docker": "ssh://ops@10.0.0.1"}})
+    settings = load(hosts={"a": {"docker": "ssh://ops@10.0.0.1"}}, security=TLS)
 
     assert settings.hosts == (settings.host,)
     assert (settings.host.name, settings.host.engine) == ("", "ssh://ops@10.0.0.1")
@@ -111,7 +111,6 @@ def test_a_single_host_needs_no_name(load):
     ("values", "reason"),
     [
         ({"hosts": {name: THREE[name] for name in "ab"}}, "2 of the 3 controllers on host a"),
-        ({"security": {}}, "anybody on the network between the hosts"),
         ({"hosts": {**THREE, "c": {"docker": "ssh://ops@kafka-c"}}}, "hosts.c.address"),
         ({"hosts": {**THREE, "c": THREE["a"]}}, "two hosts with docker: ssh://ops@10.0.0.1"),
         ({"docker": {"host": "ssh://ops@10.0.0.9"}}, "none of messaging:hosts"),
@@ -144,7 +143,7 @@ def test_platform_login_and_registry_urls_list_every_host(production):
 @pytest.mark.parametrize("step", ["prepare", "switch"])
 def test_addresses_that_applications_get_during_a_transition_stay_valid(production, step):
     during, after = (
-        platform.plan(production(security=security), Catalogue(streams=()))
+        platform.plan(production(security=security, overrides=PLAIN_NETWORK), Catalogue(streams=()))
         for security in (TLS | {"transition": step}, TLS)
     )
 

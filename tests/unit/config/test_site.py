@@ -18,7 +18,7 @@ images:
   monitoring: iot-platform/monitoring:trixie-aaa
 """
 SECOND = FIRST.replace("aaa", "bbb").replace("example.org", "example.net")
-REACHED = {"bindAddress": "10.0.0.1"}
+REACHED = {"listeners": {"bindAddress": "10.0.0.1"}, "security": {"profile": "tls+scram"}}
 
 
 def containers(settings):
@@ -27,9 +27,9 @@ def containers(settings):
 
 
 def test_commands_in_the_warning_make_the_plan_independent_of_the_site_file(load):
-    deployed = load(FIRST, environment="prod", listeners=REACHED)
-    assert containers(load(SECOND, environment="prod", listeners=REACHED)) != containers(deployed)
-    config = {"listeners": dict(REACHED)}
+    deployed = load(FIRST, environment="prod", **REACHED)
+    assert containers(load(SECOND, environment="prod", **REACHED)) != containers(deployed)
+    config = {section: dict(values) for section, values in REACHED.items()}
     for section, key, value in re.findall(
         r"messaging:(\w+)\.(\w+) (\S+)", site.warning(deployed.from_site, "prod")
     ):
@@ -42,14 +42,14 @@ def test_commands_in_the_warning_make_the_plan_independent_of_the_site_file(load
 
 
 def test_development_and_defaults_get_no_warning(load):
-    assert not site.warning(load(FIRST, listeners=REACHED).from_site, "dev")
+    assert not site.warning(load(FIRST, **REACHED).from_site, "dev")
     assert not site.warning(load("imageSource: registry\n", environment="prod").from_site, "prod")
 
 
 def test_site_values_are_not_tracked_if_the_state_is_in_the_checkout(load, tmp_path, monkeypatch):
     monkeypatch.setenv("PULUMI_BACKEND_URL", tmp_path.as_uri())
 
-    assert not load(FIRST, environment="prod", listeners=REACHED).from_site
+    assert not load(FIRST, environment="prod", **REACHED).from_site
 
 
 def test_deployed_image_is_reported_only_if_the_site_has_another_tag_of_it():

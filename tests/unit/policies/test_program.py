@@ -8,6 +8,7 @@ from guardrails.rule import RULES
 
 from tests.support.default_settings import PRODUCTION_IMAGES
 from tests.support.harness import ROOT
+from tests.unit.configured import TRUSTED_NETWORK
 from tests.unit.policies.judging import resource, said
 
 if TYPE_CHECKING:
@@ -49,6 +50,7 @@ def test_public_plaintext_ports_and_retention_by_size_violate_policies(
     values: dict[str, Any] = {
         "images": images | PRODUCTION_IMAGES,
         "listeners": {"advertisedHost": "kafka.example.org", "bindAddress": "192.0.2.1"},
+        "overrides": TRUSTED_NETWORK,
         "cluster": {"settings": {"log.retention.bytes": "1000000000"}},
     }
     configure({"environment": "prod"} | {key: json.dumps(value) for key, value in values.items()})

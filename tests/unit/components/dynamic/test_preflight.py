@@ -12,7 +12,7 @@ from components.plan import platform
 from components.plan.host_requirements import HostFacts, Port, claim
 from messaging.engine.docker_engine import DockerEngineError, NoAnswerError
 from messaging.streams.model import Catalogue
-from tests.unit.configured import SITE
+from tests.unit.configured import SITE, TRUSTED_NETWORK
 
 ROOMY = HostFacts(engine="one", memory_mib=16_384, data_root="/var/lib/docker", free_disk_mib=50_000)
 
@@ -139,7 +139,7 @@ def test_missing_public_image_is_reported_by_a_preview_and_pulled_by_an_update(
 def three_hosts(load):
     """The preflight's inputs in a preview of a platform on three hosts."""
     addresses = {name: {"docker": f"ssh://ops@10.0.0.{number}"} for number, name in enumerate("abc", 1)}
-    settings = load(site=SITE, hosts=addresses, cluster={"brokers": 3})
+    settings = load(site=SITE, hosts=addresses, cluster={"brokers": 3}, overrides=TRUSTED_NETWORK)
     planned = platform.plan(settings, Catalogue(streams=()))
     first, *others = (claim(planned, host) | {"probe": "i/kafka:1"} for host in settings.hosts)
     return first | {"others": others, "previewing": True}

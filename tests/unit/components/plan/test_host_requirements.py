@@ -17,7 +17,7 @@ from components.plan.host_requirements import (
 from components.plan.hosts_together import clocks_apart, unreached
 from messaging.conventions.naming import Owner
 from messaging.streams.model import Catalogue
-from tests.unit.configured import SITE
+from tests.unit.configured import SITE, TRUSTED_NETWORK
 
 OURS = Owner(project="messaging", stack="dev", instance="").labels()
 THEIRS = Owner(project="messaging", stack="dev", instance="other").labels()
@@ -178,7 +178,7 @@ def test_all_faults_are_reported_at_once(wanted):
 def on_several(load):
     """Returns the claim of the first of three hosts, with the other claims in ``others``."""
     addresses = {name: {"docker": f"ssh://ops@10.0.0.{number}"} for number, name in enumerate("abc", 1)}
-    settings = load(site=SITE, hosts=addresses, cluster={"brokers": 3})
+    settings = load(site=SITE, hosts=addresses, cluster={"brokers": 3}, overrides=TRUSTED_NETWORK)
     planned = platform.plan(settings, NO_STREAMS)
     first, *others = (claim(planned, host) for host in settings.hosts)
     return first | {"others": others}
@@ -225,7 +225,12 @@ def test_renaming_a_machine_or_changing_the_first_host_is_refused(load, machines
 
     def claims(machines, first=""):
         hosts = {name: {"docker": network + end} for name, end in machines.items()}
-        settings = load(site=SITE, hosts=hosts, docker={"host": network + first} if first else {})
+        settings = load(
+            site=SITE,
+            hosts=hosts,
+            overrides=TRUSTED_NETWORK,
+            docker={"host": network + first} if first else {},
+        )
         own, *others = (claim(platform.plan(settings, NO_STREAMS), host) for host in settings.hosts)
         return own | {"others": others}
 
