@@ -6,6 +6,7 @@ from contextlib import suppress
 import pulumi
 
 from components.runtime import sdk
+from messaging.conventions.naming import OUTLINE_FILE, RECOVERING
 from messaging.errors import CommandError
 from messaging.stack.project import read_mapping
 from messaging.stack.state_file import find_project
@@ -18,6 +19,8 @@ def refuse_empty() -> None:
     # An inline program has its caller's variables, not the stack's.
     if os.environ.get("PULUMI_CONFIG_PASSPHRASE") != "" or sdk.is_inline():
         return
+    if os.environ.get(RECOVERING) or os.environ.get(OUTLINE_FILE):
+        return  # a recovery needs the passphrase with which the backup has saved the generated secrets
     stack = pulumi.get_stack()
     with suppress(CommandError):
         content = read_mapping(find_project() / file_name(stack))

@@ -8,6 +8,8 @@ import yaml
 
 from components import KafkaPlatform, Stream
 from components.runtime import sdk
+from components.runtime.passphrase import refuse_empty
+from messaging.conventions.naming import RECOVERING
 from tests.fakes.pulumi_stack import PulumiStack
 
 SALT = {"encryptionsalt": "v1:salt"}
@@ -70,3 +72,14 @@ def test_a_run_refuses_secrets_under_the_empty_passphrase(
         engine.run(
             lambda: KafkaPlatform("shop", environment="dev", kafka={"brokers": "kafka.example.org:9092"})
         )
+
+
+def test_a_recovery_goes_on_under_the_empty_passphrase(engine, project, monkeypatch):
+    monkeypatch.setenv("PULUMI_CONFIG_PASSPHRASE", "")
+    monkeypatch.setattr(sdk, "is_inline", lambda: False)
+    (project.folder / "Pulumi.dev.yaml").write_text(yaml.safe_dump(SALT | {"config": {"shop:login": SECRET}}))
+    with pytest.raises(pulumi.RunError):
+        refuse_empty()
+    monkeypatch.setenv(RECOVERING, "yes")
+
+    refuse_empty()
