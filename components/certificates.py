@@ -1,6 +1,5 @@
 """Certificates: the certificate authorities, certificates and passwords of a secured platform."""
 
-import base64
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
@@ -12,6 +11,7 @@ from components.dynamic.certificates import DUE_DAYS, Authority, Certificate
 from components.dynamic.password import Password
 from components.dynamic.provider import has_stand_in
 from components.dynamic.secret_files import SecretFiles
+from components.plan import service_logins
 from components.plan.blueprint import Blueprint
 from components.plan.haproxy_config import OPERATORS_FILE, USERS_FILE
 from components.plan.listeners import CLIENTS_FILE, CLIENTS_TRUST_FILE, OPERATOR, SECURE
@@ -30,6 +30,7 @@ from messaging.conventions.naming import (
 from messaging.errors import MessagingError
 from messaging.security import certificates, own_users
 from messaging.security.credentials import OWN_FILE, OWN_TRUST_FILE
+from messaging.security.service_login import ServiceLogin
 from messaging.texts.phrases import phrase, stack_key
 
 DAYS = 365
@@ -94,8 +95,10 @@ class Certificates(pulumi.ComponentResource):
         self.own = self._authority("own")
         self.operator = self._certificate("operator", own_users.NODE, (), self.own, OWN_DAYS)
         self.logins = {user: self._login(user) for user in users}
+        self._service_files: pulumi.Output[dict[str, str]] | None = None
         if self._security.has_users:
             self.password = self._password("operator")
+            self._service_files = self._password(own_users.SERVICES).apply(service_logins.files)
         if self.profile == SCRAM:
             self.anchor_password = self._password(own_users.ANCHOR)
         # Monitoring comes last, so its metrics include the expiry of all other certificates.
@@ -113,7 +116,17 @@ class Certificates(pulumi.ComponentResource):
             {"logins": self.logins, "operatorPassword": self.password} if self._security.has_users else {}
         )
         operators = {"servers": servers, **plan.login.inputs, **plan.own_urls}
-        return {**logins, "authorities": self.trust, "operators": operators}
+        return {**logins, **self._for_browsers(), "authorities": self.trust, "operators": operators}
+
+    def _for_browsers(self) -> dict[str, pulumi.Output[str]]:
+        """Returns the output with the signing authority, limited to the names of the load balancers."""
+        balancers = self._plan.containers_of(LOAD_BALANCER)
+        if self._security.given or not balancers:
+            return {}
+        names = [name for balancer in balancers for name in self._server_names(balancer.name)]
+        signer = pulumi.Output.all(certificate=self._signer.certificate, key=self._signer.key)
+        limited = signer.apply(lambda pair: certificates.limited(certificates.Pair(**pair), names))
+        return {"browserAuthority": pulumi.Output.unsecret(limited)}
 
     def client_certificate(self, user: str) -> Certificate:
         """Declares the certificate with which an application logs in as ``user``."""
@@ -208,7 +221,7 @@ class Certificates(pulumi.ComponentResource):
             **blueprint.reference,
             "volume": secrets.name,
             "image": blueprint.image,
-            "files": files,
+            "files": self._with_service_login(files, blueprint),
             "listener": listener,
             "broker": {"id": node.id, "port": node.external_port + OPERATOR} if node else None,
         }
@@ -217,25 +230,38 @@ class Certificates(pulumi.ComponentResource):
         options = pulumi.ResourceOptions(parent=self, depends_on=[secrets, *self.files[-1:]])
         self.files.append(SecretFiles(f"{self._prefix}{name}-files{suffix}", inputs, options))
 
+    def _with_service_login(
+        self, files: Mapping[str, pulumi.Input[str]], blueprint: Blueprint
+    ) -> Mapping[str, pulumi.Input[str]]:
+        """Adds the files of the services' login, which Kafka's nodes do not need."""
+        if (login := self._service_files) is None or blueprint in self._plan.nodes:
+            return files
+        return {**files, **{name: login[name] for name in service_logins.NAMES}}
+
     def _server_certificate(self, name: str) -> pulumi.Output[str]:
         """Returns the certificate that applications see: the configured one, or a new one."""
         if given := self._security.given:
             self._expiring[GIVEN_CERTIFICATE] = pulumi.Output.secret(given)
             return self._expiring[GIVEN_CERTIFICATE]
+        names = self._server_names(name)
+        return self._certificate(f"{name}-clients", own_users.NODE, names, self._signer, DAYS).together
+
+    def _server_names(self, name: str) -> tuple[str, ...]:
+        """Returns the names in a container's certificate for applications."""
         # A client can bootstrap from any broker, through any of these names.
-        balancers = (balancer.name for balancer in self._plan.containers_of(LOAD_BALANCER))
+        for_kafka = self._plan.containers_of(LOAD_BALANCER) if self._plan.settings.load_balancer else ()
+        balancers = (balancer.name for balancer in for_kafka)
         # Applications that began before the hosts had names still bootstrap from the addresses.
         addresses = (host.address for host in self._plan.settings.hosts)
         hosts = (*addresses, *_hosts(self._plan))
-        names = tuple(dict.fromkeys((name, "localhost", "127.0.0.1", *hosts, *balancers)))
-        return self._certificate(f"{name}-clients", own_users.NODE, names, self._signer, DAYS).together
+        return tuple(dict.fromkeys((name, "localhost", "127.0.0.1", *hosts, *balancers)))
 
 
 def _passwords(logins: Iterable[pulumi.Input[Mapping[str, Any]]]) -> pulumi.Output[str]:
     """Returns the ``Authorization`` header of each login that has a password, one on each line."""
     return pulumi.Output.all(*logins).apply(
         lambda resolved: "".join(
-            f"Basic {base64.b64encode('{username}:{password}'.format(**login).encode()).decode()}\n"
+            f"{ServiceLogin(login['username'], login['password']).header}\n"
             for login in resolved
             if login.get("password")
         )

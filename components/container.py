@@ -64,12 +64,15 @@ class ServiceArgs:
     def all_containers(self, name: str, *, parent: pulumi.Resource) -> dict[str, docker.Container]:
         """Declares all of the service's containers, with ``name`` as the prefix of their logical names."""
         prefix = self.settings.owner.name("")
-        return {
-            blueprint.name: self.container(
-                f"{name}-{blueprint.name.removeprefix(prefix)}", blueprint, parent=parent
-            )
-            for blueprint in self.service.containers
-        }
+        declared: dict[str, docker.Container] = {}
+        servers: dict[str, list[pulumi.Resource]] = {}
+        for blueprint in self.service.containers:
+            # A proxy follows its server, which may have published the proxy's port until now.
+            after = [*self.depends_on, *servers.get(blueprint.name, ())]
+            logical = f"{name}-{blueprint.name.removeprefix(prefix)}"
+            declared[blueprint.name] = self.container(logical, blueprint, parent=parent, depends_on=after)
+            servers[blueprint.proxy] = [declared[blueprint.name]]
+        return declared
 
     @property
     def url(self) -> str:

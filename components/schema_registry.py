@@ -7,6 +7,7 @@ import pulumi_docker as docker
 
 from components.container import ServiceArgs
 from components.dynamic.healthy import READY_SECONDS, ContainerHealthy
+from components.plan.blueprint import Blueprint
 from components.runtime.options import component_options
 from messaging.conventions import tokens
 
@@ -29,19 +30,30 @@ class SchemaRegistry(pulumi.ComponentResource):
         """Declares the containers, and a wait until each is healthy. Waits begin after ``kafka_ready``."""
         opts = component_options("SchemaRegistry", name, opts, engine=args.settings.host.engine)
         super().__init__(tokens.SCHEMA_REGISTRY, name, None, opts)
-        blueprints = args.service.containers
+        servers = {blueprint.proxy: blueprint for blueprint in args.service.containers if blueprint.proxy}
         # Never shorter than the default: unlike a broker, a starting registry shows no progress.
         seconds = max(READY_SECONDS, args.settings.cluster.ready_timeout_seconds)
         self.containers = []
         self.healthy = []
+
+        def wait(
+            logical: str, blueprint: Blueprint, container: docker.Container, after: Sequence[pulumi.Resource]
+        ) -> ContainerHealthy:
+            self.containers.append(container)
+            inputs = blueprint.reference | {"containerId": container.id, "timeoutSeconds": seconds}
+            return ContainerHealthy(logical, inputs, pulumi.ResourceOptions(parent=self, depends_on=after))
+
         before = list(args.depends_on)
-        for number, blueprint in enumerate(blueprints, start=1):
+        for number, blueprint in enumerate(args.service.fronts, start=1):
             # The first container has no number, so adding a second one does not replace it.
             logical = f"{name}-container" if number == 1 else f"{name}-{number}-container"
             registry = args.container(logical, blueprint, parent=self, depends_on=before)
-            self.containers.append(registry)
-            inputs = blueprint.reference | {"containerId": registry.id, "timeoutSeconds": seconds}
-            options = pulumi.ResourceOptions(parent=self, depends_on=kafka_ready)
-            self.healthy.append(ContainerHealthy(f"{name}-{number}-healthy", inputs, options))
+            after = list(kafka_ready)
+            if planned := servers.get(blueprint.name):
+                # The first resource always has the registry's name and port, so no two claim them.
+                logical = f"{name}-{number}-server"
+                server = args.container(logical, planned, parent=self, depends_on=[*before, registry])
+                after = [wait(f"{logical}-healthy", planned, server, after)]
+            self.healthy.append(wait(f"{name}-{number}-healthy", blueprint, registry, after))
             before = [*args.depends_on, self.healthy[-1]]
         self.register_outputs({"url": args.url})

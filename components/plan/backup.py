@@ -43,7 +43,7 @@ def service(settings: Settings, cluster: Topology, streams: Iterable[StreamEntry
         memory_mib=backup.memory_mib,
         health=health_checks.http(PORT, "/health"),
         command=("python3", "-m", "messaging.services.backup"),
-        environment=service_settings.ENVIRONMENT,
+        environment=service_settings.environment(settings),
         secret_files=_files(backup, host, settings, cluster, topics),
         host_folder=backup.store.to if backup.store.is_folder else "",
         user=own_users.BACKUP if settings.security.is_on else "",

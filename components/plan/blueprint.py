@@ -82,6 +82,8 @@ class Blueprint:
     """Whether the container runs without capabilities."""
     scratch: tuple[str, ...] = ()
     """Folders that get a tmpfs. If a confined container has any, its root file system is read-only."""
+    proxy: str = ""
+    """The name of the container through which others reach its page. Empty if they reach it directly."""
 
     @property
     def secrets_volume(self) -> str:

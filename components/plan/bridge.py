@@ -57,7 +57,7 @@ def service(settings: Settings, cluster: Topology, streams: Iterable[StreamEntry
         memory_mib=_MEMORY_MIB,
         health=health_checks.http(PORT, "/health"),
         command=("python3", "-m", "messaging.services.bridge"),
-        environment=service_settings.ENVIRONMENT,
+        environment=service_settings.environment(settings),
         secret_files=service_settings.files(values),
         data_volume=f"{name}-data",
         data_folder=_STATE,

@@ -43,7 +43,7 @@ def service(settings: Settings, cluster: Topology, streams: Sequence[StreamEntry
         memory_mib=_MEMORY_MIB,
         health=health_checks.http(PORT, "/health"),
         command=("python3", "-m", "messaging.services.canary"),
-        environment=service_settings.ENVIRONMENT,
+        environment=service_settings.environment(settings),
         secret_files=service_settings.files(values),
         user=own_users.CANARY if settings.security.is_on else "",
         is_confined=True,

@@ -7,6 +7,7 @@ from components.plan import haproxy_config, listeners, load_balancer, schema_reg
 from components.plan.platform import PlatformPlan
 from messaging.config.existing_cluster import ExistingClusterSettings
 from messaging.config.security import SCRAM
+from messaging.conventions import ports
 from messaging.security import oauth_settings
 
 
@@ -28,16 +29,24 @@ def inside(plan: PlatformPlan) -> ClientAddresses:
     """Returns the connection from the Docker network of the platform's first host."""
     settings = plan.settings
     offset = listeners.SECURE if settings.security.is_on else 0
+    balancer = load_balancer.name(settings, settings.host)
     if settings.other_hosts:
         # Docker cannot resolve the names of brokers on other hosts.
         servers = plan.outputs["bootstrapServers"]
-    elif balancer := load_balancer.name(settings, settings.host):
+    elif settings.load_balancer:
         # This address stays when brokers are added.
         servers = f"{balancer}:{haproxy_config.INSIDE_PORT + offset}"
     else:
         brokers = plan.topology.lasting_brokers
         servers = ",".join(f"{node.name}:{listeners.CLIENT_PORT + offset}" for node in brokers)
-    return _own(plan, servers, schema_registry.address(settings, settings.host))
+    if not settings.security.has_users:
+        registry = schema_registry.address(settings, settings.host)
+    elif settings.other_hosts:
+        # A configured certificate need not be valid for the load balancer's container.
+        registry = outside(plan).registry
+    else:
+        registry = f"https://{balancer}:{ports.SCHEMA_REGISTRY + offset}"
+    return _own(plan, servers, registry)
 
 
 def network_outputs(plan: PlatformPlan) -> dict[str, str]:

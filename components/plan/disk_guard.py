@@ -41,7 +41,7 @@ def service(
         memory_mib=_MEMORY_MIB,
         health=health_checks.http(PORT, "/health"),
         command=("python3", "-m", "messaging.services.disk_guard"),
-        environment=service_settings.ENVIRONMENT,
+        environment=service_settings.environment(settings),
         secret_files=service_settings.files(values),
         user=own_users.DISK_GUARD if settings.security.is_on else "",
         is_confined=True,

@@ -5,16 +5,17 @@ to the listener whose advertised addresses those clients can reach. Proxy mode a
 
 On a secured platform, each web page has two TLS ports. One is for people, and requires a login if the
 platform has users. The other is for the platform's own programs, and requires a client certificate.
+With users, the backends ask for the services' login, and so do the plain ports of the Docker network.
 """
 
 import hashlib
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
-from components.plan import haproxy_teams, listeners
+from components.plan import haproxy_teams, listeners, service_logins
 from components.plan.blueprint import Blueprint
 from components.plan.haproxy_teams import TeamLogins
-from components.plan.pages import Page
+from components.plan.pages import Page, known_names
 from components.plan.service import ServicePlan
 from components.plan.topology import Node, Topology, is_proxied
 from messaging.config.hosts import Host
@@ -71,10 +72,11 @@ def render(
     teams: Sequence[TeamLogins] = (),
 ) -> Config:
     """Returns the configuration of a host's load balancer. ``services`` are by role."""
-    registries = services[SCHEMA_REGISTRY].containers
+    registries = services[SCHEMA_REGISTRY].fronts
     parts = [_general(settings, haproxy_teams.GLOBAL if teams else "")]
-    for secure in _TLS_BY_STEP.get(settings.security.step, (False, True)):
-        parts += _brokers(cluster, settings, secure=secure)
+    if settings.load_balancer:
+        for secure in _TLS_BY_STEP.get(settings.security.step, (False, True)):
+            parts += _brokers(cluster, settings, secure=secure)
     parts.append(_registry(registries, host, settings))
     if cluster.uses_host_addresses:
         parts += (_between_hosts(cluster, services, host), *_other_registry(registries, host, settings))
@@ -82,8 +84,8 @@ def render(
         pages = (page for service in services.values() for page in service.pages)
         parts += (_page_frontend(page, settings.security, teams) for page in pages if page.is_on(host))
     body = "\n".join(parts)
-    version = hashlib.sha256((body + _statistics("")).encode()).hexdigest()[:16]
-    return Config(text=body + "\n" + _statistics(version), version=version)
+    version = hashlib.sha256((body + _statistics("", settings)).encode()).hexdigest()[:16]
+    return Config(text=body + "\n" + _statistics(version, settings), version=version)
 
 
 def _general(settings: Settings, tuning: str) -> str:
@@ -195,13 +197,13 @@ frontend registry
   bind :{ports.SCHEMA_REGISTRY}
   option httplog
   timeout client 60s
-  default_backend registries
+{_demand(settings.security)}  default_backend registries
 
 backend registries
   # Any site can make a browser send a POST that is not marked as JSON, and Confluent's registry takes it.
   acl is_json req.hdr(content-type) -m reg -i ^application/([a-z0-9.]+[+])?json
   http-request deny if METH_POST {{ req.hdr(origin) -m found }} !is_json
-{_REGISTRIES}{servers}"""
+{_registries(settings.security)}{servers}"""
 
 
 def _other_registry(registries: Sequence[Blueprint], host: Host, settings: Settings) -> Iterator[str]:
@@ -215,7 +217,7 @@ listen other-registry
   bind :{ports.OTHER_REGISTRY}
   timeout client 60s
   timeout server 60s
-  server {others[0].name} {address}{tls}
+{_demand(settings.security)}  server {others[0].name} {address}{tls}
 """
 
 
@@ -224,15 +226,26 @@ def _route(registry: Blueprint, host: Host, settings: Settings) -> tuple[str, st
     if registry.host.name == host.name:
         return f"{registry.name}:{ports.SCHEMA_REGISTRY}", ""
     address = f"{registry.host.address}:{ports.BETWEEN_HOSTS + settings.port_offset}"
-    return address, _OWN_TLS if settings.security.is_on else ""
+    return address, service_logins.HAPROXY_TLS if settings.security.is_on else ""
 
 
-_OWN_TLS = f" ssl crt {SECRETS}/{OWN_FILE} ca-file {SECRETS}/{OWN_TRUST_FILE} verify required"
-_REGISTRIES = """\
+def _demand(security: Security) -> str:
+    """Returns the rule that keeps a plain port to the platform's own services."""
+    return service_logins.HAPROXY_DEMAND if security.is_closed else ""
+
+
+def _log_in(security: Security) -> str:
+    """Returns the rule that logs in to a backend, also in a transition: the backend changes later."""
+    return f"  http-request set-header {service_logins.HAPROXY_HEADER}\n" if security.has_users else ""
+
+
+def _registries(security: Security) -> str:
+    login = f" hdr {service_logins.HAPROXY_HEADER}" if security.has_users else ""
+    return f"""\
   mode http
   timeout server 60s
-  option httpchk
-  http-check send meth GET uri /subjects ver HTTP/1.1 hdr Host localhost
+{_log_in(security)}  option httpchk
+  http-check send meth GET uri /subjects ver HTTP/1.1 hdr Host localhost{login}
   http-check expect status 200
   # A registration may be sent again: it is the same by its content.
   retry-on conn-failure empty-response junk-response 502 503
@@ -244,12 +257,12 @@ def _between_hosts(cluster: Topology, services: Mapping[str, ServicePlan], host:
     containers = [blueprint for service in services.values() for blueprint in service.containers]
     here = {blueprint.name for blueprint in containers if blueprint.host.name == host.name}
     here |= {node.name for node in cluster.nodes if node.host.name == host.name}
-    registries = [registry.name for registry in services[SCHEMA_REGISTRY].containers if registry.name in here]
+    registries = [registry.name for registry in services[SCHEMA_REGISTRY].fronts if registry.name in here]
     addresses = [
         address for service in services.values() for job in service.metrics.values() for address in job
     ]
     metrics = {name: address for address in addresses if (name := address.partition(":")[0]) in here}
-    tls = _OWN_TLS if cluster.security.is_on else ""
+    tls = service_logins.HAPROXY_TLS if cluster.security.is_on else ""
     uses = "".join(f"  use_backend metrics-{name} if {{ path /metrics/{name} }}\n" for name in metrics)
     servers = "".join(f"  server {name} {name}:{ports.SCHEMA_REGISTRY} check\n" for name in registries)
     backends = "".join(
@@ -269,10 +282,10 @@ frontend between-hosts
 {uses}  default_backend registries-here
 
 backend registries-here
-{_REGISTRIES}{servers}{backends}"""
+{_registries(cluster.security)}{servers}{backends}"""
 
 
-def _statistics(version: str) -> str:
+def _statistics(version: str, settings: Settings) -> str:
     return f"""\
 frontend statistics
   mode http
@@ -280,8 +293,9 @@ frontend statistics
   no log
   timeout client 60s
   monitor-uri {HEALTH_PATH}
-  http-request use-service prometheus-exporter if {{ path /metrics }}
   http-request return status 200 content-type text/plain string "{version}" if {{ path {VERSION_PATH} }}
+{_demand(settings.security) or known_names(ports.STATISTICS, settings)}\
+  http-request use-service prometheus-exporter if {{ path /metrics }}
 {PAGE}"""
 
 
@@ -340,7 +354,7 @@ def _page_frontend(page: Page, security: Security, teams: Sequence[TeamLogins]) 
 backend page-{port}
   mode http
   timeout server 60s
-  server {server} {server}:{port} check
+{_log_in(security)}  server {server} {server}:{port} check
 """
     return f"""\
 frontend door-{port}
@@ -348,5 +362,5 @@ frontend door-{port}
   option httplog
   timeout client 60s
   bind :{port + listeners.SECURE} ssl crt {SECRETS}/{listeners.CLIENTS_FILE}{client_auth}
-  bind :{operator_port} ssl crt {SECRETS}/{OWN_FILE} ca-file {SECRETS}/{OWN_TRUST_FILE} verify required
+  bind :{operator_port}{service_logins.HAPROXY_TLS}
 {login if security.has_users else ""}{_BUILT_IN.get(port, backend)}"""

@@ -18,16 +18,18 @@ def kafka(port: int) -> tuple[str, ...]:
     return "CMD", "bash", "-c", script
 
 
-def http(port: int, path: str, *, reads_all: bool = False) -> tuple[str, ...]:
+def http(port: int, path: str, *, reads_all: bool = False, header_file: str = "") -> tuple[str, ...]:
     """Checks with bash that a page answers with status 200.
 
     ``reads_all`` is for servers that log an error when a client hangs up after the status line. It is not
-    the default, because a changed check replaces its container.
+    the default, because a changed check replaces its container. ``header_file`` has the ``Authorization``
+    header, which bash sends without showing it in a process's arguments.
     """
     drain = "cat <&3 >/dev/null && " if reads_all else ""
-    request = rf"GET {path} HTTP/1.0\r\nHost: localhost\r\n\r\n"
+    login, argument = (r"Authorization: %s\r\n", f' "$(<{header_file})"') if header_file else ("", "")
+    request = rf"GET {path} HTTP/1.0\r\nHost: localhost\r\n{login}\r\n"
     script = (
-        f"exec 3<>/dev/tcp/127.0.0.1/{port} && printf '{request}' >&3 && "
+        f"exec 3<>/dev/tcp/127.0.0.1/{port} && printf '{request}'{argument} >&3 && "
         f"read -r line <&3 && {drain}[[ $line == *' 200'* ]]"
     )
     return "CMD", "bash", "-c", script
@@ -36,3 +38,8 @@ def http(port: int, path: str, *, reads_all: bool = False) -> tuple[str, ...]:
 def http_by_wget(port: int, path: str) -> tuple[str, ...]:
     """Checks with wget that a page answers with status 200, for images without bash."""
     return "CMD-SHELL", f"wget -q -O /dev/null http://127.0.0.1:{port}{path}"
+
+
+def refuses_wget(port: int, status: int) -> tuple[str, ...]:
+    """Checks that a server refuses a stranger. wget would show a login to all users of the host."""
+    return "CMD-SHELL", f"wget -S -O /dev/null http://127.0.0.1:{port}/ 2>&1 | grep -q 'HTTP/1.. {status}'"

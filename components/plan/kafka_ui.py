@@ -10,9 +10,10 @@ from components.plan import (
     login_files,
     monitoring,
     monitoring_files,
+    page_proxy,
     pages,
     schema_registry,
-    ui_proxy,
+    service_logins,
 )
 from components.plan.blueprint import Blueprint
 from components.plan.pages import Page
@@ -24,17 +25,28 @@ from messaging.config.settings import Settings
 from messaging.conventions import ports
 from messaging.conventions.naming import UI
 from messaging.security import own_users
+from messaging.security.credentials import FOLDER, OWN_FILE, OWN_TRUST_FILE
 from messaging.streams import rights
 from messaging.streams.model import StreamEntry
 from messaging.streams.rights import AclRule
 
 _HEALTH_PATH = "/actuator/health"
-_KAFKA_UI = {
-    # Large messages need much memory outside the heap, and so does the optimizing compiler.
-    "JAVA_OPTS": "-XX:MaxRAMPercentage=50 -XX:TieredStopAtLevel=1",
-    "GITHUB_RELEASE_INFO_ENABLED": "false",
-    "SERVER_PORT": str(ui_proxy.SERVER_PORT),
+_HEALTH_PORT = 6667
+"""Has only Spring's own pages, on the container's loopback address."""
+_KAFKA_UI_CLOSED = {
+    "SERVER_SSL_CERTIFICATE": f"file:{FOLDER}/{OWN_FILE}",
+    "SERVER_SSL_CERTIFICATEPRIVATEKEY": f"file:{FOLDER}/{OWN_FILE}",
+    "SERVER_SSL_TRUSTCERTIFICATE": f"file:{FOLDER}/{OWN_TRUST_FILE}",
+    "SERVER_SSL_CLIENTAUTH": "need",
+    "MANAGEMENT_SERVER_ADDRESS": "127.0.0.1",
+    "MANAGEMENT_SERVER_PORT": str(_HEALTH_PORT),
+    "MANAGEMENT_SERVER_SSL_ENABLED": "false",
+    # Spring makes a property of each file in this folder, and fills it in.
+    "SPRING_CONFIG_IMPORT": f"configtree:{FOLDER}/",
+    "KAFKA_CLUSTERS_0_SCHEMAREGISTRYAUTH_USERNAME": service_logins.USER,
+    "KAFKA_CLUSTERS_0_SCHEMAREGISTRYAUTH_PASSWORD": f"${{{service_logins.PASSWORD_NAME}}}",
 }
+"""Kafka UI's server then answers only to the proxy's certificate, and logs in to the registry."""
 _RULES = (
     AclRule(own_users.UI, rights.TOPIC, "*", "Read"),
     AclRule(own_users.UI, rights.TOPIC, "*", "DescribeConfigs"),
@@ -55,13 +67,13 @@ def service(
     page = _page(cluster, settings)
     containers: tuple[Blueprint, ...] = (page,)
     if settings.ui_product == KAFKA_UI:
+        port = _HEALTH_PORT if settings.security.is_closed else page_proxy.SERVER_PORT
         server = replace(
             page,
             name=settings.owner.name(f"kafka-ui-server{settings.deployment.suffix}"),
-            health=health_checks.http_by_wget(ui_proxy.SERVER_PORT, _HEALTH_PATH),
-            ports={},
+            health=health_checks.http_by_wget(port, _HEALTH_PATH),
         )
-        containers = ui_proxy.container(page.name, server, settings), server
+        containers = page_proxy.in_front_of(server, page.name, ports.UI, settings)
     return ServicePlan(
         containers=containers,
         pages=(Page(port=ports.UI, container=page.name, host=page.host, output="uiUrl", is_for_tools=False),),
@@ -72,7 +84,8 @@ def service(
 
 def _page(cluster: Topology, settings: Settings) -> Blueprint:
     has_dashboards = settings.ui_product == CONSOLE and settings.monitoring is not None
-    host_names = ui_proxy.host_names(settings).variables() if settings.ui_product == CONSOLE else {}
+    guards = pages.names(ports.UI, settings).variables() | service_logins.variables(settings)
+    own = guards if settings.ui_product == CONSOLE else _of_kafka_ui(settings)
     return Blueprint(
         name=settings.owner.name(f"kafka-ui{settings.deployment.suffix}"),
         role=UI,
@@ -81,7 +94,7 @@ def _page(cluster: Topology, settings: Settings) -> Blueprint:
         host=pages.host(settings),
         memory_mib=settings.ui_memory_mib,
         health=health_checks.http(ports.UI, _HEALTH_PATH),
-        environment=dict(sorted((_variables(cluster, settings) | _backup(settings) | host_names).items())),
+        environment=dict(sorted((_variables(cluster, settings) | _backup(settings) | own).items())),
         files=monitoring_files.dashboards(settings) if has_dashboards else {},
         secret_files=_files(cluster, settings),
         user=own_users.UI if settings.security.is_on else "",
@@ -116,13 +129,24 @@ def _backup(settings: Settings) -> dict[str, str]:
     return {"KAFKA_CLUSTERS_0_BACKUP": source} if source else {}
 
 
+def _of_kafka_ui(settings: Settings) -> dict[str, str]:
+    """Returns the variables that only Kafka UI's server reads."""
+    # A size, because Java misses the container's limit on some kernels. Large messages need much memory
+    # outside the heap, and so does the optimizing compiler.
+    options = f"-Xmx{settings.ui_memory_mib // 2}m -XX:TieredStopAtLevel=1"
+    if settings.existing and (oauth := settings.existing.oauth):
+        options += f" -Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={oauth.grant.url}"
+    return {
+        "JAVA_OPTS": options,
+        "GITHUB_RELEASE_INFO_ENABLED": "false",
+        "SERVER_PORT": str(page_proxy.SERVER_PORT),
+        **(_KAFKA_UI_CLOSED if settings.security.is_closed else {}),
+    }
+
+
 def _variables(cluster: Topology, settings: Settings) -> dict[str, str]:
     if settings.existing:
-        own = _KAFKA_UI if settings.ui_product == KAFKA_UI else {}
-        if own and (oauth := settings.existing.oauth):
-            allowed = f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={oauth.grant.url}"
-            own = own | {"JAVA_OPTS": f"{own['JAVA_OPTS']} {allowed}"}
-        return {"SPRING_CONFIG_ADDITIONAL_LOCATION": login_files.CLUSTERS, **own}
+        return {"SPRING_CONFIG_ADDITIONAL_LOCATION": login_files.CLUSTERS}
     of_cluster = {
         "BOOTSTRAPSERVERS": ",".join(cluster.service_bootstrap),
         "NAME": cluster.network,
@@ -136,10 +160,9 @@ def _variables(cluster: Topology, settings: Settings) -> dict[str, str]:
     else:
         of_cluster |= _as_variables(_reading(has_registry=True))
         if settings.deployment.protect_data:
-            # Kafka UI requires no login, and deletes a topic in two clicks.
+            # Kafka UI has no roles here, and deletes a topic in two clicks.
             of_cluster["READONLY"] = "true"
-    variables = {f"KAFKA_CLUSTERS_0_{name}": value for name, value in of_cluster.items()}
-    return variables | (_KAFKA_UI if settings.ui_product == KAFKA_UI else {})
+    return {f"KAFKA_CLUSTERS_0_{name}": value for name, value in of_cluster.items()}
 
 
 def _as_variables(values: Mapping[str, Any], prefix: str = "") -> dict[str, str]:

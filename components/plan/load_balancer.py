@@ -1,11 +1,11 @@
-"""Plans the HAProxy containers, one on each host."""
+"""Plans the HAProxy containers, one on each host. Without ``loadBalancer``, they serve only the pages."""
 
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
 from components.plan import haproxy_config, health_checks, listeners, topology
 from components.plan.blueprint import Blueprint
-from components.plan.pages import Page
+from components.plan.pages import Page, has_balancer
 from components.plan.service import ServicePlan
 from components.plan.topology import Topology
 from messaging.config.hosts import Host
@@ -16,21 +16,25 @@ from messaging.conventions.naming import LOAD_BALANCER
 from messaging.security import own_users
 from messaging.streams.model import StreamEntry
 
+_PAGES_MIB = 128
+
 
 def name(settings: Settings, host: Host) -> str:
     """Returns the name of a host's load balancer, or an empty string if the platform has none."""
     suffix = f"{settings.deployment.suffix}{host.suffix}"
-    return settings.owner.name(f"kafka-lb{suffix}") if settings.load_balancer else ""
+    return settings.owner.name(f"kafka-lb{suffix}") if has_balancer(settings) else ""
 
 
 def service(
     settings: Settings, cluster: Topology, _streams: Sequence[StreamEntry] = ()
 ) -> ServicePlan | None:
     """Returns the load balancers, or None if the settings have none."""
-    if settings.load_balancer is None:
+    if not has_balancer(settings):
         return None
     hosts = settings.hosts if cluster.uses_host_addresses else (settings.host,)
     containers = tuple(_balancer(host, cluster, settings) for host in hosts)
+    if settings.load_balancer is None:
+        return ServicePlan(containers=containers)
     page = Page(port=ports.STATISTICS, container=containers[0].name, output="loadBalancerUrl", path="/stats")
     metrics = {"load-balancer": tuple(f"{balancer.name}:{ports.STATISTICS}" for balancer in containers)}
     return ServicePlan(containers=containers, pages=(page,), metrics=metrics)
@@ -44,7 +48,7 @@ def _balancer(host: Host, cluster: Topology, settings: Settings) -> Blueprint:
         image=settings.images.load_balancer,
         network=cluster.network,
         host=host,
-        memory_mib=settings.load_balancer.memory_mib if settings.load_balancer else 0,
+        memory_mib=settings.load_balancer.memory_mib if settings.load_balancer else _PAGES_MIB,
         health=health_checks.http(ports.STATISTICS, haproxy_config.HEALTH_PATH),
         command=haproxy_config.START_COMMAND,
         ports=_published(cluster, settings),
@@ -89,6 +93,8 @@ def _published(cluster: Topology, settings: Settings) -> dict[int, int]:
         clients = (haproxy_config.OUTSIDE_PORT, *proxied)
         secure = {port + above: published[port] + above for port in clients}
         published = secure if settings.security.step == DONE else published | secure
+    if settings.load_balancer is None:
+        published = {}
     if cluster.uses_host_addresses:
         published = {**published, ports.BETWEEN_HOSTS: ports.BETWEEN_HOSTS}
     return {inside: outside + offset for inside, outside in published.items()}

@@ -1,11 +1,20 @@
 """Plans the containers of Prometheus, Alertmanager, the exporters and Grafana."""
 
+import json
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from http import HTTPStatus
 
-from components.plan import broker_properties, login_files, monitoring_files, pages
+from components.plan import (
+    broker_properties,
+    login_files,
+    monitoring_files,
+    page_proxy,
+    pages,
+    service_logins,
+)
 from components.plan.blueprint import Blueprint
-from components.plan.health_checks import http_by_wget
+from components.plan.health_checks import http_by_wget, refuses_wget
 from components.plan.pages import Page
 from components.plan.service import ServicePlan
 from components.plan.topology import Topology
@@ -20,11 +29,9 @@ from messaging.security import own_users
 from messaging.security.credentials import FOLDER, OWN_FILE, OWN_TRUST_FILE
 from messaging.streams.model import StreamEntry
 
-_PROMETHEUS = 9090
 _ALERTMANAGER = 9093
 _NODE_EXPORTER = 9100
 _KAFKA_EXPORTER = 9308
-_GRAFANA = 3000
 _MANUAL_FOLDER = "/etc/prometheus/manual"
 """Prometheus serves this folder under ``/user``."""
 _SMALL_MIB = 64
@@ -35,12 +42,31 @@ _TLS = (
     f"--tls.cert-file={FOLDER}/{OWN_FILE}",
     f"--tls.key-file={FOLDER}/{OWN_FILE}",
 )
-_GRAFANA_SETTINGS = {
+_SERVER_TLS = (
+    *(flag.replace("--", "--server.") for flag in _TLS),
+    "--server.tls.mutual-auth-enabled",
+)
+_AMTOOL = {
+    "/etc/amtool/config.yml": json.dumps({"http.config.file": "/etc/amtool/http.yml"}),
+    "/etc/amtool/http.yml": json.dumps({"basic_auth": service_logins.BASIC_AUTH}),
+}
+"""With these files, the runbooks' commands in Alertmanager's container log in."""
+_GRAFANA_OPEN = {
     # Anonymous, read-only access: there is no password to leak.
     "GF_AUTH_ANONYMOUS_ENABLED": "true",
     "GF_AUTH_ANONYMOUS_ORG_ROLE": "Viewer",
-    "GF_AUTH_DISABLE_LOGIN_FORM": "true",
     "GF_SECURITY_DISABLE_INITIAL_ADMIN_CREATION": "true",
+    "GF_SERVER_HTTP_PORT": str(page_proxy.SERVER_PORT),
+}
+_GRAFANA_CLOSED = {
+    "GF_SECURITY_ADMIN_USER": service_logins.USER,
+    "GF_SECURITY_ADMIN_PASSWORD__FILE": service_logins.PASSWORD,
+    # Nobody can guess that password, but anybody could lock the operator out by trying.
+    "GF_SECURITY_DISABLE_BRUTE_FORCE_LOGIN_PROTECTION": "true",
+    "GF_METRICS_ENABLED": "false",
+}
+_GRAFANA_SETTINGS = {
+    "GF_AUTH_DISABLE_LOGIN_FORM": "true",
     "GF_ANALYTICS_REPORTING_ENABLED": "false",
     "GF_ANALYTICS_CHECK_FOR_UPDATES": "false",
     "GF_ANALYTICS_CHECK_FOR_PLUGIN_UPDATES": "false",
@@ -66,7 +92,7 @@ def service(
         return None
     host = pages.host(settings)
     page = Page(
-        port=ports.PROMETHEUS, container=_name("prometheus", settings), host=host, output="prometheusUrl"
+        port=ports.PROMETHEUS, container=_front("prometheus", settings), host=host, output="prometheusUrl"
     )
     alertmanager = _alertmanager(monitoring, page, cluster, settings)
     watched = _watched_hosts(host, cluster, settings)
@@ -75,7 +101,7 @@ def service(
     targets: dict[str, Sequence[str]] = {
         "kafka": [f"{node.name}:{broker_properties.METRICS_PORT}" for node in cluster.nodes],
         "host": [f"{exporter.name}:{_NODE_EXPORTER}" for exporter in exporters],
-        "alertmanager": [f"{alertmanager.name}:{_ALERTMANAGER}"],
+        "alertmanager": [f"{alertmanager.name}:{_own_port(_ALERTMANAGER, settings)}"],
         "offsets": [f"{exporter.name}:{_KAFKA_EXPORTER}" for exporter in lag],
     }
     if settings.existing and BACKUP in others:
@@ -101,6 +127,7 @@ def service(
         is_secure=is_secure,
         has_folders=any(exporter.read_only_folders for exporter in exporters),
         recovered_id=settings.owner.recovered_id,
+        logins=_logins(targets, settings, has_exporter=bool(lag)),
     )
     prometheus = replace(
         _prometheus(monitoring, config, page, cluster, settings),
@@ -111,15 +138,15 @@ def service(
         prometheus = replace(prometheus, user=own_users.NOBODY)
     grafana = _grafana(cluster, settings)
     return ServicePlan(
-        containers=(prometheus, alertmanager, *exporters, *lag, *grafana),
-        pages=(*(_grafana_page(blueprint) for blueprint in grafana), page),
+        containers=(*_guarded(prometheus, page, settings), alertmanager, *exporters, *lag, *grafana),
+        pages=(_grafana_page(settings), page) if grafana else (page,),
         metrics={job: tuple(addresses) for job, addresses in targets.items()},
     )
 
 
 def address(settings: Settings) -> str:
     """Returns Prometheus' URL on the Docker network."""
-    return f"http://{_name('prometheus', settings)}:{_PROMETHEUS}"
+    return f"http://{_front('prometheus', settings)}:{ports.PROMETHEUS}"
 
 
 def node_exporter_name(settings: Settings, host: Host) -> str:
@@ -127,11 +154,54 @@ def node_exporter_name(settings: Settings, host: Host) -> str:
     return f"{_name('node-exporter', settings)}{host.suffix}"
 
 
+def _front(kind: str, settings: Settings) -> str:
+    """Returns the container that has a page's port: its server if that asks for a login, or else a proxy."""
+    return _name(kind if settings.security.is_closed else f"{kind}-proxy", settings)
+
+
+def _own_port(usual: int, settings: Settings) -> int:
+    """Returns a server's port. Without a login, it is one that browsers refuse."""
+    return usual if settings.security.is_closed else page_proxy.SERVER_PORT
+
+
+def _guarded(server: Blueprint, page: Page, settings: Settings) -> tuple[Blueprint, ...]:
+    """Returns a page's server, and after it the proxy, if it needs one."""
+    if page.container == server.name:
+        return (server,)
+    return page_proxy.in_front_of(server, page.container, page.port, settings)[::-1]
+
+
+def _asking(server: Blueprint, port: int, settings: Settings) -> Blueprint:
+    """Makes Prometheus, Alertmanager or a node exporter ask for the login, on a platform with users."""
+    if not settings.security.is_closed:
+        return server
+    return replace(
+        server,
+        command=(*server.command, f"--web.config.file={service_logins.WEB_CONFIG}"),
+        health=refuses_wget(port, HTTPStatus.UNAUTHORIZED),
+    )
+
+
+def _logins(
+    targets: Mapping[str, Sequence[str]], settings: Settings, *, has_exporter: bool
+) -> dict[str, Mapping[str, object]]:
+    """Returns the settings with which Prometheus logs in, by job."""
+    if not settings.security.is_closed:
+        return {}
+    logins: dict[str, Mapping[str, object]] = {
+        job: {"basic_auth": dict(service_logins.BASIC_AUTH)} for job in targets if job != "kafka"
+    }
+    if has_exporter:
+        logins["offsets"] = {"scheme": "https", "tls_config": monitoring_files.TLS}
+    return logins
+
+
 def _prometheus(
     monitoring: MonitoringSettings, config: str, page: Page, cluster: Topology, settings: Settings
 ) -> Blueprint:
-    return replace(
-        _base("prometheus", "prometheus", http_by_wget(_PROMETHEUS, "/-/ready"), cluster, settings),
+    port = _own_port(ports.PROMETHEUS, settings)
+    server = replace(
+        _base("prometheus", "prometheus", http_by_wget(port, "/-/ready"), cluster, settings),
         memory_mib=monitoring.memory_mib,
         entrypoint="/bin/prometheus",
         command=(
@@ -141,6 +211,7 @@ def _prometheus(
             f"--storage.tsdb.retention.size={monitoring.disk_mib}MB",
             f"--web.external-url={page.url(settings)}",
             f"--web.user-assets={_MANUAL_FOLDER}",
+            f"--web.listen-address=:{port}",
         ),
         manual_folder=_MANUAL_FOLDER,
         files={
@@ -156,16 +227,20 @@ def _prometheus(
             **(monitoring_files.classic_redirect() if settings.images.source == LOCAL else {}),
         },
         ports=pages.published(ports.PROMETHEUS, settings),
-        data_volume=f"{page.container}-data",
+        data_volume=f"{_name('prometheus', settings)}-data",
         data_folder="/prometheus",
     )
+    return _asking(server, port, settings)
 
 
 def _alertmanager(
     monitoring: MonitoringSettings, page: Page, cluster: Topology, settings: Settings
 ) -> Blueprint:
     receivers = monitoring.receivers
-    return replace(
+    is_closed = settings.security.is_closed
+    # The runbooks' commands use the usual port inside the container.
+    addresses = () if is_closed else (f":{page_proxy.SERVER_PORT}", f"127.0.0.1:{_ALERTMANAGER}")
+    server = replace(
         _base("alertmanager", "alertmanager", http_by_wget(_ALERTMANAGER, "/-/ready"), cluster, settings),
         entrypoint="/bin/alertmanager",
         command=(
@@ -175,8 +250,12 @@ def _alertmanager(
             # Notifications contain links, and only Prometheus has a published page.
             f"--web.external-url={page.url(settings)}/alerts",
             "--web.route-prefix=/",
+            *(f"--web.listen-address={address}" for address in addresses),
         ),
-        files={"/etc/alertmanager/alertmanager.yml": monitoring_files.alertmanager(receivers)},
+        files={
+            "/etc/alertmanager/alertmanager.yml": monitoring_files.alertmanager(receivers),
+            **(_AMTOOL if is_closed else {}),
+        },
         secret_files={
             monitoring_files.secret_file(receiver): receiver.secret
             for receiver in receivers
@@ -185,6 +264,7 @@ def _alertmanager(
         data_volume=f"{_name('alertmanager', settings)}-data",
         data_folder="/alertmanager",
     )
+    return _asking(server, _ALERTMANAGER, settings)
 
 
 def _data_folders(host: Host, cluster: Topology, settings: Settings) -> list[str]:
@@ -206,7 +286,7 @@ def _node_exporter(host: Host, cluster: Topology, settings: Settings) -> Bluepri
     secured = settings.security.is_on
     # The certificates' expiry times are in a file on its secrets volume.
     textfile_folders = (monitoring_files.TEXTFILES, FOLDER) if secured else (monitoring_files.TEXTFILES,)
-    return replace(
+    exporter = replace(
         _base("node-exporter", "nodeExporter", http_by_wget(_NODE_EXPORTER, "/"), cluster, settings),
         entrypoint="/bin/node_exporter",
         name=node_exporter_name(settings, host),
@@ -218,6 +298,7 @@ def _node_exporter(host: Host, cluster: Topology, settings: Settings) -> Bluepri
         command=tuple(f"--collector.textfile.directory={folder}" for folder in textfile_folders),
         user=own_users.NOBODY if secured else "",
     )
+    return _asking(exporter, _NODE_EXPORTER, settings)
 
 
 def _kafka_exporter(cluster: Topology, settings: Settings) -> tuple[Blueprint, ...]:
@@ -241,31 +322,41 @@ def _kafka_exporter(cluster: Topology, settings: Settings) -> tuple[Blueprint, .
         secret_files=login,
         user=own_users.UI if settings.security.is_on else "",
     )
+    if settings.security.is_closed:
+        health = refuses_wget(_KAFKA_EXPORTER, HTTPStatus.BAD_REQUEST)  # its answer to a request without TLS
+        exporter = replace(exporter, command=(*exporter.command, *_SERVER_TLS), health=health)
     return (exporter,)
 
 
 def _grafana(cluster: Topology, settings: Settings) -> tuple[Blueprint, ...]:
-    """Returns Grafana, unless there is no image."""
+    """Returns Grafana's containers, unless there is no image."""
     if "grafana" not in settings.images.monitoring:
         return ()
+    is_closed = settings.security.is_closed
+    health = http_by_wget(_own_port(ports.GRAFANA, settings), "/api/health")
+    login = {
+        "basicAuth": True,
+        "basicAuthUser": service_logins.USER,
+        "secureJsonData": {"basicAuthPassword": f"$__file{{{service_logins.PASSWORD}}}"},
+    }
     grafana = replace(
-        _base("grafana", "grafana", http_by_wget(_GRAFANA, "/api/health"), cluster, settings),
+        _base("grafana", "grafana", health, cluster, settings),
         memory_mib=_GRAFANA_MIB,
-        environment=_GRAFANA_SETTINGS,
+        environment=_GRAFANA_SETTINGS | (_GRAFANA_CLOSED if is_closed else _GRAFANA_OPEN),
         files={
-            **monitoring_files.grafana(address(settings)),
+            **monitoring_files.grafana(address(settings), login if is_closed else {}),
             **monitoring_files.dashboards(settings),
         },
         ports=pages.published(ports.GRAFANA, settings),
     )
-    return (grafana,)
+    return _guarded(grafana, _grafana_page(settings), settings)
 
 
-def _grafana_page(grafana: Blueprint) -> Page:
+def _grafana_page(settings: Settings) -> Page:
     return Page(
         port=ports.GRAFANA,
-        container=grafana.name,
-        host=grafana.host,
+        container=_front("grafana", settings),
+        host=pages.host(settings),
         output="grafanaUrl",
         is_for_tools=False,
     )
@@ -285,4 +376,5 @@ def _base(kind: str, image: str, health: tuple[str, ...], cluster: Topology, set
         host=pages.host(settings),
         health=health,
         memory_mib=_SMALL_MIB,
+        user=own_users.NOBODY if settings.security.is_closed else "",
     )

@@ -1,7 +1,7 @@
 """The web pages of a platform, and their addresses outside the Docker network.
 
-On a secured platform, the load balancer has a TLS port for each page. Pages require no login on the Docker
-network, or on the host of a platform without a load balancer.
+On a secured platform, the load balancer has a TLS port for each page. A platform with users always has one
+for its pages, even if Kafka's clients have none, because it checks the logins of people and applications.
 """
 
 from collections.abc import Iterable
@@ -12,7 +12,8 @@ from components.plan.listeners import OPERATOR, SECURE
 from messaging.config.hosts import Host, is_loopback
 from messaging.config.security import DONE
 from messaging.config.settings import Settings
-from messaging.conventions import ports
+from messaging.conventions import host_names, ports
+from messaging.conventions.host_names import HostNames
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -39,20 +40,25 @@ class Page:
         secured = are_behind_balancer(settings)
         if self.port == ports.SCHEMA_REGISTRY and not own:
             # Applications switch during a transition, so they need the address that outlasts it.
-            secured = settings.load_balancer is not None and settings.security.is_on
+            secured = has_balancer(settings) and settings.security.is_on
         port = self.port + settings.port_offset
         if secured:
             port += OPERATOR if own else SECURE
         host = self.host or settings.host
         address = host.address if own else host.advertised
-        if _are_on_loopback(settings) and not is_loopback(address):
+        if _are_on_loopback(settings) and not secured and not is_loopback(address):
             address = "localhost"
         return f"http{'s' if secured else ''}://{address}:{port}{self.path}"
 
 
+def has_balancer(settings: Settings) -> bool:
+    """Returns whether the platform has a load balancer, if only for its pages."""
+    return settings.load_balancer is not None or settings.security.has_users
+
+
 def are_behind_balancer(settings: Settings) -> bool:
     """Returns whether pages are published only through the load balancer."""
-    return settings.load_balancer is not None and settings.security.step == DONE
+    return has_balancer(settings) and settings.security.step == DONE
 
 
 def published(port: int, settings: Settings) -> dict[int, int]:
@@ -61,14 +67,37 @@ def published(port: int, settings: Settings) -> dict[int, int]:
 
 
 def host(settings: Settings) -> Host:
-    """Returns the host of the pages. With security but no load balancer, they bind to loopback only."""
+    """Returns the host of the pages. They bind to loopback if nothing else protects them."""
     chosen = settings.page_host or settings.host
     return replace(chosen, bind_address="127.0.0.1") if _are_on_loopback(settings) else chosen
 
 
 def _are_on_loopback(settings: Settings) -> bool:
     """Returns whether only the pages' host reaches them, because nothing there asks for a login."""
-    return settings.security.is_on and settings.load_balancer is None
+    return settings.security.is_on and settings.load_balancer is None and not settings.security.is_closed
+
+
+def names(port: int, settings: Settings) -> HostNames:
+    """Returns the host names under which the page with this port answers."""
+    # The load balancer of every host serves these two.
+    hosts = settings.hosts if port in (ports.SCHEMA_REGISTRY, ports.STATISTICS) else (host(settings),)
+    own = (name for machine in hosts for name in (machine.address, machine.advertised))
+    direct_port = str(port) if are_behind_balancer(settings) else ""
+    return HostNames(tuple(dict.fromkeys((*own, *settings.ui_other_names))), direct_port)
+
+
+def known_names(port: int, settings: Settings) -> str:
+    """Returns HAProxy's rules against names that another site could point at this host."""
+    return f"""\
+  # An address, a name without a domain, or a name of the stack. Another site could point its own name here.
+  acl is_known req.fhdr(host) -m reg -i '{names(port, settings).pattern}'
+  http-request {refusal(host_names.REFUSAL)} if {{ req.fhdr(host) -m found }} !is_known
+"""
+
+
+def refusal(text: str) -> str:
+    """Returns the action with which HAProxy refuses a request."""
+    return f'return status 403 content-type text/plain string "{text}"'
 
 
 def refused_by_browsers(pages: Iterable[Page], settings: Settings) -> list[str]:

@@ -120,7 +120,7 @@ class PlatformPlan:
         """Yields each host's registry URL for applications or, with ``own``, for the platform."""
         role = LOAD_BALANCER if are_behind_balancer(self.settings) else SCHEMA_REGISTRY
         (page,) = (page for page in self.pages if page.output == "schemaRegistryUrl")
-        for container in self.containers_of(role):
+        for container in self.services[role].fronts:
             yield replace(page, host=container.host).url(self.settings, own=own)
 
     @property

@@ -5,8 +5,9 @@ Setting the brokers' delay to 0 instead would make applications' groups rebalanc
 """
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 
-from components.plan import health_checks, load_balancer, pages
+from components.plan import health_checks, load_balancer, page_proxy, pages, service_logins
 from components.plan.blueprint import Blueprint
 from components.plan.pages import Page
 from components.plan.service import JAVA_TLS, ServicePlan
@@ -22,6 +23,7 @@ from messaging.streams import rights
 from messaging.streams.model import StreamEntry
 from messaging.streams.rights import AclRule
 
+_HEALTH_PATH = "/subjects"
 _SHORTEST_SESSION_MS = 6000
 """Kafka's default of ``group.min.session.timeout.ms``."""
 _STORE_TIMEOUT_MS = 8000
@@ -33,6 +35,21 @@ below the 20 s of our client and the 60 s of the load balancer, so the client ge
 _SHORTEST_START_SECONDS = 300
 """The built registry ends a start that takes longer than this and than ``cluster.readyTimeout``. So a stack
 can shorten that timeout for its brokers without replacing its registries."""
+_JAAS_FILE = "/etc/messaging/jaas.conf"
+_JAAS = f"""\
+// Jetty 12, from Confluent's version 8 on, has moved the module.
+registry {{
+  org.eclipse.jetty.security.jaas.spi.PropertyFileLoginModule sufficient file="{service_logins.JETTY_USERS}";
+  org.eclipse.jetty.jaas.spi.PropertyFileLoginModule sufficient file="{service_logins.JETTY_USERS}";
+}};
+"""
+_CONFLUENT_LOGIN = {
+    "SCHEMA_REGISTRY_AUTHENTICATION_METHOD": "BASIC",
+    "SCHEMA_REGISTRY_AUTHENTICATION_REALM": "registry",
+    "SCHEMA_REGISTRY_AUTHENTICATION_ROLES": service_logins.JETTY_ROLE,
+    "SCHEMA_REGISTRY_OPTS": f"-Djava.security.auth.login.config={_JAAS_FILE}",
+}
+"""A follower forwards a write to its leader with the login that the write came with."""
 _RULES = (
     *(
         AclRule(own_users.REGISTRY, rights.TOPIC, SCHEMAS_TOPIC, operation, rights.PREFIXED)
@@ -52,19 +69,44 @@ def service(settings: Settings, cluster: Topology, _streams: Sequence[StreamEntr
     hosts = round_robin(
         settings.hosts if cluster.uses_host_addresses else (pages.host(settings),), len(names)
     )
+    registries = (
+        _registry(name, host, _advertised(name, host, hosts, cluster, settings), cluster, settings)
+        for name, host in zip(names, hosts, strict=True)
+    )
     return ServicePlan(
-        containers=tuple(
-            _registry(name, host, _advertised(name, host, hosts, cluster, settings), cluster, settings)
-            for name, host in zip(names, hosts, strict=True)
-        ),
+        containers=tuple(container for registry in registries for container in _guarded(registry, settings)),
         pages=(Page(port=ports.SCHEMA_REGISTRY, container=names[0], output="schemaRegistryUrl"),),
         rules=_RULES,
     )
 
 
 def address(settings: Settings, host: Host) -> str:
-    """Returns the registry's URL on a host's Docker network."""
+    """Returns the registry's URL for the platform's own services on a host's Docker network."""
     return f"http://{load_balancer.name(settings, host) or _names(settings)[0]}:{ports.SCHEMA_REGISTRY}"
+
+
+def _guarded(registry: Blueprint, settings: Settings) -> tuple[Blueprint, ...]:
+    """Returns the containers of a registry that asks for the login, or else checks the host name."""
+    variables = dict(registry.environment)
+    if not settings.images.registry_is_confluent:
+        names = {"MESSAGING_HOST_NAMES": pages.names(ports.SCHEMA_REGISTRY, settings).pattern}
+        login = {"MESSAGING_HEADER_FILE": service_logins.HEADER}
+        return (replace(registry, environment=variables | (login if settings.security.is_closed else names)),)
+    if settings.security.is_closed:
+        return (replace(registry, environment=variables | _CONFLUENT_LOGIN, files={_JAAS_FILE: _JAAS}),)
+    # The proxy takes the name and the port, at which the other registry finds this one, too.
+    server = replace(
+        registry,
+        name=f"{registry.name}-server",
+        health=health_checks.http(page_proxy.SERVER_PORT, _HEALTH_PATH, reads_all=True),
+        environment={
+            "SCHEMA_REGISTRY_HOST_PORT": str(ports.SCHEMA_REGISTRY),
+            **variables,
+            "SCHEMA_REGISTRY_LISTENERS": f"http://0.0.0.0:{page_proxy.SERVER_PORT}",
+        },
+    )
+    proxy, server = page_proxy.in_front_of(server, registry.name, ports.SCHEMA_REGISTRY, settings)
+    return replace(proxy, health=registry.health), server
 
 
 def _names(settings: Settings) -> list[str]:
@@ -158,7 +200,12 @@ def _registry(
         network=cluster.network,
         host=host,
         memory_mib=settings.schema_registry.memory_mib,
-        health=health_checks.http(ports.SCHEMA_REGISTRY, "/subjects", reads_all=is_confluent),
+        health=health_checks.http(
+            ports.SCHEMA_REGISTRY,
+            _HEALTH_PATH,
+            reads_all=is_confluent,
+            header_file=service_logins.HEADER if settings.security.is_closed else "",
+        ),
         environment=variables,
         ports={} if settings.load_balancer else pages.published(ports.SCHEMA_REGISTRY, settings),
         user=own_users.REGISTRY if settings.security.is_on else "",

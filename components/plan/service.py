@@ -25,6 +25,11 @@ class ServicePlan:
     outputs: Mapping[str, str] = field(default_factory=dict)
     """Stack outputs by name, besides the URLs of its pages."""
 
+    @property
+    def fronts(self) -> tuple[Blueprint, ...]:
+        """The containers that others talk to: all but those behind a proxy."""
+        return tuple(blueprint for blueprint in self.containers if not blueprint.proxy)
+
 
 JAVA_TLS = {
     "SECURITY_PROTOCOL": "SSL",

@@ -7,15 +7,21 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
-from components.plan import schema_registry
+from components.plan import schema_registry, service_logins
 from components.plan.service import JAVA_TLS
 from components.plan.topology import Topology
 from messaging.config.hosts import Host
 from messaging.config.security import SWITCHED
 from messaging.config.settings import Settings
+from messaging.security.service_login import REGISTRY_SETTING
 
 FILE = "/etc/messaging/settings.json"
 ENVIRONMENT = {"MESSAGING_SETTINGS_FILE": FILE}
+
+
+def environment(settings: Settings) -> dict[str, str]:
+    """Returns the variables of a container that serves pages."""
+    return ENVIRONMENT | service_logins.variables(settings)
 
 
 def files(values: Mapping[str, Any]) -> dict[str, str]:
@@ -36,7 +42,10 @@ def kafka(settings: Settings, cluster: Topology) -> dict[str, Any]:
 def registry(settings: Settings, host: Host) -> dict[str, str]:
     """Returns the client settings for the registry that has the stack's schemas; empty if there is none."""
     if not (access := settings.registry_access):
-        return {} if settings.existing else {"schema.registry.url": schema_registry.address(settings, host)}
+        if settings.existing:
+            return {}
+        login = {REGISTRY_SETTING: service_logins.LOGIN} if settings.security.has_users else {}
+        return {"schema.registry.url": schema_registry.address(settings, host), **login}
     values = {
         "url": access.url,
         "basic.auth.user.info": "" if access.user is None else f"{access.user}:{access.password}",

@@ -65,11 +65,11 @@ class BackupStatus:
             raise ReadError("the backup service does not answer with its status") from None
 
 
-def from_service(address: str, deadline: Deadline) -> BackupStatus:
+def from_service(address: str, deadline: Deadline, user: tuple[str, str] | None = None) -> BackupStatus:
     """Ask the service at an address such as ``http://kafka-backup:8080``."""
     try:
         with session(None) as client:
-            answer = client.get(f"{address.rstrip('/')}{PATH}", timeout=deadline.left() or 0.001)
+            answer = client.get(f"{address.rstrip('/')}{PATH}", auth=user, timeout=deadline.left() or 0.001)
     except OSError:
         raise ReadError(f"the backup service at {address} does not answer") from None
     return BackupStatus.of_json(answer.text)

@@ -18,9 +18,10 @@ _WATCHDOG = "Watchdog"
 class Prometheus:
     """A Prometheus server, read only. Methods are thread-safe and raise ReadError."""
 
-    def __init__(self, url: str, login: Login | None = None) -> None:
+    def __init__(self, url: str, login: Login | None = None, user: tuple[str, str] | None = None) -> None:
         self._url = url.rstrip("/")
         self._session = session(login)
+        self._session.auth = user
 
     def alerts(self, deadline: Deadline) -> list[dict[str, str]]:
         """Return firing alerts with their summary and what to do, the most severe first."""

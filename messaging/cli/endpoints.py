@@ -49,8 +49,7 @@ def endpoints(ctx: typer.Context) -> None:
     }
     if "network" in addresses:
         commands["connect a container"] = f"{messaging} client-config --for compose {target}"
-    # Only behind a load balancer do web pages ask for a login.
-    if state.outputs.keys() >= {"operatorPassword", "loadBalancerUrl"}:
+    if "operatorPassword" in state.outputs:
         if stack.component and "operatorPassword" not in outputs_in(stack.all_resources):
             commands["first add to the program"] = (
                 'pulumi.export("operatorPassword", PLATFORM.exports()["operatorPassword"])'

@@ -25,11 +25,9 @@ class Images:
     schema_registry: str
     ui: str
     load_balancer: str
-    """Empty for a platform without one."""
+    """HAProxy, also for the proxies in front of pages; empty if the stack has neither."""
     monitoring: Mapping[str, str]
     """By role; empty without monitoring. Optional roles that the source lacks are left out."""
-    ui_proxy: str = ""
-    """HAProxy in front of Kafka UI; empty with another web page."""
     services: str = ""
     """Runs the backup, the canary, the disk guard and the bridge; empty if none of them runs."""
     mosquitto: str = ""
@@ -47,6 +45,11 @@ class Images:
 def is_confluent_registry(image: str) -> bool:
     """Whether an image has the name of Confluent's Schema Registry, in any mirror."""
     return image.rpartition("/")[2].startswith("cp-schema-registry")
+
+
+def runs_confluent(section: Section, source: str, built: Section) -> bool:
+    """Whether :attr:`Images.registry_is_confluent` will hold, before the images are read."""
+    return source == REGISTRY or is_confluent_registry(section["schemaRegistry"] or built["schemaRegistry"])
 
 
 def built_by_role(built: Section) -> dict[str, str]:

@@ -62,6 +62,11 @@ class Security:
         """Whether clients authenticate, and ACLs apply."""
         return self.profile in (SCRAM, MTLS)
 
+    @property
+    def is_closed(self) -> bool:
+        """Whether no service answers without a login: there are users, and no transition keeps ports open."""
+        return self.has_users and self.step == DONE
+
 
 OPEN = Security(profile=NONE, step=PLAIN, authorities=(), users={})
 

@@ -28,6 +28,7 @@ from messaging.security import client_settings
 from messaging.security.client_settings import ClientSettingsError
 from messaging.security.credentials import Credentials
 from messaging.security.oauth_logins import Bearer
+from messaging.security.service_login import ServiceLogin
 from messaging.texts.documents import DocumentError, read_yaml_file
 
 THREADS = 8
@@ -62,6 +63,7 @@ def main() -> int:
     logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s %(message)s", stream=sys.stdout)
     try:
         clusters, port, path = from_environment(os.environ)
+        login = ServiceLogin.from_variables(os.environ)
     except MessagingError as error:
         for fault in str(error).splitlines():
             _log.error("%s", fault)
@@ -70,7 +72,7 @@ def main() -> int:
     host_names = replace(host_names, names=(*host_names.names, socket.gethostname()))
     try:
         server = create_server(
-            create_app(clusters, path, host_names),
+            create_app(clusters, path, host_names, login),
             host="0.0.0.0",  # noqa: S104 - in a container the published port decides who gets here
             port=port,
             threads=THREADS,
@@ -142,19 +144,26 @@ def _cluster(prefix: str, environment: Mapping[str, str], faults: list[str]) -> 
     bearer = client_settings.bearer(properties, login, faults)
     registry = values["SCHEMAREGISTRY"]
     prometheus = values["PROMETHEUS"]
+    own = ServiceLogin.from_variables(environment)
     return ConsoleCluster(
         name=values["NAME"],
         kafka=KafkaReader(values["BOOTSTRAPSERVERS"].replace(" ", ""), login),
-        registry=_registry(registry, bearer, prefix, environment, faults) if registry else None,
-        prometheus=Prometheus(prometheus) if prometheus else None,
+        registry=_registry(registry, bearer, own, prefix, environment, faults) if registry else None,
+        prometheus=Prometheus(prometheus, user=own) if prometheus else None,
         backup=values["BACKUP"],
+        login=own,
     )
 
 
 def _registry(
-    address: str, bearer: Bearer | None, prefix: str, environment: Mapping[str, str], faults: list[str]
+    address: str,
+    bearer: Bearer | None,
+    own: ServiceLogin | None,
+    prefix: str,
+    environment: Mapping[str, str],
+    faults: list[str],
 ) -> RegistryClient:
-    """The registry at this address, with the user and the authority that the variables name for it."""
+    """The registry at this address, with the variables' authority, and their user or else ``own``."""
     user, password, authority = (
         environment.get(f"{prefix}{name}", "")
         for name in ("SCHEMAREGISTRYAUTH_USERNAME", "SCHEMAREGISTRYAUTH_PASSWORD", _AUTHORITY)
@@ -167,7 +176,7 @@ def _registry(
             faults.append(f"{prefix}{_AUTHORITY}: {error}")
     return RegistryClient(
         address,
-        user=(user, password) if user else None,
+        user=(user, password) if user else own,
         login=replace(login, trusts_system=True, bearer=bearer) if login else None,
         seconds=REGISTRY_SECONDS,
     )

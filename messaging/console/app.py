@@ -18,6 +18,8 @@ from messaging.admin.timed_reads import gather
 from messaging.console import metrics, views
 from messaging.console.views import ConsoleCluster, View
 from messaging.conventions.host_names import NAMES_VARIABLE, HostNames
+from messaging.security import service_login
+from messaging.security.service_login import ServiceLogin
 from messaging.texts.text import visible_in_json
 
 READS = ("GET", "HEAD")
@@ -35,9 +37,12 @@ HEADERS = {
 
 
 def create_app(
-    clusters: tuple[ConsoleCluster, ...], context_path: str = "", host_names: HostNames | None = None
+    clusters: tuple[ConsoleCluster, ...],
+    context_path: str = "",
+    host_names: HostNames | None = None,
+    login: ServiceLogin | None = None,
 ) -> Flask:
-    """The WSGI application that shows `clusters` under `context_path`."""
+    """The WSGI application that shows `clusters` under `context_path`, and asks for `login`."""
     app = Flask(__name__, static_folder=None)
     app.jinja_env.trim_blocks = app.jinja_env.lstrip_blocks = True
     app.jinja_env.finalize = lambda value: visible_in_json(value) if type(value) is str else value
@@ -58,6 +63,8 @@ def create_app(
             "api": _api_address(context_path),
         }
     )
+    if login:
+        app.before_request(partial(_refuse_stranger, login))
     app.before_request(partial(_refuse_foreign_host, host_names or HostNames()))
     app.before_request(_refuse_all_but_reads)
     app.after_request(lambda response: response.headers.update(HEADERS) or response)
@@ -104,11 +111,18 @@ def _addresses(clusters: dict[str, ConsoleCluster], context_path: str) -> Bluepr
     return pages
 
 
+def _refuse_stranger(login: ServiceLogin) -> Response | None:
+    if request.endpoint == "console.health" or login.accepts(request.headers.get("Authorization", "")):
+        return None
+    challenge = {"WWW-Authenticate": service_login.CHALLENGE}
+    return Response(f"{service_login.REFUSAL}\n", 401, challenge, mimetype="text/plain")
+
+
 def _refuse_foreign_host(host_names: HostNames) -> Response | None:
     """Answers in plain text, because the error page names the clusters."""
     host = request.headers.get("Host", "")
-    # Neither shows a message, and somebody's monitoring may ask for them under any name.
-    if request.endpoint in {"console.health", "console.metrics"} or host_names.allows(host):
+    # The health page shows nothing, and somebody's monitoring may ask for it under any name.
+    if request.endpoint == "console.health" or host_names.allows(host):
         return None
     advice = (
         f"The console does not answer under the name {host.partition(':')[0]!r}. To allow it, add it to "

@@ -17,6 +17,7 @@ from messaging.admin.search import Texts
 from messaging.admin.timed_reads import Deadline, attempt, shared
 from messaging.console import boards
 from messaging.registry.client import RegistryClient
+from messaging.security.service_login import ServiceLogin
 
 BY_PROMETHEUS = "prometheus"
 
@@ -33,6 +34,8 @@ class ConsoleCluster:
     prometheus: Prometheus | None = None
     backup: str = ""
     """The address of its backup service, or ``prometheus`` to read the service's metrics there."""
+    login: ServiceLogin | None = None
+    """What the backup service asks for."""
 
 
 View = tuple[str, Readers, dict[str, Any]]
@@ -61,7 +64,7 @@ def cluster(cluster: ConsoleCluster) -> View:
     if cluster.backup == BY_PROMETHEUS and cluster.prometheus:
         readers["backup"] = partial(backup_status.from_prometheus, cluster.prometheus)
     elif cluster.backup:
-        readers["backup"] = partial(backup_status.from_service, cluster.backup)
+        readers["backup"] = partial(backup_status.from_service, cluster.backup, user=cluster.login)
     return "Overview", readers, {}
 
 

@@ -1,4 +1,4 @@
-"""The host names under which the web page answers. Pure.
+"""The host names under which the web pages and the Schema Registry answer. Pure.
 
 Another site can point its own name at the page's host (DNS rebinding), and a browser then lets it read the
 page. Such a request has that site's name in its ``Host`` header.
@@ -13,6 +13,7 @@ ALWAYS_ALLOWED = r"^(\[.*\]|[0-9.]+|[^.]+|.*\.localhost|host\.docker\.internal)(
 """What no other site can own: an IP address, a name without a domain or below localhost, Docker's host."""
 NAMES_VARIABLE = "CONSOLE_HOST_NAMES"
 _PORT_VARIABLE = "CONSOLE_DIRECT_PORT"
+REFUSAL = "This service does not answer under this name. To allow it, add it to messaging:ui.otherNames."
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,10 +47,15 @@ class HostNames:
             faults.append(f"{_PORT_VARIABLE} is {self.direct_port!r}; give the console's port, such as 8080")
         return faults
 
+    @property
+    def pattern(self) -> str:
+        """Finds a match in each allowed ``Host`` header, if case is ignored. HAProxy reads it, too."""
+        names = (name for name in self.names if not re.match(ALWAYS_ALLOWED, name))
+        patterns = [ALWAYS_ALLOWED, *(f"^{re.escape(name)}(:[0-9]+)?$" for name in names)]
+        if self.direct_port:
+            patterns.append(f"(?<!:{self.direct_port})$")
+        return "|".join(patterns)
+
     def allows(self, header: str) -> bool:
         """Checks a ``Host`` header. A request without one does not come from a browser."""
-        if not header or re.match(ALWAYS_ALLOWED, header, re.IGNORECASE):
-            return True
-        if self.direct_port and not header.endswith(f":{self.direct_port}"):
-            return True
-        return header.partition(":")[0].lower() in map(str.lower, self.names)
+        return not header or bool(re.search(self.pattern, header, re.IGNORECASE))

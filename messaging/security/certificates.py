@@ -5,6 +5,7 @@ so callers must store them as secrets.
 """
 
 import datetime as dt
+import hashlib
 import ipaddress
 import ssl
 from collections.abc import Iterator, Mapping, Sequence
@@ -44,6 +45,30 @@ def authority(name: str, days: int) -> Pair:
     others = dict.fromkeys((*unused.split(), "encipher_only", "decipher_only"), False)
     usage = x509.KeyUsage(key_cert_sign=True, crl_sign=True, **others)
     return _generate(name, days, None, {x509.BasicConstraints(ca=True, path_length=0): True, usage: True})
+
+
+def limited(signer: Pair, names: Sequence[str]) -> str:
+    """Return a second certificate for an authority's key, which vouches only for servers with these names.
+
+    Whoever trusts it accepts the same certificates of these servers as with the authority's own, and no other
+    site's. The same arguments give the same text. It needs a host name and an address, to limit both kinds.
+    """
+    own = x509.load_pem_x509_certificate(signer.certificate.encode())
+    key: Any = serialization.load_pem_private_key(signer.key.encode(), None)
+    names = sorted(set(names))
+    permitted = [
+        name if isinstance(name, x509.DNSName) else x509.IPAddress(ipaddress.ip_network(name.value))
+        for name in map(_general, names)
+    ]
+    # Browsers refuse a second certificate with the same issuer and number.
+    number = int.from_bytes(hashlib.sha256(repr((own.serial_number, names)).encode()).digest()[:16])
+    period = own.not_valid_before_utc, own.not_valid_after_utc
+    builder = x509.CertificateBuilder(
+        own.issuer, own.subject, key.public_key(), number, *period, [*own.extensions]
+    )
+    builder = builder.add_extension(x509.NameConstraints(permitted, None), critical=True)
+    builder = builder.add_extension(x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH]), critical=False)
+    return builder.sign(key, hashes.SHA256(), ecdsa_deterministic=True).public_bytes(_PEM).decode()
 
 
 def issue(signer: Pair, common_name: str, names: Sequence[str], days: int) -> Pair:

@@ -8,6 +8,8 @@ NOBODY = "anonymous"
 BACKUP, CANARY, BRIDGE = "messaging.backup", "messaging.canary", "messaging.bridge"
 DISK_GUARD = "messaging.disk-guard"
 """No service has a dot in its name, so a stack may have services that are called `backup` and `canary`."""
+SERVICES = "messaging.services"
+"""The user with which the platform's containers read each other's pages. Kafka does not know it."""
 ANCHOR = "messaging.anchor-235299"
 """A SCRAM user without ACLs, which is created first and never removed.
 

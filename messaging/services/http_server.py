@@ -4,6 +4,7 @@ import json
 import logging
 from collections.abc import Callable, Mapping
 from contextlib import suppress
+from email.message import Message
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler
 from socketserver import ThreadingTCPServer
@@ -11,6 +12,13 @@ from typing import Any, NamedTuple
 from urllib.parse import parse_qsl
 
 from prometheus_client import CONTENT_TYPE_PLAIN_0_0_4, CollectorRegistry, generate_latest
+
+from messaging.conventions import host_names
+from messaging.security import service_login
+from messaging.security.service_login import ServiceLogin
+
+_INSIDE = "127.0.0.1"
+_OTHER_NAME = "This service answers only under its container's name, or an address."
 
 log = logging.getLogger(__name__)
 
@@ -53,11 +61,22 @@ class Server(ThreadingTCPServer):
     allow_reuse_address = True
     daemon_threads = True
 
-    def __init__(self, pages: Pages, host: str, port: int) -> None:
+    def __init__(self, pages: Pages, host: str, port: int, login: ServiceLogin | None = None) -> None:
         """Opens the port; 0 is any free one."""
         super().__init__((host, port), _Handler)
         self._pages = pages
+        self._login = login
         self.port = self.server_address[1]
+
+    def refusal(self, headers: Message, address: str) -> Response | None:
+        """Returns the response for a stranger; None for a request that may see the pages."""
+        if not self._login:
+            is_known = host_names.HostNames().allows(headers.get("Host", ""))
+            return None if is_known else text_response(_OTHER_NAME, HTTPStatus.FORBIDDEN)
+        # Only the container's own processes have this address: its health check, and `messaging health`.
+        if address == _INSIDE or self._login.accepts(headers.get("Authorization", "")):
+            return None
+        return text_response(service_login.REFUSAL, HTTPStatus.UNAUTHORIZED)
 
     def answer(self, target: str) -> Response:
         """Returns the response for a path with its query."""
@@ -80,8 +99,10 @@ class _Handler(BaseHTTPRequestHandler):
             super().handle()
 
     def do_GET(self) -> None:
-        response = self.server.answer(self.path)
+        response = self.server.refusal(self.headers, self.client_address[0]) or self.server.answer(self.path)
         self.send_response(response.status)
+        if response.status == HTTPStatus.UNAUTHORIZED:
+            self.send_header("WWW-Authenticate", service_login.CHALLENGE)
         self.send_header("Content-Type", response.content_type)
         self.send_header("Content-Length", str(len(response.body)))
         self.end_headers()

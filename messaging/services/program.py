@@ -9,6 +9,7 @@ from collections.abc import Callable
 from typing import NoReturn, Protocol
 
 from messaging.errors import MessagingError
+from messaging.security.service_login import ServiceLogin
 from messaging.services.http_server import Pages, Server
 from messaging.services.settings_file import SettingsFile
 
@@ -67,7 +68,7 @@ def stop_event() -> threading.Event:
 
 def _serve(pages: Pages, host: str, port: int) -> None:
     try:
-        server = Server(pages, host, port)
+        server = Server(pages, host, port, ServiceLogin.from_variables(os.environ))
     except OSError as error:
         log.error("cannot listen on port %s of %s: %s", port, host, error.strerror)  # noqa: TRY400
         _exit(_FAILED)

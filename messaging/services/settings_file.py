@@ -13,6 +13,7 @@ from typing import Any
 from messaging.errors import MessagingError
 from messaging.security import client_settings
 from messaging.security.client_settings import Access, ClientSettingsError
+from messaging.security.service_login import REGISTRY_SETTING, ServiceLogin
 from messaging.texts.documents import DocumentError, read_yaml_file
 
 VARIABLE = "MESSAGING_SETTINGS_FILE"
@@ -80,8 +81,11 @@ class SettingsFile:
 
     def access(self) -> Access:
         """Return the cluster and its registry, with their logins."""
+        settings = self.texts("kafka")
+        if file := settings.pop(REGISTRY_SETTING, ""):
+            settings["schema.registry.basic.auth.user.info"] = ":".join(ServiceLogin.from_file(file))
         try:
-            return client_settings.access(client_settings.canonical(self.texts("kafka")))
+            return client_settings.access(client_settings.canonical(settings))
         except ClientSettingsError as error:
             self.faults += [f"kafka: {fault}" for fault in str(error).splitlines()]
         except ImportError:

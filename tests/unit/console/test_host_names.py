@@ -67,5 +67,8 @@ def test_a_url_in_a_variable_is_refused_at_the_start(name):
         from_environment({name: "http://kafka.example.org"})
 
 
-def test_a_prometheus_of_ones_own_scrapes_under_any_name(console):
-    assert console(**STACKS["dev"])("monitored.example:8080", "/metrics").status_code == 200
+def test_metrics_name_topics_and_groups_and_are_refused_under_a_foreign_name(console):
+    get = console(**STACKS["dev"])
+
+    assert get("site.example:8080", "/metrics").status_code == 403
+    assert get("kafka.example.org:8080", "/metrics").status_code == 200

@@ -86,7 +86,9 @@ def test_on_several_hosts_each_registry_reaches_the_other_at_the_address_that_it
     planned = platform.plan(settings, Catalogue(streams=()))
     balancers = {balancer.host.name: balancer for balancer in planned.containers_of("load-balancer")}
 
-    for follower, leader in permutations(planned.containers_of("schema-registry")):
+    containers = planned.containers_of("schema-registry")
+
+    for follower, leader in permutations(container for container in containers if container.environment):
         near = balancers[follower.host.name]
         far = balancers[leader.host.name]
         route = section(
@@ -102,4 +104,4 @@ def test_on_several_hosts_each_registry_reaches_the_other_at_the_address_that_it
         assert address == far.host.address
         assert f"bind :{inside}" in section(there, "between-hosts")
         assert (" ssl " in route) == (" ssl " in section(there, "between-hosts")) == bool(security)
-        assert re.findall(r"(?m)^  server (\S+)", section(there, "registries-here")) == [leader.name]
+        assert re.findall(r"(?m)^  server (\S+)", section(there, "registries-here")) == [leader.proxy or leader.name]

@@ -3,7 +3,7 @@
 import pytest
 import yaml
 
-from components.plan import login_files, pages, platform, ui_proxy
+from components.plan import login_files, page_proxy, pages, platform
 from messaging.conventions import naming, ports
 from messaging.streams.model import Catalogue
 
@@ -30,7 +30,7 @@ def test_the_pages_address_leads_to_the_proxy_and_no_browser_reaches_kafka_ui_it
     assert proxy.ports == ({} if stack == "secured" else {8080: 8080})
     assert server.ports == {}
     assert int(server.environment["SERVER_PORT"]) in ports.REFUSED_BY_BROWSERS
-    assert f"{server.name}:{ui_proxy.SERVER_PORT}" in "".join(proxy.files.values())
+    assert f"{server.name}:{page_proxy.SERVER_PORT}" in "".join(proxy.files.values())
 
 
 def test_kafka_ui_decodes_keys_and_hides_aborted_messages_on_an_existing_cluster_too(load):

@@ -47,7 +47,7 @@ def test_prometheus_scrapes_every_node_and_service(prod):
         "offsets": ["kafka-ui:8080"],
         "load-balancer": ["kafka-lb:8404"],
         "host": ["node-exporter:9100"],
-        "alertmanager": ["alertmanager:9093"],
+        "alertmanager": ["alertmanager:6666"],
         "canary": ["kafka-canary:8080"],
         "disk-guard": ["kafka-disk-guard:8080"],
     }

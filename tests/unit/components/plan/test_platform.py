@@ -98,7 +98,8 @@ def test_production_publishes_the_default_ports(prod):
         "kafka-ui": [8080],
         "kafka-canary": [],
         "kafka-disk-guard": [],
-        "prometheus": [9090],
+        "prometheus": [],
+        "prometheus-proxy": [9090],
         "alertmanager": [],
         "node-exporter": [],
     }
@@ -108,7 +109,7 @@ def test_production_publishes_the_default_ports(prod):
 def test_several_confluent_registries_get_the_shortest_session_timeout_that_brokers_allow(dev, prod):
     def session(settings, source):
         planned = platform.plan(replace(settings, images=replace(settings.images, source=source)), NO_STREAMS)
-        return planned.containers_of("schema-registry")[0].environment.get(
+        return planned.containers_of("schema-registry")[-1].environment.get(
             "SCHEMA_REGISTRY_KAFKAGROUP_SESSION_TIMEOUT_MS"
         )
 
@@ -189,7 +190,7 @@ def test_dedicated_controller_has_its_own_memory_limit_and_no_client_port(prod):
 
 def test_secured_pages_without_a_load_balancer_are_named_by_the_loopback_address_that_they_bind_to(load):
     listeners = {"advertisedHost": "10.0.0.7", "bindAddress": "10.0.0.7"}
-    settings = load(security={"profile": "tls+scram"}, listeners=listeners)
+    settings = load(security={"profile": "tls"}, listeners=listeners)
 
     outputs = platform.plan(settings, NO_STREAMS).outputs
 

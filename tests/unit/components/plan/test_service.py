@@ -24,5 +24,5 @@ def test_registries_use_the_new_group_protocol_only_where_brokers_have_it(
 
     registries = schema_registry.service(settings, topology.plan(settings)).containers
 
-    options = [registry.environment.get("SCHEMA_REGISTRY_OPTS", "") for registry in registries]
+    options = [each.environment.get("SCHEMA_REGISTRY_OPTS", "") for each in registries if each.environment]
     assert ["group.protocol=consumer" in text for text in options] == [uses_it, uses_it]
