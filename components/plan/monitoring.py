@@ -47,7 +47,10 @@ _SERVER_TLS = (
     "--server.tls.mutual-auth-enabled",
 )
 _AMTOOL = {
-    "/etc/amtool/config.yml": json.dumps({"http.config.file": "/etc/amtool/http.yml"}),
+    **dict.fromkeys(
+        ("/etc/amtool/config.yml", "/etc/prometheus/amtool.yml"),  # the second is Debian's
+        json.dumps({"http.config.file": "/etc/amtool/http.yml"}),
+    ),
     "/etc/amtool/http.yml": json.dumps({"basic_auth": service_logins.BASIC_AUTH}),
 }
 """With these files, the runbooks' commands in Alertmanager's container log in."""

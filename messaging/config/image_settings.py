@@ -47,9 +47,10 @@ def is_confluent_registry(image: str) -> bool:
     return image.rpartition("/")[2].startswith("cp-schema-registry")
 
 
-def runs_confluent(section: Section, source: str, built: Section) -> bool:
-    """Whether :attr:`Images.registry_is_confluent` will hold, before the images are read."""
-    return source == REGISTRY or is_confluent_registry(section["schemaRegistry"] or built["schemaRegistry"])
+def registry_proxy(section: Section, source: str, built: Section) -> tuple[str, ...]:
+    """Return the role of the proxy in front of the stack's registry, if that will be Confluent's."""
+    image = section["schemaRegistry"] or built["schemaRegistry"]
+    return ("loadBalancer",) if source == REGISTRY or is_confluent_registry(image) else ()
 
 
 def built_by_role(built: Section) -> dict[str, str]:

@@ -19,7 +19,7 @@ from messaging.backup.restore.restoring import Restore
 from messaging.backup.restore.source import of_archive
 from messaging.kafka import cluster as nodes
 from messaging.registry.client import RegistryClient
-from tests.support import harness
+from tests.support import harness, site_images
 
 KILLED_AFTER_A_BATCH = """
 import os, signal
@@ -152,9 +152,10 @@ def killed_after(batches):
 @contextmanager
 def empty_registry(platform):
     """The address of one more Schema Registry on a development platform's broker, without schemas."""
-    like = platform.container("schema-registry-dev").attrs
+    like = platform.container(f"schema-registry-dev{'-server' * site_images.registry_is_confluent()}").attrs
     name = f"registry-{uuid.uuid4().hex[:8]}"
     own = {"KAFKASTORE_TOPIC": f"_schemas-{name}", "SCHEMA_REGISTRY_GROUP_ID": name, "HOST_NAME": name}
+    own["LISTENERS"] = "http://0.0.0.0:8081"
     variables = dict(entry.split("=", 1) for entry in like["Config"]["Env"])
     container = harness.client().containers.run(
         like["Config"]["Image"],

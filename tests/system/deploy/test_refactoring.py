@@ -12,7 +12,6 @@ from collections import Counter
 from pathlib import Path
 
 import pytest
-import requests
 from confluent_kafka import Producer, TopicPartition
 from confluent_kafka import admin as kafka_admin
 
@@ -20,6 +19,7 @@ from messaging.conventions import tokens
 from messaging.kafka import cluster
 from messaging.kafka.protocol import Address
 from messaging.security.credentials import Credentials
+from messaging.security.http import session
 from messaging.stack.state_file import revealed
 from tests.support import harness, programs, refactored_program, refactorings, releases, seeds
 from tests.support.closed_port import CLOSED_PORT
@@ -105,8 +105,9 @@ class Kafka:
         inputs = revealed(provider["inputs"])
         self.outputs = program.outputs()
         self.server = self.outputs["platform"]["operators"]["servers"]
-        self.registry = self.outputs["platform"]["schemaRegistryUrl"]
+        self.registry = self.outputs["platform"]["operators"]["schemaRegistryUrl"]
         login = Credentials(trust=inputs["caCert"], pair=inputs["clientKey"] + inputs["clientCert"])
+        self._login = login
         host, port = self.server.split(":")
         self._address = Address(host=host, port=int(port), login=login)
         self._settings = {"bootstrap.servers": self.server, **login.librdkafka()}
@@ -122,9 +123,11 @@ class Kafka:
         anything = kafka_admin.AclBindingFilter("TOPIC", None, "PREFIXED", None, None, "WRITE", "ALLOW")
         acls = self._admin.describe_acls(anything).result(30)
         rights = {(acl.principal[5:], f"{acl.name}*") for acl in acls if acl.name.startswith(prefix)}
+        with session(self._login) as client:
+            subjects = client.get(f"{self.registry}/subjects", timeout=30).json()
         names = {
             "topics": self._admin.list_topics(timeout=30).topics,
-            "subjects": requests.get(f"{self.registry}/subjects", timeout=30).json(),
+            "subjects": subjects,
             "quotas": cluster.clients_with_quota(self._address, timeout=30),
         }
         contents = {kind: {name for name in names[kind] if name.startswith(prefix)} for kind in names}
@@ -179,7 +182,12 @@ def existing(kafka, tmp_path_factory):
         "environment": "dev",
         "kafka": {"brokers": outputs["bootstrapServers"], "rights": True, **login},
         "kafka_password": outputs["logins"]["guest"]["password"],
-        "schema_registry": {"url": kafka.registry},
+        "schema_registry": {
+            "url": outputs["schemaRegistryUrl"],
+            "user": "operator",
+            "authority": str(authority),
+        },
+        "schema_registry_password": outputs["operatorPassword"],
     }
     program.up(refactorings.first_layout(arguments, "guest."))
     return program

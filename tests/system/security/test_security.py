@@ -4,13 +4,14 @@ import json
 import subprocess
 
 import pytest
-import requests
 import yaml
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from messaging.security import certificates
 from messaging.security.certificates import Pair
+from messaging.security.credentials import Credentials
+from messaging.security.http import session
 from tests.support import applications, harness
 from tests.support.applications import settings, written
 from tests.support.course import build_node_client
@@ -171,10 +172,12 @@ def test_commands_and_services_work_on_a_secured_platform(secured):
 
 def test_the_consoles_user_may_see_disk_sizes_and_the_active_controller(secured):
     secured.use_console()
-    address = f"http://localhost:{secured.port(8080)}/api/clusters/{secured.name('iot-platform-dev')}"
+    outputs = secured.pulumi("stack", "output", "--json", "--show-secrets").json()
+    address = f"{outputs['uiUrl']}/api/clusters/{secured.name('iot-platform-dev')}"
 
     def shows_both():
-        page = requests.get(address, timeout=30).json()
+        with session(Credentials(trust=outputs["authorities"])) as client:
+            page = client.get(address, auth=("operator", outputs["operatorPassword"]), timeout=30).json()
         return page["sizes"]["total"] and page["active_controller"] == 1
 
     harness.wait_for(shows_both, "disk sizes and the active controller")

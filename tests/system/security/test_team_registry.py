@@ -10,7 +10,7 @@ from contextlib import ExitStack, closing, contextmanager, suppress
 
 import pytest
 
-from components.plan import haproxy_config, haproxy_teams, platform
+from components.plan import haproxy_config, haproxy_teams, platform, service_logins
 from messaging.config.settings import of as settings_of
 from messaging.security import certificates
 from messaging.security.credentials import FOLDER, Credentials
@@ -83,6 +83,7 @@ def haproxy(profile, folder):
         "clients-ca.pem": SIGNER.certificate,
         "operators": header("operator") + "\n",
         "users": header("checkout") + "\n",
+        **service_logins.files(PASSWORD),
     }
     ports = (REGISTRY, REGISTRY_OF_OPERATORS, UI, STATISTICS)
     published = [f"--publish=127.0.0.1::{port}" for port in ports]

@@ -65,3 +65,18 @@ def test_invalid_pem_gives_one_fault_and_no_exception(text, pair, signer):
 
 def test_repr_hides_the_private_key(pair):
     assert "PRIVATE" not in repr(pair)
+
+
+def test_the_limited_authority_vouches_for_the_same_certificates_and_for_no_other_site(pair, signer):
+    limited = certificates.limited(signer, NAMES)
+
+    assert list(certificates.faults(pair.together, limited, NAMES)) == []
+    for other in ("bank.example", "10.0.0.1"):
+        forged = certificates.issue(signer, "forged", [other], 9).together
+        assert list(certificates.faults(forged, signer.certificate, [other])) == []
+        assert "permitted subtree violation" in "".join(certificates.faults(forged, limited, [other]))
+
+
+def test_the_limited_authority_changes_only_with_its_names(signer):
+    assert certificates.limited(signer, NAMES) == certificates.limited(signer, NAMES[::-1])
+    assert certificates.limited(signer, NAMES) != certificates.limited(signer, NAMES[1:])

@@ -104,4 +104,6 @@ def test_on_several_hosts_each_registry_reaches_the_other_at_the_address_that_it
         assert address == far.host.address
         assert f"bind :{inside}" in section(there, "between-hosts")
         assert (" ssl " in route) == (" ssl " in section(there, "between-hosts")) == bool(security)
-        assert re.findall(r"(?m)^  server (\S+)", section(there, "registries-here")) == [leader.proxy or leader.name]
+        assert re.findall(r"(?m)^  server (\S+)", section(there, "registries-here")) == [
+            leader.proxy or leader.name
+        ]

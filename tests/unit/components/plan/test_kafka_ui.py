@@ -53,3 +53,11 @@ def test_an_offset_that_puts_a_page_on_a_port_that_browsers_refuse_gets_a_warnin
 
     assert len(warnings) == len(refused)
     assert all(port in warning for port, warning in zip(refused, warnings, strict=True))
+
+
+@pytest.mark.parametrize("stack", STACKS)
+def test_kafka_uis_heap_is_half_of_its_memory_whatever_java_detects(load, stack):
+    values = STACKS[stack] | {"ui": {"product": "kafka-ui", "memory": "768m"}}
+    _, server = plan(load, **values).containers_of(naming.UI)
+
+    assert "-Xmx384m" in server.environment["JAVA_OPTS"].split()
