@@ -221,7 +221,7 @@ class Certificates(pulumi.ComponentResource):
             **blueprint.reference,
             "volume": secrets.name,
             "image": blueprint.image,
-            "files": self._with_service_login(files, blueprint),
+            "files": self._with_service_login(files),
             "listener": listener,
             "broker": {"id": node.id, "port": node.external_port + OPERATOR} if node else None,
         }
@@ -230,11 +230,9 @@ class Certificates(pulumi.ComponentResource):
         options = pulumi.ResourceOptions(parent=self, depends_on=[secrets, *self.files[-1:]])
         self.files.append(SecretFiles(f"{self._prefix}{name}-files{suffix}", inputs, options))
 
-    def _with_service_login(
-        self, files: Mapping[str, pulumi.Input[str]], blueprint: Blueprint
-    ) -> Mapping[str, pulumi.Input[str]]:
-        """Adds the files of the services' login, which Kafka's nodes do not need."""
-        if (login := self._service_files) is None or blueprint in self._plan.nodes:
+    def _with_service_login(self, files: Mapping[str, pulumi.Input[str]]) -> Mapping[str, pulumi.Input[str]]:
+        """Adds the files of the services' login."""
+        if (login := self._service_files) is None:
             return files
         return {**files, **{name: login[name] for name in service_logins.NAMES}}
 

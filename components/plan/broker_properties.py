@@ -8,7 +8,7 @@ from pathlib import Path
 
 import yaml
 
-from components.plan import hosts_file
+from components.plan import hosts_file, service_logins
 from components.plan.listeners import CLIENTS_FILE, CLIENTS_TRUST_FILE, HEALTH_PORT, SECURE, Listener
 from components.plan.topology import Node, Topology
 from messaging import DATA
@@ -162,6 +162,10 @@ def start_command(node: Node, cluster: Topology, settings: Settings) -> tuple[st
         options += f" -Djdk.net.hosts.file={hosts_file.path(node)}"
     heap = (settings.cluster.kafka if node.is_broker else settings.cluster.controller).heap_mib
     agent = yaml.safe_load(_AGENT_SETTINGS.read_text(encoding="utf-8"))
+    if settings.security.is_closed:
+        # The start script puts the content of a file in the place of its name between two @.
+        login = {"username": service_logins.USER, "password": f"@{service_logins.PASSWORD}@"}
+        agent["httpServer"] = {"authentication": {"basic": login}}
     return (
         *unset,
         *("bash", "-c", start_script(), json.dumps(agent, separators=(",", ":"))),

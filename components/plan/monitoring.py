@@ -192,7 +192,7 @@ def _logins(
     if not settings.security.is_closed:
         return {}
     logins: dict[str, Mapping[str, object]] = {
-        job: {"basic_auth": dict(service_logins.BASIC_AUTH)} for job in targets if job != "kafka"
+        job: {"basic_auth": dict(service_logins.BASIC_AUTH)} for job in targets
     }
     if has_exporter:
         logins["offsets"] = {"scheme": "https", "tls_config": monitoring_files.TLS}

@@ -46,7 +46,7 @@ _MATCHERS = {
     CRITICAL: 'severity="critical"',
     WATCHDOG: 'alertname="Watchdog"',
 }
-_TLS = {
+TLS = {
     "ca_file": f"{FOLDER}/{OWN_TRUST_FILE}",
     "cert_file": f"{FOLDER}/{OWN_FILE}",
     "key_file": f"{FOLDER}/{OWN_FILE}",
@@ -122,18 +122,20 @@ def prometheus(
     is_secure: bool = False,
     has_folders: bool = False,
     recovered_id: str = "",
+    logins: Mapping[str, Mapping[str, object]] = MappingProxyType({}),
 ) -> str:
     """Returns Prometheus' configuration. ``targets`` are addresses by job name.
 
     ``topics`` limits offsets and lag to these topics. ``elsewhere`` maps containers on other hosts to the
     address of that host's load balancer, through which they are scraped. ``recovered_id`` tells the alerts
-    of a recovered platform from those of its old site.
+    of a recovered platform from those of its old site. ``logins`` are further settings by job.
     """
     config = _read("prometheus.yaml")
     config["global"]["external_labels"] = {"platform": platform}
     if recovered_id:
         config["global"]["external_labels"]["cluster_id"] = recovered_id
     config["alerting"]["alertmanagers"] = [{"static_configs": [{"targets": targets["alertmanager"]}]}]
+    config["alerting"]["alertmanagers"][0] |= logins.get("alertmanager", {})
     known = {job["job_name"]: job for job in config["scrape_configs"]}
     if topics:
         # The empty name matches metrics without a topic.
@@ -146,6 +148,7 @@ def prometheus(
     config["scrape_configs"] = [known.get(name, {"job_name": name}) for name in jobs if targets.get(name)]
     for job in config["scrape_configs"]:
         addresses = targets[job["job_name"]]
+        job.update(logins.get(job["job_name"], {}))
         if job["job_name"] == "kafka":
             job["file_sd_configs"] = [{"files": [KAFKA_TARGETS], "refresh_interval": "15s"}]
         else:
@@ -153,7 +156,7 @@ def prometheus(
                 _target(address, elsewhere, is_secure=is_secure) for address in addresses
             ]
         if is_secure and any(address.partition(":")[0] in elsewhere for address in addresses):
-            job["tls_config"] = _TLS
+            job["tls_config"] = TLS
     return _dumped(config)
 
 
@@ -233,9 +236,9 @@ def secret_file(receiver: Receiver) -> str:
     return f"/etc/alertmanager/secrets/{receiver.name}"
 
 
-def grafana(prometheus: str) -> dict[str, str]:
+def grafana(prometheus: str, login: Mapping[str, object]) -> dict[str, str]:
     """Returns Grafana's provisioning files, by path in the container."""
-    source = {"name": "Prometheus", "type": "prometheus", "uid": "prometheus", "url": prometheus}
+    source = {"name": "Prometheus", "type": "prometheus", "uid": "prometheus", "url": prometheus, **login}
     boards = {"name": "platform", "type": "file", "options": {"path": DASHBOARDS}}
     folder = "/etc/grafana/provisioning"
     return {

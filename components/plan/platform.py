@@ -16,7 +16,7 @@ from messaging.conventions import ports
 from messaging.conventions.naming import LOAD_BALANCER, SCHEMA_REGISTRY
 from messaging.errors import MessagingError
 from messaging.security.credentials import Login
-from messaging.streams import model, topics
+from messaging.streams import age_limit, model, topics
 from messaging.streams.model import Catalogue, TopicSpec
 from messaging.streams.rights import AclRule
 from messaging.texts.phrases import CATALOGUE_FILE, phrase, stack_key
@@ -181,4 +181,5 @@ def promises(settings: Settings) -> topics.TopicConstraints:
         min_insync_replicas=deployment.min_insync_replicas,
         is_durable=deployment.durable,
         largest_bytes=int(float(largest)),
+        defaults=age_limit.of_brokers(settings.cluster.kafka_settings),
     )

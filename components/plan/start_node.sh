@@ -11,6 +11,8 @@
 # `messaging-clock-jump`, and the manual names `use-reserve`, `messaging-clock` and `jmx.password`.
 
 data=$KAFKA_LOG_DIRS
+# Docker gives a new volume the mode of the image's folder, which all users of the host can read in a dataFolder.
+chmod go= "$data"
 # In memory in every image, and empty after each restart.
 scratch=${NODE_SCRATCH:-/dev/shm}
 waiting=$scratch/waits-for-disk
@@ -287,7 +289,9 @@ options=-XX:VMOptionsFile=$scratch/jvm.options
 # The metrics agent always runs, so enabling monitoring does not restart Kafka. Its version differs between
 # images, and a custom image may lack it. It is not in the container's environment, or every tool that
 # `docker exec` starts would try to open its port.
-printf %s "$0" >"$scratch/agent.json"
+agent_settings=$0
+[[ ! $0 =~ (.*)@(/.*)@(.*) ]] || agent_settings=${BASH_REMATCH[1]}$(<"${BASH_REMATCH[2]}")${BASH_REMATCH[3]} || exit
+(umask 077 && printf %s "$agent_settings" >"$scratch/agent.json")
 for agent in /usr/share/java/cp-base-new/jmx_prometheus_javaagent*.jar; do
   agent_option=" -javaagent:$agent=9404:$scratch/agent.json"
 done

@@ -34,7 +34,7 @@ from messaging.config.environments import DeploymentSettings
 from messaging.config.existing_cluster import BACKUP, MONITORING, MQTT, UI_PRODUCT, ExistingClusterSettings
 from messaging.config.fields import Fields, Section
 from messaging.config.hosts import Host, is_loopback, read_hosts
-from messaging.config.image_settings import Images, read_images
+from messaging.config.image_settings import Images, read_images, registry_proxy
 from messaging.config.keys import AWS_IAM, CONSOLE, KAFKA_UI, LOCAL
 from messaging.config.monitoring_settings import (
     NO_CANARY_IMAGE,
@@ -253,7 +253,8 @@ def read(sources: Sources) -> Settings:
     roles = [
         *(() if existing else ("kafka", "schemaRegistry")),
         *([_UI_ROLES[product]] if product else ()),
-        *(["loadBalancer"] if balancer or product == KAFKA_UI else ()),
+        *(["loadBalancer"] if balancer or product == KAFKA_UI or monitoring or security.has_users else ()),
+        *(() if existing else registry_proxy(values["images"], source, site["images"])),
         *(keys.MONITORING_ROLES if monitoring else ()),
         *([keys.SERVICES] if has_canary or disk_guard or backup or mqtt else ()),
         *([keys.MOSQUITTO] if mqtt and not mqtt.url else ()),
@@ -278,8 +279,7 @@ def read(sources: Sources) -> Settings:
             kafka_is_chosen=bool(named_kafka) and not named_kafka.startswith(_BUILT_KAFKA),
             schema_registry=images.get("schemaRegistry", ""),
             ui=images.get(_UI_ROLES[product], ""),
-            ui_proxy=images.get("loadBalancer", "") if product == KAFKA_UI else "",
-            load_balancer=images.get("loadBalancer", "") if balancer else "",
+            load_balancer=images.get("loadBalancer", ""),
             monitoring={role: images[role] for role in keys.MONITORING_ROLES if role in images},
             services=images.get(keys.SERVICES, ""),
             mosquitto=images.get(keys.MOSQUITTO, ""),

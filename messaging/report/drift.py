@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import Any, Self
 
 from messaging.conventions import service_table
-from messaging.report import by_hand
+from messaging.report import by_hand, retention
 from messaging.report.changes import Change
 from messaging.report.preview import Preview
 
@@ -77,7 +77,9 @@ def outcome(preview: Preview, changes: Sequence[Change], faults: Sequence[Health
     """Return the result. A broker that hangs may fail the preview, and is drift all the same."""
     if any(fault.is_drift for fault in faults):
         return DriftOutcome.DRIFTED
-    if preview.failed:
+    # The preview refuses to revert a retention that somebody has raised by hand.
+    is_raised = preview.drift and any(retention.LESS in error.text for error in preview.errors)
+    if preview.failed and not is_raised:
         return DriftOutcome.FAILED
     if preview.drift or changes or by_hand.settings(preview.messages):
         return DriftOutcome.DRIFTED

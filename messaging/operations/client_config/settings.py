@@ -17,20 +17,15 @@ from messaging.stack import Stack, engines
 from messaging.stack.connection import ClusterAccess
 from messaging.stack.existing import registry_trust
 from messaging.stack.project import mapping
-from messaging.workspace.stack_files import short_name
 
-_PRODUCER: Mapping[str, Mapping[str, Setting]] = {
-    "dev": {"acks": "1", "retries": 3, "enable.idempotence": False},
-    "prod": {
-        "acks": "all",
-        "retries": 2147483647,
-        "enable.idempotence": True,
-        "max.in.flight.requests.per.connection": 5,
-        "compression.type": "snappy",
-        **TIMEOUTS,
-    },
+_PRODUCER: Mapping[str, Setting] = {
+    "acks": "all",
+    "retries": 2147483647,
+    "enable.idempotence": True,
+    "max.in.flight.requests.per.connection": 5,
+    "compression.type": "snappy",
+    **TIMEOUTS,
 }
-"""Producer settings by environment: fast in development, durable in production."""
 _IN_NETWORK, _IN_NETWORK_SECURE = 9092, 9192
 """Ports at which a broker's container serves applications of the Docker network."""
 
@@ -44,14 +39,10 @@ def for_application(platform: ClusterAccess, stack: Stack | None, user: str) -> 
     if user:
         settings["client.id"] = _service_of(stack, user)
     if stack is None:
-        settings |= {**_PRODUCER["prod"], **(login.settings() if login else {})}
+        settings |= {**_PRODUCER, **(login.settings() if login else {})}
         return ClientConfig(settings=settings, registry=_named_registry(platform, settings))
     stack.require_file()
-    environment = str(stack.config.get("environment") or short_name(stack.name))
-    if environment not in _PRODUCER:
-        known = ", ".join(_PRODUCER)
-        raise CommandError(f"the stack {stack.name} has no messaging:environment. There are: {known}")
-    settings |= _PRODUCER[environment]
+    settings |= _PRODUCER
     if platform.is_existing:
         settings |= _placeholder_login(platform, user)
         has_user = stack.section("schemaRegistry").get("user")

@@ -12,10 +12,12 @@ import docker
 from messaging.kafka import node_metrics
 from messaging.kafka.routes import Route
 from messaging.operations.health import hosts
+from messaging.security.credentials import FOLDER
 from messaging.stack import engines
 from messaging.waiting import until
 
 _METRICS_PORT = 9404
+_LOGIN_FILE = f"{FOLDER}/services-header"
 _API_VERSIONS = struct.pack(">ihhih", 10, 18, 0, 1, -1)
 # A refused connection is tried again: a broker that has just started may be about to listen.
 _CONNECT = r"""
@@ -26,7 +28,9 @@ done
 wait
 """
 _READ_METRICS = rf"""
-exec 3<>/dev/tcp/127.0.0.1/{_METRICS_PORT} && printf 'GET /metrics HTTP/1.0\r\n\r\n' >&3 &&
+login=$(cat {_LOGIN_FILE} 2>/dev/null)
+exec 3<>/dev/tcp/127.0.0.1/{_METRICS_PORT} &&
+printf 'GET /metrics HTTP/1.0\r\nAuthorization: %s\r\n\r\n' "$login" >&3 &&
 while read -r line; do [[ $line != kafka_server_raft_* ]] || echo "$line"; done < <(cat <&3)
 """
 

@@ -63,7 +63,7 @@ def another_field(site):
 def another_password(site):
     password = uuid.uuid4().hex
     key = f"messaging:security.users.{USER}.password"
-    site.workspace.pulumi("config", "set", "--secret", "--path", key, text=password)
+    site.workspace.set_secret("--path", key, text=password)
     client = {"sasl.password": password}
     return lambda: (
         applications.written(applications.settings(site.workspace, USER) | client, TOPIC)[0] is None

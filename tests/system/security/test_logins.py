@@ -143,6 +143,20 @@ def test_with_users_no_service_answers_a_stranger(platform):
     assert platform.operations() == []
 
 
+def test_with_users_a_broker_asks_for_a_login_to_its_metrics_and_to_jmx(platform):
+    command = ["python3", "-c", _ASK, json.dumps(["", [(platform.name("kafka-dev"), 9404)], ["/metrics"]])]
+    printed = harness.run_once(site_images.python_image(), command, network=platform.name("iot-platform-dev"))
+    url = f"service:jmx:rmi:///jndi/rmi://localhost:{platform.port(9101)}/jmxrmi"
+    tool = ["kafka-run-class", "org.apache.kafka.tools.JmxTool", "--jmx-url", url, "--one-time", "true"]
+    tool += ["--object-name", "kafka.server:type=app-info"]
+    user, password = platform.execute("kafka-dev", "cat", "/dev/shm/jmx.password").split()
+    node = platform.container("kafka-dev")
+
+    assert printed.split()[-1] == "401"
+    assert b"Credentials required" in node.exec_run(tool).output
+    assert b"Version" in node.exec_run([*tool, "--jmx-auth-prop", f"{user}={password}"]).output
+
+
 def test_the_pages_ask_people_for_the_operators_password(platform, operator):
     outputs = platform.outputs()
 

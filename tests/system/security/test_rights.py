@@ -230,9 +230,7 @@ def guest(secured, tmp_path):
 def test_listing_on_an_existing_cluster_tells_the_stacks_acls_from_the_others(guest):
     project, kafka = guest
     manual.edit(project.root / "Pulumi.dev.yaml", {"config": {"messaging:kafka": kafka}})
-    project.pulumi(
-        "config", "set", "--secret", "messaging:kafkaPassword", text=project.environment["PASSWORD"]
-    )
+    project.set_secret("messaging:kafkaPassword", text=project.environment["PASSWORD"])
 
     project.up("--skip-preview")
 

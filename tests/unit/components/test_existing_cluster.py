@@ -171,7 +171,7 @@ def with_services(run: Callable[..., PulumiEngine]) -> PulumiEngine:
 def test_ui_and_monitoring_run_beside_an_existing_cluster_if_enabled(with_services: PulumiEngine) -> None:
     names = {resource.inputs["name"] for resource in with_services.of_type("container:Container")}
 
-    assert names == {"kafka-ui", "prometheus", "alertmanager", "kafka-canary"}
+    assert names == {"kafka-ui", "prometheus", "prometheus-proxy", "alertmanager", "kafka-canary"}
     assert {"uiUrl", "prometheusUrl"} <= with_services.outputs["messaging-prod"].keys()
 
 

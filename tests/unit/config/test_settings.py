@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING
 import pulumi
 
 from messaging.config import settings as configuration
-from tests.unit.configured import SITE, refusal
+from tests.unit.configured import SITE, TRUSTED_NETWORK, refusal
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -44,6 +44,7 @@ def test_stack_values_override_the_defaults(load: Load) -> None:
         ui={"memory": "1g"},
         docker={"host": "tcp://docker.example.org:2375", "freeDisk": "10g"},
         listeners={"advertisedHost": "kafka.example.org", "bindAddress": "10.0.0.7"},
+        overrides=TRUSTED_NETWORK,
     )
 
     assert settings.owner.instance == "team-a"
@@ -80,7 +81,7 @@ def test_advertised_host_of_the_site_is_refused_if_ports_are_on_loopback(load: L
     site = SITE + "advertisedHost: kafka.example.org\n"
 
     message = refusal(load, site=site)
-    settings = load(site=site, listeners={"bindAddress": "0.0.0.0"})  # noqa: S104 - a valid setting
+    settings = load(site=site, listeners={"bindAddress": "10.0.0.7"}, overrides=TRUSTED_NETWORK)
 
     assert "messaging:listeners.bindAddress" in message
     assert "kafka.example.org" in message
@@ -138,6 +139,7 @@ def test_cluster_values_override_the_production_defaults(load: Load) -> None:
             "nodes": {"4": {"rack": "east", "port": 19_444, "advertisedHost": "four.example.org"}},
         },
         listeners={"bindAddress": "10.0.0.7"},
+        overrides=TRUSTED_NETWORK,
         loadBalancer={"mode": "proxy", "drain": "2m", "memory": "512m"},
     )
 

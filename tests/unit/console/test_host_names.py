@@ -11,6 +11,7 @@ from messaging.conventions.naming import UI
 from messaging.errors import MessagingError
 from messaging.streams.model import Catalogue
 from tests.support.default_settings import STACKS
+from tests.unit.configured import TRUSTED_NETWORK
 
 PAGE = "/api/clusters/private/topics"
 OTHER_NAMES = {"ui": {"product": "console", "otherNames": ["Kafka.example.org"]}}
@@ -49,7 +50,11 @@ def test_addresses_container_names_and_other_names_are_allowed(console, stack):
 
 
 def test_the_advertised_host_is_allowed(console):
-    get = console(**STACKS["dev"], listeners={"advertisedHost": "box.example.org", "bindAddress": "10.0.0.2"})
+    get = console(
+        **STACKS["dev"],
+        listeners={"advertisedHost": "box.example.org", "bindAddress": "10.0.0.2"},
+        overrides=TRUSTED_NETWORK,
+    )
 
     assert get("box.example.org:8080").status_code == 200
 

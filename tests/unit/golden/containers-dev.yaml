@@ -27,8 +27,10 @@ kafka-dev:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '1'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '1'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: 121e0ff4d8eed58f
+  built-from: b20c84ef80c02190
   command: 'bash -c data=$KAFKA_LOG_DIRS
+
+    chmod go= "$data"
 
     scratch=${NODE_SCRATCH:-/dev/shm}
 
@@ -460,7 +462,11 @@ kafka-dev:
 
     options=-XX:VMOptionsFile=$scratch/jvm.options
 
-    printf %s "$0" >"$scratch/agent.json"
+    agent_settings=$0
+
+    [[ ! $0 =~ (.*)@(/.*)@(.*) ]] || agent_settings=${BASH_REMATCH[1]}$(<"${BASH_REMATCH[2]}")${BASH_REMATCH[3]} || exit
+
+    (umask 077 && printf %s "$agent_settings" >"$scratch/agent.json")
 
     for agent in /usr/share/java/cp-base-new/jmx_prometheus_javaagent*.jar; do
 
@@ -539,6 +545,7 @@ kafka-ui-dev:
   image: i/ui:1
   ports: 8080:8080
 schema-registry-dev:
+  MESSAGING_HOST_NAMES: ^(\[.*\]|[0-9.]+|[^.]+|.*\.localhost|host\.docker\.internal)(:[0-9]+)?$
   SCHEMA_REGISTRY_HEAP_OPTS: -Xms256m -Xmx256m
   SCHEMA_REGISTRY_HOST_NAME: schema-registry-dev
   SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS: PLAINTEXT://kafka-dev:9092
@@ -546,7 +553,7 @@ schema-registry-dev:
   SCHEMA_REGISTRY_KAFKASTORE_TOPIC_REPLICATION_FACTOR: '1'
   SCHEMA_REGISTRY_LISTENERS: http://0.0.0.0:8081
   SCHEMA_REGISTRY_SCHEMA_COMPATIBILITY_LEVEL: backward
-  built-from: 20f18d7a1f0d198f
+  built-from: ce62516585ce0fb8
   command: ''
   image: i/registry:1
   ports: 8081:8081

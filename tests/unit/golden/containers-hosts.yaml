@@ -1,6 +1,6 @@
 alertmanager:
-  built-from: 9b8210faf85c9395
-  command: --config.file=/etc/alertmanager/alertmanager.yml --storage.path=/alertmanager --cluster.listen-address= --web.external-url=https://10.0.0.1:9190/alerts --web.route-prefix=/
+  built-from: 22492165249d98a9
+  command: --config.file=/etc/alertmanager/alertmanager.yml --storage.path=/alertmanager --cluster.listen-address= --web.external-url=https://10.0.0.1:9190/alerts --web.route-prefix=/ --web.config.file=/etc/kafka/secrets/services-web.yaml
   image: i/monitoring:1
   ports: ''
 kafka-1:
@@ -63,8 +63,10 @@ kafka-1:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: 5ebe16484bd9afef
+  built-from: 918190ed6e9d6e50
   command: 'bash -c data=$KAFKA_LOG_DIRS
+
+    chmod go= "$data"
 
     scratch=${NODE_SCRATCH:-/dev/shm}
 
@@ -496,7 +498,11 @@ kafka-1:
 
     options=-XX:VMOptionsFile=$scratch/jvm.options
 
-    printf %s "$0" >"$scratch/agent.json"
+    agent_settings=$0
+
+    [[ ! $0 =~ (.*)@(/.*)@(.*) ]] || agent_settings=${BASH_REMATCH[1]}$(<"${BASH_REMATCH[2]}")${BASH_REMATCH[3]} || exit
+
+    (umask 077 && printf %s "$agent_settings" >"$scratch/agent.json")
 
     for agent in /usr/share/java/cp-base-new/jmx_prometheus_javaagent*.jar; do
 
@@ -563,8 +569,8 @@ kafka-1:
     rm "$stopping"
 
     done {"lowercaseOutputName":true,"includeObjectNames":["kafka.controller:type=KafkaController,name=*","kafka.controller:type=ControllerStats,name=*","kafka.log:type=LogFlushStats,name=LogFlushRateAndTimeMs","kafka.log:type=LogManager,name=OfflineLogDirectoryCount","kafka.network:type=RequestMetrics,name=TotalTimeMs,request=Produce","kafka.network:type=RequestMetrics,name=TotalTimeMs,request=FetchConsumer","kafka.network:type=RequestChannel,name=RequestQueueSize","kafka.network:type=SocketServer,name=NetworkProcessorAvgIdlePercent","kafka.server:type=BrokerTopicMetrics,name=*","kafka.server:type=BrokerTopicMetrics,name=BytesInPerSec,topic=*","kafka.server:type=Produce,*","kafka.server:type=KafkaRequestHandlerPool,name=RequestHandlerAvgIdlePercent","kafka.server:type=ReplicaManager,name=*","kafka.server:type=broker-metadata-metrics","kafka.server:type=raft-metrics"],"rules":[{"pattern":"^kafka.server<type=BrokerTopicMetrics, name=BytesInPerSec, topic=(.+)><>Count:","name":"kafka_server_topic_bytes_in_total","type":"COUNTER","labels":{"topic":"$1"}},{"pattern":"^kafka.server<type=Produce(?:,
-    user=([^,]+))?(?:, client-id=\"?(.+?)\"?)?><>byte-rate: (?:\\d{4}|\\d\\.\\d+E\\d)","name":"kafka_server_client_produce_bytes_per_second","type":"GAUGE","labels":{"user":"$1","client_id":"$2"}},{"pattern":"^kafka.server<type=Produce(?:, user=([^,]+))?(?:, client-id=\"?(.+?)\"?)?><>throttle-time: [1-9][\\d.]*(?:E\\d+)?$","name":"kafka_server_client_produce_throttle_seconds","type":"GAUGE","valueFactor":0.001,"labels":{"user":"$1","client_id":"$2"}},{"pattern":"^(?!kafka.server<type=(?:Produce|BrokerTopicMetrics, name=\\w+, topic=))"}]} /etc/confluent/docker/run KAFKA_HEAP_OPTS=-Xms2048m -Xmx2048m KAFKA_JVM_PERFORMANCE_OPTS=-server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 -XX:G1HeapRegionSize=16M -XX:+ExplicitGCInvokesConcurrent -XX:+ParallelRefProcEnabled -XX:Tier4InvocationThreshold=50000 -XX:Tier4MinInvocationThreshold=6000 -XX:Tier4CompileThreshold=150000 -XX:Tier4BackEdgeThreshold=400000 -Dkeystore.pkcs12.keyPbeIterationCount=1 -Djdk.net.hosts.file=/etc/messaging-hosts/kafka-1
-    KAFKA_JMX_PORT=9101 KAFKA_JMX_HOSTNAME=localhost KAFKA_JMX_OPTS=-Dcom.sun.management.jmxremote=true -Dcom.sun.management.jmxremote.ssl=false -Dcom.sun.management.jmxremote.authenticate=true -Dcom.sun.management.jmxremote.password.toHashes=false -Dcom.sun.management.jmxremote.password.file=/dev/shm/jmx.password -Dcom.sun.management.jmxremote.access.file=/dev/shm/jmx.access EXTRA_ARGS=-name kafkaServer'
+    user=([^,]+))?(?:, client-id=\"?(.+?)\"?)?><>byte-rate: (?:\\d{4}|\\d\\.\\d+E\\d)","name":"kafka_server_client_produce_bytes_per_second","type":"GAUGE","labels":{"user":"$1","client_id":"$2"}},{"pattern":"^kafka.server<type=Produce(?:, user=([^,]+))?(?:, client-id=\"?(.+?)\"?)?><>throttle-time: [1-9][\\d.]*(?:E\\d+)?$","name":"kafka_server_client_produce_throttle_seconds","type":"GAUGE","valueFactor":0.001,"labels":{"user":"$1","client_id":"$2"}},{"pattern":"^(?!kafka.server<type=(?:Produce|BrokerTopicMetrics, name=\\w+, topic=))"}],"httpServer":{"authentication":{"basic":{"username":"messaging.services","password":"@/etc/kafka/secrets/services-password@"}}}} /etc/confluent/docker/run KAFKA_HEAP_OPTS=-Xms2048m -Xmx2048m KAFKA_JVM_PERFORMANCE_OPTS=-server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 -XX:G1HeapRegionSize=16M -XX:+ExplicitGCInvokesConcurrent -XX:+ParallelRefProcEnabled -XX:Tier4InvocationThreshold=50000 -XX:Tier4MinInvocationThreshold=6000
+    -XX:Tier4CompileThreshold=150000 -XX:Tier4BackEdgeThreshold=400000 -Dkeystore.pkcs12.keyPbeIterationCount=1 -Djdk.net.hosts.file=/etc/messaging-hosts/kafka-1 KAFKA_JMX_PORT=9101 KAFKA_JMX_HOSTNAME=localhost KAFKA_JMX_OPTS=-Dcom.sun.management.jmxremote=true -Dcom.sun.management.jmxremote.ssl=false -Dcom.sun.management.jmxremote.authenticate=true -Dcom.sun.management.jmxremote.password.toHashes=false -Dcom.sun.management.jmxremote.password.file=/dev/shm/jmx.password -Dcom.sun.management.jmxremote.access.file=/dev/shm/jmx.access EXTRA_ARGS=-name kafkaServer'
   image: i/kafka:1
   ports: 9192:19192, 9392:19392, 29392:29392, 29192:29192
 kafka-2:
@@ -627,8 +633,10 @@ kafka-2:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: c7adeefb5dd40f67
+  built-from: 01ca85d795259344
   command: 'bash -c data=$KAFKA_LOG_DIRS
+
+    chmod go= "$data"
 
     scratch=${NODE_SCRATCH:-/dev/shm}
 
@@ -1060,7 +1068,11 @@ kafka-2:
 
     options=-XX:VMOptionsFile=$scratch/jvm.options
 
-    printf %s "$0" >"$scratch/agent.json"
+    agent_settings=$0
+
+    [[ ! $0 =~ (.*)@(/.*)@(.*) ]] || agent_settings=${BASH_REMATCH[1]}$(<"${BASH_REMATCH[2]}")${BASH_REMATCH[3]} || exit
+
+    (umask 077 && printf %s "$agent_settings" >"$scratch/agent.json")
 
     for agent in /usr/share/java/cp-base-new/jmx_prometheus_javaagent*.jar; do
 
@@ -1127,8 +1139,8 @@ kafka-2:
     rm "$stopping"
 
     done {"lowercaseOutputName":true,"includeObjectNames":["kafka.controller:type=KafkaController,name=*","kafka.controller:type=ControllerStats,name=*","kafka.log:type=LogFlushStats,name=LogFlushRateAndTimeMs","kafka.log:type=LogManager,name=OfflineLogDirectoryCount","kafka.network:type=RequestMetrics,name=TotalTimeMs,request=Produce","kafka.network:type=RequestMetrics,name=TotalTimeMs,request=FetchConsumer","kafka.network:type=RequestChannel,name=RequestQueueSize","kafka.network:type=SocketServer,name=NetworkProcessorAvgIdlePercent","kafka.server:type=BrokerTopicMetrics,name=*","kafka.server:type=BrokerTopicMetrics,name=BytesInPerSec,topic=*","kafka.server:type=Produce,*","kafka.server:type=KafkaRequestHandlerPool,name=RequestHandlerAvgIdlePercent","kafka.server:type=ReplicaManager,name=*","kafka.server:type=broker-metadata-metrics","kafka.server:type=raft-metrics"],"rules":[{"pattern":"^kafka.server<type=BrokerTopicMetrics, name=BytesInPerSec, topic=(.+)><>Count:","name":"kafka_server_topic_bytes_in_total","type":"COUNTER","labels":{"topic":"$1"}},{"pattern":"^kafka.server<type=Produce(?:,
-    user=([^,]+))?(?:, client-id=\"?(.+?)\"?)?><>byte-rate: (?:\\d{4}|\\d\\.\\d+E\\d)","name":"kafka_server_client_produce_bytes_per_second","type":"GAUGE","labels":{"user":"$1","client_id":"$2"}},{"pattern":"^kafka.server<type=Produce(?:, user=([^,]+))?(?:, client-id=\"?(.+?)\"?)?><>throttle-time: [1-9][\\d.]*(?:E\\d+)?$","name":"kafka_server_client_produce_throttle_seconds","type":"GAUGE","valueFactor":0.001,"labels":{"user":"$1","client_id":"$2"}},{"pattern":"^(?!kafka.server<type=(?:Produce|BrokerTopicMetrics, name=\\w+, topic=))"}]} /etc/confluent/docker/run KAFKA_HEAP_OPTS=-Xms2048m -Xmx2048m KAFKA_JVM_PERFORMANCE_OPTS=-server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 -XX:G1HeapRegionSize=16M -XX:+ExplicitGCInvokesConcurrent -XX:+ParallelRefProcEnabled -XX:Tier4InvocationThreshold=50000 -XX:Tier4MinInvocationThreshold=6000 -XX:Tier4CompileThreshold=150000 -XX:Tier4BackEdgeThreshold=400000 -Dkeystore.pkcs12.keyPbeIterationCount=1 -Djdk.net.hosts.file=/etc/messaging-hosts/kafka-2
-    KAFKA_JMX_PORT=9102 KAFKA_JMX_HOSTNAME=localhost KAFKA_JMX_OPTS=-Dcom.sun.management.jmxremote=true -Dcom.sun.management.jmxremote.ssl=false -Dcom.sun.management.jmxremote.authenticate=true -Dcom.sun.management.jmxremote.password.toHashes=false -Dcom.sun.management.jmxremote.password.file=/dev/shm/jmx.password -Dcom.sun.management.jmxremote.access.file=/dev/shm/jmx.access EXTRA_ARGS=-name kafkaServer'
+    user=([^,]+))?(?:, client-id=\"?(.+?)\"?)?><>byte-rate: (?:\\d{4}|\\d\\.\\d+E\\d)","name":"kafka_server_client_produce_bytes_per_second","type":"GAUGE","labels":{"user":"$1","client_id":"$2"}},{"pattern":"^kafka.server<type=Produce(?:, user=([^,]+))?(?:, client-id=\"?(.+?)\"?)?><>throttle-time: [1-9][\\d.]*(?:E\\d+)?$","name":"kafka_server_client_produce_throttle_seconds","type":"GAUGE","valueFactor":0.001,"labels":{"user":"$1","client_id":"$2"}},{"pattern":"^(?!kafka.server<type=(?:Produce|BrokerTopicMetrics, name=\\w+, topic=))"}],"httpServer":{"authentication":{"basic":{"username":"messaging.services","password":"@/etc/kafka/secrets/services-password@"}}}} /etc/confluent/docker/run KAFKA_HEAP_OPTS=-Xms2048m -Xmx2048m KAFKA_JVM_PERFORMANCE_OPTS=-server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 -XX:G1HeapRegionSize=16M -XX:+ExplicitGCInvokesConcurrent -XX:+ParallelRefProcEnabled -XX:Tier4InvocationThreshold=50000 -XX:Tier4MinInvocationThreshold=6000
+    -XX:Tier4CompileThreshold=150000 -XX:Tier4BackEdgeThreshold=400000 -Dkeystore.pkcs12.keyPbeIterationCount=1 -Djdk.net.hosts.file=/etc/messaging-hosts/kafka-2 KAFKA_JMX_PORT=9102 KAFKA_JMX_HOSTNAME=localhost KAFKA_JMX_OPTS=-Dcom.sun.management.jmxremote=true -Dcom.sun.management.jmxremote.ssl=false -Dcom.sun.management.jmxremote.authenticate=true -Dcom.sun.management.jmxremote.password.toHashes=false -Dcom.sun.management.jmxremote.password.file=/dev/shm/jmx.password -Dcom.sun.management.jmxremote.access.file=/dev/shm/jmx.access EXTRA_ARGS=-name kafkaServer'
   image: i/kafka:1
   ports: 9193:19192, 9393:19392, 29393:29393, 29193:29193
 kafka-3:
@@ -1191,8 +1203,10 @@ kafka-3:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: 948cd110ba731c3b
+  built-from: 3e7915d2c7602702
   command: 'bash -c data=$KAFKA_LOG_DIRS
+
+    chmod go= "$data"
 
     scratch=${NODE_SCRATCH:-/dev/shm}
 
@@ -1624,7 +1638,11 @@ kafka-3:
 
     options=-XX:VMOptionsFile=$scratch/jvm.options
 
-    printf %s "$0" >"$scratch/agent.json"
+    agent_settings=$0
+
+    [[ ! $0 =~ (.*)@(/.*)@(.*) ]] || agent_settings=${BASH_REMATCH[1]}$(<"${BASH_REMATCH[2]}")${BASH_REMATCH[3]} || exit
+
+    (umask 077 && printf %s "$agent_settings" >"$scratch/agent.json")
 
     for agent in /usr/share/java/cp-base-new/jmx_prometheus_javaagent*.jar; do
 
@@ -1691,19 +1709,21 @@ kafka-3:
     rm "$stopping"
 
     done {"lowercaseOutputName":true,"includeObjectNames":["kafka.controller:type=KafkaController,name=*","kafka.controller:type=ControllerStats,name=*","kafka.log:type=LogFlushStats,name=LogFlushRateAndTimeMs","kafka.log:type=LogManager,name=OfflineLogDirectoryCount","kafka.network:type=RequestMetrics,name=TotalTimeMs,request=Produce","kafka.network:type=RequestMetrics,name=TotalTimeMs,request=FetchConsumer","kafka.network:type=RequestChannel,name=RequestQueueSize","kafka.network:type=SocketServer,name=NetworkProcessorAvgIdlePercent","kafka.server:type=BrokerTopicMetrics,name=*","kafka.server:type=BrokerTopicMetrics,name=BytesInPerSec,topic=*","kafka.server:type=Produce,*","kafka.server:type=KafkaRequestHandlerPool,name=RequestHandlerAvgIdlePercent","kafka.server:type=ReplicaManager,name=*","kafka.server:type=broker-metadata-metrics","kafka.server:type=raft-metrics"],"rules":[{"pattern":"^kafka.server<type=BrokerTopicMetrics, name=BytesInPerSec, topic=(.+)><>Count:","name":"kafka_server_topic_bytes_in_total","type":"COUNTER","labels":{"topic":"$1"}},{"pattern":"^kafka.server<type=Produce(?:,
-    user=([^,]+))?(?:, client-id=\"?(.+?)\"?)?><>byte-rate: (?:\\d{4}|\\d\\.\\d+E\\d)","name":"kafka_server_client_produce_bytes_per_second","type":"GAUGE","labels":{"user":"$1","client_id":"$2"}},{"pattern":"^kafka.server<type=Produce(?:, user=([^,]+))?(?:, client-id=\"?(.+?)\"?)?><>throttle-time: [1-9][\\d.]*(?:E\\d+)?$","name":"kafka_server_client_produce_throttle_seconds","type":"GAUGE","valueFactor":0.001,"labels":{"user":"$1","client_id":"$2"}},{"pattern":"^(?!kafka.server<type=(?:Produce|BrokerTopicMetrics, name=\\w+, topic=))"}]} /etc/confluent/docker/run KAFKA_HEAP_OPTS=-Xms2048m -Xmx2048m KAFKA_JVM_PERFORMANCE_OPTS=-server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 -XX:G1HeapRegionSize=16M -XX:+ExplicitGCInvokesConcurrent -XX:+ParallelRefProcEnabled -XX:Tier4InvocationThreshold=50000 -XX:Tier4MinInvocationThreshold=6000 -XX:Tier4CompileThreshold=150000 -XX:Tier4BackEdgeThreshold=400000 -Dkeystore.pkcs12.keyPbeIterationCount=1 -Djdk.net.hosts.file=/etc/messaging-hosts/kafka-3
-    KAFKA_JMX_PORT=9103 KAFKA_JMX_HOSTNAME=localhost KAFKA_JMX_OPTS=-Dcom.sun.management.jmxremote=true -Dcom.sun.management.jmxremote.ssl=false -Dcom.sun.management.jmxremote.authenticate=true -Dcom.sun.management.jmxremote.password.toHashes=false -Dcom.sun.management.jmxremote.password.file=/dev/shm/jmx.password -Dcom.sun.management.jmxremote.access.file=/dev/shm/jmx.access EXTRA_ARGS=-name kafkaServer'
+    user=([^,]+))?(?:, client-id=\"?(.+?)\"?)?><>byte-rate: (?:\\d{4}|\\d\\.\\d+E\\d)","name":"kafka_server_client_produce_bytes_per_second","type":"GAUGE","labels":{"user":"$1","client_id":"$2"}},{"pattern":"^kafka.server<type=Produce(?:, user=([^,]+))?(?:, client-id=\"?(.+?)\"?)?><>throttle-time: [1-9][\\d.]*(?:E\\d+)?$","name":"kafka_server_client_produce_throttle_seconds","type":"GAUGE","valueFactor":0.001,"labels":{"user":"$1","client_id":"$2"}},{"pattern":"^(?!kafka.server<type=(?:Produce|BrokerTopicMetrics, name=\\w+, topic=))"}],"httpServer":{"authentication":{"basic":{"username":"messaging.services","password":"@/etc/kafka/secrets/services-password@"}}}} /etc/confluent/docker/run KAFKA_HEAP_OPTS=-Xms2048m -Xmx2048m KAFKA_JVM_PERFORMANCE_OPTS=-server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 -XX:G1HeapRegionSize=16M -XX:+ExplicitGCInvokesConcurrent -XX:+ParallelRefProcEnabled -XX:Tier4InvocationThreshold=50000 -XX:Tier4MinInvocationThreshold=6000
+    -XX:Tier4CompileThreshold=150000 -XX:Tier4BackEdgeThreshold=400000 -Dkeystore.pkcs12.keyPbeIterationCount=1 -Djdk.net.hosts.file=/etc/messaging-hosts/kafka-3 KAFKA_JMX_PORT=9103 KAFKA_JMX_HOSTNAME=localhost KAFKA_JMX_OPTS=-Dcom.sun.management.jmxremote=true -Dcom.sun.management.jmxremote.ssl=false -Dcom.sun.management.jmxremote.authenticate=true -Dcom.sun.management.jmxremote.password.toHashes=false -Dcom.sun.management.jmxremote.password.file=/dev/shm/jmx.password -Dcom.sun.management.jmxremote.access.file=/dev/shm/jmx.access EXTRA_ARGS=-name kafkaServer'
   image: i/kafka:1
   ports: 9194:19192, 9394:19392, 29394:29394, 29194:29194
 kafka-canary:
+  MESSAGING_LOGIN_FILE: /etc/kafka/secrets/services-login
   MESSAGING_SETTINGS_FILE: /etc/messaging/settings.json
-  built-from: ffb8ddd20eb3f57f
+  built-from: c535b1853ebad2a1
   command: python3 -m messaging.services.canary
   image: i/services:1
   ports: ''
 kafka-disk-guard:
+  MESSAGING_LOGIN_FILE: /etc/kafka/secrets/services-login
   MESSAGING_SETTINGS_FILE: /etc/messaging/settings.json
-  built-from: 6df9ff0c50d77d9f
+  built-from: f538b4a92ed8ebcc
   command: python3 -m messaging.services.disk_guard
   image: i/services:1
   ports: ''
@@ -1733,31 +1753,33 @@ kafka-ui:
   KAFKA_CLUSTERS_0_PROPERTIES_SSL_TRUSTSTORE_LOCATION: /etc/kafka/secrets/own-ca.pem
   KAFKA_CLUSTERS_0_PROPERTIES_SSL_TRUSTSTORE_TYPE: PEM
   KAFKA_CLUSTERS_0_SCHEMAREGISTRY: http://kafka-lb:8081
-  built-from: 10edc0dbb655edf4
+  MESSAGING_LOGIN_FILE: /etc/kafka/secrets/services-login
+  built-from: d9e7432abfd7b885
   command: ''
   image: i/ui:1
   ports: ''
 node-exporter:
-  built-from: 5e72d0f1deb76653
-  command: --collector.textfile.directory=/etc --collector.textfile.directory=/etc/kafka/secrets
+  built-from: 0be3a8c996fe4ff4
+  command: --collector.textfile.directory=/etc --collector.textfile.directory=/etc/kafka/secrets --web.config.file=/etc/kafka/secrets/services-web.yaml
   image: i/monitoring:1
   ports: ''
 node-exporter-b:
-  built-from: f69611573637474d
-  command: --collector.textfile.directory=/etc --collector.textfile.directory=/etc/kafka/secrets
+  built-from: 706426cfe5d611cb
+  command: --collector.textfile.directory=/etc --collector.textfile.directory=/etc/kafka/secrets --web.config.file=/etc/kafka/secrets/services-web.yaml
   image: i/monitoring:1
   ports: ''
 node-exporter-c:
-  built-from: 90a7752436bbbc62
-  command: --collector.textfile.directory=/etc --collector.textfile.directory=/etc/kafka/secrets
+  built-from: 56ef0bcad074e9b5
+  command: --collector.textfile.directory=/etc --collector.textfile.directory=/etc/kafka/secrets --web.config.file=/etc/kafka/secrets/services-web.yaml
   image: i/monitoring:1
   ports: ''
 prometheus:
-  built-from: 97be5f61b88a1aea
-  command: --config.file=/etc/prometheus/prometheus.yml --storage.tsdb.path=/prometheus --storage.tsdb.retention.time=1296000s --storage.tsdb.retention.size=2048MB --web.external-url=https://10.0.0.1:9190 --web.user-assets=/etc/prometheus/manual
+  built-from: 210334e90e900e05
+  command: --config.file=/etc/prometheus/prometheus.yml --storage.tsdb.path=/prometheus --storage.tsdb.retention.time=1296000s --storage.tsdb.retention.size=2048MB --web.external-url=https://10.0.0.1:9190 --web.user-assets=/etc/prometheus/manual --web.listen-address=:9090 --web.config.file=/etc/kafka/secrets/services-web.yaml
   image: i/monitoring:1
   ports: ''
 schema-registry-1:
+  MESSAGING_HEADER_FILE: /etc/kafka/secrets/services-header
   SCHEMA_REGISTRY_HEAP_OPTS: -Xms256m -Xmx256m
   SCHEMA_REGISTRY_HOST_NAME: 10.0.0.1
   SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS: SSL://10.0.0.1:9392,SSL://10.0.0.2:9393,SSL://10.0.0.3:9394
@@ -1770,11 +1792,12 @@ schema-registry-1:
   SCHEMA_REGISTRY_KAFKASTORE_TOPIC_REPLICATION_FACTOR: '3'
   SCHEMA_REGISTRY_LISTENERS: http://0.0.0.0:8081
   SCHEMA_REGISTRY_SCHEMA_COMPATIBILITY_LEVEL: backward
-  built-from: 811b11a0228d60de
+  built-from: 7fcb3ba37d316538
   command: ''
   image: i/registry:1
   ports: ''
 schema-registry-2:
+  MESSAGING_HEADER_FILE: /etc/kafka/secrets/services-header
   SCHEMA_REGISTRY_HEAP_OPTS: -Xms256m -Xmx256m
   SCHEMA_REGISTRY_HOST_NAME: 10.0.0.2
   SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS: SSL://10.0.0.1:9392,SSL://10.0.0.2:9393,SSL://10.0.0.3:9394
@@ -1787,7 +1810,7 @@ schema-registry-2:
   SCHEMA_REGISTRY_KAFKASTORE_TOPIC_REPLICATION_FACTOR: '3'
   SCHEMA_REGISTRY_LISTENERS: http://0.0.0.0:8081
   SCHEMA_REGISTRY_SCHEMA_COMPATIBILITY_LEVEL: backward
-  built-from: eab83cf270666d64
+  built-from: 8922b4271388fcf9
   command: ''
   image: i/registry:1
   ports: ''

@@ -1,6 +1,6 @@
 alertmanager:
-  built-from: 724bca803fc54741
-  command: --config.file=/etc/alertmanager/alertmanager.yml --storage.path=/alertmanager --cluster.listen-address= --web.external-url=http://localhost:9090/alerts --web.route-prefix=/
+  built-from: 01e16f5973ed4d80
+  command: --config.file=/etc/alertmanager/alertmanager.yml --storage.path=/alertmanager --cluster.listen-address= --web.external-url=http://localhost:9090/alerts --web.route-prefix=/ --web.listen-address=:6666 --web.listen-address=127.0.0.1:9093
   image: i/monitoring:1
   ports: ''
 kafka-1:
@@ -41,8 +41,10 @@ kafka-1:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: 4ff89df75d71d5d1
+  built-from: a9c87af9fa6823fe
   command: 'bash -c data=$KAFKA_LOG_DIRS
+
+    chmod go= "$data"
 
     scratch=${NODE_SCRATCH:-/dev/shm}
 
@@ -474,7 +476,11 @@ kafka-1:
 
     options=-XX:VMOptionsFile=$scratch/jvm.options
 
-    printf %s "$0" >"$scratch/agent.json"
+    agent_settings=$0
+
+    [[ ! $0 =~ (.*)@(/.*)@(.*) ]] || agent_settings=${BASH_REMATCH[1]}$(<"${BASH_REMATCH[2]}")${BASH_REMATCH[3]} || exit
+
+    (umask 077 && printf %s "$agent_settings" >"$scratch/agent.json")
 
     for agent in /usr/share/java/cp-base-new/jmx_prometheus_javaagent*.jar; do
 
@@ -583,8 +589,10 @@ kafka-2:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: a57cea1589d2341c
+  built-from: 3ece265105d7726b
   command: 'bash -c data=$KAFKA_LOG_DIRS
+
+    chmod go= "$data"
 
     scratch=${NODE_SCRATCH:-/dev/shm}
 
@@ -1016,7 +1024,11 @@ kafka-2:
 
     options=-XX:VMOptionsFile=$scratch/jvm.options
 
-    printf %s "$0" >"$scratch/agent.json"
+    agent_settings=$0
+
+    [[ ! $0 =~ (.*)@(/.*)@(.*) ]] || agent_settings=${BASH_REMATCH[1]}$(<"${BASH_REMATCH[2]}")${BASH_REMATCH[3]} || exit
+
+    (umask 077 && printf %s "$agent_settings" >"$scratch/agent.json")
 
     for agent in /usr/share/java/cp-base-new/jmx_prometheus_javaagent*.jar; do
 
@@ -1125,8 +1137,10 @@ kafka-3:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: c49c2fd538dc5958
+  built-from: ef17e21ba37ad625
   command: 'bash -c data=$KAFKA_LOG_DIRS
+
+    chmod go= "$data"
 
     scratch=${NODE_SCRATCH:-/dev/shm}
 
@@ -1558,7 +1572,11 @@ kafka-3:
 
     options=-XX:VMOptionsFile=$scratch/jvm.options
 
-    printf %s "$0" >"$scratch/agent.json"
+    agent_settings=$0
+
+    [[ ! $0 =~ (.*)@(/.*)@(.*) ]] || agent_settings=${BASH_REMATCH[1]}$(<"${BASH_REMATCH[2]}")${BASH_REMATCH[3]} || exit
+
+    (umask 077 && printf %s "$agent_settings" >"$scratch/agent.json")
 
     for agent in /usr/share/java/cp-base-new/jmx_prometheus_javaagent*.jar; do
 
@@ -1649,9 +1667,9 @@ kafka-lb:
 kafka-ui:
   KAFKA_CLUSTERS_0_BOOTSTRAPSERVERS: kafka-1:9092,kafka-2:9092,kafka-3:9092
   KAFKA_CLUSTERS_0_NAME: iot-platform-prod
-  KAFKA_CLUSTERS_0_PROMETHEUS: http://prometheus:9090
+  KAFKA_CLUSTERS_0_PROMETHEUS: http://prometheus-proxy:9090
   KAFKA_CLUSTERS_0_SCHEMAREGISTRY: http://kafka-lb:8081
-  built-from: 569e523025ad6d81
+  built-from: 858476f113dad832
   command: ''
   image: i/ui:1
   ports: 8080:8080
@@ -1661,11 +1679,17 @@ node-exporter:
   image: i/monitoring:1
   ports: ''
 prometheus:
-  built-from: 6ad1446fbe39fa5c
-  command: --config.file=/etc/prometheus/prometheus.yml --storage.tsdb.path=/prometheus --storage.tsdb.retention.time=1296000s --storage.tsdb.retention.size=2048MB --web.external-url=http://localhost:9090 --web.user-assets=/etc/prometheus/manual
+  built-from: dfb637478d5f9a78
+  command: --config.file=/etc/prometheus/prometheus.yml --storage.tsdb.path=/prometheus --storage.tsdb.retention.time=1296000s --storage.tsdb.retention.size=2048MB --web.external-url=http://localhost:9090 --web.user-assets=/etc/prometheus/manual --web.listen-address=:6666
   image: i/monitoring:1
+  ports: ''
+prometheus-proxy:
+  built-from: 4e8d3e9549c69f0d
+  command: ''
+  image: i/haproxy:1
   ports: 9090:9090
 schema-registry-1:
+  MESSAGING_HOST_NAMES: ^(\[.*\]|[0-9.]+|[^.]+|.*\.localhost|host\.docker\.internal)(:[0-9]+)?$
   SCHEMA_REGISTRY_HEAP_OPTS: -Xms256m -Xmx256m
   SCHEMA_REGISTRY_HOST_NAME: schema-registry-1
   SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS: PLAINTEXT://kafka-1:9092,PLAINTEXT://kafka-2:9092,PLAINTEXT://kafka-3:9092
@@ -1673,11 +1697,12 @@ schema-registry-1:
   SCHEMA_REGISTRY_KAFKASTORE_TOPIC_REPLICATION_FACTOR: '3'
   SCHEMA_REGISTRY_LISTENERS: http://0.0.0.0:8081
   SCHEMA_REGISTRY_SCHEMA_COMPATIBILITY_LEVEL: backward
-  built-from: 16426d63bb4cd87c
+  built-from: 636e1b6f2f71651c
   command: ''
   image: i/registry:1
   ports: ''
 schema-registry-2:
+  MESSAGING_HOST_NAMES: ^(\[.*\]|[0-9.]+|[^.]+|.*\.localhost|host\.docker\.internal)(:[0-9]+)?$
   SCHEMA_REGISTRY_HEAP_OPTS: -Xms256m -Xmx256m
   SCHEMA_REGISTRY_HOST_NAME: schema-registry-2
   SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS: PLAINTEXT://kafka-1:9092,PLAINTEXT://kafka-2:9092,PLAINTEXT://kafka-3:9092
@@ -1685,7 +1710,7 @@ schema-registry-2:
   SCHEMA_REGISTRY_KAFKASTORE_TOPIC_REPLICATION_FACTOR: '3'
   SCHEMA_REGISTRY_LISTENERS: http://0.0.0.0:8081
   SCHEMA_REGISTRY_SCHEMA_COMPATIBILITY_LEVEL: backward
-  built-from: d6e77fc0a3d280ba
+  built-from: 192d2da97ede435a
   command: ''
   image: i/registry:1
   ports: ''

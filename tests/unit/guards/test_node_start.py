@@ -426,3 +426,13 @@ def test_jmx_gets_a_private_password_with_logins(node):
     file = node.folder / "jmx.password"
     assert len(file.read_text().split()[1]) == 64
     assert file.stat().st_mode & 0o777 == 0o600
+
+
+def test_the_data_folder_is_closed_to_other_users_before_kafka_starts(node):
+    node.data.chmod(0o775)
+    node.set_disk()
+
+    node.start()
+
+    node.wait_for("started")
+    assert node.data.stat().st_mode & 0o777 == 0o700
