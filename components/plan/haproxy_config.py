@@ -118,7 +118,7 @@ defaults
   timeout client-fin 30s
   timeout check 3s
   default-server inter 2s fastinter 500ms downinter 1s rise 2 fall 2 init-addr last,libc,none resolvers docker
-
+{service_logins.HAPROXY_NO_SNI}
 # A container that is replaced gets another address: names are asked for again and again.
 resolvers docker
   nameserver engine 127.0.0.11:53

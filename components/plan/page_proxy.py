@@ -59,7 +59,7 @@ defaults
   timeout client 5m
   timeout server 5m
   default-server init-addr none resolvers engine
-
+{service_logins.HAPROXY_NO_SNI}
 frontend page
   bind :{port}
   monitor-uri {_HEALTH_PATH}

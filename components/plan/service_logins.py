@@ -35,6 +35,13 @@ HAPROXY_HEADER = f"Authorization %[str(header),map({_HEADER_MAP})]"
 HAPROXY_DEMAND = f"  http-request auth unless {{ req.fhdr(authorization) -m str -f {HEADER} }}\n"
 HAPROXY_TLS = f" ssl crt {FOLDER}/{OWN_FILE} ca-file {FOLDER}/{OWN_TRUST_FILE} verify required"
 """The options of either end of a connection on which both show the platform's own certificates."""
+HAPROXY_NO_SNI = """\
+  # Since 3.3, a server's certificate must otherwise have the name in a request's Host, which is the proxy's.
+  .if version_atleast(3.3)
+  default-server no-sni-auto no-check-sni-auto
+  .endif
+"""
+"""Lines for the ``defaults`` of a configuration that reaches servers over TLS."""
 BASIC_AUTH = {"username": USER, "password_file": PASSWORD}
 """How Prometheus and amtool send the login."""
 

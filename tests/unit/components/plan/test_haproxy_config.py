@@ -107,3 +107,10 @@ def test_on_several_hosts_each_registry_reaches_the_other_at_the_address_that_it
         assert re.findall(r"(?m)^  server (\S+)", section(there, "registries-here")) == [
             leader.proxy or leader.name
         ]
+
+
+def test_a_new_haproxy_does_not_require_a_requests_host_in_a_servers_certificate(text):
+    """Debian's HAProxy 3.0 neither does that nor knows the options, so no test on built images shows it."""
+    defaults = text.partition("\ndefaults\n")[2].partition("\n\n")[0]
+
+    assert re.search(r"\.if version_atleast\(3\.3\)\s+default-server no-sni-auto no-check-sni-auto", defaults)
