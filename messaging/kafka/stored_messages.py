@@ -16,7 +16,7 @@ def topics_with_messages(address: Address, topics: Iterable[str]) -> list[str]:
     if not (names := sorted(topics)):
         return []
     try:
-        fields = {"topics": names, "allow_auto_topic_creation": False, "version": 7}
+        fields: dict[str, Any] = {"topics": names, "allow_auto_topic_creation": False, "version": 7}
         answer = call(replace(address, patience=_PATIENCE), "Metadata", **fields)
     except NodeError:
         return names
