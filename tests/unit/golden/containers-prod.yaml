@@ -1684,7 +1684,7 @@ prometheus:
   image: i/monitoring:1
   ports: ''
 prometheus-proxy:
-  built-from: 4e8d3e9549c69f0d
+  built-from: d3767ff48de5ab39
   command: ''
   image: i/haproxy:1
   ports: 9090:9090
