@@ -184,6 +184,16 @@ def test_every_answer_forbids_scripts_and_sniffing(client, path):
         assert response.headers["X-Content-Type-Options"] == "nosniff"
 
 
+def test_json_has_escapes_for_control_characters(make_client, kafka):
+    name = "a\x1b\x7f\x9b\u202eb"
+    kafka.found_groups.append(Group(id=name, state="stable"))
+
+    page = make_client().get(f"/api{DEV}/groups")
+
+    assert page.text.strip().isprintable()
+    assert repr(name) in repr(page.json)
+
+
 def test_html_in_payloads_and_names_is_escaped(make_client, kafka, registry):
     evil = EVIL.encode()
     stream = f"t{EVIL.replace('/', '')}"  # a name with a slash would match no route
