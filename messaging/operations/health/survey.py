@@ -187,10 +187,11 @@ class Survey:
             for host, address in places.items()
         }
         examinations = {host: self._ask(self._examine, lists[host], places[host]) for host in places}
-        share = _HOSTS_SHARE if declared.addresses else 2 * _HOSTS_SHARE
-        early = _by_name(
-            [inspected for listed in lists.values() for inspected in listed.answer_or((), share)]
-        )
+
+        def listed_within(share: float) -> dict[str, InspectedContainer]:
+            return _by_name([seen for listed in lists.values() for seen in listed.answer_or((), share)])
+
+        early = listed_within(_HOSTS_SHARE if declared.addresses else 2 * _HOSTS_SHARE)
         patience = hosts.probe_seconds(self._deadline.seconds)
         addresses = {name: replace(at, patience=patience) for name, at in _addresses(early, state).items()}
         nodes = _nodes(early, state)
@@ -205,6 +206,9 @@ class Survey:
         facts = self._after_election(nodes, facts, lambda: within.with_quorum(nodes, declared.voters, facts))
         if as_client:
             as_client.check_batches(nodes, facts)
+        if not early:  # a slow host may have answered meanwhile
+            early = listed_within(2 * _HOSTS_SHARE)
+            within = inside.InsideSurvey(self._deadline, early, places)
         serving = [name for name in brokers if facts[name].answers]
         known = {
             name: answer
@@ -236,7 +240,7 @@ class Survey:
                 f"the stack {stack.name} has no broker here. Make it: `pulumi up --stack {stack.name}`"
             )
         # On a busy host, the tool outlives the first deadline; the container keeps its answer.
-        levels = release.answer() if is_whole else NoAnswer("not all brokers answer")
+        levels = release.answer() if is_whole else NoAnswer("not all nodes answer")
         released = self._gaps.known("whether an upgrade is unfinished", levels, {}, is_expected=True)
         moving = self._known("the partition reassignments", moves[led[0]], {}) if led else {}
         return replace(
