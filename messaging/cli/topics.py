@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
-from typing import Annotated, Any
+from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
@@ -16,9 +16,12 @@ from messaging.cli.command_groups import verbs
 from messaging.cli.consent import Consent, DryRun, Yes
 from messaging.cli.output import Form, Internal, TopicName, TopicNames, options
 from messaging.errors import CommandError, MessagingError
-from messaging.operations import topic_settings, topics
+from messaging.operations import topics
 from messaging.stack.connection import ClusterConnection
 from messaging.texts import spellings
+
+if TYPE_CHECKING:
+    from messaging.operations.topic_settings import TopicChange
 
 app = verbs("topic", "Topics and their messages.", consume="messages", produce="messages", release="release")
 
@@ -119,6 +122,7 @@ def create(
     metadata = connection.cluster.metadata(deadline())
     settings = _assignments(config)
     admin = connection.admin_client()
+    from messaging.operations import topic_settings  # `topic list` starts sooner without it
 
     def create_topic(name: str) -> None:
         copies = replicas
@@ -311,8 +315,10 @@ def _assignments(texts: Iterable[str] | None) -> dict[str, str]:
 
 def _plan_change(
     connection: ClusterConnection, name: str, changes: Mapping[str, str | None]
-) -> topic_settings.TopicChange:
+) -> "TopicChange":
     """Add the age limit to the changes, unless the cluster refuses it, as a hosted service may."""
+    from messaging.operations import topic_settings  # `topic list` starts sooner without it
+
     admin = connection.admin_client()
     planned = topic_settings.plan_change(connection.cluster, name, changes)
     if limit := {key: value for key, value in planned.settings.items() if key not in changes}:

@@ -17,7 +17,7 @@ def test_the_released_example_makes_a_cluster_a_registry_and_a_stream(
         resource.inputs["name"]: resource.inputs["image"]
         for resource in engine.of_type("container:Container")
     }
-    assert containers.keys() == {"shop-kafka", "shop-schema-registry"}
+    assert containers.keys() == {"shop-kafka", "shop-schema-registry", "shop-schema-registry-server"}
     assert all(containers.values())
     topics = [resource.inputs["name"] for resource in engine.of_type("topic:Topic")]
     assert len(topics) == 5

@@ -114,7 +114,8 @@ def test_web_page_and_monitoring_run_only_if_enabled(load: Load, environment: st
     kafka = {"kafka": BROKERS, **REGISTRY}
 
     nothing = load(SITE, environment=environment, **kafka)
-    asked = load(SITE, environment=environment, ui=CONSOLE, monitoring={"enabled": True}, **kafka)
+    site = f"{SITE}  loadBalancer: site/haproxy:3.0-abc\n"  # for the proxy of Prometheus
+    asked = load(site, environment=environment, ui=CONSOLE, monitoring={"enabled": True}, **kafka)
 
     assert (nothing.ui_product, nothing.monitoring) == ("", None)
     assert (asked.ui_product, asked.images.ui) == ("console", "site/console:0.1.0-abc")

@@ -9,9 +9,11 @@ from messaging.admin.model import Group, Member
 from messaging.cli import context
 from messaging.cli.main import app
 from messaging.errors import MessagingError
+from messaging.operations import topic_settings
 from messaging.stack.connection import ClusterAccess, ClusterConnection
 
 ORDERS = ("orders", 0)
+LIMITS = {"retention.ms": "604800000", "message.timestamp.before.max.ms": "1"}
 DELETIONS = [
     "topic delete orders",
     "topic trim orders --before end",
@@ -29,6 +31,7 @@ def run(kafka, monkeypatch):
     access = ClusterAccess(name="the cluster", brokers="kafka-1:9092")
     monkeypatch.setattr(ClusterConnection, "admin_client", lambda _: admin)
     monkeypatch.setattr(context, "connect", lambda _: ClusterConnection(access, kafka))
+    monkeypatch.setattr(topic_settings, "first_answer", lambda *_: ({}, LIMITS))
     yield lambda line: CliRunner().invoke(app, line.split(), catch_exceptions=False)
     assert (admin.mock_calls, kafka.settings["orders"], kafka.offsets) == ([], {}, {"billing": {ORDERS: 0}})
 

@@ -209,7 +209,8 @@ class TestProgram:
     def update(self, stack, recording_engine, configure, monkeypatch):
         """Runs the program on a state that records a recovery, and returns the users that get ACLs."""
         (stack.folder / "images").symlink_to(ROOT / "images")
-        settings = {"environment": "dev", "images": json.dumps(IMAGES), "security": '{"profile":"tls+scram"}'}
+        images = IMAGES | {"loadBalancer": "i/haproxy:1"}
+        settings = {"environment": "dev", "images": json.dumps(images), "security": '{"profile":"tls+scram"}'}
         configure({f"shop:{key}": value for key, value in settings.items()})
         monkeypatch.setattr(program, "signal", SimpleNamespace(**vars(signal) | {"signal": lambda *_: None}))
 

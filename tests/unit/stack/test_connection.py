@@ -3,6 +3,7 @@
 import socket
 from dataclasses import replace
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 import yaml
@@ -140,9 +141,9 @@ def test_connect_accepts_a_broker_that_listens_but_does_not_answer_yet(deployed,
 
 
 def test_a_topic_that_the_stack_has_not_created_changes_only_after_a_confirmation(stack):
-    existing = replace(platform(), topics=("orders",)), None
+    existing = SimpleNamespace(platform=replace(platform(), topics=("orders",)))
 
-    _confirm_change(existing, "orders", {}, Consent(dry_run=False, yes=False))
-    _confirm_change(existing, "payments", {}, Consent(dry_run=False, yes=True))
+    _confirm_change(existing, "orders", "", Consent(dry_run=False, yes=False))
+    _confirm_change(existing, "payments", "", Consent(dry_run=False, yes=True))
     with pytest.raises(MessagingError, match="--yes"):
-        _confirm_change(existing, "payments", {}, Consent(dry_run=False, yes=False))
+        _confirm_change(existing, "payments", "", Consent(dry_run=False, yes=False))

@@ -12,6 +12,7 @@ from messaging.errors import MessagingError
 from messaging.streams import catalogue
 from messaging.streams.model import Catalogue
 from tests.support.harness import ROOT
+from tests.unit.configured import TRUSTED_NETWORK
 
 NO_STREAMS = Catalogue(streams=())
 
@@ -190,7 +191,7 @@ def test_dedicated_controller_has_its_own_memory_limit_and_no_client_port(prod):
 
 def test_secured_pages_without_a_load_balancer_are_named_by_the_loopback_address_that_they_bind_to(load):
     listeners = {"advertisedHost": "10.0.0.7", "bindAddress": "10.0.0.7"}
-    settings = load(security={"profile": "tls"}, listeners=listeners)
+    settings = load(security={"profile": "tls"}, listeners=listeners, overrides=TRUSTED_NETWORK)
 
     outputs = platform.plan(settings, NO_STREAMS).outputs
 

@@ -58,6 +58,7 @@ def port():
         yield int(log.brokers.rpartition(":")[2])
 
 
+@pytest.mark.hands_over  # the mock broker's own client connects to the shared relay at any time
 @pytest.mark.parametrize(
     "at_the_batch",
     [group("a", 27, state="stable"), group("a", 27), group("a", None, low=27), group("a", 3, low=27)],

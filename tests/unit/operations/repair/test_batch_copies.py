@@ -108,7 +108,8 @@ def repair(tmp_path, monkeypatch):
     def run(*damaged):
         for node, number in zip(ids, damaged, strict=True):
             folders[node] = Folder(tmp_path / node, changed(number * SIZE + 70))
-        (step,) = replicas.prepare("orders-0", 1, Mock(), Mock(), accept_loss=False)
+        containers = Mock(**{"unhealthy.return_value": {}})
+        (step,) = replicas.prepare("orders-0", 1, Mock(), containers, accept_loss=False)
         replicas.copy_batches(step, Mock())
         return [folder.segment.read_bytes() for folder in folders.values()]
 
