@@ -154,7 +154,7 @@ def test_with_users_a_broker_asks_for_a_login_to_its_metrics_and_to_jmx(platform
 
     assert printed.split()[-1] == "401"
     assert b"Credentials required" in node.exec_run(tool).output
-    assert b"Version" in node.exec_run([*tool, "--jmx-auth-prop", f"{user}={password}"]).output
+    assert b"app-info:version" in node.exec_run([*tool, "--jmx-auth-prop", f"{user}={password}"]).output
 
 
 def test_the_pages_ask_people_for_the_operators_password(platform, operator):
