@@ -39,6 +39,8 @@ def test_kafka_waits_at_a_changed_header_and_repair_loses_nothing(platform, file
 
 def test_retention_deletes_nothing_after_a_jump_of_the_clock(platform, files):
     with Ledger(platform, [1], {"retention.ms": "1000"}) as ledger:
+        files.remove(CLOCK_FILE)  # another test may have confirmed another time
+        harness.wait_for(lambda: files.read(CLOCK_FILE), "the time of this boot")
         boot, booted_at = files.read(CLOCK_FILE).split()
         files.write(CLOCK_FILE, b"%b %d\n" % (boot, int(booted_at) - 7200))
         try:
