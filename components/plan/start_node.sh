@@ -87,19 +87,50 @@ let_kafka_go_on() {
   head -c $padding <&3 >/dev/null
 }
 
-# Succeeds if the last $2 bytes of the segment $1 are an unfinished write: no batch follows the first one, and that
-# is incomplete or has zeros in place of a part. It looks at 16 MiB, behind which only zeros may come.
+# Prints the CRC-32C of its input, which is the checksum of a batch.
+checksum() {
+  local table=() bytes byte crc
+  for byte in {0..255}; do
+    crc=$byte
+    for _ in {1..8}; do crc=$((crc >> 1 ^ (crc & 1) * 0x82F63B78)); done
+    table[byte]=$crc
+  done
+  crc=0xFFFFFFFF
+  while read -r -a bytes; do
+    for byte in "${bytes[@]}"; do crc=$((crc >> 8 ^ table[(crc ^ byte) & 255])); done
+  done < <(od -An -v -tu1 -w4096)
+  printf %08X $((crc ^ 0xFFFFFFFF))
+}
+
+# Succeeds if Kafka has noted that the partition in the folder $1 was on disk beyond the offset $2.
+was_synced() {
+  local topic number offset
+  while read -r topic number offset; do
+    [[ $topic-$number != "${1##*/}" || ! $offset =~ ^[0-9]+$ ]] || ((offset <= $2 || $2 < 0)) || return 0
+  done 2>/dev/null <"$data/recovery-point-offset-checkpoint"
+  return 1
+}
+
+# Succeeds if the last $2 bytes of the segment $1 are an unfinished write. It looks at 16 MiB of them, behind
+# which only zeros may come.
 is_torn() {
-  local LC_ALL=C other hex
+  local LC_ALL=C other hex most=$((16 * mib))
   # From its magic byte to the first byte of its records.
   local header='02.{8}00[0-7].00.{6}(0000|FFFF).{12}(0000|FFFF).{40}00.{6}([^0].|.[^0])'
+  # No batch follows the first one.
   for other in "${1%/*}"/*.log; do
     [[ ! $other > $1 || ! -s $other ]] || return 1
   done
-  [[ ! $(tail -c "$2" "$1" | tail -c +$((16 * mib + 1)) | tr -d '\0' | head -c 1 | basenc --base16) ]] || return 1
-  hex=$(tail -c "$2" "$1" | head -c $((16 * mib)) | basenc --base16 -w 0)
-  ((${#hex} == 2 * ($2 < 16 * mib ? $2 : 16 * mib))) && [[ ! ${hex:34} =~ $header ]] || return 1
-  (($2 < 61 || 0x${hex:16:8} + 12 > $2)) || [[ $hex =~ 0{128}|0{16}$ ]]
+  [[ ! $(tail -c "$2" "$1" | tail -c +$((most + 1)) | tr -d '\0' | head -c 1 | basenc --base16) ]] || return 1
+  hex=$(tail -c "$2" "$1" | head -c $most | basenc --base16 -w 0)
+  ((${#hex} == 2 * ($2 < most ? $2 : most))) && [[ ! ${hex:34} =~ $header ]] || return 1
+  # That one was not on disk before, and is not whole but for its length.
+  if [[ ${hex:32:2} == 02 ]]; then
+    ! was_synced "${1%/*}" $((0x${hex:0:16})) || return 1
+    (($2 < 61 || $2 > most)) || [[ $(tail -c $(($2 - 21)) "$1" | checksum) != "${hex:34:8}" ]] || return 1
+  fi
+  # It is incomplete, or has zeros in place of its header, a sector or its end.
+  (($2 < 61 || 0x0${hex:16:8} + 12 > $2)) || [[ $hex =~ ^0{34}|0{16}$ || $hex =~ $(printf %01024d 0) ]]
 }
 
 # Lets Kafka cut an unfinished write. Before any other cut, it kills Kafka, and writes the segment and the number

@@ -41,7 +41,7 @@ kafka-1:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: a9c87af9fa6823fe
+  built-from: 1e7559e90c867f4f
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     chmod go= "$data"
@@ -158,9 +158,49 @@ kafka-1:
 
     }
 
+    checksum() {
+
+    local table=() bytes byte crc
+
+    for byte in {0..255}; do
+
+    crc=$byte
+
+    for _ in {1..8}; do crc=$((crc >> 1 ^ (crc & 1) * 0x82F63B78)); done
+
+    table[byte]=$crc
+
+    done
+
+    crc=0xFFFFFFFF
+
+    while read -r -a bytes; do
+
+    for byte in "${bytes[@]}"; do crc=$((crc >> 8 ^ table[(crc ^ byte) & 255])); done
+
+    done < <(od -An -v -tu1 -w4096)
+
+    printf %08X $((crc ^ 0xFFFFFFFF))
+
+    }
+
+    was_synced() {
+
+    local topic number offset
+
+    while read -r topic number offset; do
+
+    [[ $topic-$number != "${1##*/}" || ! $offset =~ ^[0-9]+$ ]] || ((offset <= $2 || $2 < 0)) || return 0
+
+    done 2>/dev/null <"$data/recovery-point-offset-checkpoint"
+
+    return 1
+
+    }
+
     is_torn() {
 
-    local LC_ALL=C other hex
+    local LC_ALL=C other hex most=$((16 * mib))
 
     local header=''02.{8}00[0-7].00.{6}(0000|FFFF).{12}(0000|FFFF).{40}00.{6}([^0].|.[^0])''
 
@@ -170,13 +210,21 @@ kafka-1:
 
     done
 
-    [[ ! $(tail -c "$2" "$1" | tail -c +$((16 * mib + 1)) | tr -d ''\0'' | head -c 1 | basenc --base16) ]] || return 1
+    [[ ! $(tail -c "$2" "$1" | tail -c +$((most + 1)) | tr -d ''\0'' | head -c 1 | basenc --base16) ]] || return 1
 
-    hex=$(tail -c "$2" "$1" | head -c $((16 * mib)) | basenc --base16 -w 0)
+    hex=$(tail -c "$2" "$1" | head -c $most | basenc --base16 -w 0)
 
-    ((${#hex} == 2 * ($2 < 16 * mib ? $2 : 16 * mib))) && [[ ! ${hex:34} =~ $header ]] || return 1
+    ((${#hex} == 2 * ($2 < most ? $2 : most))) && [[ ! ${hex:34} =~ $header ]] || return 1
 
-    (($2 < 61 || 0x${hex:16:8} + 12 > $2)) || [[ $hex =~ 0{128}|0{16}$ ]]
+    if [[ ${hex:32:2} == 02 ]]; then
+
+    ! was_synced "${1%/*}" $((0x${hex:0:16})) || return 1
+
+    (($2 < 61 || $2 > most)) || [[ $(tail -c $(($2 - 21)) "$1" | checksum) != "${hex:34:8}" ]] || return 1
+
+    fi
+
+    (($2 < 61 || 0x0${hex:16:8} + 12 > $2)) || [[ $hex =~ ^0{34}|0{16}$ || $hex =~ $(printf %01024d 0) ]]
 
     }
 
@@ -589,7 +637,7 @@ kafka-2:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: 3ece265105d7726b
+  built-from: f651c3bef85efe6a
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     chmod go= "$data"
@@ -706,9 +754,49 @@ kafka-2:
 
     }
 
+    checksum() {
+
+    local table=() bytes byte crc
+
+    for byte in {0..255}; do
+
+    crc=$byte
+
+    for _ in {1..8}; do crc=$((crc >> 1 ^ (crc & 1) * 0x82F63B78)); done
+
+    table[byte]=$crc
+
+    done
+
+    crc=0xFFFFFFFF
+
+    while read -r -a bytes; do
+
+    for byte in "${bytes[@]}"; do crc=$((crc >> 8 ^ table[(crc ^ byte) & 255])); done
+
+    done < <(od -An -v -tu1 -w4096)
+
+    printf %08X $((crc ^ 0xFFFFFFFF))
+
+    }
+
+    was_synced() {
+
+    local topic number offset
+
+    while read -r topic number offset; do
+
+    [[ $topic-$number != "${1##*/}" || ! $offset =~ ^[0-9]+$ ]] || ((offset <= $2 || $2 < 0)) || return 0
+
+    done 2>/dev/null <"$data/recovery-point-offset-checkpoint"
+
+    return 1
+
+    }
+
     is_torn() {
 
-    local LC_ALL=C other hex
+    local LC_ALL=C other hex most=$((16 * mib))
 
     local header=''02.{8}00[0-7].00.{6}(0000|FFFF).{12}(0000|FFFF).{40}00.{6}([^0].|.[^0])''
 
@@ -718,13 +806,21 @@ kafka-2:
 
     done
 
-    [[ ! $(tail -c "$2" "$1" | tail -c +$((16 * mib + 1)) | tr -d ''\0'' | head -c 1 | basenc --base16) ]] || return 1
+    [[ ! $(tail -c "$2" "$1" | tail -c +$((most + 1)) | tr -d ''\0'' | head -c 1 | basenc --base16) ]] || return 1
 
-    hex=$(tail -c "$2" "$1" | head -c $((16 * mib)) | basenc --base16 -w 0)
+    hex=$(tail -c "$2" "$1" | head -c $most | basenc --base16 -w 0)
 
-    ((${#hex} == 2 * ($2 < 16 * mib ? $2 : 16 * mib))) && [[ ! ${hex:34} =~ $header ]] || return 1
+    ((${#hex} == 2 * ($2 < most ? $2 : most))) && [[ ! ${hex:34} =~ $header ]] || return 1
 
-    (($2 < 61 || 0x${hex:16:8} + 12 > $2)) || [[ $hex =~ 0{128}|0{16}$ ]]
+    if [[ ${hex:32:2} == 02 ]]; then
+
+    ! was_synced "${1%/*}" $((0x${hex:0:16})) || return 1
+
+    (($2 < 61 || $2 > most)) || [[ $(tail -c $(($2 - 21)) "$1" | checksum) != "${hex:34:8}" ]] || return 1
+
+    fi
+
+    (($2 < 61 || 0x0${hex:16:8} + 12 > $2)) || [[ $hex =~ ^0{34}|0{16}$ || $hex =~ $(printf %01024d 0) ]]
 
     }
 
@@ -1137,7 +1233,7 @@ kafka-3:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: ef17e21ba37ad625
+  built-from: 1fe11ba18c81e3c2
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     chmod go= "$data"
@@ -1254,9 +1350,49 @@ kafka-3:
 
     }
 
+    checksum() {
+
+    local table=() bytes byte crc
+
+    for byte in {0..255}; do
+
+    crc=$byte
+
+    for _ in {1..8}; do crc=$((crc >> 1 ^ (crc & 1) * 0x82F63B78)); done
+
+    table[byte]=$crc
+
+    done
+
+    crc=0xFFFFFFFF
+
+    while read -r -a bytes; do
+
+    for byte in "${bytes[@]}"; do crc=$((crc >> 8 ^ table[(crc ^ byte) & 255])); done
+
+    done < <(od -An -v -tu1 -w4096)
+
+    printf %08X $((crc ^ 0xFFFFFFFF))
+
+    }
+
+    was_synced() {
+
+    local topic number offset
+
+    while read -r topic number offset; do
+
+    [[ $topic-$number != "${1##*/}" || ! $offset =~ ^[0-9]+$ ]] || ((offset <= $2 || $2 < 0)) || return 0
+
+    done 2>/dev/null <"$data/recovery-point-offset-checkpoint"
+
+    return 1
+
+    }
+
     is_torn() {
 
-    local LC_ALL=C other hex
+    local LC_ALL=C other hex most=$((16 * mib))
 
     local header=''02.{8}00[0-7].00.{6}(0000|FFFF).{12}(0000|FFFF).{40}00.{6}([^0].|.[^0])''
 
@@ -1266,13 +1402,21 @@ kafka-3:
 
     done
 
-    [[ ! $(tail -c "$2" "$1" | tail -c +$((16 * mib + 1)) | tr -d ''\0'' | head -c 1 | basenc --base16) ]] || return 1
+    [[ ! $(tail -c "$2" "$1" | tail -c +$((most + 1)) | tr -d ''\0'' | head -c 1 | basenc --base16) ]] || return 1
 
-    hex=$(tail -c "$2" "$1" | head -c $((16 * mib)) | basenc --base16 -w 0)
+    hex=$(tail -c "$2" "$1" | head -c $most | basenc --base16 -w 0)
 
-    ((${#hex} == 2 * ($2 < 16 * mib ? $2 : 16 * mib))) && [[ ! ${hex:34} =~ $header ]] || return 1
+    ((${#hex} == 2 * ($2 < most ? $2 : most))) && [[ ! ${hex:34} =~ $header ]] || return 1
 
-    (($2 < 61 || 0x${hex:16:8} + 12 > $2)) || [[ $hex =~ 0{128}|0{16}$ ]]
+    if [[ ${hex:32:2} == 02 ]]; then
+
+    ! was_synced "${1%/*}" $((0x${hex:0:16})) || return 1
+
+    (($2 < 61 || $2 > most)) || [[ $(tail -c $(($2 - 21)) "$1" | checksum) != "${hex:34:8}" ]] || return 1
+
+    fi
+
+    (($2 < 61 || 0x0${hex:16:8} + 12 > $2)) || [[ $hex =~ ^0{34}|0{16}$ || $hex =~ $(printf %01024d 0) ]]
 
     }
 

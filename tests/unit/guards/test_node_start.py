@@ -351,6 +351,7 @@ def test_kafka_may_cut_a_torn_write(node, tail):
         pytest.param(bytes(4096) + LOG[SIZE:], id="a block of zeros"),
         pytest.param(bytes(17 << 20) + LOG[SIZE:], id="many zeros"),
         pytest.param(changed(LOG[:SIZE], 70), id="the whole last batch"),
+        pytest.param(changed(LOG[:SIZE], 10), id="the last batch's length"),
     ],
 )
 def test_kafka_is_stopped_before_it_cuts_behind_damage(node, tail):
@@ -359,6 +360,14 @@ def test_kafka_is_stopped_before_it_cuts_behind_damage(node, tail):
     node.wait_for("waits for 'messaging repair'")
     assert "has cut" not in node.log.read_text()
     assert held(node) == data_folder.HeldSegment(partition="orders-0", base=0, cut_bytes=len(tail))
+
+
+@pytest.mark.parametrize(("synced", "outcome"), [(2, "has cut"), (4, "waits for 'messaging repair'")])
+def test_a_batch_that_was_on_disk_is_no_torn_write(node, synced, outcome):
+    (node.data / "recovery-point-offset-checkpoint").write_text(f"0\n2\nothers 0 9\norders 0 {synced}\n")
+    recover(node, batch(2)[:70])
+
+    node.wait_for(outcome)
 
 
 def test_kafka_may_not_cut_a_torn_write_with_the_segments_behind_it(node):
