@@ -1,5 +1,7 @@
 """Writes messages to a topic, each acknowledged by all in-sync replicas."""
 
+import sys
+import time
 import warnings
 from collections.abc import Iterable
 from functools import partial
@@ -8,6 +10,7 @@ from typing import Any, NamedTuple
 
 from confluent_kafka import KafkaError, KafkaException, Producer
 
+from messaging.admin import formats
 from messaging.admin.cluster import KafkaReader, error_text
 from messaging.admin.lookup import deadline
 from messaging.admin.timed_reads import attempt
@@ -15,6 +18,8 @@ from messaging.avro.scalars import FractionWarning
 from messaging.errors import CommandError, MessagingError
 from messaging.messages.produce import input_lines
 from messaging.messages.produce.records import Outgoing, encoded
+from messaging.streams import age_limit
+from messaging.texts import spellings
 
 SECONDS = 60.0
 """After this time without an acknowledgement, a message counts as not written."""
@@ -75,6 +80,13 @@ class TopicWriter:
             raise CommandError(
                 f"{outgoing.topic} is compacted, so each of its messages needs a key: give it with --key"
             )
+        if 0 < message.get("timestamp", 0) < time.time() * 1000 - self._settings.oldest_ms:
+            limit = spellings.format_amount(self._settings.oldest_ms // 1000, spellings.DURATION_SECONDS)
+            raise CommandError(
+                f"its timestamp {formats.iso(message['timestamp'])} is older than the {limit or '1s'} that "
+                f"{outgoing.topic} takes. Raise the topic's retention, or give the records the present time: "
+                "`jq -c 'del(.timestamp)'`"
+            )
         return message | self._overrides
 
 
@@ -84,6 +96,8 @@ class TopicLimits(NamedTuple):
     largest: int
     """Largest batch in bytes."""
     needs_keys: bool
+    oldest_ms: int
+    """How old a message's timestamp may be."""
 
 
 def settings_of(cluster: KafkaReader, topic: str) -> TopicLimits:
@@ -91,7 +105,9 @@ def settings_of(cluster: KafkaReader, topic: str) -> TopicLimits:
     entries, _ = attempt(lambda: cluster.topic_config(topic, deadline()))
     settings = {entry.name: entry.value or "" for entry in entries or ()}
     needs_keys = "compact" in settings.get("cleanup.policy", "")
-    return TopicLimits(int(settings.get("max.message.bytes", _BATCH)), needs_keys)
+    keeps_times = settings.get("message.timestamp.type") != "LogAppendTime"
+    oldest = int(settings.get(age_limit.SETTING, sys.maxsize)) if keeps_times else sys.maxsize
+    return TopicLimits(int(settings.get("max.message.bytes", _BATCH)), needs_keys, oldest)
 
 
 def send(cluster: KafkaReader, topic: str, messages: Iterable[dict[str, Any]], largest: int = _BATCH) -> int:

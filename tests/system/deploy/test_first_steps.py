@@ -109,5 +109,5 @@ def test_the_preview_says_what_each_smaller_value_deletes(workspace):
     )
     assert "monitoring.retention 2 days -> 1 hour" in preview
     assert "monitoring.disk 2048m -> 1024m" in preview
-    assert "offsets.retention.minutes 10080 -> 60" in preview
+    assert "offsets.retention.minutes 52560000 -> 60" in preview
     assert "monitoring.enabled true -> false" in workspace.pulumi("preview").text

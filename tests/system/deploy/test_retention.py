@@ -120,6 +120,22 @@ class TestCatalogue:
         assert takes(site, "drafts", 6, 8) == [True, False]
         topic(site, "delete", "drafts", "--yes")
 
+    def test_a_copy_names_the_record_that_is_too_old_for_its_topic(self, site):
+        topic(site, "create", "copies")
+        records = site.root / "records.json"
+        records.write_text('{"value": "new"}\n{"value": "old", "timestamp": "2020-01-01T00:00:00Z"}\n')
+        copy = f"messaging topic produce copies --records --file {records}"
+
+        for line in (copy, f"{copy} --dry-run"):
+            refused = site.shell(line, check=False)
+            assert (refused.code, "line 2" in refused.err, "7d" in refused.err) == (1, True, True), (
+                refused.text
+            )
+        topic(site, "config", "copies", "--set", "retention.ms=-1")
+
+        assert "wrote 2" in site.shell(copy).out
+        topic(site, "delete", "copies", "--yes")
+
     def test_without_a_terminal_only_changes_that_delete_nothing_need_no_yes(self, site):
         topic(site, "create", "notes", "-c", "retention.ms=30d", "-c", "retention.bytes=1g")
         before = settings(site, "notes")
