@@ -9,8 +9,11 @@ from contextlib import suppress
 from datetime import datetime
 from typing import Any
 
+from docker import APIClient
+from docker.errors import APIError
+
 from components.dynamic import preflight_probe
-from components.dynamic.provider import notify
+from components.dynamic.provider import notify, warn_once
 from components.plan.host_requirements import HostFacts, Port, ports
 from messaging.engine.docker_engine import (
     DockerEngineError,
@@ -19,6 +22,7 @@ from messaging.engine.docker_engine import (
     has_image,
     pull_if_missing,
 )
+from messaging.engine.node_files import NodeFiles
 from messaging.engine.stack_engine import is_remote
 
 _MIB = 1024 * 1024
@@ -51,6 +55,7 @@ def observe(
             "network": {network["Name"]: network for network in client.networks()},
             "volume": {volume["Name"]: volume for volume in client.volumes()["Volumes"] or ()},
         }
+        _warn_of_held_nodes(client, claim, containers)
         missing = {image for image in {*claim["localImages"], *images} if not has_image(client, image)}
         if is_local and not claim.get("host"):
             probe = ""
@@ -123,6 +128,19 @@ def observe(
         can_probe=can_probe,
         unseen=seen.problem,
     )
+
+
+def _warn_of_held_nodes(client: APIClient, claim: Mapping[str, Any], containers: Mapping[str, Any]) -> None:
+    """A node that waits for a repair has a running container, so an update would not notice it."""
+    for name in claim.get("nodes", ()):
+        if _is_reachable(container := containers.get(name, {})) and "(healthy)" not in container.get(
+            "Status", "(healthy)"
+        ):
+            from messaging.kafka import held_nodes  # few runs need it
+
+            with suppress(DockerEngineError, APIError):  # it has just ended
+                if held_nodes.held_on(NodeFiles(client, name)):
+                    warn_once(held_nodes.waits_for_repair([name], claim["stack"]))
 
 
 def _is_reachable(container: Mapping[str, Any]) -> bool:

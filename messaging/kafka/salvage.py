@@ -57,7 +57,7 @@ class LogMend:
                 yield f"correct the header of the {batch}"
             else:
                 yield f"replace the damaged {batch} with its copy on {patch.source}"
-        yield f"start Kafka on {self.node} again"
+        yield f"restart {self.node}"
 
 
 def offsets_of(gap: Gap) -> str:

@@ -15,10 +15,12 @@ from typing import Any
 from messaging.conventions import naming
 from messaging.conventions.service_table import SERVICES, Stage
 from messaging.engine import data_folders
-from messaging.engine.docker_engine import health
+from messaging.engine.docker_engine import DockerEngineError, health
+from messaging.engine.node_files import NodeFiles
 from messaging.errors import CommandError
 from messaging.kafka import observe
 from messaging.kafka.cluster import View
+from messaging.kafka.held_nodes import held_on, waits_for_repair
 from messaging.kafka.node_findings import MOUNT_ADVICE, not_started
 from messaging.kafka.protocol import Address, NodeError
 from messaging.kafka.roll import MISSING, NodeContainer, NodeFacts
@@ -258,8 +260,21 @@ class StackContainers:
         return {name: status for name in names if (status := self._health(name)) != "healthy"}
 
     def wait_for(self, names: Sequence[str]) -> None:
-        """Waits until containers are healthy."""
-        if late := until(lambda: self.unhealthy(names), seconds=HEALTHY_SECONDS, done=lambda late: not late):
+        """Waits until containers are healthy; raises an error as soon as a node waits for a repair."""
+
+        def refuse_held(*_: object) -> None:
+            states = self.states()
+            nodes = self.unhealthy(node for node in self.kafka_nodes() if states[node] == _RUNNING)
+            with suppress(DockerEngineError):  # it has just ended
+                if held := [node for node in nodes if held_on(NodeFiles(self.engine(node).client, node))]:
+                    raise CommandError(waits_for_repair(held, self.stack))
+
+        if late := until(
+            lambda: self.unhealthy(names),
+            seconds=HEALTHY_SECONDS,
+            done=lambda late: not late,
+            progress=refuse_held,
+        ):
             lines = [f"\n  {name} is {status}: docker logs {name} --tail 50" for name, status in late.items()]
             raise CommandError(f"not healthy after {HEALTHY_SECONDS:.0f} s:{''.join(lines)}")
 

@@ -1,10 +1,11 @@
-"""Mends a segment at which a node's start script has stopped Kafka's recovery.
+"""Mends a segment at which a node's start script has stopped Kafka's recovery, or one of an only replica.
 
 It reads only files: after a crash of all brokers, the partition has no leader until this node is back.
 """
 
 import hashlib
 import logging
+import math
 import mmap
 import os
 import tempfile
@@ -14,12 +15,15 @@ from functools import cache
 
 from messaging.engine.node_files import NodeFiles
 from messaging.errors import CommandError
-from messaging.kafka import data_folder, salvage, segments
+from messaging.kafka import salvage, segments
 from messaging.kafka.data_folder import HELD_FILE, HeldSegment
+from messaging.kafka.held_nodes import held_on
 from messaging.kafka.salvage import Gap, LogMend, Patch
 from messaging.kafka.stored_files import INDEXES, METADATA_FOLDER, TOPIC_ID_FILE
 from messaging.operations.health.stored_data import HELD_RUNBOOK
 from messaging.operations.repair import curing, plan, replica_order
+from messaging.operations.restart import RollingRestart
+from messaging.stack import Stack
 from messaging.stack.containers import HEALTHY_SECONDS, StackContainers, unanswered
 from messaging.texts.text import short_list
 from messaging.waiting import until
@@ -44,17 +48,32 @@ def held(containers: StackContainers) -> dict[str, HeldSegment]:
 
 
 def _held_on(node: str, containers: StackContainers) -> HeldSegment | None:
-    return data_folder.held_segment(replica_order.files_of(containers, node).read(HELD_FILE))
+    return held_on(replica_order.files_of(containers, node))
 
 
 def prepare(names: Sequence[str], containers: StackContainers, *, accept_loss: bool) -> plan.MendLogs:
     """Reads the segments at which these nodes wait; raises an error if a mend would give up messages."""
     mends = [
-        _mend_of(name, segment, containers, accept_loss=accept_loss)
+        # After an error, Kafka has not reached the end of the segment, which may be a torn write.
+        _mend_of(name, segment, math.inf if segment.cut_bytes else 0, containers, accept_loss=accept_loss)
         for name in names
         if (segment := _held_on(name, containers))
     ]
     return plan.MendLogs(names, mends)
+
+
+def prepare_serving(
+    node: str, segment: HeldSegment, committed: int, containers: StackContainers, *, accept_loss: bool
+) -> plan.MendSegment | None:
+    """Reads a segment of a node that serves; raises an error if its mend would give up messages."""
+    mend = _mend_of(node, segment, committed, containers, accept_loss=accept_loss)
+    return plan.MendSegment(mend) if mend.patches else None
+
+
+def mend_in_restart(mend: LogMend, stack: Stack, containers: StackContainers) -> None:
+    """Applies a mend to a node that serves, in a restart by the rules of a rolling one."""
+    files = replica_order.files_of(containers, mend.node)
+    RollingRestart(stack, containers, [mend.node], lambda: _replace_gaps(mend, files)).run()
 
 
 def mend_and_start(step: plan.MendLogs, containers: StackContainers) -> None:
@@ -86,16 +105,23 @@ def _apply(mend: LogMend, containers: StackContainers) -> None:
     if _held_on(mend.node, containers) != mend.segment:
         raise CommandError(f"{mend.node} was started again meanwhile. Run the repair again")
     files.client.stop(mend.node, curing.GRACE_SECONDS)
+    _replace_gaps(mend, files)
+    files.remove(HELD_FILE)
+
+
+def _replace_gaps(mend: LogMend, files: NodeFiles) -> None:
     # From the end, so that the other positions stay right.
     for patch in reversed(mend.patches):
         gap = patch.gap
         files.write(_PATCH_FILE, patch.content)
         place = (str(gap.position), str(len(gap.stored)), hashlib.sha256(gap.stored).hexdigest())
         files.run(_REPLACE, mend.segment.path, *place, "" if patch.source else mend.kept_file(gap))
-    files.remove(HELD_FILE)
 
 
-def _mend_of(node: str, segment: HeldSegment, containers: StackContainers, *, accept_loss: bool) -> LogMend:
+def _mend_of(
+    node: str, segment: HeldSegment, finished: float, containers: StackContainers, *, accept_loss: bool
+) -> LogMend:
+    """From the offset `finished` on, a gap at the segment's end stays: it may be an unfinished write."""
     with ExitStack() as downloads:
         own, *others = (
             _Replica(replica_order.files_of(containers, name), segment.partition, downloads)
@@ -105,8 +131,11 @@ def _mend_of(node: str, segment: HeldSegment, containers: StackContainers, *, ac
         next_base = next((base for base in own.offsets_of("log") if base > segment.base), None)
         gaps = salvage.gaps(own.segment(segment.base), segment.base, next_base)
         patches = [_patch(gap, own, others) for gap in gaps]
-        # After an error, Kafka has not reached the end of the segment, which may be a torn write.
-        patches = [patch for patch in patches if segment.cut_bytes or patch.source or not patch.gap.is_last]
+        patches = [
+            each
+            for each in patches
+            if each.source or not each.gap.is_last or each.gap.offsets.start < finished
+        ]
         # A node reads no metadata that its newest snapshot has.
         needed_from = max(own.offsets_of("checkpoint"), default=0)
     lost = [patch.gap for patch in patches if not patch.source and patch.gap.offsets.stop > needed_from]
@@ -171,6 +200,6 @@ def _refusal(
         if has_others:
             advice = "Without it, its metadata would differ from theirs, so it must be rebuilt"
     return (
-        f"{node} still waits: the batch at offset {offsets} of {partition} is damaged, and {lacks}.{silent} "
-        f"{advice}. See {HELD_RUNBOOK}"
+        f"{partition} on {node} was not mended: its batch at offset {offsets} is damaged, and {lacks}."
+        f"{silent} {advice}. See {HELD_RUNBOOK}"
     )

@@ -94,6 +94,13 @@ class MendLogs(RepairStep):
 
 
 @dataclass(frozen=True)
+class MendSegment(RepairStep):
+    """Mends a segment of a partition's only replica, in a restart of its broker."""
+
+    mend: LogMend
+
+
+@dataclass(frozen=True)
 class RebuildReplica(RepairStep):
     """Replaces a broker's replica of a partition with a copy from the broker `source`."""
 
@@ -362,6 +369,8 @@ def describe(*steps: RepairStep) -> Iterator[str]:  # noqa: C901, PLR0912 - one 
                 yield f"restart {name} without its damaged files: {short_list(paths)}"
             case MendLogs(_, mends):
                 yield from (line for mend in mends for line in mend.changes())
+            case MendSegment(mend):
+                yield from mend.changes()
             case RebuildReplica(partition, name, source):
                 yield f"rebuild the replica of {partition} on {name} from that on {source}"
             case CopyBatches(partition, batches):

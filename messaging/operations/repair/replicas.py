@@ -14,7 +14,7 @@ from messaging.engine.node_files import NodeFiles
 from messaging.errors import CommandError
 from messaging.kafka import cluster, replica_reads, segments, stored_files
 from messaging.kafka.availability import NO_BROKER, Partition
-from messaging.kafka.data_folder import REBUILD_FILE
+from messaging.kafka.data_folder import REBUILD_FILE, HeldSegment
 from messaging.kafka.protocol import Address
 from messaging.kafka.roll import ProgressTimeout, Verdict
 from messaging.operations.health.stored_data import BATCH_RUNBOOK
@@ -53,6 +53,12 @@ def prepare(
     checks = {
         replica: _check(names[replica], partition, offsets, containers) for replica in partition.replicas
     }
+    if len(checks) == 1 and (
+        mends := _in_place(
+            partition, checks[partition.leader], offsets.stop, containers, accept_loss=accept_loss
+        )
+    ):
+        return mends
     if all(checks[replica].damaged for replica in partition.in_sync) and (
         batches := [
             (node, segments.offsets_text([damaged])[0])
@@ -71,6 +77,25 @@ def prepare(
         ),
         *(plan.RebuildReplica(name, names[replica], names[source]) for replica in rebuilt),
     ]
+
+
+def _in_place(
+    partition: Partition,
+    check: ReplicaCheck,
+    committed: int,
+    containers: StackContainers,
+    *,
+    accept_loss: bool,
+) -> list[plan.RepairStep]:
+    """Returns the steps that mend the damaged segments of an only replica."""
+    bases = _bases(replica_order.files_of(containers, check.node), partition)
+    damaged = {max((base for base in bases if base <= at.start), default=bases[0]) for at in check.damaged}
+    wanted = (HeldSegment(partition=partition.name, base=base, cut_bytes=0) for base in sorted(damaged))
+    steps = (
+        held_logs.prepare_serving(check.node, each, committed, containers, accept_loss=accept_loss)
+        for each in wanted
+    )
+    return [step for step in steps if step]
 
 
 def copy_batches(step: plan.CopyBatches, containers: StackContainers) -> None:

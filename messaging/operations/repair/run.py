@@ -153,6 +153,8 @@ def _mend_node(step: plan.RepairStep, stack: Stack, containers: StackContainers)
             damaged_files.mend_and_start(name, containers)
         case plan.MendLogs():
             held_logs.mend_and_start(step, containers)
+        case plan.MendSegment(mend):
+            held_logs.mend_in_restart(mend, stack, containers)
         case plan.RebuildReplica():
             replicas.rebuild(step, containers)
         case plan.CopyBatches():

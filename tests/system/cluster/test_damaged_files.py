@@ -90,6 +90,16 @@ def test_only_replica_with_a_damaged_batch_is_neither_rebuilt_nor_cut_for_a_new_
     assert single.stored("kafka-dev") == before
 
 
+@pytest.mark.parametrize("distance", [6, 16], ids=["base offset", "magic byte"])
+def test_only_replica_gets_a_changed_header_corrected(platform, single, distance):
+    batch = list(files.batches(platform.container("kafka-dev"), single.partition))[MIDDLE]
+    files.change_bit(batch.segment, batch.position + distance)
+
+    single.repair()
+
+    assert single.read() == single.values
+
+
 def crash(platform, change):
     """Kills the only broker, changes its files, and starts it."""
     node = platform.container("kafka-dev")
@@ -104,6 +114,9 @@ def test_only_broker_waits_at_a_damaged_batch_after_a_crash_and_gives_up_only_th
     crash(platform, lambda _: single.damage_batch("kafka-dev"))
 
     finding = wait_for_finding(platform, "held-log", "kafka-dev")
+    assert finding["cure"] in platform.pulumi("preview").text
+    platform.container("kafka-dev").stop()
+    assert finding["cure"] in platform.command("messaging", "start", check=False, timeout=170).err
     refused = cure(platform, finding, check=False)
     assert refused.code == 1
     assert len(single.stored("kafka-dev")) == len(intact)
