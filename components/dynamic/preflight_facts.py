@@ -15,6 +15,7 @@ from docker.errors import APIError
 from components.dynamic import preflight_probe
 from components.dynamic.provider import notify, warn_once
 from components.plan.host_requirements import HostFacts, Port, ports
+from messaging.conventions.naming import BROKER, CONTROLLER, ROLE_LABEL
 from messaging.engine.docker_engine import (
     DockerEngineError,
     address_of,
@@ -132,10 +133,10 @@ def observe(
 
 def _warn_of_held_nodes(client: APIClient, claim: Mapping[str, Any], containers: Mapping[str, Any]) -> None:
     """A node that waits for a repair has a running container, so an update would not notice it."""
-    for name in claim.get("nodes", ()):
-        if _is_reachable(container := containers.get(name, {})) and "(healthy)" not in container.get(
-            "Status", "(healthy)"
-        ):
+    for name in claim["containers"]:
+        container = containers.get(name, {})
+        is_node = (container.get("Labels") or {}).get(ROLE_LABEL) in {BROKER, CONTROLLER}
+        if is_node and _is_reachable(container) and "(healthy)" not in container.get("Status", "(healthy)"):
             from messaging.kafka import held_nodes  # few runs need it
 
             with suppress(DockerEngineError, APIError):  # it has just ended
