@@ -2,6 +2,7 @@
 
 import shutil
 import subprocess
+import sys
 from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
@@ -46,7 +47,8 @@ def install(release: str, folder: Path, today: Workspace) -> Workspace:
     extract(release, folder)
     environment = folder / ".venv"
     # With pip, which Pulumi's language host needs and these locks may lack.
-    subprocess.run([earlier_python(), "-m", "venv", environment], check=True)
+    python = sys.executable if (folder / ".python-version").exists() else earlier_python()
+    subprocess.run([python, "-m", "venv", environment], check=True)
     package.pip(environment, "install", "--no-deps", "--require-hashes", "-r", folder / "requirements.lock")
     harness.make_home(folder)
     shutil.copy(today.root / f"Pulumi.{today.stack}.yaml", folder)

@@ -7,7 +7,7 @@ from collections import Counter
 import pytest
 
 from messaging.conventions import tokens
-from messaging.security.own_users import ANCHOR
+from messaging.security.own_users import ANCHOR, SERVICES
 from tests.support import backends, cluster, harness
 from tests.support.recovery_site import Application, Site, bucket
 from tests.support.releases import COMMITS, assert_restarted_once, install
@@ -23,6 +23,8 @@ KEPT = {
     tokens.CERTIFICATE,
 }
 """The types of resources that hold data, or that applications depend on."""
+RELEASES = {"0.12.0": "0f50dc49"} | COMMITS
+"""The changelog names a version's commit only from the next release on."""
 
 
 def upgrade(workspace):
@@ -36,7 +38,7 @@ def application(site, user, role):
     return Application(site.run("client-config", "--for", "env", "--user", user).out, "steady.py", role, user)
 
 
-@pytest.mark.parametrize("version", ["0.6.1", "0.10.6"])
+@pytest.mark.parametrize("version", ["0.6.1", "0.12.0"])
 def test_an_upgrade_replaces_no_volume_topic_subject_or_credential_and_restarts_brokers_once(
     tmp_path, version
 ):
@@ -44,7 +46,7 @@ def test_an_upgrade_replaces_no_volume_topic_subject_or_credential_and_restarts_
         site = Site(tmp_path, "prod", s3)
         today = site.workspace
         with today:
-            earlier = install(COMMITS[version], tmp_path / "released", today)
+            earlier = install(RELEASES[version], tmp_path / "released", today)
             shutil.copy(today.root / "schemas/streams.yaml", earlier.root / "schemas")
             earlier.up("--skip-preview", timeout=cluster.UP_SECONDS)
             brokers = {name: today.container(name).id for name in cluster.BROKERS}
@@ -60,11 +62,14 @@ def test_an_upgrade_replaces_no_volume_topic_subject_or_credential_and_restarts_
             kept = [step for step in steps if step["type"] in KEPT]
             assert {step["type"] for step in kept} == KEPT
             changed = [step for step in kept if step["op"] not in {"same", "update"}]
+            passwords = [f"{SERVICES}-password"]
+            services = ["prometheus", "alertmanager"]
+            if version == "0.6.1":
+                passwords += [f"{ANCHOR}-password", f"{ANCHOR}-credential"]
+                services.append("kafka-disk-guard")
+            files = [today.name(f"{name}-{kind}") for name in services for kind in ("certificate", "secrets")]
             assert {(step["op"], step["urn"].rpartition("::")[2]) for step in changed} == {
-                ("create", f"{ANCHOR}-password"),
-                ("create", f"{ANCHOR}-credential"),
-                ("create", today.name("kafka-disk-guard-certificate")),
-                ("create", today.name("kafka-disk-guard-secrets")),
+                ("create", name) for name in (*passwords, *files)
             }
             assert {step["op"] for step in steps if step["type"] == tokens.ACL} <= {"same", "create"}
             assert_restarted_once(today, brokers)
