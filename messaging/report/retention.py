@@ -99,7 +99,8 @@ def _confirmed(
     """List the changes. Limits that only the new cleanup policy brings into effect count as changes, too."""
     if _POLICY in names and "delete" not in _policies(old.get(_POLICY, "delete")):
         names = [*dict.fromkeys([*names, *(name for name in _LIMITS if old.get(name) != new.get(name))])]
-    return ", ".join(_change(name, old, new, (spelled or {}).get(name, name)) for name in names)
+    changes = ", ".join(_change(name, old, new, (spelled or {}).get(name, name)) for name in names)
+    return changes.replace(UNKNOWN, "default")  # an override's name is printed in single quotes
 
 
 def _change(name: str, old: Settings, new: Settings, label: str = "") -> str:

@@ -63,7 +63,10 @@ class ClientSurvey:
         groups = answer(self._groups)
         if isinstance(groups, NoAnswer):
             what = "consumer groups, the batches that they read next, restores, ACLs and quotas"
-            gaps.note(what, groups.reason, is_expected=not is_whole)
+            is_explained = answers.is_own and not is_whole  # by a finding, with its advice
+            gaps.note(
+                what, _A_BROKER_IS_SILENT.reason if is_explained else groups.reason, is_expected=not is_whole
+            )
             return members | {"lag": groups}
         # The login to an existing cluster may lack the rights on other people's topics and groups.
         is_limited = not (is_whole and answers.is_own)

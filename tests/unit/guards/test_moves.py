@@ -157,7 +157,7 @@ def test_a_deletion_is_refused_if_the_state_does_not_tell_its_cluster(stack):
 
 def test_a_plain_topic_that_moves_and_changes_needs_an_alias(stack):
     def changed(aliases=None):
-        topic(platform().kafka_provider, "new", aliases, config={"retention.ms": "1"})
+        topic(platform().kafka_provider, "new", aliases, config={"segment.ms": "60000"})
 
     stack.up(lambda: topic(platform().kafka_provider, "old"))
     alias = refusal(stack, changed).partition('aliases=["')[2].partition('"')[0]

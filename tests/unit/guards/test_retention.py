@@ -4,6 +4,7 @@ import re
 from types import SimpleNamespace
 
 import pytest
+import yaml
 
 from components.dynamic import topics
 from components.dynamic.cluster_settings import ClusterSettingsProvider
@@ -187,3 +188,13 @@ def test_a_report_without_a_cluster_names_the_override_that_the_update_may_need(
     review = assemble.compare(Preview(steps=steps), None, "")
 
     assert [TO_A_WEEK in caution.text for caution in review.cautions] == [True] * (not is_confirmed)
+
+
+def test_the_printed_override_of_an_inherited_retention_is_yaml_and_allows_the_change():
+    known = {"name": "orders"}
+    wanted = known | {"config": {"retention.ms": DAY}}
+    with pytest.raises(MessagingError) as refused:
+        shrinking.guard_plain_topic(known, wanted, {}, ())
+    overrides = yaml.safe_load(str(refused.value).partition("allow it: ")[2])["overrides"]
+
+    shrinking.guard_plain_topic(known, wanted, overrides, ())
