@@ -75,7 +75,11 @@ def answers(platform, host=""):
         )
     ]
     assert {name for name, _ in addresses} == {container.name for container in services(platform)}
-    command = ["python3", "-c", _ASK, json.dumps([host, addresses, PATHS])]
+    return ask(platform, addresses, PATHS, host)
+
+
+def ask(platform, addresses, paths, host=""):
+    command = ["python3", "-c", _ASK, json.dumps([host, addresses, paths])]
     printed = harness.run_once(site_images.python_image(), command, network=platform.name("iot-platform-dev"))
     lines = (line.split(" ", 3) for line in printed.splitlines())
     return [(name, int(port), path, status) for name, port, path, status in lines]
@@ -144,15 +148,14 @@ def test_with_users_no_service_answers_a_stranger(platform):
 
 
 def test_with_users_a_broker_asks_for_a_login_to_its_metrics_and_to_jmx(platform):
-    command = ["python3", "-c", _ASK, json.dumps(["", [(platform.name("kafka-dev"), 9404)], ["/metrics"]])]
-    printed = harness.run_once(site_images.python_image(), command, network=platform.name("iot-platform-dev"))
+    ((*_, status),) = ask(platform, [(platform.name("kafka-dev"), 9404)], ["/metrics"])
     url = f"service:jmx:rmi:///jndi/rmi://localhost:{platform.port(9101)}/jmxrmi"
     tool = ["kafka-run-class", "org.apache.kafka.tools.JmxTool", "--jmx-url", url, "--one-time", "true"]
     tool += ["--object-name", "kafka.server:type=app-info"]
     user, password = platform.execute("kafka-dev", "cat", "/dev/shm/jmx.password").split()
     node = platform.container("kafka-dev")
 
-    assert printed.split()[-1] == "401"
+    assert status == "401"
     assert b"Credentials required" in node.exec_run(tool).output
     assert b"app-info:version" in node.exec_run([*tool, "--jmx-auth-prop", f"{user}={password}"]).output
 
