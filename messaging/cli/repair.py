@@ -12,6 +12,7 @@ from messaging.kafka.findings import Finding, Severity
 from messaging.operations.health import reachability
 from messaging.operations.health.diagnosis import diagnose
 from messaging.operations.repair import plan, replicas, run
+from messaging.operations.repair.changes import describe
 from messaging.operations.repair.holds import Holds
 from messaging.stack import Stack
 from messaging.stack.containers import unanswered
@@ -59,7 +60,7 @@ def repair(
         if consent.acts:
             for step in steps:
                 run.apply(step, stack, containers)
-    changes = list(plan.describe(*steps))
+    changes = list(describe(*steps))
     consent.show_result(
         _listed(changes, consent) or f"nothing to repair: no replica of {replica} is damaged",
         steps=changes,
@@ -91,7 +92,7 @@ def _repair_all(stack: Stack, consent: Consent, *, accept_loss: bool, without_sc
                     f"not repaired: missing topics of the stack ({short_list(missing)}). "
                     f"`messaging health --stack {stack.name}` says how to get them back"
                 )
-    changes = list(plan.describe(*steps))
+    changes = list(describe(*steps))
     nothing = f"nothing to repair{' on the hosts that answer' if containers.silent else ''}"
     findings = diagnosis.findings if diagnosis else ()
     unseen = [] if steps else [finding for finding in findings if _hides_faults(finding)]

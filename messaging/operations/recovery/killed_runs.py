@@ -13,7 +13,8 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from messaging.errors import CommandError
-from messaging.operations.repair import killed_run, plan, run
+from messaging.operations.repair import killed_run, run
+from messaging.operations.repair.changes import describe
 from messaging.stack import Stack, pulumi_cli
 from messaging.stack import state as states
 from messaging.stack.containers import StackContainers
@@ -77,7 +78,7 @@ def tidy(stack: Stack, containers: StackContainers) -> None:
     ]:
         containers.start(stopped)
     if left := killed_run.find(stack.name, containers, state, containers.items()):
-        log.info("%s", "\n".join(plan.describe(left)))
+        log.info("%s", "\n".join(describe(left)))
         killed_run.clear(left, containers)
     present = {item.key for item in containers.items()}
     gone = [

@@ -9,9 +9,8 @@ from messaging.kafka.findings import Finding, ManualChange
 from messaging.kafka.salvage import LogMend
 from messaging.operations.health import access, durability, reachability, stored_data
 from messaging.operations.health.diagnosis import Diagnosis
-from messaging.operations.repair.loss import Loss, explain, summary
+from messaging.operations.repair.loss import Loss, explain
 from messaging.stack.state import DockerObject, StackState
-from messaging.texts.text import counted, short_list
 
 RESTARTED = frozenset({"hangs", "cut-off", "fenced", reachability.CANNOT_FOLLOW})
 """The kinds of findings that a restart cures."""
@@ -342,62 +341,3 @@ def _quorum(state: StackState, missing: Sequence[DockerObject]) -> Iterator[Wait
     is_emptied = any(data_volume(voter) in names for voter in voters)
     if is_emptied and state.declared.complete and len(survivors) >= majority:
         yield WaitForQuorum(survivors, majority)
-
-
-def describe(*steps: RepairStep) -> Iterator[str]:  # noqa: C901, PLR0912 - one case for each kind of step
-    """Yields a line for each change that the steps make."""
-    for step in steps:
-        match step:
-            case CleanUp(items, topics):
-                yield from (f"remove the {item.kind} {item.name}, which a killed run left" for item in items)
-                yield from (f"add the topic {name}, which a killed run left, to the state" for name in topics)
-            case RemoveStranded(items):
-                yield from (
-                    f"remove the stopped container {item.name}, whose network is gone" for item in items
-                )
-            case Start(statuses):
-                yield from (f"start {name} ({status})" for name, status in statuses.items())
-            case Reconnect(name, networks):
-                yield f"connect {name} to the network {', '.join(networks)}"
-            case Restart(name, kind):
-                yield f"restart {name} ({kind})"
-            case TakeOut(name, kind):
-                yield f"let other brokers lead in place of {name} ({kind}), and restart it if that is safe"
-            case GiveBack(name):
-                yield f"let {name} lead its partitions again"
-            case MendFiles(name, paths):
-                yield f"restart {name} without its damaged files: {short_list(paths)}"
-            case MendLogs(_, mends):
-                yield from (line for mend in mends for line in mend.changes())
-            case MendSegment(mend):
-                yield from mend.changes()
-            case RebuildReplica(partition, name, source):
-                yield f"rebuild the replica of {partition} on {name} from that on {source}"
-            case CopyBatches(partition, batches):
-                yield from (
-                    f"replace the batch at offset {offsets} of {partition} on {name} with an intact copy"
-                    for name, offsets in batches
-                )
-            case FinishRebuild(name):
-                yield f"finish the rebuild of a replica on {name}"
-            case RestartExporters(names):
-                yield from (f"restart {name}, so that it measures the mounted disk" for name in names)
-            case RevertSetting(subject, change) | RevertLevel(subject, change):
-                values = f"{change.actual or 'not set'} -> {change.declared or 'not set'}"
-                yield f"revert {change.name} of {subject}: {values}"
-            case SetPasswords(users):
-                yield from (f"set the deployed password of {user} again" for user in users)
-            case Recreate(items):
-                yield from (
-                    f"make the {item.kind} {item.name} again{item.host and f' on host {item.host}'}"
-                    for item in items
-                )
-            case ForgetAcls(urns):
-                yield f"create {counted(len(urns), 'ACL')} again, which may be lost"
-            case ElectLeaders(_, during):
-                yield from describe(*during)
-            case RecreateLostData(registries, _, topics, subjects, registers):
-                yield from (f"restart {name}, which answers from memory" for name in registries)
-                yield f"make available again, without the lost data: {summary(topics, subjects)}"
-                if not registers:
-                    yield "register no schema: run `messaging restore`, and then `pulumi up`"

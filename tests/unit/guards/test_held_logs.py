@@ -10,7 +10,8 @@ from messaging.errors import CommandError
 from messaging.kafka import segments
 from messaging.kafka.data_folder import HELD_FILE
 from messaging.kafka.stored_files import METADATA_FOLDER
-from messaging.operations.repair import held_logs, plan, replica_order
+from messaging.operations.repair import held_logs, replica_order
+from messaging.operations.repair.changes import describe
 from tests.unit.kafka.test_data_folder import batch
 from tests.unit.operations.repair.test_batch_copies import LOG, SIZE, Folder, changed
 
@@ -178,7 +179,7 @@ def test_a_recovery_that_keeps_failing_without_damage_ends_the_repair(cluster):
 def test_a_dry_run_names_the_source_of_each_batch(cluster):
     cluster.hold(changed(SIZE + 70), changed(SIZE + 70), LOG)
 
-    first, _ = plan.describe(cluster.prepare())
+    first, _ = describe(cluster.prepare())
 
     assert "2 to 3 of orders-0 on a" in first
     assert first.endswith(" c")

@@ -7,6 +7,7 @@ import pytest
 from messaging.conventions import tokens
 from messaging.errors import CommandError
 from messaging.operations.repair import plan
+from messaging.operations.repair.changes import describe
 from messaging.operations.repair.loss import Loss
 from messaging.stack import declared, state_edits
 from messaging.stack.state import DockerObject, StackState
@@ -44,7 +45,7 @@ def test_a_new_loss_needs_consent_and_an_earlier_one_does_not_block_a_start():
 
 
 def test_plan_is_described_with_one_line_for_each_change():
-    lines = plan.describe(
+    lines = describe(
         plan.CleanUp([UI], ["events"]),
         plan.ElectLeaders(LOSS, during=[plan.Start(STOPPED, wait=False), plan.Recreate([BROKER])]),
         plan.WaitUntilHealthy(["kafka-1"]),
