@@ -1,6 +1,7 @@
 """The decisions of `concurrency`, with a clock of the test's own: what begins when, and what is committed."""
 
 import heapq
+import itertools
 import json
 import random
 from collections import Counter, defaultdict
@@ -67,6 +68,7 @@ class Member:
         self.partition = Partition(inherited)
         self.call = call
         self.running = []
+        self._begun = itertools.count()
         self.finished = []
         """Pairs of a time and a record."""
 
@@ -80,7 +82,7 @@ class Member:
                 job.record.key() != run[-1].record.key() for run in self.running
             )
             seconds, worked = self.call(job.record)
-            heapq.heappush(self.running, (self.now + seconds, id(job), worked, job))
+            heapq.heappush(self.running, (self.now + seconds, next(self._begun), worked, job))
         self.now = min([self.now + TICK, *(run[0] for run in self.running[:1])])
         while self.running and self.running[0][0] <= self.now:
             _, _, worked, job = heapq.heappop(self.running)

@@ -49,7 +49,7 @@ def check_batches(rows, port=1):
     return batches.damaged(rows, gaps), gaps
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def port():
     """That of a broker on which the batch at offset 27 of partition 0 is damaged."""
     import_library()
@@ -58,7 +58,6 @@ def port():
         yield int(log.brokers.rpartition(":")[2])
 
 
-@pytest.mark.hands_over  # the mock broker's own client connects to the shared relay at any time
 @pytest.mark.parametrize(
     "at_the_batch",
     [group("a", 27, state="stable"), group("a", 27), group("a", None, low=27), group("a", 3, low=27)],
