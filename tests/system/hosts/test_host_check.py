@@ -26,6 +26,7 @@ def workspace(hosts, tmp_path_factory):
     for name, machine in hosts.items():
         project.configure(f"hosts.{name}.docker", f"ssh://ops@{machine.address}")
     project.configure("cluster.brokers", "3")
+    project.allow("no login on the network")
     return project
 
 
