@@ -32,5 +32,5 @@ def for_script(script: Path, kafka: KafkaPlatform) -> Image:
     run = f"exec python3 -u /app/{script.name}"
     if kafka.settings.ui_product == "console":
         return Image(kafka.settings.images.ui, files, ["sh", "-c", run])
-    install = "pip install --quiet 'confluent-kafka>=2.16.2,<3' 'requests>=2.32,<3'"
+    install = "pip install --quiet 'confluent-kafka>=2.17.0,<3' 'requests>=2.32,<3'"
     return Image("python:3.15-slim", files, ["sh", "-c", f"{install} && {run}"])
