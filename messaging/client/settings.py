@@ -11,8 +11,8 @@ from urllib.parse import urlsplit
 import confluent_kafka
 
 from messaging.client.errors import SettingsError
-from messaging.conventions import client_addresses
-from messaging.conventions.client_timeouts import FETCH_BYTES, METADATA, REFRESH, TIMEOUTS
+from messaging.conventions import client_addresses, client_settings
+from messaging.conventions.client_timeouts import METADATA, REFRESH, TIMEOUTS
 from messaging.registry.client import RegistryClient, UnreachableError
 from messaging.security import oauth_logins, oauth_settings
 from messaging.security.credentials import Credentials, Files, NoCredentialsError
@@ -45,33 +45,20 @@ _REGISTRY_VARIABLES = {
         for name in (*_TEXTS, *_FILES, *oauth_settings.OF_REGISTRY)
     },
 }
-PRODUCER: dict[str, Any] = {
-    "acks": "all",
-    "enable.idempotence": True,
-    # Java's and Node's partitioner: with another one, a key would go to two partitions.
-    "partitioner": "murmur2_random",
-    # librdkafka's maximum: the topic's limit applies instead.
-    "message.max.bytes": 1_000_000_000,
-    "linger.ms": 5,
-}
+PRODUCER: dict[str, Any] = {**client_settings.PRODUCER}
 DEAD_LETTER_PRODUCER: dict[str, Any] = PRODUCER | {"linger.ms": 0}
 """Overrides the application's settings: a dead letter must be durable before the offset is stored."""
 CONSUMER: dict[str, Any] = {
+    **client_settings.CONSUMER,
     **TIMEOUTS,
-    "check.crcs": True,
-    "auto.offset.reset": "earliest",
-    # What was processed since the last commit is processed again after a crash.
-    "auto.commit.interval.ms": 1000,
     # Enough to stay busy, and not much to fetch again when a partition is paused.
     "queued.min.messages": 10_000,
     # By default, librdkafka stops fetching for a second whenever that queue was full.
     "fetch.queue.backoff.ms": 10,
-    # A single message may be larger than the limit of a fetch.
-    "receive.message.max.bytes": 2_147_483_647,
 }
 FIXED: dict[str, Any] = {
     "enable.auto.commit": True,
-    "enable.auto.offset.store": False,
+    **client_settings.STORE_AFTER_PROCESSING,
     "enable.partition.eof": True,
 }
 """Settings that at-least-once delivery requires."""
@@ -159,8 +146,7 @@ def consumer(kafka: Mapping[str, Any], group: str) -> dict[str, Any]:
     own = {name: value for name, value in kafka.items() if name not in _OF_PRODUCERS}
     cooperative = {"partition.assignment.strategy": "cooperative-sticky"}
     shared = {} if own.get("group.protocol") == "consumer" else cooperative
-    # librdkafka refuses a fetch.max.bytes below message.max.bytes.
-    fetches = {} if "message.max.bytes" in own else {"fetch.max.bytes": FETCH_BYTES}
+    fetches = {} if "message.max.bytes" in own else dict(client_settings.FETCHES)
     metadata = {} if REFRESH in own else dict(METADATA)
     return CONSUMER | fetches | metadata | shared | own | FIXED | {"group.id": group}
 

@@ -1,8 +1,7 @@
 """Settings with which a client gives up a broker that hangs, and turns to the new leader.
 
 The cluster replaces such a broker within seconds, but a client notices that only when its request times out:
-by default after 60 s in librdkafka, and after 30 s in Java. The names are librdkafka's, and
-clients/node/src/settings.ts has the same values.
+by default after 60 s in librdkafka, and after 30 s in Java. The names are librdkafka's.
 """
 
 from collections.abc import Mapping

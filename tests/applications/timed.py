@@ -45,7 +45,7 @@ def plain_clients(given, read):
     printed = runpy.run_path(given.config)
     brokers = {"bootstrap.servers": given.brokers}
     producer = confluent_kafka.Producer(printed["producer"] | brokers)
-    group = {"group.id": given.key, "auto.offset.reset": "earliest"}
+    group = {"group.id": given.key}
     consumer = confluent_kafka.Consumer(printed["consumer"] | brokers | group)
 
     def send(reading):
@@ -59,6 +59,7 @@ def plain_clients(given, read):
             record = consumer.poll(TICK_SECONDS)
             if record is not None and not record.error():
                 read(json.loads(record.value()))
+                consumer.store_offsets(record)
 
     return send, run
 

@@ -2,7 +2,6 @@
 
 import json
 import re
-import shutil
 import subprocess
 import sys
 from contextlib import chdir
@@ -12,6 +11,7 @@ from tempfile import TemporaryDirectory
 from confluent_kafka import Producer
 
 from tests.support import harness
+from tests.support.course import build_node_client
 
 CLIENTS = ("python", "java", "nodejs", "kcat")
 _PYTHON = """
@@ -22,10 +22,9 @@ made.produce("{topic}", b"from python", on_delivery=lambda error, _: print(error
 made.flush(20)
 """
 _NODE = """
-const {{ Kafka }} = require("kafkajs");
-const made = new Kafka({{ ...client, retry: {{ retries: 2 }} }}).producer(producer);
+const made = new KafkaJS.Kafka().producer({{ ...producer, "message.timeout.ms": 8000 }});
 made.connect()
-  .then(() => made.send({{ topic: "{topic}", messages: [{{ value: "from nodejs" }}], ...send }}))
+  .then(() => made.send({{ topic: "{topic}", messages: [{{ value: "from nodejs" }}] }}))
   .then(() => made.disconnect());
 """
 
@@ -95,10 +94,15 @@ def _java(printed, topic, folder, image):
     return [*docker, *tool.split(), *patience.split()], "from java\n"
 
 
+def confluent_for_nodejs():
+    """A line that loads Confluent's library, as the platform's client has installed it."""
+    build_node_client()
+    library = harness.ROOT / "clients/node/librdkafka/node_modules/@confluentinc/kafka-javascript"
+    return f"const {{ KafkaJS }} = require({json.dumps(str(library))});\n"
+
+
 def _nodejs(printed, topic, folder, _image):
-    npm = [shutil.which("npm"), "install", "--no-audit", "--no-fund", "--silent", "kafkajs@2.2.4"]
-    subprocess.run(npm, cwd=folder, check=True, capture_output=True)
-    (folder / "write.js").write_text(printed + _NODE.format(topic=topic))
+    (folder / "write.js").write_text(printed + confluent_for_nodejs() + _NODE.format(topic=topic))
     return ["node", "write.js"], None
 
 

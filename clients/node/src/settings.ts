@@ -50,6 +50,8 @@ const VARIABLES = {
 /** Settings whose variable may name a file instead, with _FILE. */
 const SECRET = /\.(password|secret|token)$/;
 
+// A test keeps these defaults equal to those of the Python client, in messaging/conventions/client_settings.py.
+
 /** Gives up a broker that hangs, and turns to the new leader. A message may meet two of these in a row. */
 const TIMEOUTS = { "socket.timeout.ms": 5000, "socket.connection.setup.timeout.ms": 5000 };
 /** On a slow network, the default of 50 MiB would time out again and again. */
@@ -77,6 +79,7 @@ const PACED_DELIVERY_MS = 10_000;
 const CONSUMER = {
   "check.crcs": true,
   "auto.offset.reset": "earliest",
+  "isolation.level": "read_committed",
   // What was processed since the last commit is processed again after a crash.
   "auto.commit.interval.ms": 1000,
   // Enough to stay busy, and not much to fetch again when a partition is paused.

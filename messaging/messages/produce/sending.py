@@ -15,6 +15,7 @@ from messaging.admin.cluster import KafkaReader, error_text
 from messaging.admin.lookup import deadline
 from messaging.admin.timed_reads import attempt
 from messaging.avro.scalars import FractionWarning
+from messaging.conventions.client_settings import PLAIN_PRODUCER
 from messaging.errors import CommandError, MessagingError
 from messaging.messages.produce import input_lines
 from messaging.messages.produce.records import Outgoing, encoded
@@ -27,8 +28,6 @@ _WAITING = 10_000
 _WAITING_BYTES = 32 * 1024 * 1024
 _BATCH = 1_000_000
 """Kafka's default limit for a batch, in bytes."""
-_LARGEST_MESSAGE = 1_000_000_000
-"""The client's upper limit: each topic rejects what is too large for it."""
 
 
 class TopicWriter:
@@ -153,14 +152,8 @@ def producer_of(cluster: KafkaReader, largest: int, **more: Any) -> Producer:
     Batches have at most `largest` bytes; a larger message is sent alone.
     """
     settings = {
+        **PLAIN_PRODUCER,
         "batch.size": min(largest, _BATCH),
-        "enable.idempotence": True,
-        # With more, a first batch that Kafka has refused is reported as written once the second one is.
-        "max.in.flight.requests.per.connection": 1,
-        "partitioner": "murmur2_random",
-        "compression.type": "snappy",
-        "linger.ms": 5,
-        "message.max.bytes": _LARGEST_MESSAGE,
         "message.timeout.ms": int(SECONDS * 1000),
     }
     return Producer(cluster.client | settings | more)

@@ -8,26 +8,30 @@ from typing import Any
 import yaml
 
 from messaging.conventions import client_addresses
-from messaging.conventions.client_timeouts import FETCH_BYTES, METADATA, REFRESH_MS, REQUEST, TIMEOUTS
+from messaging.conventions.client_settings import (
+    CONSUMER,
+    FETCHES,
+    PLAIN_PRODUCER,
+    STORE_AFTER_PROCESSING,
+    Setting,
+)
+from messaging.conventions.client_timeouts import METADATA, REFRESH, REFRESH_MS, TIMEOUTS
 from messaging.errors import CommandError
 from messaging.security import client_files, oauth_settings
 from messaging.security.client_settings import CONNECTION
 from messaging.security.java_settings import escaped, java_properties
 
-Setting = str | int | bool
-
-_MURMUR = {"partitioner": "murmur2_random"}
-"""The partitioner of Java's clients. librdkafka's default differs."""
-_CHECKSUMS = {"check.crcs": True}
-_JAVA_BATCHES = {"max.in.flight.requests.per.connection": 1, "linger.ms": 5, "batch.size": 131_072}
-"""Java puts all of a broker's partitions into one request. More would only queue, each with its own syncs."""
+_PRODUCER = {**PLAIN_PRODUCER, **TIMEOUTS}
+_CONSUMER = {**CONSUMER, **TIMEOUTS, **FETCHES, **METADATA}
+_NOT_IN_JAVA = ("partitioner", "message.max.bytes", "receive.message.max.bytes", REFRESH)
+"""librdkafka's settings that Java lacks. Its partitioner is the right one already."""
+_JAVA = {"batch.size": 131_072, "metadata.max.age.ms": REFRESH_MS}
 _OWN = (*CONNECTION, "client.id")
 """The settings that the platform's own clients read from the environment."""
 _SECRETS = {"sasl.password", "ssl.key.pem", "sasl.oauthbearer.client.secret"}
 _AUDIENCE = "sasl.oauthbearer.audience"
 _ENDPOINT = "sasl.oauthbearer.token.endpoint.url"
-_KAFKAJS_MARGIN_MS = 1000
-"""Added to the timeout for kafkajs, whose consumers let a broker wait 5 s for new messages."""
+_NODE_LIBRARY = "@confluentinc/kafka-javascript"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -50,7 +54,7 @@ class ClientConfig:
     """The settings with which an application connects."""
 
     settings: Mapping[str, Setting] = field(repr=False)
-    """Producer settings, by librdkafka's names."""
+    """Addresses and login, by librdkafka's names."""
     registry: Registry
     group: str = ""
     """The consumer group that the user's ACLs allow; empty if no ACL names one."""
@@ -74,11 +78,10 @@ class ClientConfig:
         """What librdkafka needs to reach these addresses without a refused connection."""
         return client_addresses.family(str(self.settings["bootstrap.servers"]))
 
-    @property
-    def consumer(self) -> dict[str, Setting]:
-        """What a consumer needs beside the connection settings."""
-        timeouts = {name: self.settings[name] for name in TIMEOUTS if name in self.settings}
-        return _CHECKSUMS | (timeouts | {"fetch.max.bytes": FETCH_BYTES} if timeouts else {})
+    def for_librdkafka(self, role: Mapping[str, Setting]) -> dict[str, Setting]:
+        """What plain librdkafka needs in a producer's or a consumer's role, beside `kafka`."""
+        others = {name: value for name, value in self.settings.items() if name not in _OWN}
+        return {**others, **role, **self.family}
 
 
 def _variables(config: ClientConfig) -> dict[str, str]:
@@ -146,9 +149,8 @@ def _refuse_audience(config: ClientConfig, client: str) -> None:
 def _java(config: ClientConfig) -> str:
     _refuse_audience(config, "Kafka's Java client")
     registry = config.registry
-    lines = java_properties(
-        {**config.settings, **_JAVA_BATCHES, **config.consumer, "metadata.max.age.ms": REFRESH_MS}
-    )
+    both = {name: value for name, value in (_PRODUCER | _CONSUMER).items() if name not in _NOT_IN_JAVA}
+    lines = java_properties({**config.settings, **both, **_JAVA})
     extra = {"schema.registry.url": registry.url} if registry.url else {}
     if registry.is_like_brokers:
         extra |= {
@@ -169,12 +171,13 @@ def _java(config: ClientConfig) -> str:
 
 def _kcat(config: ClientConfig) -> str:
     _refuse_audience(config, "kcat")
-    settings = {**config.settings, **METADATA, **_CHECKSUMS}
+    settings = {**config.settings, **_PRODUCER, **_CONSUMER}
+    del settings["message.max.bytes"]  # one file serves both roles, and a consumer would fetch that much
     # kcat takes no newline in a value, so each certificate is a file of its own.
     texts = {name: str(value).strip() for name, value in settings.items() if name.endswith(".pem")}
     lines = {name: str(value) for name, value in settings.items() if name not in texts}
     lines |= {name: str(value).lower() for name, value in settings.items() if isinstance(value, bool)}
-    lines |= {name.replace(".pem", ".location"): name.removeprefix("ssl.") for name in texts} | _MURMUR
+    lines |= {name.replace(".pem", ".location"): name.removeprefix("ssl.") for name in texts}
     lines |= config.family
     files = [
         f"# The file {name.removeprefix('ssl.')}:\n{text}".replace("\n", "\n# ")
@@ -186,13 +189,14 @@ def _kcat(config: ClientConfig) -> str:
 def _python(config: ClientConfig) -> str:
     settings = config.settings
     registry = config.registry
-    more = {name: value for name, value in {**settings, **_MURMUR}.items() if name not in config.kafka}
+    consumer = config.for_librdkafka({**_CONSUMER, **STORE_AFTER_PROCESSING})
     lines = [
         "# The platform's own clients: Producer(kafka, schema_registry)",
         f"kafka = {{\n{_entries(config.kafka)}}}",
         "# confluent-kafka:",
-        f"producer = {{\n    **kafka,\n{_entries(more | config.family)}}}",
-        f"consumer = {{\n    **kafka,\n{_entries({**config.consumer, **METADATA, **config.family})}}}",
+        f"producer = {{\n    **kafka,\n{_entries(config.for_librdkafka(_PRODUCER))}}}",
+        "# Call store_offsets(message) after processing each message, or the group commits nothing.",
+        f"consumer = {{\n    **kafka,\n{_entries(consumer)}}}",
     ]
     if _AUDIENCE in settings:
         lines[2:] = ["# confluent-kafka alone cannot ask for an audience: it needs an oauth_cb"]
@@ -222,43 +226,31 @@ def _entries(settings: Mapping[str, Setting]) -> str:
 def _nodejs(config: ClientConfig) -> str:
     settings = config.settings
     registry = config.registry
-    client: dict[str, Any] = {
-        "brokers": str(settings["bootstrap.servers"]).split(","),
-        "retry": {"initialRetryTime": 100, "retries": 8},
-    }
-    if "client.id" in settings:
-        client["clientId"] = settings["client.id"]
-    if REQUEST in settings:
-        client["requestTimeout"] = int(settings[REQUEST]) + _KAFKAJS_MARGIN_MS
     names = {"ca": "ssl.ca.pem", "cert": "ssl.certificate.pem", "key": "ssl.key.pem"}
     certificates = {option: settings[setting] for option, setting in names.items() if setting in settings}
-    if str(settings.get("security.protocol", "")).endswith("SSL"):
-        client["ssl"] = certificates or True
-    if "sasl.username" in settings:
-        account = {"username": settings["sasl.username"], "password": settings["sasl.password"]}
-        client["sasl"] = {"mechanism": str(settings["sasl.mechanism"]).lower(), **account}
     access: dict[str, Any] = {"ssl": certificates} if registry.is_like_brokers and certificates else {}
     if registry.trust:
         access["ssl"] = {"ca": registry.trust}
     if registry.user_info:
         user, _, password = registry.user_info.partition(":")
         access["auth"] = {"username": user, "password": password}
-    in_flight = settings.get("max.in.flight.requests.per.connection", 5)
-    parts: dict[str, Any] = {
-        "client": client,
-        "producer": {"idempotent": True, "maxInFlightRequests": in_flight},
-        "consumerOptions": {"metadataMaxAge": REFRESH_MS},
-        "send": {"acks": -1},
-        "schemaRegistry": {"host": registry.url, **registry.bearer} | access,
-        "librdkafka": config.kafka,
-    }
+    lines = [
+        "// The platform's own clients: new Producer(librdkafka, { schemaRegistry })",
+        f"const librdkafka = {json.dumps(config.kafka)};",
+        f"const schemaRegistry = {json.dumps({'host': registry.url, **registry.bearer} | access)};",
+    ]
     if config.group:
-        parts["group"] = config.group
-    lines = [f"const {name} = {json.dumps(part)};" for name, part in parts.items()]
-    own = "// The platform's own clients: new Producer(librdkafka, { schemaRegistry }). Else: kafkajs"
-    if _ENDPOINT in settings:
-        lines.append("// kafkajs fetches no tokens: add sasl with an oauthBearerProvider to its client")
-    return "\n".join([own, *lines])
+        lines.append(f"const group = {json.dumps(config.group)};")
+    if _AUDIENCE in settings:
+        return "\n".join([*lines, f"// {_NODE_LIBRARY} alone cannot ask for an audience"])
+    # That interface stores an offset after its handler has returned, and refuses a setting for it.
+    lines.append(f"// {_NODE_LIBRARY}: new KafkaJS.Kafka().producer(producer), or .consumer(consumer)")
+    for name, role in (("producer", _PRODUCER), ("consumer", _CONSUMER)):
+        entries = (
+            f"  {json.dumps(key)}: {json.dumps(value)}," for key, value in config.for_librdkafka(role).items()
+        )
+        lines += [f"const {name} = {{", "  ...librdkafka,", *entries, "};"]
+    return "\n".join(lines)
 
 
 FORMATS: Mapping[str, Callable[[ClientConfig], str]] = {

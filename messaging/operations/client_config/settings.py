@@ -1,4 +1,4 @@
-"""Works out the addresses, login and producer settings of an application."""
+"""Works out the addresses and the login of an application."""
 
 import fnmatch
 from collections.abc import Iterable, Iterator, Mapping
@@ -6,10 +6,10 @@ from dataclasses import replace
 
 from messaging.config.hosts import is_loopback
 from messaging.conventions import tokens
-from messaging.conventions.client_timeouts import TIMEOUTS
+from messaging.conventions.client_settings import Setting
 from messaging.conventions.naming import BROKER, GIVEN_EXPIRES
 from messaging.errors import CommandError
-from messaging.operations.client_config.formats import ClientConfig, Registry, Setting
+from messaging.operations.client_config.formats import ClientConfig, Registry
 from messaging.security import oauth_settings
 from messaging.security.credentials import Credentials, TokenAccount
 from messaging.security.own_users import OPERATOR
@@ -18,14 +18,6 @@ from messaging.stack.connection import ClusterAccess
 from messaging.stack.existing import registry_trust
 from messaging.stack.project import mapping
 
-_PRODUCER: Mapping[str, Setting] = {
-    "acks": "all",
-    "retries": 2147483647,
-    "enable.idempotence": True,
-    "max.in.flight.requests.per.connection": 5,
-    "compression.type": "snappy",
-    **TIMEOUTS,
-}
 _IN_NETWORK, _IN_NETWORK_SECURE = 9092, 9192
 """Ports at which a broker's container serves applications of the Docker network."""
 
@@ -39,10 +31,9 @@ def for_application(platform: ClusterAccess, stack: Stack | None, user: str) -> 
     if user:
         settings["client.id"] = _service_of(stack, user)
     if stack is None:
-        settings |= {**_PRODUCER, **(login.settings() if login else {})}
+        settings |= login.settings() if login else {}
         return ClientConfig(settings=settings, registry=_named_registry(platform, settings))
     stack.require_file()
-    settings |= _PRODUCER
     if platform.is_existing:
         settings |= _placeholder_login(platform, user)
         has_user = stack.section("schemaRegistry").get("user")

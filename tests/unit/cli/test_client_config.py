@@ -101,14 +101,12 @@ def test_env_sets_the_login_of_each_security_profile(printed, profile):
     assert environment == BROKERS | wanted | {"KAFKA_CLIENT_ID": "billing"}
 
 
-def test_nodejs_output_keeps_its_constants_and_includes_librdkafka_settings(printed):
-    lines = printed("--for", "nodejs", bootstrapServers="a:1,b:2", schemaRegistryUrl="http://r").splitlines()
-    parts = [line.partition(" = ") for line in lines if not line.startswith("//")]
-    shown = {name.split()[1]: json.loads(value.rstrip(";")) for name, _, value in parts}
+def test_nodejs_output_has_the_arguments_of_the_platforms_own_clients(printed):
+    text = printed("--for", "nodejs", bootstrapServers="a:1,b:2", schemaRegistryUrl="http://r")
 
-    assert {"client", "producer", "send", "schemaRegistry"} <= shown.keys()
-    assert shown["client"]["brokers"] == ["a:1", "b:2"]
-    assert shown["librdkafka"] == {"bootstrap.servers": "a:1,b:2"}
+    shown = {name: json.loads(value) for name, value in re.findall(r"(?m)^const (\w+) = (.+);$", text)}
+
+    assert shown == {"librdkafka": {"bootstrap.servers": "a:1,b:2"}, "schemaRegistry": {"host": "http://r"}}
 
 
 def test_python_output_is_accepted_by_the_platforms_own_clients(printed):
@@ -183,7 +181,7 @@ def test_kafkas_tools_run_in_the_brokers_container(printed, pulumi, is_secured):
         ("python", "'socket.timeout.ms': 5000"),
         ("kcat", "socket.timeout.ms=5000"),
         ("java", "request.timeout.ms=5000"),
-        ("nodejs", '"requestTimeout": 6000'),
+        ("nodejs", '"socket.timeout.ms": 5000'),
     ],
 )
 def test_a_short_request_timeout_is_printed(language, setting):
@@ -199,7 +197,7 @@ def test_a_short_request_timeout_is_printed(language, setting):
         ("python", ["'acks': 'all'", "'enable.idempotence': True"]),
         ("kcat", ["acks=all", "enable.idempotence=true"]),
         ("java", ["acks=all", "enable.idempotence=true"]),
-        ("nodejs", ['"acks": -1', '"idempotent": true']),
+        ("nodejs", ['"acks": "all"', '"enable.idempotence": true']),
     ],
 )
 @pytest.mark.parametrize(
@@ -234,7 +232,7 @@ def test_a_file_that_gets_a_password_is_closed_to_other_users(tmp_path, monkeypa
         ("python", [r"refresh.interval.ms': 2000", r"'check.crcs': True", r"'client.id': 'billing'"]),
         ("kcat", [r"refresh.interval.ms=2000", r"check.crcs=true", r"client.id=billing"]),
         ("java", [r"metadata.max.age.ms=2000\n", r"check.crcs=true", r"client.id=billing"]),
-        ("nodejs", [r'"metadataMaxAge": 2000', r'"clientId": "billing"', r'"client.id": "billing"']),
+        ("nodejs", [r'refresh.interval.ms": 2000', r'"check.crcs": true', r'"client.id": "billing"']),
     ],
 )
 def test_other_clients_get_fresh_metadata_checksums_and_the_services_name(printed, language, patterns):
@@ -270,7 +268,7 @@ def test_platforms_producer_defaults_to_a_short_timeout_only_if_idempotent():
     assert "socket.timeout.ms" not in settings.producer({"enable.idempotence": "false"})
 
 
-@pytest.mark.parametrize(("client", "times"), [("python", 2), ("kcat", 1), ("java", 0)])
+@pytest.mark.parametrize(("client", "times"), [("python", 2), ("nodejs", 2), ("kcat", 1), ("java", 0)])
 def test_settings_for_librdkafka_reach_localhost_by_ipv4(printed, client, times):
     outputs = {"bootstrapServers": "localhost:9092", "schemaRegistryUrl": "http://localhost:8081"}
 
