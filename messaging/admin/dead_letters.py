@@ -75,7 +75,7 @@ def summarize(cluster: KafkaReader, deadline: Deadline) -> dict[str, Any]:
 
 def letters(messages: Mapping[str, Any]) -> list[dict[str, Any]]:
     """Return messages of a queue with the values of their headers; the last header of a name counts."""
-    texts = ("error_class", "error_message", "source_topic", "attempt", "group", "service")
+    texts = ("error_class", "error_message", "error_traceback", "source_topic", "attempt", "group", "service")
     numbers = ("source_partition", "source_offset", "source_timestamp")
     letters = []
     for message in messages["messages"]:

@@ -19,8 +19,9 @@ from messaging.errors import CommandError
 from messaging.messages import consume
 from messaging.messages.replay import queues
 from messaging.messages.replay.dead_letter_text import keys_text, text_of
+from messaging.messages.replay.filters import Filter
 from messaging.messages.replay.messages import Fate
-from messaging.messages.replay.replay import Filter, Replay, ReplayOutcome
+from messaging.messages.replay.replay import Replay, ReplayOutcome
 from messaging.texts.text import short_list
 
 app = verbs("dlq", "Dead letters: show, replay, dismiss or delete them.")

@@ -8,7 +8,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, Protocol
 
-from messaging.client import letters, outages
+from messaging.client import letters, outages, tracebacks
 from messaging.client.breaker import Breaker
 from messaging.client.codec import UncompilableError
 from messaging.client.errors import Abandoned, InvalidMessage, SettingsError
@@ -202,7 +202,7 @@ class Steps:
         is_quick = kind == "waiting" or self._rules.retry_delay is None
         tries.worked = self._work.breaker.worked if failure.is_outage and is_quick else None
         tries.failures += 1
-        self._report(kind, records[0], self._reason_to_repeat(failure))
+        self._report(kind, records[0], error, self._reason_to_repeat(failure))
         return delay
 
     def _reason_to_repeat(self, failure: Failure) -> str:
@@ -223,7 +223,8 @@ class Steps:
     def _split(self, records: Records, failure: Failure) -> tuple[Records, ...]:
         if (index := failure.unread) is not None:
             return records[:index], [records[index]], records[index + 1 :]
-        self._report("retry", records[0], f"a batch of {len(records)} is halved: {reason_of(failure.error)}")
+        reason = f"a batch of {len(records)} is halved: {reason_of(failure.error)}"
+        self._report("retry", records[0], failure.error, reason)
         half = len(records) // 2
         return records[:half], records[half:]
 
@@ -234,18 +235,19 @@ class Steps:
         if self._partition.is_revoked:
             raise Abandoned
         if refusal := self._work.write_dead_letter(record, error, tries.attempt):
-            self._report("stuck", record, refusal)
+            self._report("stuck", record, error, refusal)
             tries.failures += 1
             return backoff(tries.failures - 1)
-        self._report("dead letter", record, reason_of(error))
+        self._report("dead letter", record, error, reason_of(error))
         return ()
 
-    def _report(self, kind: str, record: Any, reason: str) -> None:
+    def _report(self, kind: str, record: Any, error: BaseException, reason: str) -> None:
         position = (record.topic(), record.partition(), record.offset())
         level = {"retry": logging.INFO, "stuck": logging.ERROR}.get(kind, logging.WARNING)
-        log.log(level, "%s: %s %d:%d: %s", kind, *position, reason)
+        has_traceback = kind == "dead letter" and tracebacks.is_useful(error)
+        log.log(level, "%s: %s %d:%d: %s", kind, *position, reason, exc_info=error if has_traceback else None)
         try:
-            self._work.watch(Event(kind, *position, reason))
+            self._work.watch(Event(kind, *position, reason, error))
         except Exception:
             log.exception("watch failed on the event %r", kind)
 

@@ -19,6 +19,8 @@ class Queues:
 
     def write(self, record: Any, error: BaseException, attempt: int) -> str:
         """Waits until the dead letter is acknowledged; returns the reason if it is refused."""
+        if letters.is_queue(record.topic()):
+            return ""  # it is a dead letter already, and a copy would come back to the queue's consumers
         dead_letter = letters.dead_letter(record, error, attempt, self.rules.group, self.rules.service)
         queue = letters.queue_of(dead_letter.pop("topic"), self.absent)
         try:

@@ -9,7 +9,7 @@ from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Iter
 from concurrent.futures import CancelledError
 from typing import Any, NoReturn
 
-from messaging.client import outages
+from messaging.client import outages, responses
 from messaging.client.errors import Abandoned, SettingsError
 
 POLL_SECONDS = 0.1
@@ -38,7 +38,7 @@ def check_inject(inject: object) -> None:
 
 def refuse_pending_inject(result: object) -> None:
     """Raises a TypeError if `inject` has returned unfinished work."""
-    if result is not None and (pending := _pending([result], {})):
+    if result is not None and (pending := _pending([result], {}, [])):
         _close(pending)
         raise TypeError(_INJECT)
 
@@ -67,6 +67,7 @@ class Caller:
         """Calls the function, and waits for the work that it returns.
 
         Raises the work's error, an ExceptionGroup for several, or Abandoned if the work cannot be finished.
+        An HTTP response with a failure counts as its error.
         """
         older = sys.exception()
         try:
@@ -96,8 +97,20 @@ class Caller:
         """Waits for all parts even after one has failed, or the next attempt would overlap with them."""
         seen: dict[int, object] = {}
         errors: list[Exception] = []
-        while pending := _pending(results, seen):
+        while True:
+            failed: list[Any] = []
+            pending = _pending(results, seen, failed)
             self._check(pending)
+            for response in failed:
+                if self._loop and responses.needs_loop(response):
+                    pending.append(_raise_in_loop(response))
+                    continue
+                try:
+                    responses.raise_for(response)
+                except Exception as error:  # noqa: BLE001 - raised below
+                    errors.append(error)
+            if not pending:
+                break
             results = []
             for future, loop in [self._start(work) for work in pending]:
                 yield future
@@ -160,8 +173,8 @@ class Caller:
         raise Abandoned from SettingsError(f"{self._name} {problem}")
 
 
-def _pending(results: list[Any], seen: dict[int, object]) -> list[Any]:
-    """Finds futures, awaitables and generators, also inside collections.
+def _pending(results: list[Any], seen: dict[int, object], failed: list[Any]) -> list[Any]:
+    """Finds futures, awaitables and generators, also inside collections. Adds failed responses to `failed`.
 
     Each is listed only once, because some return themselves as their result.
     """
@@ -174,6 +187,8 @@ def _pending(results: list[Any], seen: dict[int, object]) -> list[Any]:
             results.extend([*result, *result.values()] if isinstance(result, dict) else result)
         elif isinstance(result, (Awaitable, *_LAZY)) or _is_blocking_future(result) or _refusal(result):
             pending.append(result)
+        elif responses.is_failure(result):
+            failed.append(result)
     return pending
 
 
@@ -200,6 +215,10 @@ async def _awaited(work: Awaitable[Any]) -> Any:
     except Exception as error:
         outages.detach(error, older)
         raise
+
+
+async def _raise_in_loop(response: object) -> None:
+    responses.raise_for(response)
 
 
 def _close(pending: list[Any]) -> None:

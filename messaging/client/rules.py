@@ -2,7 +2,7 @@
 
 import random
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from messaging.client import results, settings
@@ -27,6 +27,8 @@ class Event:
     offset: int
     """The message's offset; for a batch, the offset of its first message."""
     reason: str
+    error: BaseException | None = field(default=None, compare=False, repr=False)
+    """What the handler or the decoding has raised, with its traceback."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -1,6 +1,6 @@
 """Continues OpenTelemetry's traces from a sender to the handler. Imported only with `tracing=True`."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Future
 from contextlib import contextmanager
 from functools import partial
@@ -20,15 +20,23 @@ except ImportError:
         "tracing=True needs OpenTelemetry's API: run `pip install opentelemetry-api`, or remove the option"
     ) from None
 
-_tracer = trace.get_tracer("messaging.client")
+SCHEMA_URL = "https://opentelemetry.io/schemas/1.44.0"
+"""The version of the semantic conventions that the spans follow. Version 1.45 renames attributes."""
+_tracer = trace.get_tracer("messaging.client", schema_url=SCHEMA_URL)
 
 
 def send(topic: str, headers: Headers, write: Callable[[Headers], Delivery]) -> Delivery:
-    """Writes a message in a span that its headers name, and that ends with Kafka's answer."""
-    span = _tracer.start_span(f"send {topic}", kind=SpanKind.PRODUCER, attributes=_attributes("send", topic))
+    """Writes a message in a span that ends with Kafka's answer.
+
+    The headers name that span, unless the caller's name one already: the span then links to that.
+    """
+    links = _links([headers]) if headers else []
+    kind = SpanKind.CLIENT if links else SpanKind.PRODUCER
+    span = _tracer.start_span(f"send {topic}", None, kind, _attributes("send", topic), links)
     with _inside(span, trace.set_span_in_context(span)):
         carrier: dict[str, str] = {}
-        propagate.inject(carrier)
+        if not links:
+            propagate.inject(carrier)
         kept = [header for header in headers if header[0] not in carrier]
         delivery = write(kept + [(name, text.encode()) for name, text in carrier.items()])
     delivery.add_done_callback(partial(_end_sending, span))
@@ -62,16 +70,15 @@ class TracedHandler:
             **_attributes("process", first.topic),
             "messaging.destination.partition.id": str(first.partition),
             "messaging.consumer.group.name": self._group,
-            "messaging.kafka.offset": first.offset,
         }
         links = []
         if isinstance(given, list):  # a batch has many senders, so it begins a trace, and links to theirs
             parent = context.Context()
-            senders = (trace.get_current_span(_sender(message)).get_span_context() for message in given)
-            links = [Link(sender) for sender in senders if sender.is_valid]
+            links = _links(message.headers for message in given)
             attributes["messaging.batch.message_count"] = len(given)
         else:
-            parent = _sender(given)
+            parent = _sender(given.headers)
+            attributes["messaging.kafka.offset"] = given.offset
         span = _tracer.start_span(f"process {first.topic}", parent, SpanKind.CONSUMER, attributes, links)
         return span, trace.set_span_in_context(span, parent)
 
@@ -85,8 +92,18 @@ def _attributes(operation: str, topic: str) -> dict[str, str | int]:
     }
 
 
-def _sender(message: Message) -> context.Context:
-    texts = {name: value.decode(errors="replace") for name, value in message.headers if value}
+def _links(messages: Iterable[Headers]) -> list[Link]:
+    senders = (trace.get_current_span(_sender(headers)).get_span_context() for headers in messages)
+    return [Link(sender) for sender in senders if sender.is_valid]
+
+
+def _sender(headers: Headers) -> context.Context:
+    # A producer takes text as a header's value, too.
+    texts = {
+        name: value.decode(errors="replace") if isinstance(value, bytes) else str(value)
+        for name, value in headers
+        if value
+    }
     return propagate.extract(texts, context.Context())
 
 

@@ -10,6 +10,7 @@ SUFFIX = ".dlq"
 """The suffix of a stream's dead letter queues."""
 MQTT_TOPIC_HEADER = "dlq.mqtt.topic"
 """Marks a payload that the bridge has rejected, and that never was a message of its stream."""
+TRACEBACK_HEADER = "dlq.error.traceback"
 
 
 class DeadLetterClass(StrEnum):

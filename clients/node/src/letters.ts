@@ -1,19 +1,25 @@
 /** A dead letter as docs/reference/dead-letters.md has it: which queue, and which headers. */
 
 import { InvalidMessage, Unreadable } from "./errors";
+import { tracebackOf } from "./tracebacks";
 import type { Outgoing, Rec } from "./transport";
 
 const SUFFIX = ".dlq";
 /** Characters: a dead letter is larger than its original, and must still fit into its queue. */
 const LONGEST_REASON = 1000;
 const SOURCE = ["dlq.source.topic", "dlq.source.partition", "dlq.source.offset", "dlq.source.timestamp"];
-const OWN = new Set([...SOURCE, "dlq.error.class", "dlq.error.message", "dlq.attempt", "dlq.group", "dlq.service"]);
+const TRACEBACK = "dlq.error.traceback";
+const OWN = new Set([...SOURCE, "dlq.error.class", "dlq.error.message", TRACEBACK, "dlq.attempt", "dlq.group", "dlq.service"]);
 
 export type DeadLetterClass = "validation_error" | "processing_error" | "poison";
 
 /** The stream that a topic belongs to: itself, or the one whose dead letters it holds. */
 export function streamOf(topic: string): string {
-  return /^(.*?)\.dlq(\..*)?$/s.exec(topic)?.[1] ?? topic;
+  return /^(.+)\.dlq(\.(validation_error|processing_error|poison))?$/s.exec(topic)?.[1] ?? topic;
+}
+
+export function isQueue(topic: string): boolean {
+  return streamOf(topic) !== topic;
 }
 
 export function queuesOf(stream: string): string[] {
@@ -43,19 +49,12 @@ export function isForAnother({ topic, headers }: Pick<Rec, "topic" | "headers">,
   const values = new Map(headers);
   const target = String(values.get("dlq.group") ?? "");
   if (!target || target === group || values.has("dlq.error.class")) return false;
-  return streamOf(topic) === topic && String(values.get("dlq.source.topic") ?? topic) === topic;
+  return !isQueue(topic) && String(values.get("dlq.source.topic") ?? topic) === topic;
 }
 
-/** What is to be produced for a record that is given up after so many attempts. */
+/** What is to be produced for a stream's record that is given up after so many attempts. */
 export function letter(record: Rec, error: unknown, attempt: number, group: string, service: string): Outgoing {
-  const stream = streamOf(record.topic);
-  const before = new Map(record.headers);
-  let source = [record.topic, record.partition, record.offset, record.timestamp].map(String);
-  if (stream !== record.topic) {
-    // It was one already: where it came from first is what counts.
-    source = SOURCE.map((name, place) => String(before.get(name) ?? source[place]));
-    attempt += Number(before.get("dlq.attempt")) || 0;
-  }
+  const source = [record.topic, record.partition, record.offset, record.timestamp].map(String);
   const headers = record.headers.filter(([name]) => !OWN.has(name));
   SOURCE.forEach((name, place) => headers.push([name, source[place]!]));
   headers.push(
@@ -65,5 +64,7 @@ export function letter(record: Rec, error: unknown, attempt: number, group: stri
     ["dlq.group", group],
   );
   if (service) headers.push(["dlq.service", service]);
-  return { topic: `${stream}${SUFFIX}.${classOf(error)}`, key: record.key, value: record.value, headers };
+  const traceback = tracebackOf(error);
+  if (traceback) headers.push([TRACEBACK, traceback]);
+  return { topic: `${record.topic}${SUFFIX}.${classOf(error)}`, key: record.key, value: record.value, headers };
 }

@@ -105,7 +105,8 @@ function chain(outermost: unknown): unknown[] {
   return [...errors];
 }
 
-function isVerdict(error: unknown): boolean {
+/** Whether the handler or the decoder has judged the message. */
+export function isVerdict(error: unknown): boolean {
   return error instanceof InvalidMessage || error instanceof Unprocessable || error instanceof Unreadable;
 }
 

@@ -5,12 +5,13 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Breaker } from "./breaker";
 import { Fatal, InvalidMessage, RegistryError, SettingsError } from "./errors";
 import { Uncompilable } from "./language";
-import { isForAnother, letter, queueOf } from "./letters";
+import { isForAnother, isQueue, letter, queueOf } from "./letters";
 import { Message } from "./message";
 import { decisive, isPermanent, isRateLimit, isTimeout, outageIn, outageText } from "./outages";
 import type { Decoder } from "./reading";
 import { finished } from "./results";
 import type { Event, Rules } from "./rules";
+import { tracebackOf } from "./tracebacks";
 import type { Rec, Writer } from "./transport";
 
 /** How often a batch that times out is repeated before it is halved. */
@@ -145,13 +146,13 @@ export class Processor {
     // Successes of others count only between two outages in quick succession.
     tries.worked = failure.isOutage && (isWaiting || !delays.length) ? breaker.worked : undefined;
     const hidden = failure.isOutage && failure.outage !== error ? ` (the outage: ${outageText(failure.outage)})` : "";
-    await this.#report(isWaiting ? "waiting" : "retry", first, String(error) + hidden, gone);
+    await this.#report(isWaiting ? "waiting" : "retry", first, error, String(error) + hidden, gone);
     return { delayMs, isWaiting };
   }
 
   async #split(records: Rec[], { error, unread }: Failure, gone: AbortSignal): Promise<Rec[][]> {
     if (unread !== undefined) return [records.slice(0, unread), [records[unread]!], records.slice(unread + 1)];
-    await this.#report("retry", records[0]!, `a batch of ${records.length} is halved: ${String(error)}`, gone);
+    await this.#report("retry", records[0]!, error, `a batch of ${records.length} is halved: ${String(error)}`, gone);
     const half = Math.floor(records.length / 2);
     return [records.slice(0, half), records.slice(half)];
   }
@@ -212,23 +213,30 @@ export class Processor {
     return failure;
   }
 
-  /** Tries until a queue takes the dead letter, for else the message would be lost. */
+  /** Whether the record is in a dead letter queue; false if its partition goes before. */
   protected async giveUp(record: Rec, gone: AbortSignal, error: unknown, attempt: number): Promise<boolean> {
-    const { letters, absent, group, service } = this.work;
+    const { letters } = this.work;
     if (!letters) throw error;
+    // A record of a queue is a dead letter already, and a copy would come back to the queue's consumers.
+    const isStored = isQueue(record.topic) || (await this.#store(letters, record, gone, error, attempt));
+    if (isStored) await this.#report("dead letter", record, error, String(error), gone);
+    return isStored;
+  }
+
+  /** Tries until a queue takes the dead letter, for else the message would be lost. */
+  async #store(letters: Pick<Writer, "send">, record: Rec, gone: AbortSignal, error: unknown, attempt: number): Promise<boolean> {
+    const { absent, group, service } = this.work;
     const dead = letter(record, error, attempt, group, service);
     dead.topic = queueOf(dead.topic, absent);
     const blocked = this.work.concurrency ? "its key" : "the partition";
     for (let failures = 0; !gone.aborted; failures++) {
       try {
         await letters.send(dead);
+        return true;
       } catch (refusal) {
-        await this.#report("stuck", record, `${dead.topic} refuses the dead letter, which blocks ${blocked}: ${String(refusal)}`, gone);
+        await this.#report("stuck", record, error, `${dead.topic} refuses the dead letter, which blocks ${blocked}: ${String(refusal)}`, gone);
         await this.pause(delay(failures), gone);
-        continue;
       }
-      await this.#report("dead letter", record, error, gone);
-      return true;
     }
     return false;
   }
@@ -238,12 +246,13 @@ export class Processor {
     await sleep(milliseconds, undefined, { signal: gone }).catch(() => undefined);
   }
 
-  async #report(kind: Event["kind"], { topic, partition, offset }: Rec, error: unknown, gone: AbortSignal): Promise<void> {
-    const event = { kind, topic, partition, offset: String(offset), reason: String(error) };
+  async #report(kind: Event["kind"], { topic, partition, offset }: Rec, error: unknown, reason: string, gone: AbortSignal): Promise<void> {
     if (!this.work.watch) {
-      if (kind !== "retry") console.error(`${kind}: ${topic} ${partition}:${offset}: ${event.reason}`);
+      const traceback = kind === "dead letter" ? tracebackOf(error) : "";
+      if (kind !== "retry") console.error(`${kind}: ${topic} ${partition}:${offset}: ${reason}${traceback && `\n${traceback}`}`);
       return;
     }
+    const event = Object.defineProperty({ kind, topic, partition, offset: String(offset), reason, error }, "error", { enumerable: false });
     // `watch` may return the promise of `stop()`, which waits for this partition.
     await new Promise<void>((resolve, reject) => {
       const leave = (): void => resolve();

@@ -27,7 +27,7 @@ export function notInjected(result: unknown): string | undefined {
 
 /**
  * Settles when all work in a result is done; undefined if there is none. It waits for all parts even after one has
- * failed, or the next attempt would overlap with them.
+ * failed, or the next attempt would overlap with them. An HTTP response with a failure counts as an error.
  */
 export function finished(name: string, result: unknown, seen?: Set<unknown>): Promise<void> | undefined {
   if (result === null || (typeof result !== "object" && typeof result !== "function")) return undefined;
@@ -35,9 +35,28 @@ export function finished(name: string, result: unknown, seen?: Set<unknown>): Pr
     return Promise.resolve<unknown>(result).then((value) => finished(name, value, seen));
   }
   if (Array.isArray(result) || types.isSet(result) || types.isMap(result)) return allFinished(name, result as Iterable<unknown>, seen ?? new Set());
+  if (isFailedResponse(result)) return Promise.reject(errorOf(name, result));
   if ("subscribe" in result && "pipe" in result) return Promise.reject(new Fatal(new SettingsError(`the ${name} returned ${NOT_SUBSCRIBED}`)));
   const isLazy = types.isGeneratorObject(result) || (Symbol.toStringTag in result && result[Symbol.toStringTag] === "Iterator Helper");
   return isLazy ? Promise.reject(new Fatal(new SettingsError(`the ${name} returned ${NOT_ITERATED}`))) : undefined;
+}
+
+interface HttpResponse {
+  status: number;
+  body?: unknown;
+}
+
+/** Of `fetch` or axios. A message's value may have a `status`, too. */
+function isFailedResponse(result: object): result is HttpResponse {
+  if (!("status" in result && typeof result.status === "number" && result.status >= 400)) return false;
+  const isOfFetch = Symbol.toStringTag in result && result[Symbol.toStringTag] === "Response";
+  return isOfFetch || ["statusText", "headers", "config", "request"].every((name) => name in result);
+}
+
+function errorOf(name: string, response: HttpResponse): Error {
+  // A body that nobody reads keeps its connection.
+  if (response.body instanceof ReadableStream) response.body.cancel().catch(() => undefined);
+  return new Error(`the ${name} returned a response with the status ${response.status}`, { cause: response });
 }
 
 function allFinished(name: string, results: Iterable<unknown>, seen: Set<unknown>): Promise<void> | undefined {

@@ -16,6 +16,8 @@ export interface Event {
   /** For a batch, that of its first message. */
   offset: string;
   reason: string;
+  /** What the handler or the decoding has thrown. It is not enumerable: a logged event must not show a request's credentials. */
+  readonly error: unknown;
 }
 
 export interface RuleOptions {

@@ -1,20 +1,28 @@
 /** Continues OpenTelemetry's traces from a sender to the handler. Only `tracing.ts` loads it. */
 
-import { type Attributes, context, type Context, propagation, ROOT_CONTEXT, type Span, SpanKind, SpanStatusCode, trace } from "@opentelemetry/api";
+import { type Attributes, context, type Context, type Link, propagation, ROOT_CONTEXT, type Span, SpanKind, SpanStatusCode, trace, type Tracer } from "@opentelemetry/api";
 
 import type { Message } from "./message";
 import { finished } from "./results";
+import type { Headers } from "./transport";
 
 const TRACER = "messaging.client";
+/** The version of the semantic conventions that the spans follow. Version 1.45 renames attributes. */
+const SCHEMA_URL = "https://opentelemetry.io/schemas/1.44.0";
 
 export type Handle = (given: Message | Message[]) => unknown;
 
-/** Writes a message in a span that ends with Kafka's answer. `write` gets the headers that name the span. */
-export function send(topic: string, write: (headers: Record<string, string>) => Promise<string>): Promise<string> {
-  const span = trace.getTracer(TRACER).startSpan(`send ${topic}`, { kind: SpanKind.PRODUCER, attributes: attributesOf("send", topic) });
+/**
+ * Writes a message in a span that ends with Kafka's answer. `write` gets the headers that name the span. It gets none
+ * if the caller's headers name a span already: this one then links to that.
+ */
+export function send(topic: string, write: (headers: Record<string, string>) => Promise<string>, given: Headers = {}): Promise<string> {
+  const links = linksTo([given]);
+  const kind = links.length ? SpanKind.CLIENT : SpanKind.PRODUCER;
+  const span = tracer().startSpan(`send ${topic}`, { kind, attributes: attributesOf("send", topic), links });
   const sending = inside(span, context.active(), () => {
     const headers: Record<string, string> = {};
-    propagation.inject(trace.setSpan(context.active(), span), headers);
+    if (!links.length) propagation.inject(trace.setSpan(context.active(), span), headers);
     return write(headers);
   });
   // The caller gets a promise that rejects, too: a refusal that nobody awaits stays an unhandled rejection.
@@ -31,7 +39,7 @@ export function send(topic: string, write: (headers: Record<string, string>) => 
 export function traced(handle: Handle, group: string): Handle {
   return (given) => {
     // A batch has many senders, so it begins a trace, and links to theirs.
-    const parent = Array.isArray(given) ? ROOT_CONTEXT : senderOf(given);
+    const parent = Array.isArray(given) ? ROOT_CONTEXT : senderOf(given.headers);
     const span = startProcessing(given, group, parent);
     const work = inside(span, parent, () => finished("handler", handle(given)));
     if (!work) return span.end();
@@ -49,12 +57,19 @@ function startProcessing(given: Message | Message[], group: string, parent: Cont
     ...attributesOf("process", topic),
     "messaging.destination.partition.id": String(partition),
     "messaging.consumer.group.name": group,
-    "messaging.kafka.offset": Number(offset),
-    ...(batch && { "messaging.batch.message_count": batch.length }),
+    ...(batch ? { "messaging.batch.message_count": batch.length } : { "messaging.kafka.offset": Number(offset) }),
   };
-  const senders = batch?.flatMap((message) => trace.getSpanContext(senderOf(message)) ?? []) ?? [];
-  const links = senders.filter((sender) => trace.isSpanContextValid(sender)).map((sender) => ({ context: sender }));
-  return trace.getTracer(TRACER).startSpan(`process ${topic}`, { kind: SpanKind.CONSUMER, attributes, links }, parent);
+  const links = linksTo(batch?.map(({ headers }) => headers) ?? []);
+  return tracer().startSpan(`process ${topic}`, { kind: SpanKind.CONSUMER, attributes, links }, parent);
+}
+
+function tracer(): Tracer {
+  return trace.getTracerProvider().getTracer(TRACER, undefined, { schemaUrl: SCHEMA_URL });
+}
+
+function linksTo(messages: Headers[]): Link[] {
+  const senders = messages.flatMap((headers) => trace.getSpanContext(senderOf(headers)) ?? []);
+  return senders.filter((sender) => trace.isSpanContextValid(sender)).map((sender) => ({ context: sender }));
 }
 
 function attributesOf(operation: string, topic: string): Attributes {
@@ -67,7 +82,7 @@ function attributesOf(operation: string, topic: string): Attributes {
 }
 
 /** Of a header that repeats, the last one counts. */
-function senderOf({ headers }: Message): Context {
+function senderOf(headers: Headers): Context {
   const texts = Object.entries(headers).map(([name, content]) => [name, String([content].flat().at(-1) ?? "")]);
   return propagation.extract(ROOT_CONTEXT, Object.fromEntries(texts));
 }

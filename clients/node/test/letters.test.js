@@ -33,17 +33,52 @@ test("it has every header of the contract, and the original's", () => {
   assert.equal(added.get("dlq.attempt"), "5");
 });
 
-test("one that fails again keeps where it came from, and counts on", () => {
-  const first = letter(original, new Error("x"), 5, "billing", "");
+const tracebackOf = (error) => new Map(letter(original, error, 1, "billing", "").headers).get("dlq.error.traceback");
 
-  const again = letter({ ...original, ...first, offset: "7" }, new InvalidMessage("y"), 2, "mending", "");
+test("its traceback has the stacks of the error and its causes, and no other property", () => {
+  const latitudeOf = () => Object.assign(new TypeError("inner"), { config: { password: "hidden" } });
 
-  assert.equal(again.topic, "readings.dlq.validation_error");
-  const headers = new Map(again.headers);
-  assert.equal(headers.get("dlq.source.offset"), "41");
-  assert.equal(headers.get("dlq.attempt"), "7");
-  assert.equal(again.headers.filter(([name]) => name === "dlq.attempt").length, 1);
+  const text = tracebackOf(new Error("outer", { cause: latitudeOf() }));
+
+  assert.match(text, /^Error: outer\n.*TypeError: inner\n +at latitudeOf/s);
+  assert.doesNotMatch(text, /hidden/);
+  assert.deepEqual([new InvalidMessage("no"), "text", null].map(tracebackOf), [undefined, undefined, undefined]);
 });
+
+test("its headers fit into the queue, and keep the first frame", () => {
+  const error = new Error("€".repeat(100_000));
+  error.cause = new Error("ö€".repeat(100_000), { cause: new Error("€ö".repeat(100_000), { cause: error }) });
+
+  const { headers } = letter(original, error, 1, "g".repeat(255), "s".repeat(255));
+
+  assert.ok(Buffer.byteLength(headers.flat().join("0123456789")) < 16 * 1024);
+  assert.match(tracebackOf(error), /letters\.test\.js/);
+});
+
+for (const [topic, queues] of [
+  ["readings.dlq", []],
+  ["readings.dlq.poison", []],
+  ["readings.dlq.old", ["readings.dlq.old.dlq.processing_error"]],
+]) {
+  test(`a failure in ${topic} writes ${queues.length} dead letters, and logs its stack once`, async (t) => {
+    const log = t.mock.method(console, "error", () => undefined);
+    const written = [];
+    const processor = new Processor({
+      ...{ group: "archive", attempts: 2, delays: [0], absent: new Set() },
+      breaker: { enter: () => 1, leave: () => undefined },
+      codec: { fetch: () => undefined, value: (_, value) => value },
+      letters: { send: async (dead) => void written.push(dead.topic) },
+      handle: function latitudeOf(message) {
+        return message.position.lat;
+      },
+    });
+
+    assert.equal(await processor.take({ ...original, topic }, new AbortController().signal), true);
+
+    assert.deepEqual(written, queues);
+    assert.deepEqual(log.mock.calls.map((call) => /latitudeOf/.test(call.arguments[0])), [true]);
+  });
+}
 
 test("what came back for another group is passed over", () => {
   const handled = [];

@@ -137,3 +137,11 @@ test("only the option needs OpenTelemetry, and its error says what to install", 
 
   assert.equal(stdout.match(/^SettingsError: .*npm install @opentelemetry\/api/gm)?.length, 2);
 });
+
+test("spans name the version of their conventions, and only a single message's has an offset", async () => {
+  await deliver(() => undefined, [message(1, { topic: "t" })], { tracing: true });
+  await deliverBatches(() => undefined, [message(1, { topic: "t" })], { tracing: true });
+
+  assert.deepEqual(spans("process t").map((span) => "messaging.kafka.offset" in span.attributes), [true, false]);
+  assert.match(spans("process t")[0].instrumentationScope.schemaUrl, /^https:\/\/opentelemetry.io\/schemas\//);
+});

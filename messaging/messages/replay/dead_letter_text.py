@@ -6,6 +6,8 @@ from typing import Any
 
 from messaging.admin import dead_letters, formats, matching
 from messaging.admin.record import name_of
+from messaging.streams.dead_letters import TRACEBACK_HEADER
+from messaging.streams.model import HEADERS_BYTES
 
 MOST_CHARACTERS = 2_000
 """The limit for each key, value and header; `-o json` has none."""
@@ -19,6 +21,7 @@ def text_of(dead_letter: Mapping[str, Any]) -> str:
     headers = {header["name"]: matching.text_of(header, "value") for header in dead_letter.get("headers", ())}
     ours = {name: headers.pop(name) for name in list(headers) if name.startswith("dlq.")}
     reasons = (ours.pop("dlq.error.class", ""), ours.pop("dlq.error.message", ""))
+    traceback = ours.pop(TRACEBACK_HEADER, "")
     key = {**dead_letter, "key": name_of(dead_letter["key"])} if "key" in dead_letter else dead_letter
     rows = [
         ("error", ": ".join(filter(None, reasons))),
@@ -32,7 +35,9 @@ def text_of(dead_letter: Mapping[str, Any]) -> str:
     position = f"{dead_letter['partition']}:{dead_letter['offset']}  {dead_letter['timestamp'] or '-'}"
     if dead_letter.get("done"):
         position += "  done: replayed or dismissed"
-    return "\n".join([position, *(f"  {name:{_WIDTH}} {_shown(text)}" for name, text in rows if text)])
+    shown = [(name, _shown(text)) for name, text in rows]
+    shown.append(("traceback", _shown(traceback, HEADERS_BYTES)))
+    return "\n".join([position, *(f"  {name:{_WIDTH}} {text}" for name, text in shown if text)])
 
 
 class OffsetRanges:
@@ -74,9 +79,9 @@ def _source(headers: dict[str, str]) -> str:
     return "  ".join(filter(None, (topic, position, when)))
 
 
-def _shown(text: str) -> str:
+def _shown(text: str, most: int = MOST_CHARACTERS) -> str:
     """Shorten a text, escape its control characters, and indent its lines."""
-    cut = text[:MOST_CHARACTERS]
+    cut = text[:most]
     safe = "".join(
         char if char.isprintable() or char == "\n" else char.encode("unicode_escape").decode() for char in cut
     )

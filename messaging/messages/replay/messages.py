@@ -27,6 +27,8 @@ class Fate(Enum):
 
     REPLAYED = "goes"
     REPLAYED_WITH_OTHER = "done: replayed for all groups with another letter"
+    COPY = "done: a copy of another dead letter"
+    COPY_OF_UNCHOSEN = "stays: a copy of a dead letter that is not chosen"
     DISMISSED = "is dismissed"
     NOT_CHOSEN = "stays: not chosen"
     TOO_OFTEN = "skipped: replayed {replays} times already"
@@ -41,7 +43,7 @@ class Fate(Enum):
     @property
     def is_done(self) -> bool:
         """Whether the ledger records the dead letter as done, so that no replay sends it."""
-        return self in (Fate.REPLAYED, Fate.REPLAYED_WITH_OTHER, Fate.DISMISSED)
+        return self in (Fate.REPLAYED, Fate.REPLAYED_WITH_OTHER, Fate.COPY, Fate.DISMISSED)
 
 
 class Decision(NamedTuple):

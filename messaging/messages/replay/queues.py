@@ -10,10 +10,12 @@ from confluent_kafka import KafkaException
 from messaging.admin import dead_letters, formats, lookup
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline
-from messaging.admin.model import Offsets, PartitionId, TopicMetadata, Watermarks
+from messaging.admin.model import Offsets, PartitionId, Record, TopicMetadata, Watermarks
 from messaging.admin.positions import parse_range
+from messaging.admin.scan import scan
 from messaging.errors import CommandError, MessagingError
 from messaging.messages.replay import ledger
+from messaging.messages.replay.copies import Readers
 
 log = logging.getLogger(__name__)
 
@@ -66,6 +68,16 @@ def read_ledger(
     bounds = lookup.watermarks(cluster, queue.partition_ids)
     starts = {partition: partition_bounds.low for partition, partition_bounds in bounds.items()}
     return bounds, ledger.read(cluster, queue.name, starts)
+
+
+def everything(cluster: KafkaReader, stream: str) -> Iterator[tuple[Record, bool]]:
+    """Yield the dead letters of all queues of a stream, each with whether it was replayed or dismissed."""
+    for queue in find(cluster, stream):
+        bounds, replays = read_ledger(cluster, queue)
+        starts = {partition: partition_bounds.low for partition, partition_bounds in bounds.items()}
+        ends = {partition: partition_bounds.high for partition, partition_bounds in bounds.items()}
+        for record in scan(cluster.client, starts, ends):
+            yield record, replays.partitions[record.topic, record.partition].was_replayed(record.offset)
 
 
 def with_done(
@@ -126,3 +138,28 @@ def plan_purge(cluster: KafkaReader, name: str, classes: Sequence[str], *, repla
             if ends[partition] < partition_bounds.high:
                 stops[partition] = ends[partition]
     return Purge(ends, count, stops)
+
+
+def readers(cluster: KafkaReader, stream: str, *, is_needed: bool) -> Readers:
+    """Return the groups that read a stream or its queues. Unless `is_needed`, some may be missing."""
+    try:
+        listed, problems = lookup.listed_groups(cluster)
+        names = [group.id for group in listed]
+        committed = cluster.committed(names, deadline())
+    except MessagingError:
+        if is_needed:
+            raise
+        return Readers()
+    if is_needed:
+        lookup.require_all_groups(problems)
+    if is_needed and (silent := sorted(set(names) - committed.keys())):
+        raise CommandError(
+            f"cannot read whether {', '.join(silent)} read {stream}, so messages might go to the "
+            "wrong consumer groups. Try again, or replay them for all groups with --all-groups"
+        )
+    topics = {name: {topic for topic, _ in offsets} for name, offsets in committed.items()}
+    queues = dead_letters.queue_names(stream).values()
+    return Readers(
+        of_stream={name for name, read in topics.items() if stream in read},
+        of_queues={name for name, read in topics.items() if not read.isdisjoint(queues)},
+    )

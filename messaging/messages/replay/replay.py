@@ -6,9 +6,8 @@ The messages and the ledger are written in one transaction.
 import logging
 import time
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import ExitStack, suppress
-from dataclasses import dataclass
 from itertools import chain, islice
 from typing import Any, NamedTuple
 
@@ -18,8 +17,7 @@ from messaging.admin import dead_letters, lookup
 from messaging.admin.alter import groups, topic_setting
 from messaging.admin.cluster import KafkaReader, error_text
 from messaging.admin.codec import TopicCodec
-from messaging.admin.lookup import deadline, listed_groups, require_all_groups
-from messaging.admin.matching import Field, Match, has_any, text_of
+from messaging.admin.lookup import deadline
 from messaging.admin.model import PartitionId, Record, TopicMetadata
 from messaging.admin.record import document, json_line, name_of
 from messaging.admin.scan import scan
@@ -30,7 +28,9 @@ from messaging.messages import legacy
 from messaging.messages.produce.sending import producer_of, settings_of
 from messaging.messages.replay import ledger, messages, queues
 from messaging.messages.replay.compacted import CompactedStream
+from messaging.messages.replay.copies import Copies, Readers
 from messaging.messages.replay.dead_letter_text import OffsetRanges
+from messaging.messages.replay.filters import Filter
 from messaging.messages.replay.ledger import QueueLedger, ReplayError
 from messaging.messages.replay.messages import Decision, Fate
 from messaging.messages.replay.payloads import Payloads, deployed_route
@@ -43,39 +43,6 @@ BATCH = 500
 BATCH_BYTES = 32 * 1024 * 1024
 TRANSACTION_SECONDS = 60.0
 _LIMIT = "max.message.bytes"
-
-
-@dataclass(frozen=True, kw_only=True)
-class Filter:
-    """Selects dead letters by their class, position, error message, key, fields and earlier replays."""
-
-    classes: Sequence[str] = ()
-    errors: Sequence[str] = ()
-    keys: Sequence[str] = ()
-    exact_keys: Sequence[str] = ()
-    """Whole keys, as `topic consume --key` takes them."""
-    fields: Sequence[Field] = ()
-    max_replays: int = 3
-    offset: str = ""
-    """A range in each partition of the queues, as `topic consume --offset` takes it."""
-    partitions: str = ""
-    """Numbers, separated by commas."""
-
-    def __post_init__(self) -> None:
-        if "" in self.exact_keys:
-            raise CommandError("--exact-key is empty: give a key, or leave the option out to select all keys")
-        queues.refuse_backward(self.offset)
-
-    def match(self, dead_letter: Mapping[str, Any]) -> bool:
-        """Checks a decoded dead letter. It must contain one of the `errors`, and one of the `keys`."""
-        errors = (
-            header for header in dead_letter.get("headers", ()) if header["name"] == "dlq.error.message"
-        )
-        return (
-            (not any(self.errors) or any(has_any(text_of(error, "value"), self.errors) for error in errors))
-            and (not any(self.keys) or has_any(text_of(dead_letter, "key"), self.keys))
-            and Match(keys=self.exact_keys, fields=self.fields)(dead_letter)
-        )
 
 
 class ReplayOutcome(NamedTuple):
@@ -120,7 +87,9 @@ class Replay:
         for queue in self._queues:
             self._ranges |= queues.ranges(cluster, queue, filter_.offset, filter_.partitions)
         self._is_compacted = not dismisses and _is_compacted(cluster, name)
-        self._readers = [] if all_groups or dismisses or self._is_compacted else _readers(cluster, name)
+        is_for_all = all_groups or self._is_compacted
+        self._readers = Readers() if dismisses else queues.readers(cluster, name, is_needed=not is_for_all)
+        self._targets = () if is_for_all else self._readers.of_stream
         connection.admin_client()  # refuses a cluster that is not the stack's
         self._stack = stack
         self._limit = 0
@@ -140,8 +109,11 @@ class Replay:
     def plan(self) -> Counter[ReplayOutcome]:
         """Count what `run` would do, and change nothing."""
         payloads = self._payloads()
+        copies = Copies(self._readers, self._all_dead_letters)
         return Counter(
-            self._count(decision) for queue in self._queues for decision in self._read(queue, payloads)[2]
+            self._count(decision)
+            for queue in self._queues
+            for decision in self._read(queue, payloads, copies)[2]
         )
 
     def run(self, rate: float = 0) -> Counter[ReplayOutcome]:
@@ -149,11 +121,12 @@ class Replay:
         topic_setting.put_back(self._cluster, self._stream.name, _LIMIT)  # a killed replay leaves it raised
         self._limit = settings_of(self._cluster, self._stream.name).largest
         payloads = self._payloads()
+        copies = Copies(self._readers, self._all_dead_letters)
         with self._afterwards:
             return Counter(
                 self._count(decision)
                 for queue in self._queues
-                for decision in self._replay(queue, payloads, rate)
+                for decision in self._replay(queue, payloads, copies, rate)
             )
 
     def _payloads(self) -> Payloads:
@@ -171,13 +144,13 @@ class Replay:
         if (any(self._filter.keys) or "*" in "".join(self._filter.exact_keys)) and is_chosen:
             decoded = self._decode(record)
             self.keys[json_line(name_of(decoded.get("key", decoded.get("keyBase64"))))] += 1
-        group = (messages.group_of(record, self._readers) or "all") if fate is Fate.REPLAYED else ""
+        group = (messages.group_of(record, self._targets) or "all") if fate is Fate.REPLAYED else ""
         return ReplayOutcome(
             record.topic, fate, group, messages.replays(record) if fate is Fate.TOO_OFTEN else 0
         )
 
     def _read(
-        self, queue: TopicMetadata, payloads: Payloads
+        self, queue: TopicMetadata, payloads: Payloads, copies: Copies
     ) -> tuple[QueueLedger, CompactedStream | None, Iterator[Decision]]:
         """Read a queue's ledger, and decide on each dead letter that was not replayed yet."""
         client = self._cluster.client
@@ -199,24 +172,47 @@ class Replay:
 
         def keys() -> Iterator[bytes | None]:
             for record in waiting():
-                if messages.is_payload(record):
-                    yield from (message["key"] for message in self._decide(record, payloads, None).messages)
-                else:
+                if not messages.is_payload(record):
                     yield record.key
+                elif self._is_chosen(record):
+                    yield from (message["key"] for message in payloads.decide(record).messages)
 
         compacted = CompactedStream(client, self._stream, set(keys())) if self._is_compacted else None
-        return replays, compacted, (self._decide(record, payloads, compacted) for record in waiting())
+        if not self._dismisses:
+            copies.prepare(waiting())
+        return replays, compacted, (self._decide(record, payloads, compacted, copies) for record in waiting())
+
+    def _all_dead_letters(self) -> Iterator[tuple[Record, bool]]:
+        """Yield the dead letters of all the stream's queues, each with whether it is done or chosen."""
+        chosen_queues = {queue.name for queue in self._queues}
+        for record, is_done in queues.everything(self._cluster, self._stream.name):
+            yield record, is_done or (record.topic in chosen_queues and self._is_chosen(record))
 
     def _decode(self, record: Record) -> Mapping[str, Any]:
         return document(record, None if messages.is_payload(record) else self._codec)
 
-    def _decide(self, record: Record, payloads: Payloads, compacted: CompactedStream | None) -> Decision:
+    def _is_chosen(self, record: Record) -> bool:
         has_range = self._dismisses or self._filter.offset or self._filter.partitions
         is_outside = has_range and record.offset not in self._ranges.get((record.topic, record.partition), ())
-        if is_outside or not self._filter.match(self._decode(record)):
+        return not is_outside and self._filter.match(self._decode(record))
+
+    def _decide(
+        self, record: Record, payloads: Payloads, compacted: CompactedStream | None, copies: Copies
+    ) -> Decision:
+        if not self._is_chosen(record):
             return Decision(record, Fate.NOT_CHOSEN)
         if self._dismisses:
             return Decision(record, Fate.DISMISSED)
+        if fate := copies.fate(record):
+            return Decision(record, fate)
+        decision = self._decide_on_content(record, payloads, compacted)
+        if decision.fate is Fate.REPLAYED:
+            copies.note_replayed(record)
+        return decision
+
+    def _decide_on_content(
+        self, record: Record, payloads: Payloads, compacted: CompactedStream | None
+    ) -> Decision:
         if messages.is_payload(record):
             decision = payloads.decide(record)
             return compacted.without_outdated(decision) if compacted else decision
@@ -225,13 +221,15 @@ class Replay:
         if compacted:
             fate = compacted.fate(record)
             return Decision(record, fate, [compacted.message(record)] if fate is Fate.REPLAYED else ())
-        message = messages.message(record, len(self._stream.partitions), self._readers)
+        message = messages.message(record, len(self._stream.partitions), self._targets)
         return Decision(record, Fate.REPLAYED, [message])
 
-    def _replay(self, queue: TopicMetadata, payloads: Payloads, rate: float) -> Iterator[Decision]:
+    def _replay(
+        self, queue: TopicMetadata, payloads: Payloads, copies: Copies, rate: float
+    ) -> Iterator[Decision]:
         """Replay one queue in transactions, and yield each dead letter once its fate is committed."""
         producer = self._producer(queue)
-        replays, compacted, waiting = self._read(queue, payloads)
+        replays, compacted, waiting = self._read(queue, payloads, copies)
         sent = 0
         committed = 0
         began = time.monotonic()
@@ -344,17 +342,3 @@ def _is_compacted(cluster: KafkaReader, stream: str) -> bool:
             "Try again, as a user who may describe the topic's configuration"
         ) from None
     return any(entry.name == "cleanup.policy" and "compact" in (entry.value or "") for entry in settings)
-
-
-def _readers(cluster: KafkaReader, stream: str) -> list[str]:
-    """Return the consumer groups that read a stream."""
-    listed, problems = listed_groups(cluster)
-    require_all_groups(problems)
-    names = [group.id for group in listed]
-    committed = cluster.committed(names, deadline())
-    if silent := sorted(set(names) - committed.keys()):
-        raise CommandError(
-            f"cannot read whether {', '.join(silent)} read {stream}, so messages might go to the "
-            "wrong consumer groups. Try again, or replay them for all groups with --all-groups"
-        )
-    return [name for name, offsets in committed.items() if any(topic == stream for topic, _ in offsets)]

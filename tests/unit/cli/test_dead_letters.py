@@ -43,7 +43,7 @@ def dlq(monkeypatch):
     monkeypatch.setattr(ledger, "read", lambda *_, **__: ledger.QueueLedger("id", {PARTITION: done}))
     monkeypatch.setattr(consume, "scan", scan)
     monkeypatch.setattr(replay, "scan", scan)
-    monkeypatch.setattr(replay, "_readers", lambda *_: [])
+    monkeypatch.setattr(queues, "readers", lambda *_, **__: queues.Readers())
     monkeypatch.setattr(replay, "settings_of", MagicMock())
 
     def run(verb, offset, form=output.Form.TABLE):

@@ -6,6 +6,7 @@ import pytest
 
 from messaging.client import InvalidMessage, Unprocessable, letters
 from messaging.client.errors import Unreadable
+from messaging.streams.model import HEADERS_BYTES
 from tests.unit.client.conftest import ROOT
 
 
@@ -38,13 +39,20 @@ class Record:
         return self._headers
 
 
+def raised(error):
+    try:
+        raise error  # noqa: TRY301
+    except Exception:  # noqa: BLE001 - only for its traceback
+        return error
+
+
 def test_a_dead_letter_has_the_original_headers_in_order_and_all_documented_ones():
     contract = (ROOT / "docs/reference/dead-letters.md").read_text()
     documented = set(re.findall(r"(?m)^\| `(dlq\.[\w.]+)` \|", contract))
     original = [("b", b"1"), ("a", None), ("b", b"\xfe"), ("dlq.replays", b"2")]
 
     letter = letters.dead_letter(
-        Record(headers=original), ValueError("no\ud800 such"), 5, "billing", "biller"
+        Record(headers=original), raised(ValueError("no\ud800 such")), 5, "billing", "biller"
     )
 
     assert letter["topic"] == "readings.dlq.processing_error"
@@ -52,6 +60,7 @@ def test_a_dead_letter_has_the_original_headers_in_order_and_all_documented_ones
     assert letter["headers"][:4] == original
     added = dict(letter["headers"][4:])
     assert added.keys() == documented
+    assert added.pop("dlq.error.traceback").endswith(b"ValueError: no? such")
     assert added == {
         "dlq.error.class": b"processing_error",
         "dlq.error.message": b"ValueError: no? such",
@@ -65,18 +74,43 @@ def test_a_dead_letter_has_the_original_headers_in_order_and_all_documented_ones
     }
 
 
-def test_a_dead_letter_that_fails_again_keeps_its_source_and_adds_up_its_attempts():
-    first = letters.dead_letter(Record(headers=[("a", b"1")]), Unprocessable("x"), 5, "billing", "")
+def test_a_message_that_has_the_headers_of_an_earlier_failure_gets_new_ones():
+    first = letters.dead_letter(Record(), raised(KeyError("x")), 5, "billing", "")
 
-    again = letters.dead_letter(
-        Record(first["topic"], first["headers"]), InvalidMessage("y"), 2, "mending", ""
-    )
+    again = letters.dead_letter(Record(headers=first["headers"]), InvalidMessage("y"), 2, "mending", "")
 
-    assert again["topic"] == "readings.dlq.validation_error"
-    headers = dict(again["headers"])
-    assert headers["dlq.source.topic"] == b"readings"
-    assert (headers["dlq.attempt"], headers["dlq.group"]) == (b"7", b"mending")
-    assert len(again["headers"]) == len(first["headers"])
+    assert [value for name, value in again["headers"] if name == "dlq.attempt"] == [b"2"]
+    assert "dlq.error.traceback" not in dict(again["headers"])
+
+
+def traceback_of(error):
+    return dict(letters.dead_letter(Record(), error, 1, "billing", "")["headers"]).get("dlq.error.traceback")
+
+
+def test_the_traceback_names_functions_and_causes_but_has_no_source_code():
+    error = raised(ValueError("outer"))
+    error.__cause__ = raised(KeyError("inner"))
+
+    text = traceback_of(error).decode()
+
+    assert ("in raised" in text, "KeyError: 'inner'" in text, "raise error" in text) == (True, True, False)
+
+
+@pytest.mark.parametrize("verdict", [InvalidMessage, Unprocessable, Unreadable])
+def test_an_error_that_judges_the_message_has_no_traceback(verdict):
+    assert traceback_of(raised(verdict("no"))) is None
+
+
+def test_the_added_headers_fit_into_the_queue_and_keep_the_last_frame():
+    error = None
+    for _ in range(50):
+        error, cause = raised(ValueError("\U0001f321" * 100_000)), error
+        error.__cause__ = cause
+
+    headers = letters.dead_letter(Record("t" * 220), error, 1, "g" * 255, "s" * 255)["headers"]
+
+    assert sum(len(name) + len(value) + 10 for name, value in headers) < HEADERS_BYTES
+    assert "in raised" in traceback_of(error).decode().splitlines()[-2]
 
 
 @pytest.mark.parametrize(

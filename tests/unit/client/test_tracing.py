@@ -13,7 +13,7 @@ from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanE
 from opentelemetry.trace import SpanKind, StatusCode
 
 from messaging.client import InvalidMessage, Producer, SettingsError, tracing
-from messaging.client.testing import FakeProducer, deliver
+from messaging.client.testing import FakeProducer, deliver, message
 from messaging.streams.dead_letters import DeadLetterClass, queue_name
 from tests.support.harness import wait_for
 from tests.unit.client.conftest import ROOT
@@ -83,6 +83,25 @@ def test_a_batch_links_to_its_senders(spans):
     assert [link.context.span_id for link in call.links] == [
         send.context.span_id for send in spans(SpanKind.PRODUCER)
     ]
+
+
+def test_only_the_span_of_a_single_message_has_an_offset(spans):
+    for batch_size in (None, 2):
+        deliver(lambda _: None, [message(1)], batch_size=batch_size, tracing=True)
+
+    assert ["messaging.kafka.offset" in call.attributes for call in spans(SpanKind.CONSUMER)] == [True, False]
+
+
+@pytest.mark.parametrize("convert", [str, str.encode])
+def test_a_traceparent_of_the_caller_stays_and_the_span_links_to_it(spans, convert):
+    given = f"00-{7:032x}-{9:016x}-01"
+    producer = FakeProducer(ROOT / "schemas", tracing=True)
+
+    producer.send("sensor-data", READING, headers={"traceparent": convert(given)})
+
+    assert producer.messages("sensor-data")[0].headers == [("traceparent", given.encode())]
+    (send,) = spans(SpanKind.CLIENT)
+    assert [link.context.span_id for link in send.links] == [9]
 
 
 def test_a_refused_message_marks_its_span_and_is_still_reported_by_close(spans, broker, topic):

@@ -1,0 +1,105 @@
+"""Recognises dead letters that only repeat another one, so that a replay writes an original once for a group.
+
+A consumer that crashes before its commit writes a dead letter twice. And a consumer of a queue may have
+written copies of those that it failed on: with their source, its own group and a higher `dlq.attempt`.
+"""
+
+import hashlib
+from collections.abc import Callable, Collection, Iterable
+from typing import NamedTuple
+
+from messaging.admin.dead_letters import number, stream_of
+from messaging.admin.model import Record
+from messaging.messages.replay.messages import Fate, header
+
+_ANY_GROUP = None
+
+
+class Readers(NamedTuple):
+    """The consumer groups that have offsets in a stream, and those that have offsets in its queues."""
+
+    of_stream: Collection[str] = ()
+    of_queues: Collection[str] = ()
+
+
+class _First(NamedTuple):
+    """The dead letter with the fewest attempts among those of one original."""
+
+    attempts: int
+    is_left: bool
+    """Whether it still waits after this replay."""
+
+
+class Copies:
+    """Decides on the chosen dead letters of one replay. Pure."""
+
+    def __init__(self, readers: Readers, everything: Callable[[], Iterable[tuple[Record, bool]]]) -> None:
+        """`everything` yields the dead letters of all queues, each with whether it is done or chosen."""
+        self._readers = readers
+        self._everything = everything
+        self._replayed: set[bytes] = set()
+        self._firsts: dict[bytes, _First] = {}
+
+    def prepare(self, waiting: Iterable[Record]) -> None:
+        """Read all queues, but only if one of these dead letters may come from a consumer of a queue."""
+        if self._firsts or not any(map(self._may_be_copy, waiting)):
+            return
+        for letter, is_served in self._everything():
+            own = _First(_attempts(letter), is_left=not is_served)
+            for name in (_name(letter, _group(letter)), _name(letter, _ANY_GROUP)):
+                self._firsts[name] = min(self._firsts.get(name, own), own)
+
+    def fate(self, letter: Record) -> Fate | None:
+        """Return the fate of a copy; None for a dead letter that has to be replayed itself."""
+        group = self._group_in_stream(letter)
+        name = _name(letter, group)
+        if name in self._replayed:
+            return Fate.COPY
+        first = self._firsts.get(name) if self._may_be_copy(letter) else None
+        if first is None or first.attempts >= _attempts(letter):
+            return None
+        return Fate.COPY_OF_UNCHOSEN if first.is_left else Fate.COPY
+
+    def note_replayed(self, letter: Record) -> None:
+        """Make later dead letters of the same original and group count as copies."""
+        self._replayed.add(_name(letter, self._group_in_stream(letter)))
+
+    def _group_in_stream(self, letter: Record) -> str | None:
+        """The group that may have failed on the original; any group if the writer has read a queue."""
+        group = _group(letter)
+        reads_only_queues = group in self._readers.of_queues and group not in self._readers.of_stream
+        return _ANY_GROUP if reads_only_queues or _names_queue_as_source(letter) else group
+
+    def _may_be_copy(self, letter: Record) -> bool:
+        group = _group(letter)
+        may_read_queues = group in self._readers.of_queues or group not in self._readers.of_stream
+        return _names_queue_as_source(letter) or (may_read_queues and _attempts(letter) > 1)
+
+
+def _name(letter: Record, group: str | None) -> bytes:
+    """A digest of the original and a group. The content counts, because a restored stream reuses offsets.
+
+    A rejected MQTT payload has no source. Its copies name the dead letter itself.
+    """
+    place = {
+        "topic": letter.topic,
+        "partition": letter.partition,
+        "offset": letter.offset,
+        "timestamp": letter.timestamp,
+    }
+    source = [header(letter, f"dlq.source.{name}") or str(own).encode() for name, own in place.items()]
+    digest = hashlib.blake2b(repr((source, group, letter.key)).encode(), digest_size=16)
+    digest.update(letter.value or b"")
+    return digest.digest()
+
+
+def _group(letter: Record) -> str:
+    return (header(letter, "dlq.group") or b"").decode(errors="replace")
+
+
+def _attempts(letter: Record) -> int:
+    return number((header(letter, "dlq.attempt") or b"").decode(errors="replace")) or 0
+
+
+def _names_queue_as_source(letter: Record) -> bool:
+    return stream_of((header(letter, "dlq.source.topic") or b"").decode(errors="replace")) is not None

@@ -1,0 +1,42 @@
+"""Which dead letters a replay or a dismissal is about. Pure."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from messaging.admin.matching import Field, Match, has_any, text_of
+from messaging.errors import CommandError
+from messaging.messages.replay import queues
+
+
+@dataclass(frozen=True, kw_only=True)
+class Filter:
+    """Selects dead letters by their class, position, error message, key, fields and earlier replays."""
+
+    classes: Sequence[str] = ()
+    errors: Sequence[str] = ()
+    keys: Sequence[str] = ()
+    exact_keys: Sequence[str] = ()
+    """Whole keys, as `topic consume --key` takes them."""
+    fields: Sequence[Field] = ()
+    max_replays: int = 3
+    offset: str = ""
+    """A range in each partition of the queues, as `topic consume --offset` takes it."""
+    partitions: str = ""
+    """Numbers, separated by commas."""
+
+    def __post_init__(self) -> None:
+        if "" in self.exact_keys:
+            raise CommandError("--exact-key is empty: give a key, or leave the option out to select all keys")
+        queues.refuse_backward(self.offset)
+
+    def match(self, dead_letter: Mapping[str, Any]) -> bool:
+        """Checks a decoded dead letter. It must contain one of the `errors`, and one of the `keys`."""
+        errors = (
+            header for header in dead_letter.get("headers", ()) if header["name"] == "dlq.error.message"
+        )
+        return (
+            (not any(self.errors) or any(has_any(text_of(error, "value"), self.errors) for error in errors))
+            and (not any(self.keys) or has_any(text_of(dead_letter, "key"), self.keys))
+            and Match(keys=self.exact_keys, fields=self.fields)(dead_letter)
+        )
