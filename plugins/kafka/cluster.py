@@ -36,9 +36,10 @@ _ELECTING = (
     "LEADER_NOT_AVAILABLE",
 )
 """Errors during a leader election."""
-_ELECTION_SECONDS = 30
 _MOVED = "_DESTROY_BROKER"
-"""The client closed the connection of a request after it had learned the brokers' addresses."""
+"""The client closed a request's connection, because it had learned new addresses or lost the broker."""
+_REPEAT_SECONDS = 30
+"""How long a request is repeated after its first such error."""
 
 
 class Cluster:
@@ -179,8 +180,7 @@ class Cluster:
         """
         from confluent_kafka import KafkaException
 
-        end = time.monotonic() + _ELECTION_SECONDS
-        has_reconnected = False
+        end = 0.0
         while True:
             try:
                 answers = getattr(self.admin, request)(*arguments, request_timeout=SECONDS)
@@ -192,12 +192,11 @@ class Cluster:
                 reason = error.args[0].str()
                 if code == unless:
                     return None
-                if code == _MOVED and not has_reconnected:
-                    has_reconnected = True
-                elif code in _ELECTING and time.monotonic() < end:
-                    time.sleep(_POLL_SECONDS)
-                else:
+                now = time.monotonic()
+                end = end or now + _REPEAT_SECONDS  # the request itself may have taken longer
+                if code not in (_MOVED, *_ELECTING) or now >= end:
                     raise ProviderError(f"{problem}: {reason}") from None
+                time.sleep(_POLL_SECONDS)
 
 
 def _unreachable(servers: str, reason: str) -> str:

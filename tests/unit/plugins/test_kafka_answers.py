@@ -44,6 +44,17 @@ def test_request_is_retried_during_a_leader_election(ask_with_errors, code):
     assert ask_with_errors(code, 3) == "offsets"
 
 
+def test_request_is_retried_however_often_the_client_gives_up_its_connection(ask_with_errors):
+    assert ask_with_errors(KafkaError._DESTROY_BROKER, 3) == "offsets"
+
+
+def test_retries_end_after_their_time(ask_with_errors, monkeypatch):
+    monkeypatch.setattr(cluster, "_REPEAT_SECONDS", 0.1)
+
+    with pytest.raises(ProviderError, match="cannot look: "):
+        ask_with_errors(KafkaError._DESTROY_BROKER, 1000)
+
+
 def test_authorization_error_is_raised_without_a_retry(ask_with_errors):
     with pytest.raises(ProviderError, match="cannot look: "):
         ask_with_errors(KafkaError.TOPIC_AUTHORIZATION_FAILED, 1)
