@@ -17,6 +17,7 @@ chmod go= "$data"
 scratch=${NODE_SCRATCH:-/dev/shm}
 waiting=$scratch/waits-for-disk
 use_reserve=$scratch/use-reserve
+use_reserve_again=$data/messaging-use-reserve
 stopping=$scratch/starts-again
 logging=$scratch/log4j2.properties
 held=$data/messaging-held
@@ -336,6 +337,7 @@ fi
 
 # A new start looks at the log again, which somebody may have mended.
 rm -f "$held"
+[[ ! -e $use_reserve_again ]] || { : >"$use_reserve" && rm "$use_reserve_again"; }
 
 # Kafka is a child, because nothing inside a container can freeze its process 1.
 while :; do
@@ -359,6 +361,10 @@ while :; do
   code=$?
   trap 'exit 143' TERM INT
   kill $watcher $guards 2>/dev/null
-  [[ -e $stopping ]] || exit $code
+  if [[ ! -e $stopping ]]; then
+    # Docker starts the container again, with an empty scratch folder.
+    [[ ! -e $use_reserve ]] || : >"$use_reserve_again"
+    exit $code
+  fi
   rm "$stopping"
 done

@@ -27,7 +27,7 @@ kafka-dev:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '1'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '1'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: de36b293a67be7b7
+  built-from: ee54f427b7b268cb
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     chmod go= "$data"
@@ -37,6 +37,8 @@ kafka-dev:
     waiting=$scratch/waits-for-disk
 
     use_reserve=$scratch/use-reserve
+
+    use_reserve_again=$data/messaging-use-reserve
 
     stopping=$scratch/starts-again
 
@@ -534,6 +536,8 @@ kafka-dev:
 
     rm -f "$held"
 
+    [[ ! -e $use_reserve_again ]] || { : >"$use_reserve" && rm "$use_reserve_again"; }
+
     while :; do
 
     wait_for_repair
@@ -576,7 +580,13 @@ kafka-dev:
 
     kill $watcher $guards 2>/dev/null
 
-    [[ -e $stopping ]] || exit $code
+    if [[ ! -e $stopping ]]; then
+
+    [[ ! -e $use_reserve ]] || : >"$use_reserve_again"
+
+    exit $code
+
+    fi
 
     rm "$stopping"
 

@@ -63,7 +63,7 @@ kafka-1:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: c879e3ea9c270b6a
+  built-from: 82498c4bf0e4d472
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     chmod go= "$data"
@@ -73,6 +73,8 @@ kafka-1:
     waiting=$scratch/waits-for-disk
 
     use_reserve=$scratch/use-reserve
+
+    use_reserve_again=$data/messaging-use-reserve
 
     stopping=$scratch/starts-again
 
@@ -570,6 +572,8 @@ kafka-1:
 
     rm -f "$held"
 
+    [[ ! -e $use_reserve_again ]] || { : >"$use_reserve" && rm "$use_reserve_again"; }
+
     while :; do
 
     wait_for_repair
@@ -612,7 +616,13 @@ kafka-1:
 
     kill $watcher $guards 2>/dev/null
 
-    [[ -e $stopping ]] || exit $code
+    if [[ ! -e $stopping ]]; then
+
+    [[ ! -e $use_reserve ]] || : >"$use_reserve_again"
+
+    exit $code
+
+    fi
 
     rm "$stopping"
 
@@ -681,7 +691,7 @@ kafka-2:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: bdedbf91278213b1
+  built-from: eee20884d1de8280
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     chmod go= "$data"
@@ -691,6 +701,8 @@ kafka-2:
     waiting=$scratch/waits-for-disk
 
     use_reserve=$scratch/use-reserve
+
+    use_reserve_again=$data/messaging-use-reserve
 
     stopping=$scratch/starts-again
 
@@ -1188,6 +1200,8 @@ kafka-2:
 
     rm -f "$held"
 
+    [[ ! -e $use_reserve_again ]] || { : >"$use_reserve" && rm "$use_reserve_again"; }
+
     while :; do
 
     wait_for_repair
@@ -1230,7 +1244,13 @@ kafka-2:
 
     kill $watcher $guards 2>/dev/null
 
-    [[ -e $stopping ]] || exit $code
+    if [[ ! -e $stopping ]]; then
+
+    [[ ! -e $use_reserve ]] || : >"$use_reserve_again"
+
+    exit $code
+
+    fi
 
     rm "$stopping"
 
@@ -1299,7 +1319,7 @@ kafka-3:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: 7cb3b5d550c8ef15
+  built-from: 553e04bddb08e1a4
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     chmod go= "$data"
@@ -1309,6 +1329,8 @@ kafka-3:
     waiting=$scratch/waits-for-disk
 
     use_reserve=$scratch/use-reserve
+
+    use_reserve_again=$data/messaging-use-reserve
 
     stopping=$scratch/starts-again
 
@@ -1806,6 +1828,8 @@ kafka-3:
 
     rm -f "$held"
 
+    [[ ! -e $use_reserve_again ]] || { : >"$use_reserve" && rm "$use_reserve_again"; }
+
     while :; do
 
     wait_for_repair
@@ -1848,7 +1872,13 @@ kafka-3:
 
     kill $watcher $guards 2>/dev/null
 
-    [[ -e $stopping ]] || exit $code
+    if [[ ! -e $stopping ]]; then
+
+    [[ ! -e $use_reserve ]] || : >"$use_reserve_again"
+
+    exit $code
+
+    fi
 
     rm "$stopping"
 

@@ -41,7 +41,7 @@ kafka-1:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: 1e7559e90c867f4f
+  built-from: d9e0dbe420003653
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     chmod go= "$data"
@@ -51,6 +51,8 @@ kafka-1:
     waiting=$scratch/waits-for-disk
 
     use_reserve=$scratch/use-reserve
+
+    use_reserve_again=$data/messaging-use-reserve
 
     stopping=$scratch/starts-again
 
@@ -548,6 +550,8 @@ kafka-1:
 
     rm -f "$held"
 
+    [[ ! -e $use_reserve_again ]] || { : >"$use_reserve" && rm "$use_reserve_again"; }
+
     while :; do
 
     wait_for_repair
@@ -590,7 +594,13 @@ kafka-1:
 
     kill $watcher $guards 2>/dev/null
 
-    [[ -e $stopping ]] || exit $code
+    if [[ ! -e $stopping ]]; then
+
+    [[ ! -e $use_reserve ]] || : >"$use_reserve_again"
+
+    exit $code
+
+    fi
 
     rm "$stopping"
 
@@ -637,7 +647,7 @@ kafka-2:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: f651c3bef85efe6a
+  built-from: 3e0a6bc16dfc344c
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     chmod go= "$data"
@@ -647,6 +657,8 @@ kafka-2:
     waiting=$scratch/waits-for-disk
 
     use_reserve=$scratch/use-reserve
+
+    use_reserve_again=$data/messaging-use-reserve
 
     stopping=$scratch/starts-again
 
@@ -1144,6 +1156,8 @@ kafka-2:
 
     rm -f "$held"
 
+    [[ ! -e $use_reserve_again ]] || { : >"$use_reserve" && rm "$use_reserve_again"; }
+
     while :; do
 
     wait_for_repair
@@ -1186,7 +1200,13 @@ kafka-2:
 
     kill $watcher $guards 2>/dev/null
 
-    [[ -e $stopping ]] || exit $code
+    if [[ ! -e $stopping ]]; then
+
+    [[ ! -e $use_reserve ]] || : >"$use_reserve_again"
+
+    exit $code
+
+    fi
 
     rm "$stopping"
 
@@ -1233,7 +1253,7 @@ kafka-3:
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '12'
   KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3'
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: 'false'
-  built-from: 1fe11ba18c81e3c2
+  built-from: 2cdffcb549c4263c
   command: 'bash -c data=$KAFKA_LOG_DIRS
 
     chmod go= "$data"
@@ -1243,6 +1263,8 @@ kafka-3:
     waiting=$scratch/waits-for-disk
 
     use_reserve=$scratch/use-reserve
+
+    use_reserve_again=$data/messaging-use-reserve
 
     stopping=$scratch/starts-again
 
@@ -1740,6 +1762,8 @@ kafka-3:
 
     rm -f "$held"
 
+    [[ ! -e $use_reserve_again ]] || { : >"$use_reserve" && rm "$use_reserve_again"; }
+
     while :; do
 
     wait_for_repair
@@ -1782,7 +1806,13 @@ kafka-3:
 
     kill $watcher $guards 2>/dev/null
 
-    [[ -e $stopping ]] || exit $code
+    if [[ ! -e $stopping ]]; then
+
+    [[ ! -e $use_reserve ]] || : >"$use_reserve_again"
+
+    exit $code
+
+    fi
 
     rm "$stopping"
 

@@ -144,6 +144,21 @@ def test_a_broker_that_cannot_stop_is_frozen_whenever_the_disk_fills_further(nod
     harness.wait_for(lambda: node.is_frozen, "Kafka is frozen again", 20, pause=0.02)
 
 
+def test_a_node_keeps_its_reserve_in_use_after_a_start_has_failed(node):
+    node.set_disk(free_mib=100)
+    (node.folder / "use-reserve").touch()
+    node.start(kafka="exit 1")
+    assert node.process.wait(60) == 1
+    with suppress(ProcessLookupError):
+        os.killpg(node.process.pid, signal.SIGKILL)
+    (node.folder / "use-reserve").unlink()  # as a restart of the container does
+
+    node.start()
+
+    node.wait_for("started")
+    assert not (node.data / "messaging-use-reserve").exists()
+
+
 def test_a_frozen_broker_finishes_its_stop_and_starts_on_its_reserve_on_request(node):
     node.freeze()
 
